@@ -62,7 +62,7 @@ const slow = [
   'rollback-log',
   'round-trip.property',
   'running-program',
-  'server/resources',
+  'resources',
   'settles-within',
   'rewound-log',
   'shared-erasure',
@@ -117,13 +117,13 @@ function importsOf(file: string): readonly string[] {
 const portableTests = [...portable('test/unit'), ...portable('test/property')];
 
 /** Tests of avsc, which needs a Buffer and generates code, and those that use ajv, which generates code, too. */
-const generating = ['**/*-avro.property.test.ts', '**/server/openapi.test.ts'];
+const generating = ['**/*-avro.property.test.ts', '**/openapi.test.ts'];
 
 /** Chromium has the same JavaScript engine as Node, so what matters is the platform and the bytes. */
 const browserTests = [
   'test/unit/codecs',
   'test/property/codecs',
-  'test/property/full-store',
+  'test/property/store',
   'test/property/features',
 ].flatMap(portable);
 

@@ -1,4 +1,4 @@
-// Builds the page of the inspector into a module, which `src/inspector/page-files.ts` loads, also when the sources run.
+// Builds the page of the inspector into a module, which its `page-files.ts` loads, also when the sources run.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
@@ -6,7 +6,7 @@ import { build } from 'vite';
 
 const { output } = await build({
   configFile: false,
-  root: fileURLToPath(new URL('../src/inspector/page', import.meta.url)),
+  root: fileURLToPath(new URL('../src/tools/inspector/page', import.meta.url)),
   base: './',
   logLevel: 'warn',
   build: {

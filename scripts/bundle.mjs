@@ -41,7 +41,7 @@ await build({
       input: Object.fromEntries([
         ...keptApart,
         ...exported.map((name) => [name, `src/entries/${name}.ts`]),
-        ...loadedByPath.map((name) => [name, `src/${name}.ts`]),
+        ...loadedByPath.map((name) => [name, `src/tools/${name}.ts`]),
       ]),
       external: [/^node:/, ...Object.keys(manifest.peerDependencies), ...Object.keys(manifest.imports)],
       platform: 'neutral',

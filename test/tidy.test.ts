@@ -147,7 +147,7 @@ describe('a check', () => {
     const problems = (path: string, text: string) => exportProblems([file(path, text)], ['src/entries/index.ts']);
     expect(problems('src/entries/index.ts', "export * from './store.js';")).toHaveLength(1);
     expect(problems('src/entries/index.ts', "export * as store from './store.js';")).toHaveLength(1);
-    expect(problems('src/full-store/create-store.ts', 'export default 1;')).toHaveLength(1);
+    expect(problems('src/store/create-store.ts', 'export default 1;')).toHaveLength(1);
     expect(problems('src/log/index.ts', "export { a } from './a.js';")).toHaveLength(1);
     expect(problems('src/entries/index.ts', "export { a } from './a.js';")).toEqual([]);
   });

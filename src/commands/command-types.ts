@@ -11,8 +11,8 @@ import type {
   TypeOf,
   WrittenOf,
 } from '../entries/index.js';
-import type { Caller, TraceContext, User } from '../protocol/caller.js';
-import type { Refusal } from '../protocol/commands.js';
+import type { Caller, TraceContext, User } from '../features/sessions/caller.js';
+import type { Refusal } from '../web/protocol/commands.js';
 
 /** The third argument of a command handler: the command's entry in the replicated log. */
 export interface EntryInfo {

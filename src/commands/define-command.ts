@@ -1,7 +1,7 @@
 import { MemoirError } from '../entries/index.js';
 import { outputCodec } from '../entries/internal.js';
 import type { Codec, EventSchemas, NoEvents, Schema, StandardSchema, Tables, TypeOf } from '../entries/index.js';
-import type { User } from '../protocol/caller.js';
+import type { User } from '../features/sessions/caller.js';
 import { Rejection } from './rejection.js';
 import type {
   CallInfo,

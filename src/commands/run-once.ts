@@ -1,8 +1,8 @@
 import { MemoirError } from '../entries/index.js';
 import type { Meta, Transaction } from '../entries/index.js';
-import { callInfo, sequenceId, type TraceContext, type User } from '../protocol/caller.js';
-import { ERASED_DIGEST, type Refusal } from '../protocol/commands.js';
-import { COMMAND_IDS, OUTCOMES, SESSIONS } from '../protocol/session-table-names.js';
+import { callInfo, sequenceId, type TraceContext, type User } from '../features/sessions/caller.js';
+import { ERASED_DIGEST, type Refusal } from '../web/protocol/commands.js';
+import { COMMAND_IDS, OUTCOMES, SESSIONS } from '../features/sessions/session-table-names.js';
 import { rejectionReason } from './rejection.js';
 import type { SessionTables, StoredOutcome } from './session-tables.js';
 import type { CallAnswer } from './command-types.js';

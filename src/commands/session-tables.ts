@@ -2,9 +2,9 @@ import * as t from 'io-ts';
 
 import { table } from '../entries/index.js';
 import type { Table, View } from '../entries/index.js';
-import type { User } from '../protocol/caller.js';
-import type { Refusal } from '../protocol/commands.js';
-import { COMMAND_IDS, OUTCOMES, SESSIONS } from '../protocol/session-table-names.js';
+import type { User } from '../features/sessions/caller.js';
+import type { Refusal } from '../web/protocol/commands.js';
+import { COMMAND_IDS, OUTCOMES, SESSIONS } from '../features/sessions/session-table-names.js';
 
 /** The value of an accepted command, or the refusal of a rejected one. */
 export interface StoredOutcome {

@@ -1,4 +1,4 @@
-export { connect } from '../client/connect.js';
+export { connect } from '../web/client/connect.js';
 export type {
   Client,
   ClientStatus,
@@ -7,9 +7,9 @@ export type {
   Synced,
   SyncedHistory,
   WaitingCommand,
-} from '../client/client-types.js';
-export { growingList, type GrowingList, type ListSource } from '../client/growing-list.js';
-export { ServerError } from '../client/network/transport.js';
-export type { HistoryChange } from '../protocol/history.js';
-export type { UndoResult } from '../protocol/undo.js';
-export type { Problem, ProblemReason } from '../protocol/problem.js';
+} from '../web/client/client-types.js';
+export { growingList, type GrowingList, type ListSource } from '../web/client/growing-list.js';
+export { ServerError } from '../web/client/network/transport.js';
+export type { HistoryChange } from '../web/protocol/history.js';
+export type { UndoResult } from '../web/protocol/undo.js';
+export type { Problem, ProblemReason } from '../web/protocol/problem.js';

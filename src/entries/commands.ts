@@ -14,4 +14,4 @@ export type {
 } from '../commands/command-types.js';
 export { commandOn, type DefineCommand, type DefineCommands } from '../commands/define-command.js';
 export { Rejection } from '../commands/rejection.js';
-export type { Caller, TraceContext, User } from '../protocol/caller.js';
+export type { Caller, TraceContext, User } from '../features/sessions/caller.js';

@@ -1,8 +1,8 @@
-export { askProgram } from '../control/ask-program.js';
+export { askProgram } from '../tools/control/ask-program.js';
 export {
   openControlSocket,
   performRequest,
   type ControlledStore,
   type ControlSocket,
-} from '../control/control-socket.js';
-export type { ControlAnswer, ControlRequest, KeyedRow } from '../control/messages.js';
+} from '../tools/control/control-socket.js';
+export type { ControlAnswer, ControlRequest, KeyedRow } from '../tools/control/messages.js';

@@ -1,12 +1,12 @@
 export { MemoirError, type ErrorCode, type ErrorFields } from '../platform/errors.js';
-export type { Abort } from '../platform/abort.js';
+export type { Abort } from '../platform/async/abort.js';
 export type { Codec, TypeOf } from '../codecs/values/codec.js';
 export { bytes, date } from '../codecs/values/date-and-bytes.js';
 export { compareKeys, type Key, type KeyPart } from '../codecs/keys/key.js';
 export { withShape } from '../codecs/standard-schema/output-codec.js';
 export type { StandardSchema } from '../codecs/standard-schema/standard-schema.js';
 export type { Schema, WrittenOf } from '../codecs/standard-schema/standard-types.js';
-export { table } from '../table.js';
+export { table } from '../core/table.js';
 export type {
   IndexKey,
   IndexOptions,
@@ -37,10 +37,10 @@ export type {
 } from '../projections/views/view-types.js';
 export type { Expectation, QueryExpectation } from '../txn/expectation.js';
 export type { Appended, DryRun, Repeated, Transaction, TransactOptions, Unchanged } from '../txn/transaction-types.js';
-export { createStore, type CoreStoreOptions } from '../store/core-store.js';
-export type { Strict } from '../store/store-options.js';
-export type { CoreReadableStore, CoreStore, HistoryRange, RowChange, ViewOf } from '../store/store-types.js';
-export type { FollowOptions, StreamOptions, WithMarkers } from '../store/stream-options.js';
+export { createStore, type CoreStoreOptions } from '../core/core-store.js';
+export type { Strict } from '../core/store-options.js';
+export type { CoreReadableStore, CoreStore, HistoryRange, RowChange, ViewOf } from '../core/store-types.js';
+export type { FollowOptions, StreamOptions, WithMarkers } from '../core/stream-options.js';
 
 export {
   /** @deprecated Only memoir needs it: see `memoir/internal`. */

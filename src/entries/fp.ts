@@ -1,4 +1,4 @@
-export { openStoreTask } from '../fp/open-store-task.js';
-export { runTask } from '../fp/run-task.js';
-export { transactAsyncTask, transactTask } from '../fp/transact-task.js';
-export { tryTransact, type Transacted } from '../fp/try-transact.js';
+export { openStoreTask } from '../tools/fp/open-store-task.js';
+export { runTask } from '../tools/fp/run-task.js';
+export { transactAsyncTask, transactTask } from '../tools/fp/transact-task.js';
+export { tryTransact, type Transacted } from '../tools/fp/try-transact.js';

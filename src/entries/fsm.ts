@@ -50,7 +50,7 @@ export type {
   Caller,
   /** @deprecated Import it from `memoir/commands`. */
   User,
-} from '../protocol/caller.js';
+} from '../features/sessions/caller.js';
 export type {
   /** @deprecated Renamed to `StateMachine`. */
   StateMachine as Driven,

@@ -1,5 +1,5 @@
-export { purely } from '../platform/purity-guard.js';
-export { isStackFull } from '../platform/stack-guard.js';
+export { purely } from '../platform/runtime/purity-guard.js';
+export { isStackFull } from '../platform/runtime/stack-guard.js';
 export { messageOf } from '../platform/error-message.js';
 export { MemoirError, type ErrorCode, type ErrorFields } from '../platform/errors.js';
 export type { ByteCodec, RowCoder, RowReader } from '../codecs/schema/byte-codec.js';
@@ -25,11 +25,11 @@ export { compareKeys } from '../codecs/keys/key.js';
 export { decodeKey, encodeKey } from '../codecs/keys/key-encoding.js';
 export { bytes, date } from '../codecs/values/date-and-bytes.js';
 export type { EventOrigin } from '../codecs/evolution/migration-steps.js';
-export { planRelease, type ReleasePlan } from '../full-store/planning/plan-release.js';
+export { planRelease, type ReleasePlan } from '../store/planning/plan-release.js';
 export type { ReleaseChange, Safety } from '../features/schema-changes/release-changes.js';
 export { storedDefinitions, type StoredDefinitions } from '../features/events/stored-definitions.js';
 export type { NoReferences, OnDelete, Reference, ReferenceOptions } from '../codecs/definitions/reference-types.js';
-export { table } from '../table.js';
+export { table } from '../core/table.js';
 export type {
   FieldNotes,
   IndexKey,
@@ -52,8 +52,8 @@ export type { EventStream, StreamEvent, StreamRange } from '../log/event-stream-
 export type { Keep } from '../log/retention-options.js';
 export type { Block, Gap, Policy } from '../features/consumers/backpressure.js';
 export type { Position } from '../log/position.js';
-export type { Abort } from '../platform/abort.js';
-export type { DurationStats } from '../platform/duration-histogram.js';
+export type { Abort } from '../platform/async/abort.js';
+export type { DurationStats } from '../platform/collections/duration-histogram.js';
 export type { Subscriber } from '../log/streams/subscribers.js';
 export type { QuotaStats } from '../features/quotas/quotas.js';
 export type { Bound, Explanation } from '../projections/views/explain.js';
@@ -100,9 +100,9 @@ export type {
   ValueRow,
   ValueTable,
 } from '../features/derived-tables/definition/projection-types.js';
-export { openStore } from '../full-store/open-store.js';
-export { readLog, type ReadLogOptions } from '../full-store/read-log-batches.js';
-export { openReplica } from '../full-store/replication/open-replica.js';
+export { openStore } from '../store/open-store.js';
+export { readLog, type ReadLogOptions } from '../store/read-log-batches.js';
+export { openReplica } from '../store/replication/open-replica.js';
 export { readSnapshot } from '../features/snapshots/read-snapshot.js';
 export { getTimer, listTimers } from '../features/timers/list-timers.js';
 export { retryTimer, schedule, unschedule } from '../features/timers/schedule.js';
@@ -116,9 +116,9 @@ export type {
 } from '../features/timers/timer-types.js';
 export { undoStacks, type UndoStacks } from '../features/undo/undo-stacks.js';
 export { checkCompatibility, describeSchema, type SchemaSource } from '../features/schema-changes/compatibility.js';
-export { createStore } from '../full-store/create-store.js';
-export type { AnyStore, DurableStore, Fork, ForkMethod, Store, SyncStore } from '../full-store/types/writable-store.js';
-export type { SharedStore, WriterInfo } from '../full-store/types/shared-store.js';
+export { createStore } from '../store/create-store.js';
+export type { AnyStore, DurableStore, Fork, ForkMethod, Store, SyncStore } from '../store/types/writable-store.js';
+export type { SharedStore, WriterInfo } from '../store/types/shared-store.js';
 export type {
   ForkOptions,
   OpenOptions,
@@ -126,7 +126,7 @@ export type {
   Sampling,
   StoreOptions,
   SyncOptions,
-} from '../full-store/types/options.js';
+} from '../store/types/options.js';
 export type {
   AsyncTransaction,
   AsyncTransactionTools,
@@ -148,7 +148,7 @@ export type {
   WritableEventStream,
 } from '../txn/transaction-types.js';
 export type { Parked } from '../features/derived-tables/build/parked-batches.js';
-export type { ProjectedStore, ProjectOptions, ReadableStore } from '../full-store/types/readable-store.js';
+export type { ProjectedStore, ProjectOptions, ReadableStore } from '../store/types/readable-store.js';
 export type { Rebuilding, RebuildOptions, Rebuilt } from '../features/derived-tables/rebuild-types.js';
 export type { Delivery, StoreEffects } from '../features/effects/control-types.js';
 export type { EffectStats } from '../features/effects/outbox-reader.js';
@@ -163,8 +163,8 @@ export type {
 } from '../features/merge/merge-types.js';
 export type { PersonalFields } from '../features/events/personal-fields.js';
 export type { EraseOptions, ErasedRow, ErasureDoubt, ErasureReceipt } from '../features/erasure/erasure-types.js';
-export type { Replica, ReplicaOptions, ReplicaSource } from '../full-store/types/replica.js';
-export type { FollowingOptions, FollowingStore } from '../full-store/types/following-store.js';
+export type { Replica, ReplicaOptions, ReplicaSource } from '../store/types/replica.js';
+export type { FollowingOptions, FollowingStore } from '../store/types/following-store.js';
 export type { AddIndexOptions } from '../features/schema-changes/schema-changes.js';
 export type {
   NewName,
@@ -173,12 +173,12 @@ export type {
   WithTable,
   WithoutIndex,
 } from '../features/schema-changes/schema-change-types.js';
-export type { FollowOptions, StreamOptions, WithMarkers } from '../store/stream-options.js';
+export type { FollowOptions, StreamOptions, WithMarkers } from '../core/stream-options.js';
 export { upgrade } from '../features/upgrades/upgrade.js';
 export type { Upgrade, UpgradeOptions, UpgradePortions } from '../features/upgrades/upgrade.js';
 export type { Limits } from '../txn/writes/write-context.js';
-export type { Strict } from '../store/store-options.js';
-export type { HistoryRange, RowChange, ViewOf } from '../store/store-types.js';
+export type { Strict } from '../core/store-options.js';
+export type { HistoryRange, RowChange, ViewOf } from '../core/store-types.js';
 export type { Coalesced, Consumed, ConsumeOptions } from '../features/consumers/consumer-types.js';
 
 export {

@@ -3,4 +3,4 @@ export { findLogs, type FoundLogs } from '../log/postgres/maintenance/find-logs.
 export { LogMaintenance, type SharedLogWriter } from '../log/postgres/maintenance/log-maintenance.js';
 export type { BlocksSummary } from '../log/postgres/maintenance/summarize-blocks.js';
 export type { ContentsReport } from '../log/file/backup/verify-contents.js';
-export { readCatalog } from '../stores/postgres/read-catalog.js';
+export { readCatalog } from '../tenants/postgres/read-catalog.js';

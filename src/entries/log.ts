@@ -17,4 +17,4 @@ export type {
   SnapshotStore,
   WrittenSchema,
 } from '../log/byte-log.js';
-export type { DurationHistogram } from '../platform/duration-histogram.js';
+export type { DurationHistogram } from '../platform/collections/duration-histogram.js';

@@ -1,6 +1,6 @@
-export { useCommand, type CommandError, type CommandState } from '../react/use-command.js';
-export { useGrowingList } from '../react/use-growing-list.js';
-export { useHistory } from '../react/use-history.js';
-export { useLive } from '../react/use-live.js';
-export type { UseLiveOptions } from '../react/use-result.js';
-export { useStatus } from '../react/use-status.js';
+export { useCommand, type CommandError, type CommandState } from '../web/react/use-command.js';
+export { useGrowingList } from '../web/react/use-growing-list.js';
+export { useHistory } from '../web/react/use-history.js';
+export { useLive } from '../web/react/use-live.js';
+export type { UseLiveOptions } from '../web/react/use-result.js';
+export { useStatus } from '../web/react/use-status.js';

@@ -1,4 +1,4 @@
-export { replay } from '../replay/replay.js';
+export { replay } from '../tools/replay/replay.js';
 export type {
   ChangeDifference,
   CommandCounts,
@@ -11,4 +11,4 @@ export type {
   ReplayOptions,
   ReplayProgress,
   ReplayReport,
-} from '../replay/replay-types.js';
+} from '../tools/replay/replay-types.js';

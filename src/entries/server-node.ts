@@ -1,1 +1,1 @@
-export { nodeHandler, type NodeHandler } from '../server/node/node-handler.js';
+export { nodeHandler, type NodeHandler } from '../web/server/node/node-handler.js';

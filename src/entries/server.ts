@@ -1,8 +1,14 @@
 export { sessionTables, type SessionTables } from '../commands/session-tables.js';
-export type { CommandOutcome, CommandsRequest, CommandsResponse, Refusal, WireCommand } from '../protocol/commands.js';
-export type { WireTable } from '../protocol/definitions.js';
-export type { HistoryChange, HistoryRequest, HistoryResponse } from '../protocol/history.js';
-export type { Problem, ProblemReason } from '../protocol/problem.js';
+export type {
+  CommandOutcome,
+  CommandsRequest,
+  CommandsResponse,
+  Refusal,
+  WireCommand,
+} from '../web/protocol/commands.js';
+export type { WireTable } from '../web/protocol/definitions.js';
+export type { HistoryChange, HistoryRequest, HistoryResponse } from '../web/protocol/history.js';
+export type { Problem, ProblemReason } from '../web/protocol/problem.js';
 export type {
   SyncError,
   SyncHeartbeat,
@@ -11,12 +17,12 @@ export type {
   SyncResume,
   SyncStart,
   SyncUpdate,
-} from '../protocol/sync.js';
-export type { UndoResult } from '../protocol/undo.js';
-export type { AccessOptions, AccessRule, AccessRules, EventRules } from '../server/access/access-options.js';
-export type { RequestHead } from '../server/http/exchange.js';
-export type { ServerLimits } from '../server/limits.js';
-export type { Authenticate, Login } from '../server/login.js';
-export type { CommandRetention, Forward, Propose, RecordingOptions, ServeOptions } from '../server/options.js';
-export { serve, type ServerHandler, type StoreHandler } from '../server/serve.js';
-export type { ServeStoresOptions, StoreRequest } from '../server/stores/stores-options.js';
+} from '../web/protocol/sync.js';
+export type { UndoResult } from '../web/protocol/undo.js';
+export type { AccessOptions, AccessRule, AccessRules, EventRules } from '../web/server/access/access-options.js';
+export type { RequestHead } from '../web/server/http/exchange.js';
+export type { ServerLimits } from '../web/server/limits.js';
+export type { Authenticate, Login } from '../web/server/login.js';
+export type { CommandRetention, Forward, Propose, RecordingOptions, ServeOptions } from '../web/server/options.js';
+export { serve, type ServerHandler, type StoreHandler } from '../web/server/serve.js';
+export type { ServeStoresOptions, StoreRequest } from '../web/server/tenants/stores-options.js';

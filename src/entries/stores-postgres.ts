@@ -1,1 +1,1 @@
-export { postgresLogs, type PostgresLogsOptions } from '../stores/postgres/postgres-logs.js';
+export { postgresLogs, type PostgresLogsOptions } from '../tenants/postgres/postgres-logs.js';

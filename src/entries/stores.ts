@@ -1,5 +1,5 @@
-export type { StoreLogs } from '../stores/catalog.js';
-export type { ForEachOptions, ForEachProgress, ForEachResult, ImportedStore } from '../stores/fleet/fleet-types.js';
-export { fileLogs, type FileLogsOptions } from '../stores/folders/file-logs.js';
-export { openStores } from '../stores/open-stores.js';
-export type { StoreHold, Stores, StoresOptions, StoresStats, UseOptions } from '../stores/stores-types.js';
+export type { StoreLogs } from '../tenants/catalog.js';
+export type { ForEachOptions, ForEachProgress, ForEachResult, ImportedStore } from '../tenants/fleet/fleet-types.js';
+export { fileLogs, type FileLogsOptions } from '../tenants/folders/file-logs.js';
+export { openStores } from '../tenants/open-stores.js';
+export type { StoreHold, Stores, StoresOptions, StoresStats, UseOptions } from '../tenants/stores-types.js';

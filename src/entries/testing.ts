@@ -4,27 +4,27 @@ export {
   type GivenEvents,
   type Outcome,
   type Thrown,
-} from '../testing/decider-specification.js';
-export { fsmContract, type Check, type FsmContractOptions } from '../testing/fsm-contract.js';
-export { byteLogContract, type ByteLogContractOptions } from '../testing/log-contract/byte-log-contract.js';
-export type { LogPlace, SecondWriter } from '../testing/log-contract/log-check.js';
-export type { OtherProcess } from '../testing/other-process.js';
+} from '../tools/testing/decider-specification.js';
+export { fsmContract, type Check, type FsmContractOptions } from '../tools/testing/fsm-contract.js';
+export { byteLogContract, type ByteLogContractOptions } from '../tools/testing/log-contract/byte-log-contract.js';
+export type { LogPlace, SecondWriter } from '../tools/testing/log-contract/log-check.js';
+export type { OtherProcess } from '../tools/testing/other-process.js';
 export {
   linearizable,
   type NotLinearizable,
   type Operation,
   type SequentialModel,
-} from '../testing/linearizability.js';
+} from '../tools/testing/linearizability.js';
 export {
   simulateCluster,
   type Asked,
   type ClusterFaults,
   type ClusterOptions,
   type SimulatedCluster,
-} from '../testing/cluster/simulated-cluster.js';
+} from '../tools/testing/cluster/simulated-cluster.js';
 export type { StateMachine } from '../fsm/types.js';
-export type { NetworkFaults } from '../testing/cluster/network.js';
-export type { BrokenRule } from '../testing/cluster/node-parts.js';
+export type { NetworkFaults } from '../tools/testing/cluster/network.js';
+export type { BrokenRule } from '../tools/testing/cluster/node-parts.js';
 
 export type {
   /** @deprecated Renamed to `StateMachine`. */

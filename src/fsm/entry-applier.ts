@@ -1,7 +1,7 @@
 import { isStackFull, MemoirError, purely, messageOf } from '../entries/index.js';
 import { equalPlain, type Firing } from '../entries/internal.js';
 import type { Batch, ByteCodec, Meta, Store, Tables, Transaction } from '../entries/index.js';
-import { SESSIONS } from '../protocol/session-table-names.js';
+import { SESSIONS } from '../features/sessions/session-table-names.js';
 import { callCoder } from './call-encoding.js';
 import { decodeCommand, encodeCommand, type EncodedCommand } from './command-encoding.js';
 import type { CommandGuard } from './command-guard.js';

@@ -1,7 +1,7 @@
 import type { Key } from '../codecs/keys/key.js';
 import type { MemoirError } from '../platform/errors.js';
-import type { Pacer } from '../platform/pacer.js';
-import type { Steps } from '../platform/steps.js';
+import type { Pacer } from '../platform/scheduling/pacer.js';
+import type { Steps } from '../platform/async/steps.js';
 import type { AnyBatch } from './batch.js';
 import type { DiskSpace } from './indexed-log.js';
 

@@ -1,4 +1,4 @@
-import type { DurationHistogram } from '../platform/duration-histogram.js';
+import type { DurationHistogram } from '../platform/collections/duration-histogram.js';
 import type { ByteCodec } from '../codecs/schema/byte-codec.js';
 import type { MemoirError } from '../platform/errors.js';
 import type { Keep } from './retention-options.js';

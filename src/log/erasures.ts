@@ -1,4 +1,4 @@
-import { detached } from '../platform/async-context.js';
+import { detached } from '../platform/async/async-context.js';
 import type { AnyBatch, Meta } from './batch.js';
 
 /** Removes the values that an erasure has erased from data that were read before it. */

@@ -1,5 +1,5 @@
-import type { Pacer } from '../platform/pacer.js';
-import type { Steps } from '../platform/steps.js';
+import type { Pacer } from '../platform/scheduling/pacer.js';
+import type { Steps } from '../platform/async/steps.js';
 import type { LogEntry, WrittenSchema } from './byte-log.js';
 
 /** Computes the keys under which an index lists entries. A key is a 32-bit hash. */

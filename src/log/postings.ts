@@ -1,5 +1,5 @@
-import type { Pacer } from '../platform/pacer.js';
-import type { Steps } from '../platform/steps.js';
+import type { Pacer } from '../platform/scheduling/pacer.js';
+import type { Steps } from '../platform/async/steps.js';
 
 const CAPACITY_MIN = 16;
 

@@ -1,5 +1,5 @@
-import { SYNC, type Pacer } from '../platform/pacer.js';
-import { runStepsNow, type Steps } from '../platform/steps.js';
+import { SYNC, type Pacer } from '../platform/scheduling/pacer.js';
+import { runStepsNow, type Steps } from '../platform/async/steps.js';
 import type { Archive, BatchReader } from './archive.js';
 import type { AnyBatch } from './batch.js';
 import type { ReadOnlyLog } from './log.js';

@@ -1,5 +1,5 @@
-import { recognizeAcrossCopies } from './copies.js';
-import { defineDisposeSymbols } from './dispose-symbols.js';
+import { recognizeAcrossCopies } from './runtime/copies.js';
+import { defineDisposeSymbols } from './runtime/dispose-symbols.js';
 
 // The symbols must exist before a class with a `[Symbol.dispose]` method is defined, and each such module loads this
 // one first. The package has `sideEffects: false`, so bundlers would drop a module that is imported only for this call.

@@ -1,5 +1,5 @@
-import { detached } from './async-context.js';
-import { onAbort, type Abort } from './abort.js';
+import { detached } from './async/async-context.js';
+import { onAbort, type Abort } from './async/abort.js';
 
 /** The longest delay of a timer, in ms. Node fires one with a longer delay at once. */
 export const TIMER_MS_MAX = 2 ** 31 - 1;

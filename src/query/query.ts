@@ -1,5 +1,5 @@
-import { sharedWeakMap } from '../platform/copies.js';
-import { runStepsNow, type Steps } from '../platform/steps.js';
+import { sharedWeakMap } from '../platform/runtime/copies.js';
+import { runStepsNow, type Steps } from '../platform/async/steps.js';
 import { freezePlain } from '../codecs/values/plain-data.js';
 import { plainToJson } from '../codecs/values/plain-json.js';
 import type { Selection } from './checked-query.js';

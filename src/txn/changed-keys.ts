@@ -1,9 +1,9 @@
 import { compareBounds, type KeyInterval } from '../codecs/keys/key-range.js';
 import { compareKeys, type Key } from '../codecs/keys/key.js';
 import type { Log } from '../log/log.js';
-import { binarySearch } from '../platform/binary-search.js';
+import { binarySearch } from '../platform/collections/binary-search.js';
 import { platform } from '../platform/platform.js';
-import { isStackFull } from '../platform/stack-guard.js';
+import { isStackFull } from '../platform/runtime/stack-guard.js';
 import type { TableIndex } from '../projections/indexes/table-index.js';
 import type { Read } from '../projections/views/read-set.js';
 import type { Committer } from './commit/committer.js';

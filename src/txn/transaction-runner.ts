@@ -1,6 +1,6 @@
 import type { RetainedLog } from '../log/retained-log.js';
 import { checkOptions, MemoirError, show } from '../platform/errors.js';
-import { retainHiddenClass } from '../platform/v8-hidden-classes.js';
+import { retainHiddenClass } from '../platform/runtime/v8-hidden-classes.js';
 import { toMemoirError } from '../codecs/bytes/value-error.js';
 import { copyPlain, freezePlain, isPlainObject } from '../codecs/values/plain-data.js';
 import { createBatch, NO_META, type AnyBatch, type AnyChange, type Meta } from '../log/batch.js';
@@ -9,7 +9,7 @@ import { handOutBatch, handOutChanges, handOutEvent } from '../log/hand-out.js';
 import type { Log } from '../log/log.js';
 import type { Engine } from '../projections/tables/engine.js';
 import type { Retention } from '../projections/history/retention.js';
-import { ignoreRejection, isThenable } from '../platform/promises.js';
+import { ignoreRejection, isThenable } from '../platform/async/promises.js';
 import { TransactionHooks } from './transaction-hooks.js';
 import { changeOf } from './writes/row-change.js';
 import type { ChangedKeys } from './changed-keys.js';

@@ -1,5 +1,5 @@
 import { checkOptions, MemoirError, show } from '../platform/errors.js';
-import { stackFull } from '../platform/stack-guard.js';
+import { stackFull } from '../platform/runtime/stack-guard.js';
 import type { AnyEvent, Meta } from '../log/batch.js';
 import { INSPECT } from '../projections/views/summary.js';
 import type { Engine } from '../projections/tables/engine.js';

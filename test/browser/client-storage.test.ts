@@ -3,7 +3,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 
 import { commandOn } from '../../src/entries/commands.js';
 import { table } from '../../src/entries/index.js';
-import { answerTo, IndexedDb } from '../../src/platform/indexed-db.js';
+import { answerTo, IndexedDb } from '../../src/platform/browser/indexed-db.js';
 import { queryOn } from '../../src/entries/query.js';
 import { deskCommands, deskTables, query, servedDesk, watch, type Link } from '../support/servers/synced-desk.js';
 

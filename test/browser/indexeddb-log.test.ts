@@ -5,7 +5,7 @@ import { openStore, table } from '../../src/entries/index.js';
 import { indexedDbLog } from '../../src/entries/log-indexeddb.js';
 import { IndexedDbBlockStore } from '../../src/log/indexeddb/indexeddb-block-store.js';
 import type { LogContent } from '../../src/log/indexeddb/stored-blocks.js';
-import { answerTo, IndexedDb } from '../../src/platform/indexed-db.js';
+import { answerTo, IndexedDb } from '../../src/platform/browser/indexed-db.js';
 import { blockStoreContract, bytesOf } from '../support/logs/block-store-contract.js';
 import { sharedErasure } from '../support/sharing/shared-erasure.js';
 

@@ -2,7 +2,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { openStore, table } from '../../src/entries/index.js';
 import { indexedDbLog } from '../../src/entries/log-indexeddb.js';
-import { answerTo, IndexedDb } from '../../src/platform/indexed-db.js';
+import { answerTo, IndexedDb } from '../../src/platform/browser/indexed-db.js';
 import * as t from 'io-ts';
 
 interface Connection extends EventTarget {

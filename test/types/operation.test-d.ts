@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { describe, expectTypeOf, it } from 'vitest';
 
 import { openControlSocket } from '../../src/entries/control.js';
-import type { SyncStore } from '../../src/full-store/types/writable-store.js';
+import type { SyncStore } from '../../src/store/types/writable-store.js';
 import { openStore, table, undoStacks } from '../../src/entries/index.js';
 import type {
   Appended,

@@ -1,4 +1,4 @@
-import { generateShared } from '../../platform/generated-code.js';
+import { generateShared } from '../../platform/runtime/generated-code.js';
 import type { ByteWriter } from '../bytes/byte-writer.js';
 import type { RecordShape, Shape } from '../shapes/shape.js';
 import { TAG } from '../values/canonical-bytes.js';

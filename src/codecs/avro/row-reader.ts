@@ -1,4 +1,4 @@
-import { generateShared } from '../../platform/generated-code.js';
+import { generateShared } from '../../platform/runtime/generated-code.js';
 import { readBranch, type ByteReader } from '../bytes/byte-reader.js';
 import { ValueError } from '../bytes/value-error.js';
 import type { RowReader } from '../schema/byte-codec.js';

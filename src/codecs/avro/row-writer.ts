@@ -1,4 +1,4 @@
-import { generateShared } from '../../platform/generated-code.js';
+import { generateShared } from '../../platform/runtime/generated-code.js';
 import { SHORT, writeShort, type ByteWriter } from '../bytes/byte-writer.js';
 import type { RowCoder } from '../schema/byte-codec.js';
 import type { FieldShape, RecordShape, Shape } from '../shapes/shape.js';

@@ -1,5 +1,5 @@
 import { messageOf } from '../../platform/error-message.js';
-import { recognizeAcrossCopies } from '../../platform/copies.js';
+import { recognizeAcrossCopies } from '../../platform/runtime/copies.js';
 import { MemoirError, show, type ErrorCode } from '../../platform/errors.js';
 
 /**

@@ -1,5 +1,5 @@
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
-import { OwnDefinitions } from '../../platform/own-definitions.js';
+import { OwnDefinitions } from '../../platform/runtime/own-definitions.js';
 import { isCodec, isObject, type Codec } from '../values/codec.js';
 import { checkAliases, withFieldOptions } from '../schema/field-options.js';
 import { checkIndex, PRIMARY } from './check-index.js';

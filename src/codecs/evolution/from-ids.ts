@@ -1,5 +1,5 @@
 import { show } from '../../platform/errors.js';
-import { getOrInsert } from '../../platform/maps.js';
+import { getOrInsert } from '../../platform/collections/maps.js';
 import { ValueError } from '../bytes/value-error.js';
 import type { Row } from '../definitions/index-definition.js';
 import type { PlacedDefinition } from '../schema-history/placed-definition.js';

@@ -1,4 +1,4 @@
-import { groupBy } from '../../platform/maps.js';
+import { groupBy } from '../../platform/collections/maps.js';
 import { getOwn, isPlainObject } from '../values/plain-data.js';
 import { plainToJson } from '../values/plain-json.js';
 

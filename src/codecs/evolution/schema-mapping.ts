@@ -13,7 +13,7 @@ import {
 import type { RowSchema, StoreSchema, TableSchema } from '../schema/store-schema.js';
 import type { CurrentRowSchema, CurrentSchema, CurrentTableSchema } from './current-schema.js';
 import { isTimersTable, TIMERS_TABLE, withoutTimers } from '../schema/timers-schema.js';
-import { getOrInsert } from '../../platform/maps.js';
+import { getOrInsert } from '../../platform/collections/maps.js';
 
 /** By the current schema first: a stored one is shared by stores, and must not keep any of them alive. */
 const mappings = new WeakMap<CurrentSchema, WeakMap<StoreSchema, { version: number; mapping: SchemaMapping }>>();

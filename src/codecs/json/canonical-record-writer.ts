@@ -1,4 +1,4 @@
-import { generate, numbered } from '../../platform/generated-code.js';
+import { generate, numbered } from '../../platform/runtime/generated-code.js';
 import { SHORT, type ByteWriter } from '../bytes/byte-writer.js';
 import { codeOfBytes } from '../bytes/constant-bytes.js';
 import { TAG } from '../values/canonical-bytes.js';

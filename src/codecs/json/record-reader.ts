@@ -1,4 +1,4 @@
-import { generate, numbered } from '../../platform/generated-code.js';
+import { generate, numbered } from '../../platform/runtime/generated-code.js';
 import { ValueError } from '../bytes/value-error.js';
 import { get } from '../values/field-copier.js';
 import { getOwn, plainObjectClass, setOwn } from '../values/plain-data.js';

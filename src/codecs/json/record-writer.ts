@@ -1,4 +1,4 @@
-import { generate, numbered } from '../../platform/generated-code.js';
+import { generate, numbered } from '../../platform/runtime/generated-code.js';
 import type { ByteWriter } from '../bytes/byte-writer.js';
 import { codeOfBytes } from '../bytes/constant-bytes.js';
 import { codeOfField, get } from '../values/field-copier.js';

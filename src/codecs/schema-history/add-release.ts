@@ -4,8 +4,8 @@ import { dropNames } from './drop-names.js';
 import { defaultText, notesOf } from './field-notes.js';
 import { ReleaseRecorder, storedShape, type Definition, type Definitions } from './release-recorder.js';
 import { emptyHistory, type Release, type SchemaHistory, type SchemaRecord } from './schema-history.js';
-import { getOrInsert } from '../../platform/maps.js';
-import { TextCache } from '../../platform/text-cache.js';
+import { getOrInsert } from '../../platform/collections/maps.js';
+import { TextCache } from '../../platform/collections/text-cache.js';
 import { freezePlain } from '../values/plain-data.js';
 
 /** A history with a release in it. */

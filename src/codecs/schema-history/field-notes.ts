@@ -1,5 +1,5 @@
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
-import { getOrInsert } from '../../platform/maps.js';
+import { getOrInsert } from '../../platform/collections/maps.js';
 import type { FieldShape, Shape } from '../shapes/shape.js';
 import { matchesShape } from '../shapes/union-branch.js';
 import { copyPlain } from '../values/plain-data.js';

@@ -1,4 +1,4 @@
-import { getOrInsert } from '../../platform/maps.js';
+import { getOrInsert } from '../../platform/collections/maps.js';
 import { dereference, namedShapes, type NamedShapes } from '../shapes/named-shapes.js';
 import type { FieldShape, RecordShape, Shape } from '../shapes/shape.js';
 

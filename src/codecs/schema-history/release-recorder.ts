@@ -19,7 +19,7 @@ import {
   type SchemaHistory,
 } from './schema-history.js';
 import { withoutTimers } from '../schema/timers-schema.js';
-import { getOrInsert } from '../../platform/maps.js';
+import { getOrInsert } from '../../platform/collections/maps.js';
 
 export type Definition = (RowSchema | TableSchema) & { readonly aliases?: readonly string[] };
 

@@ -1,5 +1,5 @@
-import { getOrInsert } from '../../platform/maps.js';
-import { TextCache } from '../../platform/text-cache.js';
+import { getOrInsert } from '../../platform/collections/maps.js';
+import { TextCache } from '../../platform/collections/text-cache.js';
 import { shapeToJson } from '../shapes/shape-json.js';
 import type { Shape } from '../shapes/shape.js';
 import type { ByteCodec, RowCoder } from './byte-codec.js';

@@ -1,4 +1,4 @@
-import { generateShared } from '../../platform/generated-code.js';
+import { generateShared } from '../../platform/runtime/generated-code.js';
 import type { Shape } from './shape.js';
 
 /** Reads the memory of records. Returns a number without a meaning. */

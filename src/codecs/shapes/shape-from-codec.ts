@@ -1,5 +1,5 @@
 import { invalidDefinition as invalid } from '../../platform/errors.js';
-import { sharedWeakMap } from '../../platform/copies.js';
+import { sharedWeakMap } from '../../platform/runtime/copies.js';
 import { unwrapCodec, type UnwrappedCodec } from './unwrap-codec.js';
 import type { Codec } from '../values/codec.js';
 import { childPosition, enumShape, namedShape, enterUnnamed, type CodecPosition } from './shape-context.js';

@@ -1,5 +1,5 @@
 import type { EnumValue, FieldShape, Shape } from './shape.js';
-import { getOrInsert } from '../../platform/maps.js';
+import { getOrInsert } from '../../platform/collections/maps.js';
 
 const texts = new WeakMap<Shape, string>();
 

@@ -1,4 +1,4 @@
-import { sharedWeakMap } from '../../platform/copies.js';
+import { sharedWeakMap } from '../../platform/runtime/copies.js';
 import { isObject, tagged, type Codec } from '../values/codec.js';
 import { normalizerOf, type Normalize } from '../values/validate-and-copy.js';
 import { ARKTYPE_OPTIONS } from './arktype.js';

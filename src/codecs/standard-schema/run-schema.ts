@@ -1,5 +1,5 @@
 import { messageOf } from '../../platform/error-message.js';
-import { ignoreRejection, isThenable } from '../../platform/promises.js';
+import { ignoreRejection, isThenable } from '../../platform/async/promises.js';
 import { atPath, ValueError } from '../bytes/value-error.js';
 import { isObject } from '../values/codec.js';
 import { equalPlain } from '../values/equality.js';

@@ -1,4 +1,4 @@
-import { generate } from '../../platform/generated-code.js';
+import { generate } from '../../platform/runtime/generated-code.js';
 import { ByteWriter } from '../bytes/byte-writer.js';
 import { codeOfBytes } from '../bytes/constant-bytes.js';
 

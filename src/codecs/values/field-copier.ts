@@ -1,4 +1,4 @@
-import { generate, numbered } from '../../platform/generated-code.js';
+import { generate, numbered } from '../../platform/runtime/generated-code.js';
 import { atPath, ValueError } from '../bytes/value-error.js';
 import { getOwn, isInherited, plainObjectClass, setOwn } from './plain-data.js';
 import type { TraversalLimits } from './traversal-limits.js';

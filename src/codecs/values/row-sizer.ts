@@ -1,4 +1,4 @@
-import { generateShared } from '../../platform/generated-code.js';
+import { generateShared } from '../../platform/runtime/generated-code.js';
 import type { FieldShape, Shape } from '../shapes/shape.js';
 import { codeOfField, get } from './field-copier.js';
 import { getOwn, sizeOf } from './plain-data.js';

@@ -1,6 +1,6 @@
 import type { ErrorCode } from '../../platform/errors.js';
-import { isStackFull } from '../../platform/stack-guard.js';
-import { retainHiddenClass } from '../../platform/v8-hidden-classes.js';
+import { isStackFull } from '../../platform/runtime/stack-guard.js';
+import { retainHiddenClass } from '../../platform/runtime/v8-hidden-classes.js';
 import { ValueError } from '../bytes/value-error.js';
 
 /** Data nested deeper than this is assumed to be cyclic. */

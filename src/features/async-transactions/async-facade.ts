@@ -3,7 +3,7 @@ import type { AnyEvent } from '../../log/batch.js';
 import { INSPECT } from '../../projections/views/summary.js';
 import { tablesSummary, type UntypedTableReader } from '../../projections/views/table-reader.js';
 import type { TransactionStream } from '../events/stream-state/transaction-stream.js';
-import { TIMER_STATEMENTS, type TimerStatements } from '../../protocol/timer-statements.js';
+import { TIMER_STATEMENTS, type TimerStatements } from '../timers/timer-statements.js';
 
 /** What the body of `transactAsync` can use of its transaction. */
 export interface AsyncTransactionMembers {

@@ -1,5 +1,5 @@
 import { copyGraph } from '../../codecs/values/copy-graph.js';
-import type { Abort } from '../../platform/abort.js';
+import type { Abort } from '../../platform/async/abort.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import type { AnyTransactOptions } from '../../txn/transaction-runner.js';
 

@@ -1,12 +1,12 @@
 import type { ScannedStream } from '../../log/archive.js';
 import { MemoirError, show } from '../../platform/errors.js';
-import { slicedPacer } from '../../platform/pacer.js';
+import { slicedPacer } from '../../platform/scheduling/pacer.js';
 import { platform } from '../../platform/platform.js';
-import { TimeSlice } from '../../platform/time-slices.js';
+import { TimeSlice } from '../../platform/scheduling/time-slices.js';
 import { LogMoved } from '../../log/blocks/block.js';
 import type { Position } from '../../log/position.js';
 import type { ErasuresSince } from '../../log/erasures.js';
-import type { StoreWriter } from '../../store/store-writer.js';
+import type { StoreWriter } from '../../core/store-writer.js';
 import { seededRandom } from '../../txn/seeded-random.js';
 import type { PublicTransaction } from '../../txn/transaction.js';
 import type { PastStateParts } from '../past-states/past-states-feature.js';

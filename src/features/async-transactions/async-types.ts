@@ -1,4 +1,4 @@
-import type { Abort } from '../../platform/abort.js';
+import type { Abort } from '../../platform/async/abort.js';
 import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import type { Writers } from '../../projections/views/view-types.js';

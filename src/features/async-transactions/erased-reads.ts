@@ -1,5 +1,5 @@
 import { tablesOf, type ReadSet } from '../../projections/views/read-set.js';
-import type { StoreParts } from '../../store/store-parts.js';
+import type { StoreParts } from '../../core/store-parts.js';
 import { erasureConflict, lastErasure } from '../../txn/metadata/erases.js';
 import type { ReadConflict } from './read-conflict.js';
 

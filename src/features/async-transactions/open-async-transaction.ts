@@ -1,7 +1,7 @@
 import type { ScannedStream } from '../../log/archive.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
-import { ignoreRejection } from '../../platform/promises.js';
+import { ignoreRejection } from '../../platform/async/promises.js';
 import type { AnyEvent, Meta } from '../../log/batch.js';
 import { definitionsOf } from '../../projections/tables/engine-definitions.js';
 import { deleteRows } from '../../txn/writes/write-row.js';

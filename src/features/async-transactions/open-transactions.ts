@@ -1,9 +1,9 @@
 import type { Log } from '../../log/log.js';
 import type { Feed, Listener } from '../../log/memory/feed.js';
-import { onAbort, type Abort } from '../../platform/abort.js';
+import { onAbort, type Abort } from '../../platform/async/abort.js';
 import { MemoirError, show } from '../../platform/errors.js';
-import { getOrInsert } from '../../platform/maps.js';
-import { OffsetHeap } from '../../platform/offset-heap.js';
+import { getOrInsert } from '../../platform/collections/maps.js';
+import { OffsetHeap } from '../../platform/collections/offset-heap.js';
 import type { Retention, TransactionPin } from '../../projections/history/retention.js';
 import type { AsyncOptions } from './async-options.js';
 import type { OpenAsyncTransaction } from './open-async-transaction.js';

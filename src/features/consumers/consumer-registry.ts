@@ -3,8 +3,8 @@ import type { ConsumerPosition } from '../../log/byte-log.js';
 import type { Marker } from '../../log/streams/cursor.js';
 import type { AnyStreamOptions } from '../../log/streams/streams.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
-import type { StoreParts } from '../../store/store-parts.js';
-import { limitOrDefault } from '../../store/store-settings.js';
+import type { StoreParts } from '../../core/store-parts.js';
+import { limitOrDefault } from '../../core/store-settings.js';
 
 export type HoldLimit = Pick<ConsumerPosition, 'maxBytes' | 'maxAgeMs'>;
 

@@ -3,7 +3,7 @@ import type { Tables } from '../../codecs/definitions/table-types.js';
 import type { Batch, Change } from '../../log/batch.js';
 import type { ConsumerPosition } from '../../log/byte-log.js';
 import type { Marker } from '../../log/streams/cursor.js';
-import type { StreamOptions } from '../../store/stream-options.js';
+import type { StreamOptions } from '../../core/stream-options.js';
 import type { AnyCoalesced, Gap } from './backpressure.js';
 import type { Consumption } from './consumer.js';
 

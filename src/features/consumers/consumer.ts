@@ -1,4 +1,4 @@
-import { isThenable } from '../../platform/promises.js';
+import { isThenable } from '../../platform/async/promises.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { erasesOf } from '../../log/erasure-batch.js';
 import type { Cursor, Marker } from '../../log/streams/cursor.js';

@@ -2,7 +2,7 @@ import type { Feed } from '../../log/memory/feed.js';
 import type { OnError } from '../../log/streams/guarded-subscriber.js';
 import { STREAM_OPTIONS, type AnyStreamOptions, type Streams } from '../../log/streams/streams.js';
 import type { Subscribers } from '../../log/streams/subscribers.js';
-import { detached } from '../../platform/async-context.js';
+import { detached } from '../../platform/async/async-context.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import { createPending, type PendingBatches } from './backpressure.js';
 import { Consumer, type AnyHandler, type Consumption } from './consumer.js';

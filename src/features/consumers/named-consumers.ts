@@ -2,7 +2,7 @@ import type { AnyBatch } from '../../log/batch.js';
 import type { ConsumerPosition, PositionStore, ReadableLog } from '../../log/byte-log.js';
 import type { Marker } from '../../log/streams/cursor.js';
 import type { PositionTracker } from '../../log/streams/stream-iterator.js';
-import type { StoreParts } from '../../store/store-parts.js';
+import type { StoreParts } from '../../core/store-parts.js';
 import { explainPosition, noConsumerError } from './consumer-errors.js';
 import type { ConsumerRegistry, FollowRequest, HoldLimit } from './consumer-registry.js';
 import { NamedConsumer } from './named-consumer.js';

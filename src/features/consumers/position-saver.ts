@@ -1,7 +1,7 @@
 import type { ConsumerPosition, PositionStore } from '../../log/byte-log.js';
-import { Cancellation } from '../../platform/abort.js';
+import { Cancellation } from '../../platform/async/abort.js';
 import { platform } from '../../platform/platform.js';
-import { SerialQueue } from '../../platform/serial-queue.js';
+import { SerialQueue } from '../../platform/async/serial-queue.js';
 
 /** The longest time for which a changed position is not written, in ms. */
 const SAVE_MS = 1000;

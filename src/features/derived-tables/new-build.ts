@@ -5,7 +5,7 @@ import { Engine } from '../../projections/tables/engine.js';
 import { StandaloneProjection } from './build/standalone-projection.js';
 import { OnlineBuild, type OnlineBuildPlan } from './build/online-build.js';
 import { loadLastFolded } from './last-folded.js';
-import type { StoreWriter } from '../../store/store-writer.js';
+import type { StoreWriter } from '../../core/store-writer.js';
 import type { ProjectionParts } from './projections-feature.js';
 
 /**

@@ -1,10 +1,10 @@
 import type { Tables } from '../../codecs/definitions/table-types.js';
-import type { Abort } from '../../platform/abort.js';
+import type { Abort } from '../../platform/async/abort.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
-import { ignoreRejection, isThenable } from '../../platform/promises.js';
+import { ignoreRejection, isThenable } from '../../platform/async/promises.js';
 import type { AnyBatch, AnyChange } from '../../log/batch.js';
 import { handOutChanges } from '../../log/hand-out.js';
-import { SLICE_MS } from '../../platform/time-slices.js';
+import { SLICE_MS } from '../../platform/scheduling/time-slices.js';
 import { definitionsOf } from '../../projections/tables/engine-definitions.js';
 import {
   checkIndexes,
@@ -19,7 +19,7 @@ import { withReplaced, replaceTables } from './build/table-replacement.js';
 import { DependencyRecord, type DependencyChange } from './build/dependency-record.js';
 import { refuseOutdated } from './build/projection-versions.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
-import type { StoreWriter } from '../../store/store-writer.js';
+import type { StoreWriter } from '../../core/store-writer.js';
 import type { ProjectionParts } from './projections-feature.js';
 import type { RebuildOptions, Rebuilt } from './rebuild-types.js';
 import { canBuild, emptyState, newBuild, type Pace } from './new-build.js';

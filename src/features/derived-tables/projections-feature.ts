@@ -1,5 +1,5 @@
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
-import { isCount } from '../../store/store-settings.js';
+import { isCount } from '../../core/store-settings.js';
 import type { EventSettings } from '../events/events-feature.js';
 import type { PastStateParts } from '../past-states/past-states-feature.js';
 import { IncompleteStates } from './build/incomplete-states.js';

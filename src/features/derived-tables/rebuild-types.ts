@@ -1,6 +1,6 @@
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import type { Change } from '../../log/batch.js';
-import type { Abort } from '../../platform/abort.js';
+import type { Abort } from '../../platform/async/abort.js';
 import type { Projection } from './definition/projection-types.js';
 
 /** Options of `rebuild`. */

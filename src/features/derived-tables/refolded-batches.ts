@@ -3,7 +3,7 @@ import { NO_EVENTS } from '../../log/format/batch-coder.js';
 import type { ProjectionDefinition } from './definition/projection.js';
 import { foldError } from './build/fold-retry.js';
 import { tablesForFollower, type StandaloneProjection } from './build/standalone-projection.js';
-import type { StoreWriter } from '../../store/store-writer.js';
+import type { StoreWriter } from '../../core/store-writer.js';
 import { emptyState } from './new-build.js';
 import type { ProjectionParts } from './projections-feature.js';
 import { withoutRecording } from '../../log/command-record.js';

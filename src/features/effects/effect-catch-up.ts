@@ -1,9 +1,9 @@
 import type { AnyBatch } from '../../log/batch.js';
-import { detached } from '../../platform/async-context.js';
+import { detached } from '../../platform/async/async-context.js';
 import { MemoirError } from '../../platform/errors.js';
-import { slicedPacer } from '../../platform/pacer.js';
+import { slicedPacer } from '../../platform/scheduling/pacer.js';
 import { platform } from '../../platform/platform.js';
-import { runSteps, type Steps } from '../../platform/steps.js';
+import { runSteps, type Steps } from '../../platform/async/steps.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { EffectDefinition } from './effect.js';
 import type { EffectParts } from './effects-feature.js';

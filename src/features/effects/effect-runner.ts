@@ -1,9 +1,9 @@
 import { cloneData } from '../../codecs/values/plain-data.js';
-import { detached } from '../../platform/async-context.js';
+import { detached } from '../../platform/async/async-context.js';
 import { messageOf } from '../../platform/error-message.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
-import { refusePromise } from '../../platform/promises.js';
+import { refusePromise } from '../../platform/async/promises.js';
 import type { AnyEvent } from '../../log/batch.js';
 import type { EffectDefinition } from './effect.js';
 import { storedEvent } from '../events/stored-event.js';

@@ -1,5 +1,5 @@
 import { invalidDefinition as invalid, refuseUnknownOptions, show } from '../../platform/errors.js';
-import { OwnDefinitions } from '../../platform/own-definitions.js';
+import { OwnDefinitions } from '../../platform/runtime/own-definitions.js';
 import { TIMER_MS_MAX } from '../../platform/platform.js';
 import { isObject } from '../../codecs/values/codec.js';
 import type { Events } from '../../codecs/definitions/event-types.js';

@@ -1,5 +1,5 @@
 import type { Erasures } from '../../log/erasures.js';
-import type { StoreParts } from '../../store/store-parts.js';
+import type { StoreParts } from '../../core/store-parts.js';
 import { markMissedEvents, type EffectReleases, type NewerEffects } from './missed-events.js';
 import { OutboxReader } from './outbox-reader.js';
 import type { Outbox } from './outbox.js';

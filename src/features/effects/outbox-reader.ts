@@ -2,7 +2,7 @@ import type { AnyBatch } from '../../log/batch.js';
 import type { Feed, Listener } from '../../log/memory/feed.js';
 import { isSameLog } from '../../log/lineage.js';
 import type { Log } from '../../log/log.js';
-import { getOrInsert } from '../../platform/maps.js';
+import { getOrInsert } from '../../platform/collections/maps.js';
 import type { UntypedTableReader } from '../../projections/views/table-reader.js';
 import type { ViewFactory } from '../../projections/views/view-factory.js';
 import type { NewerEffects } from './missed-events.js';

@@ -1,6 +1,6 @@
 import type { OpenTransaction } from '../../txn/transaction.js';
 import { changeOf } from '../../txn/writes/row-change.js';
-import type { StoreWriter } from '../../store/store-writer.js';
+import type { StoreWriter } from '../../core/store-writer.js';
 import type { EffectParts } from './effects-feature.js';
 
 /** Commits changes of the outbox, which transactions of users cannot write. */

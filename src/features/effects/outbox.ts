@@ -1,4 +1,4 @@
-import { getOrInsert } from '../../platform/maps.js';
+import { getOrInsert } from '../../platform/collections/maps.js';
 import type { EventDefinition } from '../events/event.js';
 import type { AnyBatch, AnyChange, AnyEvent } from '../../log/batch.js';
 import { isCopiedLog, isSameLog } from '../../log/lineage.js';

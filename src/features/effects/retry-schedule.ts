@@ -1,4 +1,4 @@
-import { binarySearch } from '../../platform/binary-search.js';
+import { binarySearch } from '../../platform/collections/binary-search.js';
 import { platform } from '../../platform/platform.js';
 import type { QueuedDelivery } from './delivery-queue.js';
 

@@ -2,7 +2,7 @@ import type { Observable } from 'rxjs';
 
 import type { BlockLog } from '../../log/blocks/block-log.js';
 import type { SharedLogPlan } from '../../log/blocks/shared-log.js';
-import type { StoreWriter } from '../../store/store-writer.js';
+import type { StoreWriter } from '../../core/store-writer.js';
 import type { EffectParts } from './effects-feature.js';
 import { OutboxProcessor } from './outbox-processor.js';
 import { OutboxWriter } from './outbox-writer.js';

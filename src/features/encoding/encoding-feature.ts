@@ -18,8 +18,8 @@ import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { definitionsOf } from '../../projections/tables/engine-definitions.js';
 import type { Engine } from '../../projections/tables/engine.js';
-import type { StoreParts } from '../../store/store-parts.js';
-import type { StoreSettings } from '../../store/store-settings.js';
+import type { StoreParts } from '../../core/store-parts.js';
+import type { StoreSettings } from '../../core/store-settings.js';
 import { BackgroundEncoder } from './background-encoder.js';
 import type { EncodedLog } from './encoded-log.js';
 import type { SegmentCodec } from './encoded-segment.js';
@@ -33,7 +33,7 @@ import { emptyHistory, type SchemaRecord } from '../../codecs/schema-history/sch
 import { tableHistory } from '../../codecs/schema-history/table-history.js';
 import { TIMERS_SEQUENCE, withoutTimers } from '../../codecs/schema/timers-schema.js';
 import type { AnyBatch } from '../../log/batch.js';
-import { getOrInsert } from '../../platform/maps.js';
+import { getOrInsert } from '../../platform/collections/maps.js';
 
 /** How rows become bytes, and how rows of other definitions are read. */
 export interface EncodingSettings extends StoreDefinitions {

@@ -1,5 +1,5 @@
 import type { Log } from '../../log/log.js';
-import { getOrInsert } from '../../platform/maps.js';
+import { getOrInsert } from '../../platform/collections/maps.js';
 
 /** So many batches with jumps are recorded between two trims. */
 const TRIM_EVERY = 1024;

@@ -8,7 +8,7 @@ import type { AnyBatch } from '../../log/batch.js';
 import type { LogEntry, ReadableLog, WrittenSchema } from '../../log/byte-log.js';
 import { BatchDecoder, type UnknownDataSink } from '../../log/format/batch-coder.js';
 import { platform } from '../../platform/platform.js';
-import type { Scheduler } from '../../platform/time-slices.js';
+import type { Scheduler } from '../../platform/scheduling/time-slices.js';
 import { EncodedBatch } from './encoded-batch.js';
 import type { EncodingParts } from './encoding-feature.js';
 import { codecOf, schemaInNotes } from '../../log/format/schema-notes.js';

@@ -1,7 +1,7 @@
 import type { Erasures } from '../../log/erasures.js';
 import { MemoirError } from '../../platform/errors.js';
 import { tablesOf } from '../../projections/views/read-set.js';
-import type { StoreParts } from '../../store/store-parts.js';
+import type { StoreParts } from '../../core/store-parts.js';
 import { erasureConflict } from '../../txn/metadata/erases.js';
 import type { ExpiryParts } from '../expiry/expiry-feature.js';
 import type { ProjectionParts } from '../derived-tables/projections-feature.js';

@@ -1,7 +1,7 @@
 import type { FieldNotes, Input, NestedNotes } from '../../codecs/definitions/table-types.js';
 import type { EventSchema } from '../../codecs/evolution/current-schema.js';
 import { invalidDefinition as invalid, MemoirError, refuseUnknownOptions, show } from '../../platform/errors.js';
-import { OwnDefinitions } from '../../platform/own-definitions.js';
+import { OwnDefinitions } from '../../platform/runtime/own-definitions.js';
 import { isCodec, isObject, type Codec, type TypeOf } from '../../codecs/values/codec.js';
 import { copyGraph } from '../../codecs/values/copy-graph.js';
 import { toMemoirError } from '../../codecs/bytes/value-error.js';

@@ -2,9 +2,9 @@
 // and run it again.
 
 import type { ScannedStream } from '../../log/archive.js';
-import type { Abort } from '../../platform/abort.js';
-import type { Pacer } from '../../platform/pacer.js';
-import type { Steps } from '../../platform/steps.js';
+import type { Abort } from '../../platform/async/abort.js';
+import type { Pacer } from '../../platform/scheduling/pacer.js';
+import type { Steps } from '../../platform/async/steps.js';
 import { PublicTransaction } from '../../txn/transaction.js';
 import { SlicedRead } from '../past-states/sliced-read.js';
 import type { EventParts } from './events-feature.js';

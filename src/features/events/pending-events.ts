@@ -1,5 +1,5 @@
 import type { AnyStreamEvent } from '../../log/event-stream-types.js';
-import { getOrInsert } from '../../platform/maps.js';
+import { getOrInsert } from '../../platform/collections/maps.js';
 import { streamEvent } from './event-stream.js';
 import type { Committer } from '../../txn/commit/committer.js';
 

@@ -1,6 +1,6 @@
 import type { Events } from '../../codecs/definitions/event-types.js';
 import type { EventStream } from '../../log/event-stream-types.js';
-import { unlessAborted, type Abort } from '../../platform/abort.js';
+import { unlessAborted, type Abort } from '../../platform/async/abort.js';
 import type { ReadOptions } from '../past-states/past-types.js';
 import { readAbortedError, SlicedRead } from '../past-states/sliced-read.js';
 import { checkStream } from './emitted-events.js';

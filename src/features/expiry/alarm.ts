@@ -1,9 +1,9 @@
 import type { Listener } from '../../log/memory/feed.js';
 import { platform } from '../../platform/platform.js';
-import { isThenable } from '../../platform/promises.js';
+import { isThenable } from '../../platform/async/promises.js';
 import { seededRandom } from '../../txn/seeded-random.js';
-import type { StoreWriter } from '../../store/store-writer.js';
-import type { StoreParts } from '../../store/store-parts.js';
+import type { StoreWriter } from '../../core/store-writer.js';
+import type { StoreParts } from '../../core/store-parts.js';
 
 /** Writes that a store makes when their time has come. */
 export interface DueWork {

@@ -1,7 +1,7 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { TableDefinition } from '../../codecs/definitions/table.js';
 import { compareStrings } from '../../codecs/keys/key.js';
-import { isStackFull } from '../../platform/stack-guard.js';
+import { isStackFull } from '../../platform/runtime/stack-guard.js';
 import type { Engine } from '../../projections/tables/engine.js';
 import type { Committer } from '../../txn/commit/committer.js';
 import { NO_OPTIONS, type AnyBody, type TransactionRunner } from '../../txn/transaction-runner.js';

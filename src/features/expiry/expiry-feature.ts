@@ -1,9 +1,9 @@
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
-import type { StoreParts } from '../../store/store-parts.js';
-import { limitOrDefault } from '../../store/store-settings.js';
+import type { StoreParts } from '../../core/store-parts.js';
+import { limitOrDefault } from '../../core/store-settings.js';
 import { Expirer, type ExpirerParts } from './expirer.js';
-import type { StoreWriter } from '../../store/store-writer.js';
+import type { StoreWriter } from '../../core/store-writer.js';
 import { Alarm } from './alarm.js';
 
 export type ExpirySettings = Pick<ExpirerParts, 'expiry' | 'clockJumpMax'>;

@@ -2,7 +2,7 @@ import type { Row } from '../../codecs/definitions/index-definition.js';
 import { equalRows, keepUnknownFields } from '../../codecs/values/unknown-fields.js';
 import { tupleOf, type AnyBatch, type AnyChange } from '../../log/batch.js';
 import { rowId } from '../../log/streams/net-changes.js';
-import { getOrInsert } from '../../platform/maps.js';
+import { getOrInsert } from '../../platform/collections/maps.js';
 import type { Engine } from '../../projections/tables/engine.js';
 import { referencedKey, type References, type TableReference } from '../references/references.js';
 import type { TableState } from '../../projections/tables/table-state.js';

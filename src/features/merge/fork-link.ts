@@ -1,6 +1,6 @@
 import type { BatchReader } from '../../log/archive.js';
-import type { Abort } from '../../platform/abort.js';
-import type { Pacer } from '../../platform/pacer.js';
+import type { Abort } from '../../platform/async/abort.js';
+import type { Pacer } from '../../platform/scheduling/pacer.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
 import type { ReplayWarning } from './merge-types.js';
 

@@ -1,8 +1,8 @@
 import { isPlainObject } from '../../codecs/values/plain-data.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { MemoirError } from '../../platform/errors.js';
-import type { Pacer } from '../../platform/pacer.js';
-import type { Steps } from '../../platform/steps.js';
+import type { Pacer } from '../../platform/scheduling/pacer.js';
+import type { Steps } from '../../platform/async/steps.js';
 import type { ForkLink } from './fork-link.js';
 import type { ReplayWarning } from './merge-types.js';
 

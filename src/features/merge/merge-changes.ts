@@ -1,7 +1,7 @@
 import { equalRows } from '../../codecs/values/unknown-fields.js';
 import type { AnyChange } from '../../log/batch.js';
 import { rowId } from '../../log/streams/net-changes.js';
-import { getOrInsert } from '../../platform/maps.js';
+import { getOrInsert } from '../../platform/collections/maps.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { AnyResolve, FoundConflicts } from './conflicts.js';
 import { isExpired } from './expired-changes.js';

@@ -1,10 +1,10 @@
 import { TIMERS_TABLE } from '../../codecs/schema/timers-schema.js';
 import { isPlainObject } from '../../codecs/values/plain-data.js';
 import type { Position } from '../../log/position.js';
-import type { Abort } from '../../platform/abort.js';
+import type { Abort } from '../../platform/async/abort.js';
 import { checkOptions, MemoirError } from '../../platform/errors.js';
-import { SESSION_TABLES } from '../../protocol/session-table-names.js';
-import type { StoreWriter } from '../../store/store-writer.js';
+import { SESSION_TABLES } from '../sessions/session-table-names.js';
+import type { StoreWriter } from '../../core/store-writer.js';
 import { RESERVED_PREFIX } from '../../txn/metadata/reserved-sequences.js';
 import { PublicTransaction, type OpenTransaction } from '../../txn/transaction.js';
 import type { EventParts } from '../events/events-feature.js';

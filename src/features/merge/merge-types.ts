@@ -3,7 +3,7 @@ import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { KeyOf, RowOf, Tables } from '../../codecs/definitions/table-types.js';
 import type { Change } from '../../log/batch.js';
 import type { Position } from '../../log/position.js';
-import type { Abort } from '../../platform/abort.js';
+import type { Abort } from '../../platform/async/abort.js';
 import type { MemoirError } from '../../platform/errors.js';
 import type { Appended, Repeated, TransactOptions } from '../../txn/transaction-types.js';
 

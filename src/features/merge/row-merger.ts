@@ -3,7 +3,7 @@ import { compareKeys, type Key } from '../../codecs/keys/key.js';
 import { cloneData, isPlainObject } from '../../codecs/values/plain-data.js';
 import { equalRows, keepUnknownFields } from '../../codecs/values/unknown-fields.js';
 import { MemoirError, show } from '../../platform/errors.js';
-import { ignoreRejection, isThenable } from '../../platform/promises.js';
+import { ignoreRejection, isThenable } from '../../platform/async/promises.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import { timerTableIn } from '../timers/timer-table.js';

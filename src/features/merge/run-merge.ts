@@ -1,7 +1,7 @@
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import { MemoirError, show } from '../../platform/errors.js';
-import type { StoreWriter } from '../../store/store-writer.js';
-import { dryRun } from '../../store/writes.js';
+import type { StoreWriter } from '../../core/store-writer.js';
+import { dryRun } from '../../core/writes.js';
 import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
 import type { DryRun } from '../../txn/transaction-types.js';
 import { PublicTransaction, type OpenTransaction } from '../../txn/transaction.js';

@@ -7,8 +7,8 @@ import { decodeSnapshot, readSnapshotHeader, type SnapshotSink } from '../../log
 import type { SnapshotLayout } from '../../log/format/snapshot-layout.js';
 import type { Log } from '../../log/log.js';
 import type { Listener } from '../../log/memory/feed.js';
-import { detached } from '../../platform/async-context.js';
-import type { Scheduler } from '../../platform/time-slices.js';
+import { detached } from '../../platform/async/async-context.js';
+import type { Scheduler } from '../../platform/scheduling/time-slices.js';
 import { PinnedView } from '../../projections/views/view.js';
 import { Snapshot } from '../snapshots/snapshot.js';
 import { UnknownTables } from '../encoding/unknown-tables.js';

@@ -1,13 +1,13 @@
 import type { AnyBatch } from '../../log/batch.js';
 import { lineageChangedError } from '../../log/position.js';
-import { slicedPacer } from '../../platform/pacer.js';
+import { slicedPacer } from '../../platform/scheduling/pacer.js';
 import { platform } from '../../platform/platform.js';
-import { runSteps, settled } from '../../platform/steps.js';
+import { runSteps, settled } from '../../platform/async/steps.js';
 import { applyBatch } from '../../projections/tables/apply-batch.js';
 import { trackDuplicates } from '../../projections/tables/duplicate-keys.js';
 import { definitionsOf } from '../../projections/tables/engine-definitions.js';
 import { Engine } from '../../projections/tables/engine.js';
-import type { StoreWriter } from '../../store/store-writer.js';
+import type { StoreWriter } from '../../core/store-writer.js';
 import { firstWhere, search, type AnyFirstState, type Condition, type SearchedPast } from './first-where.js';
 import type { PastStateParts } from './past-states-feature.js';
 import { SlicedRead } from './sliced-read.js';

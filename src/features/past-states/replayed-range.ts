@@ -1,6 +1,6 @@
 import type { BatchReader } from '../../log/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
-import type { Steps } from '../../platform/steps.js';
+import type { Steps } from '../../platform/async/steps.js';
 import type { TableIndex } from '../../projections/indexes/table-index.js';
 import type { PinnedState } from '../../projections/views/view.js';
 import type { Engine } from '../../projections/tables/engine.js';

@@ -1,10 +1,10 @@
 import { isCompacted, lineageChangedError } from '../../log/position.js';
-import type { Abort } from '../../platform/abort.js';
+import type { Abort } from '../../platform/async/abort.js';
 import { MemoirError, show } from '../../platform/errors.js';
-import { slicedPacer, type Pacer } from '../../platform/pacer.js';
+import { slicedPacer, type Pacer } from '../../platform/scheduling/pacer.js';
 import { platform } from '../../platform/platform.js';
-import { runSteps, type Steps } from '../../platform/steps.js';
-import type { StoreParts } from '../../store/store-parts.js';
+import { runSteps, type Steps } from '../../platform/async/steps.js';
+import type { StoreParts } from '../../core/store-parts.js';
 
 /** Ends an attempt whose batches have been replaced by the same ones without erased values. */
 class Outdated extends Error {}

@@ -1,7 +1,7 @@
 import type { BatchReader } from '../../log/archive.js';
 import type { RetainedLog } from '../../log/retained-log.js';
-import type { Pacer } from '../../platform/pacer.js';
-import type { Steps } from '../../platform/steps.js';
+import type { Pacer } from '../../platform/scheduling/pacer.js';
+import type { Steps } from '../../platform/async/steps.js';
 import type { PinnedState } from '../../projections/views/view.js';
 import type { ReplayedRange } from './replayed-range.js';
 import type { Retention } from '../../projections/history/retention.js';

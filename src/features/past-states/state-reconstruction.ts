@@ -1,8 +1,8 @@
 import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import type { Feed, Listener } from '../../log/memory/feed.js';
 import { MemoirError } from '../../platform/errors.js';
-import { SYNC, type Pacer } from '../../platform/pacer.js';
-import { runStepsNow, type Steps } from '../../platform/steps.js';
+import { SYNC, type Pacer } from '../../platform/scheduling/pacer.js';
+import { runStepsNow, type Steps } from '../../platform/async/steps.js';
 import { readableAt, type IndexRegistry } from '../../projections/indexes/index-registry.js';
 import type { TableIndex } from '../../projections/indexes/table-index.js';
 import type { PinnedState } from '../../projections/views/view.js';

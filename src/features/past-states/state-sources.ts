@@ -1,8 +1,8 @@
 import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import type { RetainedLog } from '../../log/retained-log.js';
-import type { Pacer } from '../../platform/pacer.js';
-import type { Steps } from '../../platform/steps.js';
+import type { Pacer } from '../../platform/scheduling/pacer.js';
+import type { Steps } from '../../platform/async/steps.js';
 import { definitionsOf, type EngineDefinitions } from '../../projections/tables/engine-definitions.js';
 import { copyRowsInSteps, LoadedState } from '../snapshots/snapshot-loader.js';
 import type { Engine } from '../../projections/tables/engine.js';

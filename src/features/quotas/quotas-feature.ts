@@ -1,6 +1,6 @@
 import type { Quota } from '../../codecs/definitions/table-types.js';
-import type { StoreParts } from '../../store/store-parts.js';
-import { checkQuota } from './check-quota.js';
+import type { StoreParts } from '../../core/store-parts.js';
+import { checkQuota } from '../../codecs/definitions/check-quota.js';
 import { Quotas } from './quotas.js';
 
 export interface QuotaSettings {

@@ -3,7 +3,7 @@ import { shapeOf } from '../../codecs/shapes/shape-from-codec.js';
 import type { Shape } from '../../codecs/shapes/shape.js';
 import { copyPlain, setOwn, sizeOf } from '../../codecs/values/plain-data.js';
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
-import type { User } from '../../protocol/caller.js';
+import type { User } from '../sessions/caller.js';
 import { personalRules, type PersonalRule } from '../events/personal-fields.js';
 import { checkPath, deletePath, omittedPaths, type FieldPath } from './omitted-fields.js';
 import { hasFreeOrder, propertyOrder } from './property-order.js';

@@ -1,8 +1,8 @@
 import { cloneData } from '../../codecs/values/plain-data.js';
 import type { Meta } from '../../log/batch.js';
-import type { User } from '../../protocol/caller.js';
-import type { Refusal } from '../../protocol/commands.js';
-import { COMMAND_IDS, OUTCOMES } from '../../protocol/session-table-names.js';
+import type { User } from '../sessions/caller.js';
+import type { Refusal } from '../../web/protocol/commands.js';
+import { COMMAND_IDS, OUTCOMES } from '../sessions/session-table-names.js';
 import { inOrder } from './property-order.js';
 import { checksumOf, storedRecordOf, type CommandRun, type IncompleteReason } from './stored-record.js';
 

@@ -1,5 +1,5 @@
 import { recordBytes } from '../../log/command-record.js';
-import type { StoreParts } from '../../store/store-parts.js';
+import type { StoreParts } from '../../core/store-parts.js';
 import type { PublicTransaction } from '../../txn/transaction.js';
 import type { CommandRun } from './stored-record.js';
 

@@ -1,7 +1,7 @@
 import { isPlainObject } from '../../codecs/values/plain-data.js';
 import type { Meta } from '../../log/batch.js';
 import { RECORDING } from '../../log/command-record.js';
-import type { User } from '../../protocol/caller.js';
+import type { User } from '../sessions/caller.js';
 
 /**
  * Why a recorded command cannot run again. `omitted`: the option `omit` has left a value out. `unread`: the server

@@ -1,5 +1,5 @@
 import { copyPlain, isPlainObject } from '../../codecs/values/plain-data.js';
-import type { User } from '../../protocol/caller.js';
+import type { User } from '../sessions/caller.js';
 import type { PersonalRule } from '../events/personal-fields.js';
 import type { StoredRule } from './stored-record.js';
 

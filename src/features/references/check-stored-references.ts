@@ -1,6 +1,6 @@
 import { MemoirError, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
-import { inSlices, SLICE_MS } from '../../platform/time-slices.js';
+import { inSlices, SLICE_MS } from '../../platform/scheduling/time-slices.js';
 import { compareKeys, type Key } from '../../codecs/keys/key.js';
 import type { Engine } from '../../projections/tables/engine.js';
 import { missingKey, type References, type TableReference } from './references.js';

@@ -1,4 +1,4 @@
-import type { StoreParts } from '../../store/store-parts.js';
+import type { StoreParts } from '../../core/store-parts.js';
 import { checkWrittenRow, deferredError } from './check-references.js';
 import { deleteReferrers } from './delete-referrers.js';
 import type { TableLinker } from './link-table.js';

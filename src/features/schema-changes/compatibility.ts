@@ -1,4 +1,4 @@
-import { tableDefinitions } from '../../store/store-settings.js';
+import { tableDefinitions } from '../../core/store-settings.js';
 import { eventDefinitionsOf } from '../events/event.js';
 import type { Events } from '../../codecs/definitions/event-types.js';
 import { currentSchema, type Migrate, type CurrentSchema } from '../../codecs/evolution/current-schema.js';

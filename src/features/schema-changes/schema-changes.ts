@@ -3,7 +3,7 @@ import { checkTableName } from '../../codecs/definitions/check-table-name.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { Table } from '../../codecs/definitions/table-types.js';
 import { compileAddedIndex } from '../../codecs/definitions/table.js';
-import type { Abort } from '../../platform/abort.js';
+import type { Abort } from '../../platform/async/abort.js';
 import { checkOptions, invalidDefinition, MemoirError, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { createIndex } from '../../projections/tables/create-index.js';

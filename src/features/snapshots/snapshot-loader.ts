@@ -15,7 +15,7 @@ import {
   type DuplicateKey,
 } from '../../projections/tables/duplicate-keys.js';
 import type { Engine } from '../../projections/tables/engine.js';
-import { inSlices, type Scheduler } from '../../platform/time-slices.js';
+import { inSlices, type Scheduler } from '../../platform/scheduling/time-slices.js';
 import type { SnapshotSink, SnapshotMetadata } from '../../log/format/snapshot-decoder.js';
 import type { SnapshotLayout } from '../../log/format/snapshot-layout.js';
 import { Snapshot } from './snapshot.js';

@@ -4,7 +4,7 @@ import { INSPECT, sizesOf, summary } from '../../projections/views/summary.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
 import { encodeSnapshot, type SnapshotState } from './snapshot-encoder.js';
 import type { SnapshotLayout } from '../../log/format/snapshot-layout.js';
-import { inSlices, SLICE_MS, type Scheduler } from '../../platform/time-slices.js';
+import { inSlices, SLICE_MS, type Scheduler } from '../../platform/scheduling/time-slices.js';
 import type { PinnedView } from '../../projections/views/view.js';
 
 /** Options of a snapshot's `toBytes` and `chunks`. */

@@ -9,7 +9,7 @@ import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import { decodeSnapshot, readSnapshotHeader } from '../../log/format/snapshot-decoder.js';
 import type { SnapshotFile, SnapshotSink } from '../../log/format/snapshot-decoder.js';
 import { verifySnapshotBytes, type VerifyingSink } from '../../log/format/snapshot-verifier.js';
-import { inSlices, type Scheduler } from '../../platform/time-slices.js';
+import { inSlices, type Scheduler } from '../../platform/scheduling/time-slices.js';
 import { sliceMsOf, type SnapshotOptions } from './snapshot.js';
 
 /** Options of `readSnapshot`. */

@@ -1,6 +1,6 @@
 import { compactedError, inFutureError, offsetOf, type Position } from '../../log/position.js';
 import { MemoirError } from '../../platform/errors.js';
-import type { StoreParts } from '../../store/store-parts.js';
+import type { StoreParts } from '../../core/store-parts.js';
 import type { StateHashHistory } from './state-hash-history.js';
 
 /** Implements `stateHash`. */

@@ -1,6 +1,6 @@
 import { tableLabel, StateHash } from '../../codecs/values/state-hash.js';
 import type { Engine } from '../../projections/tables/engine.js';
-import { inSlices, SLICE_MS, type Scheduler } from '../../platform/time-slices.js';
+import { inSlices, SLICE_MS, type Scheduler } from '../../platform/scheduling/time-slices.js';
 
 /** Hashes all rows in slices, if `wanted`. The rows must not change meanwhile. */
 export async function hashRows(engine: Engine, wanted: boolean, scheduler: Scheduler): Promise<StateHash | undefined> {

@@ -1,7 +1,7 @@
 import type { IndexesOf, Tables } from '../../codecs/definitions/table-types.js';
 import type { Log } from '../../log/log.js';
 import type { RetainedLog } from '../../log/retained-log.js';
-import type { DurationStats } from '../../platform/duration-histogram.js';
+import type { DurationStats } from '../../platform/collections/duration-histogram.js';
 import type { Subscriber, Subscribers } from '../../log/streams/subscribers.js';
 import type { Quotas, QuotaStats } from '../quotas/quotas.js';
 import type { LiveQueries } from '../../projections/views/live/live-queries.js';

@@ -1,5 +1,5 @@
 import { LogMoved } from '../../log/blocks/block.js';
-import { DurationHistogram } from '../../platform/duration-histogram.js';
+import { DurationHistogram } from '../../platform/collections/duration-histogram.js';
 import { MemoirError } from '../../platform/errors.js';
 
 /** How long transactions take, and why some were refused. */

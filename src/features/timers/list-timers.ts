@@ -1,4 +1,4 @@
-import { TIMER_ROWS } from '../../protocol/timer-statements.js';
+import { TIMER_ROWS } from './timer-statements.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import type { UntypedTableReader } from '../../projections/views/table-reader.js';
 import { checkTimerKey } from './check-schedule.js';

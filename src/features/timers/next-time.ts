@@ -1,5 +1,5 @@
 import { MemoirError, show } from '../../platform/errors.js';
-import { ignoreRejection, isThenable } from '../../platform/promises.js';
+import { ignoreRejection, isThenable } from '../../platform/async/promises.js';
 import { toTime } from './check-schedule.js';
 import { timerOf, type TimerRow } from './timer-row.js';
 import type { NextTime } from './timer-types.js';

@@ -1,7 +1,7 @@
 import type { Events } from '../../codecs/definitions/event-types.js';
 import type { WrittenOf } from '../../codecs/standard-schema/standard-types.js';
 import { MemoirError } from '../../platform/errors.js';
-import { TIMER_STATEMENTS, type TimerStatements } from '../../protocol/timer-statements.js';
+import { TIMER_STATEMENTS, type TimerStatements } from './timer-statements.js';
 import type { Emitter } from '../../txn/transaction-types.js';
 import type { ScheduleOptions } from './timer-types.js';
 

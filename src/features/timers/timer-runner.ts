@@ -8,8 +8,8 @@
 
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
-import { isThenable } from '../../platform/promises.js';
-import type { StoreWriter } from '../../store/store-writer.js';
+import { isThenable } from '../../platform/async/promises.js';
+import type { StoreWriter } from '../../core/store-writer.js';
 import { PublicTransaction } from '../../txn/transaction.js';
 import { Alarm, type DueWork } from '../expiry/alarm.js';
 import { ExpiryClock } from '../expiry/expiry-clock.js';

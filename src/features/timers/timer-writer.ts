@@ -2,7 +2,7 @@ import { TIMERS_SEQUENCE, TIMERS_TABLE } from '../../codecs/schema/timers-schema
 import { sizeOf } from '../../codecs/values/plain-data.js';
 import { unknownFieldsOf } from '../../codecs/values/unknown-fields.js';
 import { MemoirError, show } from '../../platform/errors.js';
-import { TIMER_STATEMENTS, type TimerStatements } from '../../protocol/timer-statements.js';
+import { TIMER_STATEMENTS, type TimerStatements } from './timer-statements.js';
 import { PublicTransaction, type OpenTransaction } from '../../txn/transaction.js';
 import type { UntypedTableWriter } from '../../txn/writes/table-writer.js';
 import { checkStream } from '../events/emitted-events.js';

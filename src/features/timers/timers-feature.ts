@@ -1,6 +1,6 @@
 import { isPlainObject } from '../../codecs/values/plain-data.js';
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
-import type { StoreParts } from '../../store/store-parts.js';
+import type { StoreParts } from '../../core/store-parts.js';
 import type { EventSettings } from '../events/events-feature.js';
 import type { ExpirySettings } from '../expiry/expiry-feature.js';
 import { TimerQueue } from './timer-queue.js';

@@ -2,9 +2,9 @@ import type { AnyBatch } from '../../log/batch.js';
 import { isCompacted } from '../../log/position.js';
 import type { RetainedLog } from '../../log/retained-log.js';
 import { MemoirError } from '../../platform/errors.js';
-import { getOrInsert } from '../../platform/maps.js';
-import type { Pacer } from '../../platform/pacer.js';
-import type { Steps } from '../../platform/steps.js';
+import { getOrInsert } from '../../platform/collections/maps.js';
+import type { Pacer } from '../../platform/scheduling/pacer.js';
+import type { Steps } from '../../platform/async/steps.js';
 import type { Committer } from '../../txn/commit/committer.js';
 
 /** The batches of a store that writes, including those that wait for the log. */

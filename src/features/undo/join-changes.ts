@@ -2,7 +2,7 @@ import { TIMERS_TABLE } from '../../codecs/schema/timers-schema.js';
 import { equalRows } from '../../codecs/values/unknown-fields.js';
 import { tupleOf } from '../../log/batch.js';
 import { rowId } from '../../log/streams/net-changes.js';
-import { getOrInsert } from '../../platform/maps.js';
+import { getOrInsert } from '../../platform/collections/maps.js';
 import type { TheirChange } from '../merge/merge-changes.js';
 import { mergeFields } from '../merge/merge-fields.js';
 

@@ -2,7 +2,7 @@ import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import type { Batch } from '../../log/batch.js';
 import type { Position } from '../../log/position.js';
-import type { Outcome } from '../../store/store-types.js';
+import type { Outcome } from '../../core/store-types.js';
 import type { Appended, Repeated, TransactOptions, Transaction } from '../../txn/transaction-types.js';
 import type { MergePreview, ResolveConflict } from '../merge/merge-types.js';
 

@@ -1,6 +1,6 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { MemoirError } from '../../platform/errors.js';
-import { isThenable } from '../../platform/promises.js';
+import { isThenable } from '../../platform/async/promises.js';
 import { UPGRADED, UPGRADES_BASE, upgradeSequence } from '../../txn/metadata/reserved-sequences.js';
 import { PublicTransaction } from '../../txn/transaction.js';
 import { NO_OPTIONS, type AnyBody, type AnyTransactOptions } from '../../txn/transaction-runner.js';

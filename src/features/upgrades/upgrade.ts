@@ -6,7 +6,7 @@ import type { RowOf, Tables } from '../../codecs/definitions/table-types.js';
 import { currentSchema, type Migrate } from '../../codecs/evolution/current-schema.js';
 import { isObject } from '../../codecs/values/codec.js';
 import { invalidDefinition as invalid, refuseUnknownOptions, show } from '../../platform/errors.js';
-import { OwnDefinitions } from '../../platform/own-definitions.js';
+import { OwnDefinitions } from '../../platform/runtime/own-definitions.js';
 import type { ViewFacade } from '../../projections/views/view.js';
 import type { View } from '../../projections/views/view-types.js';
 import type { PublicTransaction } from '../../txn/transaction.js';

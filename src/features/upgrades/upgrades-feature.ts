@@ -1,4 +1,4 @@
-import type { StoreParts } from '../../store/store-parts.js';
+import type { StoreParts } from '../../core/store-parts.js';
 import { UPGRADED, upgradeSequence } from '../../txn/metadata/reserved-sequences.js';
 import type { ExpiryParts } from '../expiry/expiry-feature.js';
 import type { ProjectionParts } from '../derived-tables/projections-feature.js';

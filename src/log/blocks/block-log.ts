@@ -1,4 +1,4 @@
-import { DurationHistogram } from '../../platform/duration-histogram.js';
+import { DurationHistogram } from '../../platform/collections/duration-histogram.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import type { ByteLog, LogCaps, LogChange, LogRewrite, LogStart, WrittenSchema } from '../byte-log.js';

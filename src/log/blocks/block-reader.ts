@@ -1,4 +1,4 @@
-import { onAbort, type Abort } from '../../platform/abort.js';
+import { onAbort, type Abort } from '../../platform/async/abort.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import type { LogEntry, ReadableLog, WrittenSchema } from '../byte-log.js';

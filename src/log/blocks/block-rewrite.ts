@@ -1,7 +1,7 @@
 import { MemoirError } from '../../platform/errors.js';
 import { messageOf } from '../../platform/error-message.js';
 import { platform } from '../../platform/platform.js';
-import { SLICE_MS } from '../../platform/time-slices.js';
+import { SLICE_MS } from '../../platform/scheduling/time-slices.js';
 import type { LogChange, LogRewrite, RewrittenFiles, WrittenSchema } from '../byte-log.js';
 import type { BlockChanges, SendBlock } from './block-appender.js';
 import type { BlockReader } from './block-reader.js';

@@ -1,5 +1,5 @@
 import { equalBytes } from '../../codecs/bytes/byte-arrays.js';
-import type { Abort } from '../../platform/abort.js';
+import type { Abort } from '../../platform/async/abort.js';
 import type { MemoirError } from '../../platform/errors.js';
 import type { LogCaps } from '../byte-log.js';
 

@@ -3,7 +3,7 @@ import { ByteWriter, writeUint32 } from '../../codecs/bytes/byte-writer.js';
 import { crc32c } from '../../codecs/bytes/crc32c.js';
 import { toMemoirError, ValueError } from '../../codecs/bytes/value-error.js';
 import { MemoirError } from '../../platform/errors.js';
-import { recognizeAcrossCopies } from '../../platform/copies.js';
+import { recognizeAcrossCopies } from '../../platform/runtime/copies.js';
 
 /** As the writer of a block: every process may append the next one. */
 export const ANY_PROCESS = '*';

@@ -1,4 +1,4 @@
-import { groupBy } from '../../platform/maps.js';
+import { groupBy } from '../../platform/collections/maps.js';
 import { isCompacted } from '../position.js';
 import type { BlockStore, Slice } from './block-store.js';
 

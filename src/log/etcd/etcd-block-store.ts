@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events';
 
-import { onAbort } from '../../platform/abort.js';
+import { onAbort } from '../../platform/async/abort.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import { isSameValue, type BlockRange, type BlockStore, type ExpectedBlock } from '../blocks/block-store.js';
 import { Warnings } from '../blocks/warnings.js';

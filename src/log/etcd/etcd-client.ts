@@ -1,4 +1,4 @@
-import { Cancellation, onAbort, type Abort } from '../../platform/abort.js';
+import { Cancellation, onAbort, type Abort } from '../../platform/async/abort.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { AUTHENTICATE, WATCH, type EtcdMethod, type KeyValue, type WatchRequest } from './etcd-api.js';

@@ -8,7 +8,7 @@ import {
 import { createSecureContext, type SecureContext } from 'node:tls';
 
 import { messageOf } from '../../platform/error-message.js';
-import { onAbort, type Abort } from '../../platform/abort.js';
+import { onAbort, type Abort } from '../../platform/async/abort.js';
 
 /** Certificates for connections to `https:` endpoints, in PEM. */
 export interface EtcdTls {

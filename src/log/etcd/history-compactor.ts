@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
-import { settlesWithin } from '../../platform/settles-within.js';
+import { settlesWithin } from '../../platform/async/settles-within.js';
 import { COMPACT, DELETE_RANGE, PUT, RANGE, type EtcdMethod } from './etcd-api.js';
 import type { EtcdClient } from './etcd-client.js';
 import { isCompacted, isDenied } from './etcd-errors.js';

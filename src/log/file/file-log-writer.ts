@@ -1,6 +1,6 @@
-import { DurationHistogram } from '../../platform/duration-histogram.js';
+import { DurationHistogram } from '../../platform/collections/duration-histogram.js';
 import { MemoirError } from '../../platform/errors.js';
-import { runSteps, runStepsNow, settled, type Steps } from '../../platform/steps.js';
+import { runSteps, runStepsNow, settled, type Steps } from '../../platform/async/steps.js';
 import type {
   ByteLog,
   LogEntry,

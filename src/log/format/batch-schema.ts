@@ -8,8 +8,8 @@ import { BatchDecoder, BatchEncoder } from './batch-coder.js';
 import type { WrittenSchema } from '../byte-log.js';
 import { needsHistory } from '../../codecs/evolution/unknown-fields.js';
 import { schemaNotes } from './schema-notes.js';
-import { getOrInsert } from '../../platform/maps.js';
-import { TextCache } from '../../platform/text-cache.js';
+import { getOrInsert } from '../../platform/collections/maps.js';
+import { TextCache } from '../../platform/collections/text-cache.js';
 
 const STREAMS_NOTE = 'memoir.streams';
 const IDS_NOTE = 'memoir.ids';

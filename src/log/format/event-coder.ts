@@ -5,7 +5,7 @@ import { ValueError } from '../../codecs/bytes/value-error.js';
 import type { EventDataReader } from '../../codecs/evolution/schema-readers.js';
 import { avroName } from '../../codecs/shapes/avro-names.js';
 import { eventNamespace, type RowSchema } from '../../codecs/schema/store-schema.js';
-import { getOrInsert } from '../../platform/maps.js';
+import { getOrInsert } from '../../platform/collections/maps.js';
 import type { AnyEvent } from '../batch.js';
 import type { EventOrigin } from '../../codecs/evolution/migration-steps.js';
 import { rowCoder } from '../../codecs/schema/row-coder.js';

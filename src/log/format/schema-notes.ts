@@ -3,7 +3,7 @@ import { readSchema, schemaText, type StoreSchema } from '../../codecs/schema/st
 import { json } from '../../codecs/json/json-codec.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import { MemoirError } from '../../platform/errors.js';
-import { TextCache } from '../../platform/text-cache.js';
+import { TextCache } from '../../platform/collections/text-cache.js';
 import { freezePlain } from '../../codecs/values/plain-data.js';
 
 type Notes = Readonly<Record<string, string>>;

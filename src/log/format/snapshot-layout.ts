@@ -1,7 +1,7 @@
 import type { ByteCodec, RowCoder } from '../../codecs/schema/byte-codec.js';
 import { storedRowCoder } from '../../codecs/evolution/unknown-fields.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
-import { getOrInsert } from '../../platform/maps.js';
+import { getOrInsert } from '../../platform/collections/maps.js';
 import { BatchEncoder, rowSchema, rowType } from './batch-coder.js';
 import { schemaNotes } from './schema-notes.js';
 

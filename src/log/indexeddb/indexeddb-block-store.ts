@@ -1,6 +1,6 @@
-import { Cancellation, onAbort } from '../../platform/abort.js';
+import { Cancellation, onAbort } from '../../platform/async/abort.js';
 import { MemoirError } from '../../platform/errors.js';
-import { IndexedDb } from '../../platform/indexed-db.js';
+import { IndexedDb } from '../../platform/browser/indexed-db.js';
 import { platform } from '../../platform/platform.js';
 import type { BlockRange, BlockStore, BlockTransaction, ExpectedBlock } from '../blocks/block-store.js';
 import { StoredBlocks, type LogContent } from './stored-blocks.js';

@@ -1,5 +1,5 @@
 import { MemoirError } from '../../platform/errors.js';
-import { answerTo, keysBetween, type ObjectStores } from '../../platform/indexed-db.js';
+import { answerTo, keysBetween, type ObjectStores } from '../../platform/browser/indexed-db.js';
 import type { BlockRange, BlockTransaction, ExpectedBlock } from '../blocks/block-store.js';
 
 /** The object stores of a log: blocks by index, and values by name. */

@@ -1,5 +1,5 @@
-import type { Abort } from '../../platform/abort.js';
-import { onAbort } from '../../platform/abort.js';
+import type { Abort } from '../../platform/async/abort.js';
+import { onAbort } from '../../platform/async/abort.js';
 
 /** Blocks that are kept for a slow follower: it reads the others from the stream. */
 const BLOCKS_MAX = 64;

@@ -1,9 +1,9 @@
 import { setMaxListeners } from 'node:events';
 
-import { onAbort } from '../../platform/abort.js';
+import { onAbort } from '../../platform/async/abort.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
-import { SerialQueue } from '../../platform/serial-queue.js';
+import { SerialQueue } from '../../platform/async/serial-queue.js';
 import { isSameValue, type BlockRange, type BlockStore, type ExpectedBlock } from '../blocks/block-store.js';
 import { Warnings } from '../blocks/warnings.js';
 import { ArrivingBlocks } from './arriving-blocks.js';

@@ -2,11 +2,11 @@ import { setMaxListeners } from 'node:events';
 
 import { connect, errors, type NatsConnection, type NodeConnectionOptions } from '@nats-io/transport-node';
 
-import { unlessAborted } from '../../platform/abort.js';
+import { unlessAborted } from '../../platform/async/abort.js';
 import { messageOf } from '../../platform/error-message.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
-import { settlesWithin } from '../../platform/settles-within.js';
+import { settlesWithin } from '../../platform/async/settles-within.js';
 import { isLockedOut, NoAnswer, NotConnected } from './nats-errors.js';
 
 /** How long a request waits for its answer. */

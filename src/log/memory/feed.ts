@@ -1,4 +1,4 @@
-import { detached } from '../../platform/async-context.js';
+import { detached } from '../../platform/async/async-context.js';
 import type { AnyBatch } from '../batch.js';
 import type { Log } from '../log.js';
 import type { Subscribers } from '../streams/subscribers.js';

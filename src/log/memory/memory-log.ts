@@ -1,5 +1,5 @@
 import { assert } from '../../platform/assert.js';
-import { binarySearch } from '../../platform/binary-search.js';
+import { binarySearch } from '../../platform/collections/binary-search.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { AnyBatch } from '../batch.js';
 import type { Log } from '../log.js';

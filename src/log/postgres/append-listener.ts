@@ -1,7 +1,7 @@
 import pg from 'pg';
 
-import { Cancellation, onAbort } from '../../platform/abort.js';
-import { detached } from '../../platform/async-context.js';
+import { Cancellation, onAbort } from '../../platform/async/abort.js';
+import { detached } from '../../platform/async/async-context.js';
 import { platform } from '../../platform/platform.js';
 import { isStandby, isTransient } from './postgres-errors.js';
 

@@ -1,9 +1,9 @@
 import pg from 'pg';
 
-import { Cancellation, onAbort } from '../../platform/abort.js';
+import { Cancellation, onAbort } from '../../platform/async/abort.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform, TIMER_MS_MAX } from '../../platform/platform.js';
-import { settlesWithin } from '../../platform/settles-within.js';
+import { settlesWithin } from '../../platform/async/settles-within.js';
 import { addLogPool } from '../log-pools.js';
 import { isServerError, isStandby, isTransient, NoAnswer, postgresError } from './postgres-errors.js';
 import type { PostgresOptions } from './postgres-options.js';

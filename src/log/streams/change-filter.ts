@@ -4,7 +4,7 @@ import type { AnyBatch, AnyChange, ChangeKind } from '../batch.js';
 import { erasedTables } from '../erasure-batch.js';
 import { handOutBatch } from '../hand-out.js';
 import { MemoirError, show } from '../../platform/errors.js';
-import { refusePromise } from '../../platform/promises.js';
+import { refusePromise } from '../../platform/async/promises.js';
 
 /** The changes and events that a stream selects; everything if no option is given. */
 export interface AnyFilter {

@@ -1,6 +1,6 @@
 import { Subscriber, type Observer } from 'rxjs';
 
-import { isThenable } from '../../platform/promises.js';
+import { isThenable } from '../../platform/async/promises.js';
 
 /** Called with every error that a subscriber throws. */
 export type OnError = (error: unknown) => void;

@@ -1,5 +1,5 @@
-import { detached } from '../../platform/async-context.js';
-import { backgroundTurn } from '../../platform/time-slices.js';
+import { detached } from '../../platform/async/async-context.js';
+import { backgroundTurn } from '../../platform/scheduling/time-slices.js';
 import type { Retention } from './retention.js';
 
 export interface BackgroundTrimParts {

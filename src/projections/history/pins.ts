@@ -1,5 +1,5 @@
 import type { ConsumerPosition } from '../../log/byte-log.js';
-import { OffsetHeap } from '../../platform/offset-heap.js';
+import { OffsetHeap } from '../../platform/collections/offset-heap.js';
 
 /**
  * An open view or a follower (`cursor`) that pins history, so that the store cannot remove it; see `store.holders()`.

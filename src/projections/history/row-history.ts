@@ -5,8 +5,8 @@ import { offsetsIn, type OffsetRange } from '../../log/archive.js';
 import { kindOf, type AnyBatch, type AnyChange, type ChangeKind, type Meta } from '../../log/batch.js';
 import type { Log } from '../../log/log.js';
 import type { RetainedLog } from '../../log/retained-log.js';
-import type { Pacer } from '../../platform/pacer.js';
-import type { Steps } from '../../platform/steps.js';
+import type { Pacer } from '../../platform/scheduling/pacer.js';
+import type { Steps } from '../../platform/async/steps.js';
 import type { Retention } from './retention.js';
 import type { TableState } from '../tables/table-state.js';
 

@@ -4,7 +4,7 @@ import type { Key } from '../../codecs/keys/key.js';
 import { equalRows } from '../../codecs/values/unknown-fields.js';
 import { assert } from '../../platform/assert.js';
 import { MemoirError } from '../../platform/errors.js';
-import { checkStack } from '../../platform/stack-guard.js';
+import { checkStack } from '../../platform/runtime/stack-guard.js';
 import { RollbackLog } from './rollback-log.js';
 import { TableState } from './table-state.js';
 

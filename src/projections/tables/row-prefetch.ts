@@ -1,4 +1,4 @@
-import { generateShared } from '../../platform/generated-code.js';
+import { generateShared } from '../../platform/runtime/generated-code.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { FieldShape, Shape } from '../../codecs/shapes/shape.js';
 

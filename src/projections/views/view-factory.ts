@@ -1,11 +1,11 @@
 import type { RetainedLog } from '../../log/retained-log.js';
 import { MemoirError } from '../../platform/errors.js';
-import type { Pacer } from '../../platform/pacer.js';
+import type { Pacer } from '../../platform/scheduling/pacer.js';
 import type { Reclaimer } from '../../platform/platform.js';
 import type { Listener } from '../../log/memory/feed.js';
 import type { Log } from '../../log/log.js';
 import { offsetOf, type Position } from '../../log/position.js';
-import type { Steps } from '../../platform/steps.js';
+import type { Steps } from '../../platform/async/steps.js';
 import type { Engine } from '../tables/engine.js';
 import type { Retention } from '../history/retention.js';
 import type { TrackedView } from './live/live-queries.js';

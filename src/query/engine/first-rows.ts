@@ -1,4 +1,4 @@
-import type { Steps } from '../../platform/steps.js';
+import type { Steps } from '../../platform/async/steps.js';
 import type { RunMeter } from './pausing.js';
 import type { Comparator } from './values.js';
 

@@ -1,6 +1,6 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { Key } from '../../codecs/keys/key.js';
-import type { Steps } from '../../platform/steps.js';
+import type { Steps } from '../../platform/async/steps.js';
 import { addTo, sumOrAverage, type Sum } from '../../projections/views/exact-sum.js';
 import type { Column, Grouping, MeasureKind } from '../checked-query.js';
 import { retried } from './pausing.js';

@@ -5,7 +5,7 @@
 // throws `Suspended`. The nearest loop catches it, yields, and calls the function for the same row again, whereupon the
 // link continues its read. So a function for one row must change nothing before it has followed all its links.
 
-import type { Steps } from '../../platform/steps.js';
+import type { Steps } from '../../platform/async/steps.js';
 import type { Comparator } from './values.js';
 
 /** Watches a run. Each method may throw to end it. */

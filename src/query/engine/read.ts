@@ -1,5 +1,5 @@
 import { MemoirError } from '../../platform/errors.js';
-import { runStepsNow, type Steps } from '../../platform/steps.js';
+import { runStepsNow, type Steps } from '../../platform/async/steps.js';
 import { PRIMARY } from '../../codecs/definitions/check-index.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { isKeyPart, type Key, type KeyPart } from '../../codecs/keys/key.js';

@@ -1,5 +1,5 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
-import type { Steps } from '../../platform/steps.js';
+import type { Steps } from '../../platform/async/steps.js';
 import { untilOf } from './pausing.js';
 import type { Run } from './run.js';
 import type { Comparator } from './values.js';

@@ -1,5 +1,5 @@
 import { MemoirError, show } from '../../platform/errors.js';
-import type { Steps } from '../../platform/steps.js';
+import type { Steps } from '../../platform/async/steps.js';
 import type { KeyPart } from '../../codecs/keys/key.js';
 import type { UntypedTableReader } from '../../projections/views/table-reader.js';
 import type { Link } from '../checked-query.js';

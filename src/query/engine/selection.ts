@@ -1,7 +1,7 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { Key } from '../../codecs/keys/key.js';
 import { getOwn, setOwn } from '../../codecs/values/plain-data.js';
-import type { Steps } from '../../platform/steps.js';
+import type { Steps } from '../../platform/async/steps.js';
 import type { Selection } from '../checked-query.js';
 import { compileCondition } from './condition.js';
 import { firstRows } from './first-rows.js';

@@ -1,4 +1,4 @@
-import { generateShared } from '../../platform/generated-code.js';
+import { generateShared } from '../../platform/runtime/generated-code.js';
 import { compareParts, compareStrings, isKeyPart, type KeyPart } from '../../codecs/keys/key.js';
 import { plainToJson } from '../../codecs/values/plain-json.js';
 import type { OrderTerm, Path } from '../checked-query.js';

@@ -1,4 +1,4 @@
-import type { Steps } from '../../platform/steps.js';
+import type { Steps } from '../../platform/async/steps.js';
 import type { Accumulator } from '../engine/groups.js';
 import { each, type RunMeter } from '../engine/pausing.js';
 import { compareValues, type Comparator } from '../engine/values.js';

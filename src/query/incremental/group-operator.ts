@@ -1,7 +1,7 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { equalPlain } from '../../codecs/values/equality.js';
 import { protect } from '../../codecs/values/protect.js';
-import type { Steps } from '../../platform/steps.js';
+import type { Steps } from '../../platform/async/steps.js';
 import { ALWAYS } from '../checked-query.js';
 import type { Column, Condition, Grouping, MeasureKind, Selection, Value } from '../checked-query.js';
 import { compileCondition } from '../engine/condition.js';

@@ -23,7 +23,7 @@ import { plainToJson } from '../../codecs/values/plain-json.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { SafeSink } from '../../log/streams/safe-sink.js';
 import { MemoirError } from '../../platform/errors.js';
-import { runStepsNow } from '../../platform/steps.js';
+import { runStepsNow } from '../../platform/async/steps.js';
 import { MAINTAINER } from '../../projections/views/live/maintainer.js';
 import type { Equality, Maintainer, MaintainerHost, Stamped } from '../../projections/views/live/maintainer.js';
 import type { Selection } from '../checked-query.js';

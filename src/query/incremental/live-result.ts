@@ -1,6 +1,6 @@
 import { equalPlain } from '../../codecs/values/equality.js';
 import { protect } from '../../codecs/values/protect.js';
-import type { Steps } from '../../platform/steps.js';
+import type { Steps } from '../../platform/async/steps.js';
 import type { Selection } from '../checked-query.js';
 import type { Run } from '../engine/run.js';
 import type { Item, Operator, Window } from './operator.js';

@@ -1,6 +1,6 @@
 import { equalPlain } from '../../codecs/values/equality.js';
 import type { SafeSink } from '../../log/streams/safe-sink.js';
-import { refusePromise } from '../../platform/promises.js';
+import { refusePromise } from '../../platform/async/promises.js';
 import type { Equality, Stamped } from '../../projections/views/live/maintainer.js';
 import type { Observer } from './live-result.js';
 import type { Item } from './operator.js';

@@ -19,7 +19,7 @@
 
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { KeyPart } from '../../codecs/keys/key.js';
-import type { Steps } from '../../platform/steps.js';
+import type { Steps } from '../../platform/async/steps.js';
 import type { Column, Selection } from '../checked-query.js';
 import type { Run } from '../engine/run.js';
 import { compileAfter, compileKey, compileOrder, idBytes, idOfAll, type Comparator } from '../engine/values.js';

@@ -2,7 +2,7 @@ import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { KeyPart } from '../../codecs/keys/key.js';
 import { equalPlain } from '../../codecs/values/equality.js';
 import { protect } from '../../codecs/values/protect.js';
-import type { Steps } from '../../platform/steps.js';
+import type { Steps } from '../../platform/async/steps.js';
 import type { Selection } from '../checked-query.js';
 import { each } from '../engine/pausing.js';
 import { compileSteps, type ReadRows } from '../engine/read.js';

@@ -17,7 +17,7 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { Key } from '../../codecs/keys/key.js';
 import { equalPlain } from '../../codecs/values/equality.js';
-import { runStepsNow, type Steps } from '../../platform/steps.js';
+import { runStepsNow, type Steps } from '../../platform/async/steps.js';
 import type { Column, Condition, Link, Source } from '../checked-query.js';
 import { conjunctsOf, linksOf } from '../engine/condition.js';
 import { compileColumn } from '../engine/groups.js';

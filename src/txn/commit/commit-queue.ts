@@ -1,6 +1,6 @@
 import type { RetainedLog } from '../../log/retained-log.js';
-import { detached } from '../../platform/async-context.js';
-import { Cancellation, type Abort } from '../../platform/abort.js';
+import { detached } from '../../platform/async/async-context.js';
+import { Cancellation, type Abort } from '../../platform/async/abort.js';
 import { assert } from '../../platform/assert.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';

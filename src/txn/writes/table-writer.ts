@@ -1,6 +1,6 @@
 import { messageOf } from '../../platform/error-message.js';
 import { MemoirError, show } from '../../platform/errors.js';
-import { isStackFull } from '../../platform/stack-guard.js';
+import { isStackFull } from '../../platform/runtime/stack-guard.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { prefixInterval } from '../../codecs/keys/key-range.js';
 import { compareKeys, toKey, type Key } from '../../codecs/keys/key.js';

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 
 import { fileLogs, openStores, type StoreHold, type Stores } from '../../../src/entries/stores.js';
-import { CatalogPoller } from '../../../src/stores/catalog-poller.js';
-import { HOSTING, type Hosting } from '../../../src/stores/hosting.js';
+import { CatalogPoller } from '../../../src/tenants/catalog-poller.js';
+import { HOSTING, type Hosting } from '../../../src/tenants/hosting.js';
 import { until } from './outcome.js';
 import type { Store } from './store-types.js';
 import type { Timers } from './timers.js';

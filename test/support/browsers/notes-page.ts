@@ -5,7 +5,7 @@ import * as t from 'io-ts';
 import { openStore, table } from '../../../src/entries/index.js';
 import { indexedDbLog } from '../../../src/entries/log-indexeddb.js';
 import type { LogContent } from '../../../src/log/indexeddb/stored-blocks.js';
-import { answerTo, IndexedDb } from '../../../src/platform/indexed-db.js';
+import { answerTo, IndexedDb } from '../../../src/platform/browser/indexed-db.js';
 
 const window = globalThis as unknown as {
   addEventListener(type: string, listener: (event: { persisted?: boolean }) => void, capture?: boolean): void;

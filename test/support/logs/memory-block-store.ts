@@ -4,10 +4,10 @@ import {
   type BlockStore,
   type BlockTransaction,
 } from '../../../src/log/blocks/block-store.js';
-import { onAbort } from '../../../src/platform/abort.js';
+import { onAbort } from '../../../src/platform/async/abort.js';
 import { MemoirError } from '../../../src/platform/errors.js';
 import { platform } from '../../../src/platform/platform.js';
-import { SerialQueue } from '../../../src/platform/serial-queue.js';
+import { SerialQueue } from '../../../src/platform/async/serial-queue.js';
 
 /** Faults between a store and its medium, each with a probability from 0 to 1. */
 export interface BlockFaults {

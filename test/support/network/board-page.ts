@@ -1,5 +1,5 @@
 /** The script of the page. The test provides `report`, and calls `board` and `stored`. */
-import { answerTo, IndexedDb } from '../../../src/platform/indexed-db.js';
+import { answerTo, IndexedDb } from '../../../src/platform/browser/indexed-db.js';
 import { boardClient, type BoardClient, type Report } from './board-client.js';
 
 export interface BoardWindow {

@@ -1,6 +1,6 @@
 import * as t from 'io-ts';
 
-import type { SyncStore } from '../../../src/full-store/types/writable-store.js';
+import type { SyncStore } from '../../../src/store/types/writable-store.js';
 import { createStore, table, type DurableStore } from '../../../src/entries/index.js';
 
 export const crashTables = {

@@ -1,4 +1,4 @@
-import { SeededRandom } from '../../../src/testing/cluster/seeded-random.js';
+import { SeededRandom } from '../../../src/tools/testing/cluster/seeded-random.js';
 
 /** Random numbers that depend only on a seed. */
 export class TestRandom extends SeededRandom {

@@ -1,7 +1,7 @@
 import { onTestFinished, vi } from 'vitest';
 
 import { platform } from '../../../src/platform/platform.js';
-import { Scheduler } from '../../../src/server/resources/scheduler.js';
+import { Scheduler } from '../../../src/web/server/resources/scheduler.js';
 
 export const turn = () => new Promise((resolve) => setImmediate(resolve));
 

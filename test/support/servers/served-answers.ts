@@ -1,12 +1,12 @@
 import { onTestFinished } from 'vitest';
 
 import { createStore } from '../../../src/entries/index.js';
-import { JSON_HEADERS, jsonReply, type Reply } from '../../../src/server/http/exchange.js';
-import { outputReply } from '../../../src/server/http/output-reply.js';
-import type { RequestContext } from '../../../src/server/request-context.js';
-import { Output } from '../../../src/server/resources/output.js';
-import type { Route, ServerParts } from '../../../src/server/route.js';
-import { serveRoutes } from '../../../src/server/serve.js';
+import { JSON_HEADERS, jsonReply, type Reply } from '../../../src/web/server/http/exchange.js';
+import { outputReply } from '../../../src/web/server/http/output-reply.js';
+import type { RequestContext } from '../../../src/web/server/request-context.js';
+import { Output } from '../../../src/web/server/resources/output.js';
+import type { Route, ServerParts } from '../../../src/web/server/route.js';
+import { serveRoutes } from '../../../src/web/server/serve.js';
 import { authenticate, bankTables } from './served-bank.js';
 
 export const CHUNK = 'x'.repeat(2 ** 17);

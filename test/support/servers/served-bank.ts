@@ -9,9 +9,9 @@ import {
   type RequestHead,
   type ServerHandler,
 } from '../../../src/entries/server.js';
-import type { RequestContext } from '../../../src/server/request-context.js';
-import type { Route } from '../../../src/server/route.js';
-import { serveRoutes } from '../../../src/server/serve.js';
+import type { RequestContext } from '../../../src/web/server/request-context.js';
+import type { Route } from '../../../src/web/server/route.js';
+import { serveRoutes } from '../../../src/web/server/serve.js';
 
 export const bankTables = {
   accounts: table(t.strict({ id: t.string, owner: t.string, balance: t.number }), { primaryKey: 'id' }),

@@ -3,7 +3,7 @@ import { onTestFinished } from 'vitest';
 
 import { commandOn } from '../../../src/entries/commands.js';
 import { createStore, table } from '../../../src/entries/index.js';
-import { fromWire, toWire } from '../../../src/protocol/wire-values.js';
+import { fromWire, toWire } from '../../../src/web/protocol/wire-values.js';
 import { serve, sessionTables, type ServerHandler } from '../../../src/entries/server.js';
 import { authenticate, postRequest } from './served-bank.js';
 

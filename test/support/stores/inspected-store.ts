@@ -5,7 +5,7 @@ import { createStore, table } from 'memoir';
 import { inspector, serveInspector, type InspectorHandler, type InspectorOptions } from 'memoir/inspector';
 import { onTestFinished } from 'vitest';
 
-import type { Answers } from '../../../src/inspector/answers.js';
+import type { Answers } from '../../../src/tools/inspector/answers.js';
 
 const Task = t.strict({
   id: t.string,

@@ -1,4 +1,4 @@
-import { VirtualTimeScheduler } from '../../../src/testing/cluster/virtual-time-scheduler.js';
+import { VirtualTimeScheduler } from '../../../src/tools/testing/cluster/virtual-time-scheduler.js';
 import type { TestRandom } from '../random/test-random.js';
 
 /** Runs the tasks of all pages and servers in virtual time. A task ends when no microtask is left, as in a browser. */

@@ -49,7 +49,7 @@ export function tupleProblems(files: readonly Parsed[]): string[] {
 /** Calls that read the clock, except for `Date.now`, which oxlint reports. */
 export function dateProblems(files: readonly Parsed[]): string[] {
   return files
-    .filter((file) => file.path !== 'src/platform/purity-guard.ts')
+    .filter((file) => file.path !== 'src/platform/runtime/purity-guard.ts')
     .flatMap((file) =>
       file.nodes
         .filter(

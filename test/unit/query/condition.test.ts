@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { Condition } from '../../../src/query/checked-query.js';
 import { compileCondition } from '../../../src/query/engine/condition.js';
 import { compareValues, compileOrder } from '../../../src/query/engine/values.js';
-import { runStepsNow } from '../../../src/platform/steps.js';
+import { runStepsNow } from '../../../src/platform/async/steps.js';
 import { firstRows } from '../../../src/query/engine/first-rows.js';
 import { UNMETERED } from '../../../src/query/engine/pausing.js';
 

@@ -5,8 +5,8 @@ import { declaredConstraints, definitionOf } from '../../../src/codecs/definitio
 import { MemoirError, table } from '../../../src/entries/index.js';
 import { MemoryLog } from '../../../src/log/memory/memory-log.js';
 import { Engine } from '../../../src/projections/tables/engine.js';
-import { createStoreParts } from '../../../src/store/store-parts.js';
-import { coreSettings, tableDefinitions } from '../../../src/store/store-settings.js';
+import { createStoreParts } from '../../../src/core/store-parts.js';
+import { coreSettings, tableDefinitions } from '../../../src/core/store-settings.js';
 import { MemoryCommitter } from '../../../src/txn/commit/committer.js';
 import { StoreMetadata } from '../../../src/txn/metadata/store-metadata.js';
 import { NO_OPTIONS } from '../../../src/txn/transaction-runner.js';

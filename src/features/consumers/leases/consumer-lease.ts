@@ -1,5 +1,5 @@
 import type { ConsumerRecord, ConsumerRecords, StoredLease } from '../../../log/blocks/block-positions.js';
-import { Cancellation } from '../../../platform/abort.js';
+import { Cancellation } from '../../../platform/async/abort.js';
 import { MemoirError, show } from '../../../platform/errors.js';
 import { platform } from '../../../platform/platform.js';
 import type { FollowRequest, HoldLimit } from '../consumer-registry.js';

@@ -11,12 +11,12 @@ import { positionOf, type ConsumerRecord, type ConsumerRecords } from '../../../
 import type { IdleCall } from '../../../log/blocks/block-store.js';
 import type { ConsumerPosition, ConsumerStatus } from '../../../log/byte-log.js';
 import type { AnyStreamOptions } from '../../../log/streams/streams.js';
-import { Cancellation } from '../../../platform/abort.js';
+import { Cancellation } from '../../../platform/async/abort.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { platform } from '../../../platform/platform.js';
-import { SerialQueue } from '../../../platform/serial-queue.js';
+import { SerialQueue } from '../../../platform/async/serial-queue.js';
 import type { Holder, StoredFollowers } from '../../../projections/history/pins.js';
-import type { StoreParts } from '../../../store/store-parts.js';
+import type { StoreParts } from '../../../core/store-parts.js';
 import { followingError, noConsumerError } from '../consumer-errors.js';
 import type { ConsumerRegistry, FollowRequest } from '../consumer-registry.js';
 import { ConsumerLease, type Creation } from './consumer-lease.js';

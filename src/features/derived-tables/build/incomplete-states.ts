@@ -1,5 +1,5 @@
 import { MemoirError } from '../../../platform/errors.js';
-import { getOrInsert } from '../../../platform/maps.js';
+import { getOrInsert } from '../../../platform/collections/maps.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
 import { RESERVED_PREFIX } from '../../../txn/metadata/reserved-sequences.js';
 

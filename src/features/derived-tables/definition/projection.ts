@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 
 import { messageOf } from '../../../platform/error-message.js';
-import { OwnDefinitions } from '../../../platform/own-definitions.js';
+import { OwnDefinitions } from '../../../platform/runtime/own-definitions.js';
 import { invalidDefinition as invalid, refuseUnknownOptions, show } from '../../../platform/errors.js';
 import { isCodec, isObject, type TypeOf } from '../../../codecs/values/codec.js';
 import type { Events, NoEvents } from '../../../codecs/definitions/event-types.js';
@@ -13,7 +13,7 @@ import type { AcceptsOwnOutput, Schema } from '../../../codecs/standard-schema/s
 import { cloneData } from '../../../codecs/values/plain-data.js';
 import { TraversalLimits } from '../../../codecs/values/traversal-limits.js';
 import type { Normalize } from '../../../codecs/values/validate-and-copy.js';
-import { isThenable } from '../../../platform/promises.js';
+import { isThenable } from '../../../platform/async/promises.js';
 import { declaredIndexes, indexesNamedIn, type FoldIndex } from './fold-indexes.js';
 import type {
   DerivedTables,

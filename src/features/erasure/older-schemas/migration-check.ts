@@ -7,7 +7,7 @@ import { BatchDecoder } from '../../../log/format/batch-coder.js';
 import { decodeSnapshot, type SnapshotFile } from '../../../log/format/snapshot-decoder.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { platform } from '../../../platform/platform.js';
-import { inSlices, SLICE_MS } from '../../../platform/time-slices.js';
+import { inSlices, SLICE_MS } from '../../../platform/scheduling/time-slices.js';
 import { isInlineName } from './inline-values.js';
 import type { Scrubber } from '../scrubbing/scrubber.js';
 import { SnapshotContent } from '../storage/snapshot-content.js';

@@ -9,7 +9,7 @@ import type { PlacedDefinition } from '../../../codecs/schema-history/placed-def
 import { allPositions } from '../../../codecs/schema-history/position.js';
 import { findIdentity } from '../../../codecs/schema-history/schema-history.js';
 import type { TableSchema } from '../../../codecs/schema/store-schema.js';
-import { getOrInsert } from '../../../platform/maps.js';
+import { getOrInsert } from '../../../platform/collections/maps.js';
 import { sharesName, withoutValues } from './dropped-values.js';
 import { fixedTextsOf, type FixedTexts } from '../texts/fixed-texts.js';
 import { inlineName, splitInline } from './inline-values.js';

@@ -7,7 +7,7 @@ import { getOwn } from '../../../codecs/values/plain-data.js';
 import type { LogEntry, WrittenSchema } from '../../../log/byte-log.js';
 import { BatchDecoder } from '../../../log/format/batch-coder.js';
 import { codecOf, schemaInNotes } from '../../../log/format/schema-notes.js';
-import { getOrInsert } from '../../../platform/maps.js';
+import { getOrInsert } from '../../../platform/collections/maps.js';
 import { fixedTextsOf } from '../texts/fixed-texts.js';
 import { withInline } from './inline-values.js';
 import { isDroppedAs, storedFields } from './stored-names.js';

@@ -2,7 +2,7 @@ import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { equalPlain } from '../../../codecs/values/equality.js';
 import { withUnknownFields } from '../../../codecs/values/unknown-fields.js';
 import { createBatch, kindOf, type AnyBatch, type AnyChange, type AnyEvent, type Meta } from '../../../log/batch.js';
-import { SESSION_TABLES } from '../../../protocol/session-table-names.js';
+import { SESSION_TABLES } from '../../sessions/session-table-names.js';
 import type { ProjectionDefinition } from '../../derived-tables/definition/projection.js';
 import { erasesOf } from '../../../log/erasure-batch.js';
 import { byteSearch, EVERYTHING, rowSearch, type ByteSearch } from '../texts/byte-search.js';

@@ -1,8 +1,8 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import type { AnyBatch } from '../../../log/batch.js';
 import { platform } from '../../../platform/platform.js';
-import { isThenable } from '../../../platform/promises.js';
-import { SLICE_MS, TimeSlice } from '../../../platform/time-slices.js';
+import { isThenable } from '../../../platform/async/promises.js';
+import { SLICE_MS, TimeSlice } from '../../../platform/scheduling/time-slices.js';
 import { EVERYTHING, type ByteSearch } from '../texts/byte-search.js';
 import type { ErasureParts } from '../erasure-parts.js';
 import { keyId } from '../targets/erasure-plan.js';

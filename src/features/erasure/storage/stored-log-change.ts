@@ -14,7 +14,7 @@ import { SnapshotLayout } from '../../../log/format/snapshot-layout.js';
 import { verifySnapshotBytes } from '../../../log/format/snapshot-verifier.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { platform } from '../../../platform/platform.js';
-import { inSlices, SLICE_MS } from '../../../platform/time-slices.js';
+import { inSlices, SLICE_MS } from '../../../platform/scheduling/time-slices.js';
 import { SNAPSHOTS_KEPT } from '../../snapshots/newest-snapshot.js';
 import { encodeSnapshot } from '../../snapshots/snapshot-encoder.js';
 import { UnknownTables } from '../../encoding/unknown-tables.js';

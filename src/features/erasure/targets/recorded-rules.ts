@@ -1,6 +1,6 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import type { TableHistory } from '../../../codecs/definitions/table-history.js';
-import { getOrInsert } from '../../../platform/maps.js';
+import { getOrInsert } from '../../../platform/collections/maps.js';
 import type { StoredRule } from '../../recorded-commands/stored-record.js';
 import type { ErasureParts } from '../erasure-parts.js';
 import { erasingPatches, replacementsFor } from './declared-fields.js';

@@ -1,5 +1,5 @@
 import { isPlainObject, setOwn } from '../../../codecs/values/plain-data.js';
-import { getOrInsert } from '../../../platform/maps.js';
+import { getOrInsert } from '../../../platform/collections/maps.js';
 import type { OldText } from '../targets/erasure-plan.js';
 import { WITHOUT_CODEC, type FixedTexts } from './fixed-texts.js';
 import { foldCase } from './letter-case.js';

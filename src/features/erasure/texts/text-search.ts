@@ -1,5 +1,5 @@
-import { binarySearch } from '../../../platform/binary-search.js';
-import { getOrInsert } from '../../../platform/maps.js';
+import { binarySearch } from '../../../platform/collections/binary-search.js';
+import { getOrInsert } from '../../../platform/collections/maps.js';
 
 export interface Match {
   readonly at: number;

@@ -5,9 +5,9 @@
  * - Any process may store or remove any run at any time. What is missing is built again from the blocks.
  * - A lookup uses runs without a gap between them, or it fails: it never returns too few entries.
  */
-import { slicedPacer, type Pacer } from '../../../platform/pacer.js';
+import { slicedPacer, type Pacer } from '../../../platform/scheduling/pacer.js';
 import { platform } from '../../../platform/platform.js';
-import { runSteps, settled, type Steps } from '../../../platform/steps.js';
+import { runSteps, settled, type Steps } from '../../../platform/async/steps.js';
 import type { OffsetRange } from '../../archive.js';
 import type { KeySource } from '../../indexed-log.js';
 import type { IndexedBlocks } from './indexed-blocks.js';

@@ -1,5 +1,5 @@
 import { crc32c } from '../../../codecs/bytes/crc32c.js';
-import { binarySearch } from '../../../platform/binary-search.js';
+import { binarySearch } from '../../../platform/collections/binary-search.js';
 import type { LogEntry } from '../../byte-log.js';
 import type { FoundEntries } from '../../indexed-log.js';
 import type { BlockStore } from '../block-store.js';

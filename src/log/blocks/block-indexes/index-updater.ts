@@ -1,4 +1,4 @@
-import { detached } from '../../../platform/async-context.js';
+import { detached } from '../../../platform/async/async-context.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { platform } from '../../../platform/platform.js';
 import { continues, LogMoved, type Block } from '../block.js';

@@ -1,6 +1,6 @@
 import { MemoirError } from '../../../platform/errors.js';
-import type { Pacer } from '../../../platform/pacer.js';
-import { runSteps, settled, type Steps } from '../../../platform/steps.js';
+import type { Pacer } from '../../../platform/scheduling/pacer.js';
+import { runSteps, settled, type Steps } from '../../../platform/async/steps.js';
 import type { AsyncIndex, FoundEntries, Indexer, KeySearch, KeySource } from '../../indexed-log.js';
 import { compactedError, isCompacted } from '../../position.js';
 import { missingBlockError } from '../block-chain.js';

@@ -2,7 +2,7 @@ import { ByteReader } from '../../../codecs/bytes/byte-reader.js';
 import { ByteWriter, writeUint32 } from '../../../codecs/bytes/byte-writer.js';
 import { crc32c } from '../../../codecs/bytes/crc32c.js';
 import { ValueError } from '../../../codecs/bytes/value-error.js';
-import { binarySearch } from '../../../platform/binary-search.js';
+import { binarySearch } from '../../../platform/collections/binary-search.js';
 import type { OffsetRange } from '../../archive.js';
 import { RUN_SIZES } from './run-sizes.js';
 

@@ -1,6 +1,6 @@
 import { crc32c } from '../../../codecs/bytes/crc32c.js';
-import type { Pacer } from '../../../platform/pacer.js';
-import type { Steps } from '../../../platform/steps.js';
+import type { Pacer } from '../../../platform/scheduling/pacer.js';
+import type { Steps } from '../../../platform/async/steps.js';
 import type { LogEntry } from '../../byte-log.js';
 import type { KeySource } from '../../indexed-log.js';
 import { Postings, sortByKey } from '../../postings.js';

@@ -1,4 +1,4 @@
-import { runSteps } from '../../../platform/steps.js';
+import { runSteps } from '../../../platform/async/steps.js';
 import type { PositionStore, WrittenSchema } from '../../byte-log.js';
 import { BODY_BYTES_MAX } from '../../format/frame.js';
 import { readIfExists, writeAtomically } from '../files/atomic-write.js';

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 
-import { runSteps, settled, type Steps } from '../../../platform/steps.js';
+import { runSteps, settled, type Steps } from '../../../platform/async/steps.js';
 import type { Disk, DiskFile, SyncDisk, SyncDiskFile } from '../host/disk.js';
 import { hasCode } from '../host/disk.js';
 import { REPLACED_SUFFIX, replacedFilesIn, TEMPORARY_SUFFIX, temporaryFilesIn } from './file-names.js';

@@ -1,7 +1,7 @@
 import { performance } from 'node:perf_hooks';
 import { clearImmediate, setImmediate } from 'node:timers';
 
-import { resolvedNow } from '../../../platform/steps.js';
+import { resolvedNow } from '../../../platform/async/steps.js';
 
 /** Captured at load: a test's fake timers can replace the import, and a commit would then wait for them. */
 const inNextTurn = setImmediate;

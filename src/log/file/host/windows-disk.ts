@@ -9,7 +9,7 @@
 // - Virus scanners and backup programs open files in a way that refuses other calls. Such calls are repeated.
 // - Only a file that is open for writing can be synced.
 
-import { runSteps, runStepsNow, settled, type Steps } from '../../../platform/steps.js';
+import { runSteps, runStepsNow, settled, type Steps } from '../../../platform/async/steps.js';
 import { ignoringErrors, temporaryName } from '../files/atomic-write.js';
 import { isRemovedFile, REMOVED, REPLACED_SUFFIX, replacedFilesIn } from '../files/file-names.js';
 import { forwardingDisk, hasCode, type Disk, type DiskFile, type FileIdentity, type SyncDisk } from './disk.js';

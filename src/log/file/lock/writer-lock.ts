@@ -1,8 +1,8 @@
 import { equalBytes } from '../../../codecs/bytes/byte-arrays.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { platform } from '../../../platform/platform.js';
-import { SerialQueue } from '../../../platform/serial-queue.js';
-import { runSteps, runStepsNow, type Steps } from '../../../platform/steps.js';
+import { SerialQueue } from '../../../platform/async/serial-queue.js';
+import { runSteps, runStepsNow, type Steps } from '../../../platform/async/steps.js';
 import { readIfExists, readRange, removeIfExists, writeAll, writeSteps } from '../files/atomic-write.js';
 import { refusedError } from '../files/file-errors.js';
 import { segmentsIn, snapshotsIn, TEMPORARY_SUFFIX } from '../files/file-names.js';

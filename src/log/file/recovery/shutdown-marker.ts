@@ -1,7 +1,7 @@
 import { crc32c } from '../../../codecs/bytes/crc32c.js';
 import { toHex } from '../../../codecs/bytes/hex.js';
 import { MemoirError } from '../../../platform/errors.js';
-import { runSteps, settled, type Steps } from '../../../platform/steps.js';
+import { runSteps, settled, type Steps } from '../../../platform/async/steps.js';
 import type { EntryRef } from '../segments/hash-chain.js';
 import { hasCode, type Disk, type SyncDisk } from '../host/disk.js';
 import { checkAccess } from '../files/file-errors.js';

@@ -1,5 +1,5 @@
-import type { Pacer } from '../../../platform/pacer.js';
-import { settled, type Steps } from '../../../platform/steps.js';
+import type { Pacer } from '../../../platform/scheduling/pacer.js';
+import { settled, type Steps } from '../../../platform/async/steps.js';
 import type { Frame } from '../../format/frame.js';
 import type { KeySource } from '../../indexed-log.js';
 import { readRange } from '../files/atomic-write.js';

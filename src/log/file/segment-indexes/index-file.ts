@@ -1,7 +1,7 @@
 import { crc32c } from '../../../codecs/bytes/crc32c.js';
 import { ValueError } from '../../../codecs/bytes/value-error.js';
-import type { Pacer } from '../../../platform/pacer.js';
-import type { Steps } from '../../../platform/steps.js';
+import type { Pacer } from '../../../platform/scheduling/pacer.js';
+import type { Steps } from '../../../platform/async/steps.js';
 import { pairsUpTo } from '../segments/entry-positions.js';
 import { encodeHead, type IndexHead, type StoredHead } from './index-head.js';
 import type { OpenFiles } from './open-files.js';

@@ -1,7 +1,7 @@
-import { slicedPacer, type Pacer } from '../../../platform/pacer.js';
+import { slicedPacer, type Pacer } from '../../../platform/scheduling/pacer.js';
 import { platform } from '../../../platform/platform.js';
-import { SerialQueue } from '../../../platform/serial-queue.js';
-import { runSteps } from '../../../platform/steps.js';
+import { SerialQueue } from '../../../platform/async/serial-queue.js';
+import { runSteps } from '../../../platform/async/steps.js';
 import { removeIfExists, writeAll, writeAtomically } from '../files/atomic-write.js';
 import { damagedError, refusedError } from '../files/file-errors.js';
 import type { Segment } from '../segments/segment.js';

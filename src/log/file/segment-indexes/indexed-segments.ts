@@ -1,6 +1,6 @@
 import { ValueError } from '../../../codecs/bytes/value-error.js';
-import type { Pacer } from '../../../platform/pacer.js';
-import type { Steps } from '../../../platform/steps.js';
+import type { Pacer } from '../../../platform/scheduling/pacer.js';
+import type { Steps } from '../../../platform/async/steps.js';
 import type { LogEntry } from '../../byte-log.js';
 import type { IndexedLog, Indexer, KeySearch, KeySource } from '../../indexed-log.js';
 import { compactedError } from '../../position.js';

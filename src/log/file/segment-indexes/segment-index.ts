@@ -1,5 +1,5 @@
-import type { Pacer } from '../../../platform/pacer.js';
-import type { Steps } from '../../../platform/steps.js';
+import type { Pacer } from '../../../platform/scheduling/pacer.js';
+import type { Steps } from '../../../platform/async/steps.js';
 import { spanOf, type EntrySpan } from '../segments/entry-positions.js';
 import { IndexBuilder, type IndexParts } from './index-builder.js';
 import { encodeIndex, IndexFile, type IndexContent } from './index-file.js';

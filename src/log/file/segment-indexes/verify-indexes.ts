@@ -1,8 +1,8 @@
 import { ValueError } from '../../../codecs/bytes/value-error.js';
 import { messageOf } from '../../../platform/error-message.js';
-import { slicedPacer } from '../../../platform/pacer.js';
+import { slicedPacer } from '../../../platform/scheduling/pacer.js';
 import { platform } from '../../../platform/platform.js';
-import { runSteps } from '../../../platform/steps.js';
+import { runSteps } from '../../../platform/async/steps.js';
 import { removeIfExists } from '../files/atomic-write.js';
 import { indexesIn } from '../files/file-names.js';
 import { hasCode, type Disk } from '../host/disk.js';

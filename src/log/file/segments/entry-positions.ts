@@ -1,6 +1,6 @@
 import { ByteReader } from '../../../codecs/bytes/byte-reader.js';
 import { ValueError } from '../../../codecs/bytes/value-error.js';
-import { binarySearch } from '../../../platform/binary-search.js';
+import { binarySearch } from '../../../platform/collections/binary-search.js';
 import { frameLength, readFrame, type Frame } from '../../format/frame.js';
 import { SegmentError } from './segment-reader.js';
 

@@ -1,4 +1,4 @@
-import { settled, type Steps } from '../../../platform/steps.js';
+import { settled, type Steps } from '../../../platform/async/steps.js';
 import { writeSteps } from '../files/atomic-write.js';
 import { hasCode, type DiskFile, type SyncDiskFile } from '../host/disk.js';
 import type { BufferPool } from './buffer-pool.js';

@@ -1,6 +1,6 @@
 import { ValueError } from '../../../codecs/bytes/value-error.js';
 import { MemoirError } from '../../../platform/errors.js';
-import { flatten } from '../../../platform/flatten.js';
+import { flatten } from '../../../platform/async/flatten.js';
 import type { LogEntry } from '../../byte-log.js';
 import { readFrame } from '../../format/frame.js';
 import type { SchemaRange } from '../../indexed-log.js';

@@ -11,10 +11,10 @@ import {
   writeFrame,
   type Digest,
 } from '../../format/frame.js';
-import { settled, type Steps } from '../../../platform/steps.js';
+import { settled, type Steps } from '../../../platform/async/steps.js';
 import { hasCode, type Disk, type DiskFile, type SyncDisk, type SyncDiskFile } from '../host/disk.js';
 import type { Host } from '../host/host.js';
-import type { DurationHistogram } from '../../../platform/duration-histogram.js';
+import type { DurationHistogram } from '../../../platform/collections/duration-histogram.js';
 import { platform } from '../../../platform/platform.js';
 import { BufferPool } from './buffer-pool.js';
 import { HashChain, type EntryRef } from './hash-chain.js';

@@ -3,7 +3,7 @@
 // - The statement only handles the plain case. A call that it skips runs alone, and gets its outcome from that.
 // - If the server refuses the statement, it has changed nothing, and all its calls run alone.
 // - If the connection fails, each call is repeated within its own time limit, and knows whether it may have committed.
-import { detached } from '../../../platform/async-context.js';
+import { detached } from '../../../platform/async/async-context.js';
 import { platform } from '../../../platform/platform.js';
 import { closedError, type PostgresCall, type PostgresClient, type Query } from '../postgres-client.js';
 import { isServerError, isStandby } from '../postgres-errors.js';

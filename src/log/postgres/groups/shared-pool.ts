@@ -1,6 +1,6 @@
 import type pg from 'pg';
 
-import { detached } from '../../../platform/async-context.js';
+import { detached } from '../../../platform/async/async-context.js';
 import type { LogCaps } from '../../byte-log.js';
 import { AppendListener } from '../append-listener.js';
 import { PostgresClient } from '../postgres-client.js';

@@ -1,4 +1,4 @@
-import { detached } from '../../../platform/async-context.js';
+import { detached } from '../../../platform/async/async-context.js';
 import { platform } from '../../../platform/platform.js';
 
 interface Tick {

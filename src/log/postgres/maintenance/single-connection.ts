@@ -1,7 +1,7 @@
 import pg from 'pg';
 
 import { MemoirError } from '../../../platform/errors.js';
-import { SerialQueue } from '../../../platform/serial-queue.js';
+import { SerialQueue } from '../../../platform/async/serial-queue.js';
 import { AS_TEXT, type PostgresClient, type Query } from '../postgres-client.js';
 import { postgresError } from '../postgres-errors.js';
 

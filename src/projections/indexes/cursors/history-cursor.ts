@@ -1,4 +1,4 @@
-import { retainHiddenClass } from '../../../platform/v8-hidden-classes.js';
+import { retainHiddenClass } from '../../../platform/runtime/v8-hidden-classes.js';
 import { compareKeys, type Key } from '../../../codecs/keys/key.js';
 import { FULL_RANGE } from '../../../codecs/keys/key-range.js';
 import { comparePrefix, PREFIX_WORDS } from '../tree/key-prefix.js';

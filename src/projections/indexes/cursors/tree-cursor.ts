@@ -1,4 +1,4 @@
-import { retainHiddenClass } from '../../../platform/v8-hidden-classes.js';
+import { retainHiddenClass } from '../../../platform/runtime/v8-hidden-classes.js';
 import type { Key } from '../../../codecs/keys/key.js';
 import { commonParts, type RangeBound, type KeyInterval } from '../../../codecs/keys/key-range.js';
 import type { EntryPosition } from '../tree/leaf-storage.js';

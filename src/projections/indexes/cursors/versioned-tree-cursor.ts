@@ -1,4 +1,4 @@
-import { retainHiddenClass } from '../../../platform/v8-hidden-classes.js';
+import { retainHiddenClass } from '../../../platform/runtime/v8-hidden-classes.js';
 import { compareKeys, type Key } from '../../../codecs/keys/key.js';
 import { commonParts, FULL_RANGE, type KeyInterval } from '../../../codecs/keys/key-range.js';
 import { LEAF_SIZE } from '../tree/leaf-storage.js';

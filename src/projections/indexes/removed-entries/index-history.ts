@@ -1,4 +1,4 @@
-import { checkStack, hasStack } from '../../../platform/stack-guard.js';
+import { checkStack, hasStack } from '../../../platform/runtime/stack-guard.js';
 import type { EntryArray } from '../tree/entry-array.js';
 import { HistoryPartition, type SourceReader } from './history-partition.js';
 import { PartitionBuffer } from './partition-buffer.js';

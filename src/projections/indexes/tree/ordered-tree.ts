@@ -1,5 +1,5 @@
 import { assert } from '../../../platform/assert.js';
-import { checkStack, hasStack } from '../../../platform/stack-guard.js';
+import { checkStack, hasStack } from '../../../platform/runtime/stack-guard.js';
 import { compareKeys, compareParts, type Key } from '../../../codecs/keys/key.js';
 import { isStringPrefix, type RangeBound } from '../../../codecs/keys/key-range.js';
 import { LEAF_SIZE, LEAF_BITS, type EntryPosition } from './leaf-storage.js';

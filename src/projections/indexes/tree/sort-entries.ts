@@ -1,4 +1,4 @@
-import { retainHiddenClass } from '../../../platform/v8-hidden-classes.js';
+import { retainHiddenClass } from '../../../platform/runtime/v8-hidden-classes.js';
 import { ENTRY_BITS } from './entry-array.js';
 import { PREFIX_BYTES, SKIP_MAX } from './key-prefix.js';
 import { EntryBuffer } from './entry-buffer.js';

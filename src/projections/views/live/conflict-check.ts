@@ -1,5 +1,5 @@
 import type { AnyBatch, AnyChange } from '../../../log/batch.js';
-import { isStackFull } from '../../../platform/stack-guard.js';
+import { isStackFull } from '../../../platform/runtime/stack-guard.js';
 import { ReadRanges } from './read-ranges.js';
 import type { Read } from '../read-set.js';
 

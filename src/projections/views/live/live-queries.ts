@@ -1,6 +1,6 @@
 import type { Observable } from 'rxjs';
 
-import { detached } from '../../../platform/async-context.js';
+import { detached } from '../../../platform/async/async-context.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { equalPlain } from '../../../codecs/values/equality.js';
 import { isPlainObject } from '../../../codecs/values/plain-data.js';
@@ -10,7 +10,7 @@ import type { Log } from '../../../log/log.js';
 import { GuardedObservable } from '../../../log/streams/guarded-observable.js';
 import type { OnError } from '../../../log/streams/guarded-subscriber.js';
 import type { SafeSink } from '../../../log/streams/safe-sink.js';
-import { ignoreRejection, isThenable, refusePromise } from '../../../platform/promises.js';
+import { ignoreRejection, isThenable, refusePromise } from '../../../platform/async/promises.js';
 import type { Subscribers } from '../../../log/streams/subscribers.js';
 import type { Retention } from '../../history/retention.js';
 import { LastResult, type ResultSource } from './last-result.js';

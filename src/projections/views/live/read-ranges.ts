@@ -1,7 +1,7 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { compareKeys, type Key } from '../../../codecs/keys/key.js';
 import type { AnyChange } from '../../../log/batch.js';
-import { getOrInsert } from '../../../platform/maps.js';
+import { getOrInsert } from '../../../platform/collections/maps.js';
 import type { TableIndex } from '../../indexes/table-index.js';
 import { compareIntervals, IntervalTree, type IntervalEntry } from './interval-tree.js';
 import type { Read } from '../read-set.js';

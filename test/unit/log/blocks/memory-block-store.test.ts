@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
 import type { MemoirError } from '../../../../src/platform/errors.js';
-import { SeededRandom } from '../../../../src/testing/cluster/seeded-random.js';
+import { SeededRandom } from '../../../../src/tools/testing/cluster/seeded-random.js';
 import { blockStoreContract, blocksOf, bytesOf, fill, textOf } from '../../../support/logs/block-store-contract.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 

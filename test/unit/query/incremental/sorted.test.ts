@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { runStepsNow } from '../../../../src/platform/steps.js';
+import { runStepsNow } from '../../../../src/platform/async/steps.js';
 import { UNMETERED } from '../../../../src/query/engine/pausing.js';
 import { insertSorted, removeSorted } from '../../../../src/query/incremental/sorted.js';
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { getOrInsert } from '../../../../../src/platform/maps.js';
+import { getOrInsert } from '../../../../../src/platform/collections/maps.js';
 import { BlockMedium } from '../../../../support/logs/memory-block-store.js';
 import { MAILER, offsetsOf, processesOn, testLeasedConsumers } from '../../../../support/sharing/leased-consumers.js';
 

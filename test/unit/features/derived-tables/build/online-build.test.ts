@@ -6,7 +6,7 @@ import { Engine } from '../../../../../src/projections/tables/engine.js';
 import { createStore, projection, table } from '../../../../../src/entries/index.js';
 import { MemoryLog } from '../../../../../src/log/memory/memory-log.js';
 import { projectionOf } from '../../../../../src/features/derived-tables/definition/projection.js';
-import { resolveStoreOptions } from '../../../../../src/full-store/full-settings.js';
+import { resolveStoreOptions } from '../../../../../src/store/full-settings.js';
 import {
   tablesForRebuild,
   StandaloneProjection,

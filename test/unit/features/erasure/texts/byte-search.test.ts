@@ -6,7 +6,7 @@ import { batchFormat } from '../../../../../src/log/format/batch-schema.js';
 import { byteSearch, textOfKey } from '../../../../../src/features/erasure/texts/byte-search.js';
 import { Engine } from '../../../../../src/projections/tables/engine.js';
 import { currentSchema } from '../../../../../src/codecs/evolution/current-schema.js';
-import { tableDefinitions } from '../../../../../src/store/store-settings.js';
+import { tableDefinitions } from '../../../../../src/core/store-settings.js';
 
 const notes = table(t.strict({ id: t.string, text: t.string }), { primaryKey: 'id' });
 const encode = (text: string): Uint8Array => {

@@ -6,7 +6,7 @@ import { runNumberOf } from '../../../../../src/log/blocks/block-indexes/run-bui
 import { decodeBlock } from '../../../../../src/log/blocks/block.js';
 import { sharedLog } from '../../../../../src/log/blocks/shared-log.js';
 import { platform } from '../../../../../src/platform/platform.js';
-import { SeededRandom } from '../../../../../src/testing/cluster/seeded-random.js';
+import { SeededRandom } from '../../../../../src/tools/testing/cluster/seeded-random.js';
 import { BlockMedium } from '../../../../support/logs/memory-block-store.js';
 import { useSmallRuns } from '../../../../support/logs/small-runs.js';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { rowKey, streamKey } from '../../../../../src/full-store/archive/index-keys.js';
+import { rowKey, streamKey } from '../../../../../src/store/archive/index-keys.js';
 import { idle } from '../../../../support/async/background-work.js';
 import { fill, LedgerFolder, type Ledger } from '../../../../support/stores/ledger.js';
 import { MachineDown, SimulatedDisk } from '../../../../support/logs/simulated-disk.js';

@@ -1,0 +1,152 @@
+import type { Observable } from 'rxjs';
+
+import type { Events } from '../codecs/definitions/event-types.js';
+import type { Tables } from '../codecs/definitions/table-types.js';
+import type { AnyBatch, Batch, Change } from '../log/batch.js';
+import { handOutBatch } from '../log/hand-out.js';
+import { offsetOf, type Position } from '../log/position.js';
+import type { AnyStreamOptions } from '../log/streams/streams.js';
+import { checkOptions, MemoirError, show } from '../platform/errors.js';
+import { SYNC } from '../platform/scheduling/pacer.js';
+import { runStepsNow } from '../platform/async/steps.js';
+import type { Holder } from '../projections/history/pins.js';
+import type { LiveOptions } from '../projections/views/live/live-queries.js';
+import { INSPECT, summary } from '../projections/views/summary.js';
+import { tableSizes } from '../projections/views/table-reader.js';
+import type { View } from '../projections/views/view-types.js';
+import type { ViewFacade } from '../projections/views/view.js';
+import { findBatch } from '../txn/metadata/find-batch.js';
+import { readDiff, readRowHistory } from './past-reads.js';
+import type { StoreParts } from './store-parts.js';
+import type { CoreReadableStore, HistoryRange, RowChange } from './store-types.js';
+
+/** The key of a method for `memoir/fsm`, which reads the `meta` of the newest batch for each entry. */
+const STORED_LAST_BATCH = Symbol.for('memoir.storedLastBatch');
+
+/**
+ * The methods that every store has. Each checks its arguments and calls the part that does the work. The parts do not
+ * know the types of the tables: they are added here.
+ */
+export abstract class CoreReader<S extends Tables, E extends Events> implements CoreReadableStore<S, E> {
+  readonly #parts: StoreParts;
+
+  constructor(parts: StoreParts) {
+    this.#parts = parts;
+  }
+
+  get lineage(): string {
+    return this.#parts.log.lineage;
+  }
+
+  get head(): number {
+    return this.#parts.log.head;
+  }
+
+  get floor(): number {
+    return this.#parts.retained.floor;
+  }
+
+  now(options: Labelled = {}): View<S> {
+    this.#parts.liveQueries.refuseUntrackedRead();
+    checkOptions('now', options, ['label']);
+    return this.#parts.views.now(options.label) as View<S>;
+  }
+
+  asOf(point: number | Date | Position, options: Labelled = {}): View<S> {
+    this.#parts.liveQueries.refuseUntrackedRead();
+    checkOptions('asOf', options, ['label']);
+    return runStepsNow(this.#parts.views.asOf(point, options.label ?? 'asOf()', SYNC)) as View<S>;
+  }
+
+  read<A>(query: (view: View<S>) => A): A {
+    checkFunction(query);
+    this.#parts.liveQueries.refuseUntrackedRead();
+    return this.#parts.views.read(query as (view: ViewFacade) => A);
+  }
+
+  diff(from: number | Position, to: number | Position): readonly Change<S>[] {
+    this.#parts.liveQueries.refuseUntrackedRead();
+    return runStepsNow(readDiff(this.#parts, from, to, SYNC)) as readonly Change<S>[];
+  }
+
+  history<R>(table: string, key: unknown, range: HistoryRange = {}): readonly RowChange<R>[] {
+    this.#parts.liveQueries.refuseUntrackedRead();
+    checkOptions('history', range, ['from', 'to']);
+    return runStepsNow(readRowHistory(this.#parts, { table, key }, range, SYNC)) as readonly RowChange<R>[];
+  }
+
+  live<A>(query: (view: View<S>) => unknown, options: LiveOptions = {}): Observable<A> {
+    this.#parts.streams.checkOpen();
+    checkFunction(query);
+    checkOptions('live', options, ['stamped', 'equal', 'label']);
+    if (options.equal !== undefined) checkFunction(options.equal);
+    return this.#parts.liveQueries.observe(query, options) as Observable<A>;
+  }
+
+  batch(offset: number | Position): Batch<S, E> {
+    this.#parts.liveQueries.refuseUntrackedRead();
+    return this.#handOut(this.#parts.retained.at(offsetOf(this.#parts.log, offset)))!;
+  }
+
+  batchOf(id: string): Batch<S, E> | undefined {
+    this.#parts.liveQueries.refuseUntrackedRead();
+    return this.#handOut(findBatch(id, this.#parts.metadata, this.#parts.retained));
+  }
+
+  lastBatch(): Batch<S, E> | undefined {
+    return this.#handOut(this[STORED_LAST_BATCH]());
+  }
+
+  [INSPECT](): object {
+    return summary(
+      'Store',
+      () => ({ head: this.head, floor: this.floor }),
+      () => this.#parts.views.read(tableSizes),
+      () => (this.#parts.streams.isOpen ? {} : { closed: true }),
+    );
+  }
+
+  /** The newest batch without a copy. */
+  [STORED_LAST_BATCH](): AnyBatch | undefined {
+    this.#parts.liveQueries.refuseUntrackedRead();
+    const { log, retained, metadata } = this.#parts;
+    return log.find(log.head) ?? metadata.newest ?? retained.find(log.head);
+  }
+
+  #handOut(batch: AnyBatch | undefined): Batch<S, E> | undefined {
+    return batch && (handOutBatch(batch, this.#parts.settings.development) as Batch<S, E>);
+  }
+
+  /** @typeParam Item what the options select */
+  changes<Item>(options: AnyStreamOptions = {}): Observable<Item> {
+    return this.#parts.streams.changes(options) as Observable<Item>;
+  }
+
+  follow<Item>(options: AnyStreamOptions = {}): AsyncIterableIterator<Item> {
+    return this.#parts.streams.follow(options) as AsyncIterableIterator<Item>;
+  }
+
+  snapshotThenFollow<A>(query: (view: View<S>) => A): { readonly value: A; readonly next: Position } {
+    const { head, lineage } = this.#parts.log;
+    return { value: this.read(query), next: { lineage, offset: head + 1 } };
+  }
+
+  holders(): readonly Holder[] {
+    return this.#parts.retention.holders();
+  }
+
+  abstract close(): void | Promise<void>;
+
+  [Symbol.dispose](): void {
+    void this.close();
+  }
+}
+
+interface Labelled {
+  readonly label?: string;
+}
+
+function checkFunction(query: unknown): void {
+  if (typeof query === 'function') return;
+  throw new MemoirError('OptionInvalid', `a query, and \`equal\`, must be a function, got ${show(query)}`);
+}

@@ -1,0 +1,124 @@
+import { checkTableName } from '../codecs/definitions/check-table-name.js';
+import type { Tables } from '../codecs/definitions/table-types.js';
+import { definitionOf, type TableDefinition } from '../codecs/definitions/table.js';
+import { DEFAULT_KEEP, keepOptionError, type Keep } from '../log/retention-options.js';
+import { detached } from '../platform/async/async-context.js';
+import { invalidDefinition as invalid, refuseUnknownOptions, show } from '../platform/errors.js';
+import { platform } from '../platform/platform.js';
+import { ignoreRejection, isThenable } from '../platform/async/promises.js';
+import type { HistorySettings } from '../projections/history/retention.js';
+import type { CoreOptions } from './store-options.js';
+
+/** The checked options that every store has, with defaults filled in. */
+export interface StoreSettings extends Required<Omit<CoreOptions<Tables>, 'tables' | 'mode' | 'strict'>> {
+  readonly definitions: ReadonlyMap<string, TableDefinition>;
+  /** The tables that only the store writes, for example those of projections. Transactions can read them. */
+  readonly derivedTables: ReadonlySet<string>;
+  /** Those of them that views and transactions do not enumerate. */
+  readonly unlistedTables: readonly string[];
+  readonly history: HistorySettings;
+  readonly filterRows: number;
+  readonly development: boolean;
+}
+
+export const CORE_OPTIONS = [
+  'tables',
+  'keep',
+  'strict',
+  'mode',
+  'clock',
+  'lineage',
+  'onError',
+  'rowBytesMax',
+  'batchChangesMax',
+  'batchBytesMax',
+  'idWindow',
+  'pinnedBytesMax',
+];
+
+/** @param advice says what to do about an unknown option @throws `DefinitionInvalid` */
+export function checkOptionNames(options: unknown, known: readonly string[], advice = ''): void {
+  if (typeof options !== 'object' || options === null)
+    throw invalid('options', `must be an object such as { tables }, got ${show(options)}`);
+  refuseUnknownOptions('', options, known, `unknown option: use ${known.join(', ')}${advice}`);
+}
+
+/** Checks the options other than `tables`, and fills in defaults. @throws `DefinitionInvalid` */
+export function coreSettings(options: CoreOptions<Tables>): Omit<StoreSettings, 'definitions'> {
+  const { mode = 'development', keep = DEFAULT_KEEP } = options;
+  if (!['development', 'production'].includes(mode))
+    throw invalid('mode', `must be 'development' or 'production', got ${show(mode)}`);
+  checkKeep(keep);
+  const { filterRows } = strictSettings(options.strict);
+  const { clock = platform.clock, onError = platform.onError, lineage = platform.lineage() } = options;
+  if (typeof clock !== 'function') throw invalid('clock', `must be a function, got ${show(clock)}`);
+  if (typeof onError !== 'function') throw invalid('onError', `must be a function, got ${show(onError)}`);
+  if (typeof lineage !== 'string' || lineage === '')
+    throw invalid('lineage', `must be a non-empty string, got ${show(lineage)}`);
+  return {
+    derivedTables: new Set(),
+    unlistedTables: [],
+    keep: keep === 'all' ? keep : { ...keep },
+    history: { batches: Infinity },
+    filterRows,
+    development: mode === 'development',
+    clock,
+    lineage,
+    onError: (error) => ignoreErrors(() => detached(() => onError(error))),
+    rowBytesMax: limitOrDefault('rowBytesMax', options.rowBytesMax, 2 ** 20),
+    batchChangesMax: limitOrDefault('batchChangesMax', options.batchChangesMax, 2 ** 24),
+    batchBytesMax: limitOrDefault('batchBytesMax', options.batchBytesMax, 2 ** 32),
+    idWindow: limitOrDefault('idWindow', options.idWindow, 100_000),
+    pinnedBytesMax: limitOrDefault('pinnedBytesMax', options.pinnedBytesMax, 2 ** 28),
+  };
+}
+
+/** Checks the tables and returns their definitions by name. @throws `DefinitionInvalid` */
+export function tableDefinitions(tables: Tables, mayBeEmpty = false): ReadonlyMap<string, TableDefinition> {
+  if (typeof tables !== 'object' || (tables as unknown) === null)
+    throw invalid('tables', `must be an object of tables by name, got ${show(tables)}`);
+  const definitions = new Map<string, TableDefinition>();
+  for (const [name, table] of Object.entries(tables)) {
+    checkTableName(name);
+    definitions.set(name, definitionOf(name, table));
+  }
+  if (definitions.size === 0 && !mayBeEmpty)
+    throw invalid('tables', 'must have at least one table, unless there are projections');
+  return definitions;
+}
+
+/** An error that `onError` itself throws can be reported nowhere, and must not reach the writer. */
+function ignoreErrors(act: () => unknown): void {
+  try {
+    const outcome = act();
+    if (isThenable(outcome)) ignoreRejection(outcome);
+  } catch {}
+}
+
+/** @throws `DefinitionInvalid` */
+export function checkKeep(keep: Keep, option?: string): void {
+  const fault = keepOptionError(keep, option);
+  if (fault !== undefined) throw invalid(fault.path, fault.says);
+}
+
+function strictSettings(strict: unknown): { readonly filterRows: number } {
+  if (strict === undefined) return { filterRows: Infinity };
+  if (typeof strict !== 'object' || strict === null)
+    throw invalid('strict', `must be { filterRows }, got ${show(strict)}`);
+  refuseUnknownOptions('strict.', strict, ['filterRows']);
+  const { filterRows } = strict as { readonly filterRows?: unknown };
+  if (!isCount(filterRows))
+    throw invalid('strict.filterRows', `must be a whole number from 0, got ${show(filterRows)}`);
+  return { filterRows };
+}
+
+/** Checks a limit that was given, or returns the default. */
+export function limitOrDefault(name: string, given: unknown, byDefault: number): number {
+  const count = given ?? byDefault;
+  if (!isCount(count)) throw invalid(name, `must be a whole number from 0, got ${show(count)}`);
+  return count;
+}
+
+export function isCount(value: unknown): value is number {
+  return typeof value === 'number' && value >= 0 && (Number.isSafeInteger(value) || value === Infinity);
+}

@@ -1,0 +1,58 @@
+import { assert } from '../assert.js';
+import { isThenable } from './promises.js';
+
+/**
+ * Work that is written once, and runs with promises or without: a generator that yields each promise that it waits for.
+ * Babel does the same with https://github.com/loganfsmyth/gensync.
+ */
+export type Steps<A> = Generator<unknown, A, unknown>;
+
+const RESULT = Symbol('result');
+
+/** Like `Promise.resolve`, but `settled` takes the value without waiting, so that the steps are not suspended. */
+export function resolvedNow<A>(value: A): Promise<A> {
+  const promise: Promise<A> & { [RESULT]?: A } = Promise.resolve(value);
+  promise[RESULT] = value;
+  return promise;
+}
+
+/**
+ * Waits for a value if it is a promise.
+ *
+ * @example
+ * ```ts
+ * import { settled, type Steps } from 'memoir/internal';
+ *
+ * export function* lengthOf(text: Promise<string>): Steps<number> {
+ *   return (yield* settled(text)).length;
+ * }
+ * ```
+ */
+export function* settled<A>(value: A): Steps<Awaited<A>> {
+  if (!isThenable(value)) return value as Awaited<A>;
+  return (RESULT in value ? value[RESULT] : yield value) as Awaited<A>;
+}
+
+/** @param check is called after each wait; what it throws is thrown in the steps */
+export async function runSteps<A>(steps: Steps<A>, check?: () => void): Promise<A> {
+  let step = steps.next();
+  while (step.done !== true) {
+    let value: unknown;
+    try {
+      value = await step.value;
+      check?.();
+    } catch (error) {
+      step = steps.throw(error);
+      continue;
+    }
+    step = steps.next(value);
+  }
+  return step.value;
+}
+
+/** Runs steps that wait for no promise, before it returns. */
+export function runStepsNow<A>(steps: Steps<A>): A {
+  const step = steps.next();
+  assert(step.done === true, 'synchronous work waits for no promise');
+  return step.value;
+}

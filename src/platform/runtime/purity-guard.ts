@@ -1,0 +1,228 @@
+import { MemoirError } from '../errors.js';
+import { ignoreRejection, isThenable } from '../async/promises.js';
+
+// What to use instead of a global that is not deterministic or that does something asynchronously.
+const TIME = 'use the `at` argument as the time';
+const RANDOMNESS = 'use `tx.random()`, and pass new ids in with the input';
+const ASYNCHRONOUS = 'it must be synchronous; put asynchronous work into a subscriber';
+
+/** A running function that must be pure, and its first violation. */
+interface PureCall {
+  readonly name: string;
+  violation: MemoirError | undefined;
+}
+
+let current: PureCall | undefined;
+
+/**
+ * Runs a function that must be pure. Throws if it returns a promise or uses an impure global: `Date.now()`,
+ * `new Date()`, `Date()`, `performance.now`, `performance.timeOrigin`, `process.hrtime`, `process.uptime`, `format` and
+ * `formatToParts` of `Intl.DateTimeFormat` without a date, `Math.random`, `crypto.randomUUID`,
+ * `crypto.getRandomValues`, timers, `AbortSignal.timeout`, `process.nextTick`, `fetch`. It does not detect references
+ * to these functions that were taken earlier, nor dependence on time zone or language. The globals are restored
+ * afterwards, except the getters `timeOrigin` and `format`, which stay wrapped but behave as before. In
+ * `mode: 'development'`, stores run the folds of projections this way, and state machines their commands.
+ *
+ * @param name the name of the function in errors
+ * @param run the function; must be synchronous
+ * @returns the result of the function
+ * @throws `ImpureFold` at the first violation, and again at the end if the function caught it; errors of the function
+ *
+ * @example
+ * ```ts
+ * import { purely } from 'memoir';
+ *
+ * console.log(purely('the fold of totals', () => new Date(0).getUTCFullYear())); // 1970
+ * try {
+ *   purely('the fold of totals', () => Date.now());
+ * } catch (error) {
+ *   console.log(String(error)); // MemoirError: the fold of totals used Date.now: use the `at` argument as the time
+ * }
+ * ```
+ */
+export function purely<A>(name: string, run: () => A): A {
+  const outer = current;
+  const own: PureCall = { name, violation: undefined };
+  current = own;
+  if (outer === undefined) {
+    if (!hasGuardedGetters) guardGetters();
+    for (const property of PROPERTIES) property.replace();
+  }
+  try {
+    const result = run();
+    if (isThenable(result)) throw promiseError(own, result);
+    if (own.violation === undefined) return result;
+  } catch (error) {
+    if (own.violation === undefined) throw error;
+  } finally {
+    current = outer;
+    if (outer === undefined) for (const property of PROPERTIES) property.restore();
+  }
+  if (outer !== undefined) outer.violation ??= own.violation;
+  throw own.violation;
+}
+
+/** A property that is replaced while a pure function runs. */
+class GuardedProperty {
+  readonly #holder: Record<string, unknown>;
+  readonly #key: string;
+  readonly #traps: ProxyHandler<object>;
+  #original: unknown;
+  #isWritable = false;
+  #proxy: unknown;
+
+  constructor(holder: object, key: string, traps: ProxyHandler<object>) {
+    this.#holder = holder as Record<string, unknown>;
+    this.#key = key;
+    this.#traps = traps;
+  }
+
+  /** Replaces the property, unless it is read-only. */
+  replace(): void {
+    const holder = this.#holder;
+    const key = this.#key;
+    const original = holder[key];
+    if (typeof original !== 'function') return;
+    if (original !== this.#original) {
+      this.#isWritable = Reflect.getOwnPropertyDescriptor(holder, key)?.writable === true;
+      this.#proxy = proxyFor(original, this.#traps);
+      this.#original = original;
+    }
+    if (this.#isWritable) holder[key] = this.#proxy;
+  }
+
+  restore(): void {
+    // Keep a value that was assigned meanwhile, e.g. by fake timers.
+    if (this.#isWritable && this.#holder[this.#key] === this.#proxy) this.#holder[this.#key] = this.#original;
+  }
+}
+
+const proxies = new WeakMap<object, object>();
+
+/** Wraps a function in a proxy. Code may keep the proxy, so outside of a pure function it behaves like the original. */
+function proxyFor(original: object, traps: ProxyHandler<object>): object {
+  let proxy = proxies.get(original);
+  if (proxy === undefined) {
+    proxy = new Proxy(original, traps);
+    proxies.set(original, proxy);
+  }
+  return proxy;
+}
+
+/** @param isPure returns true if a call with these arguments is pure */
+function trapsFor(
+  name: string,
+  instead: string,
+  isPure: (args: readonly unknown[]) => boolean = () => false,
+): ProxyHandler<object> {
+  return {
+    apply(original, self, args: unknown[]) {
+      if (current !== undefined && !isPure(args)) report(name, instead);
+      return Reflect.apply(original as never, self, args);
+    },
+  };
+}
+
+const NOW = trapsFor('Date.now', TIME);
+
+/** `Date` is pure only with an explicit time. */
+const DATE: ProxyHandler<object> = {
+  ...trapsFor('Date()', TIME),
+  construct(original, args, newTarget) {
+    if (args.length === 0) report('new Date()', TIME);
+    return Reflect.construct(original as never, args, newTarget) as object;
+  },
+  get(original, key) {
+    const found: unknown = Reflect.get(original, key);
+    return key === 'now' ? proxyFor(found as object, NOW) : found;
+  },
+};
+
+/** True if Node itself is the caller: writing to the console, for example, schedules a tick, which is allowed. */
+function isCalledByNode(): boolean {
+  // The fourth line of the stack is the caller: before it come the message, this function and the proxy's trap.
+  return /\bnode:/.test(new Error().stack?.split('\n')[3] ?? '');
+}
+
+const HRTIME_BIGINT = trapsFor('process.hrtime.bigint', TIME, isCalledByNode);
+
+const HRTIME: ProxyHandler<object> = {
+  ...trapsFor('process.hrtime', TIME, isCalledByNode),
+  get(original, key) {
+    const found: unknown = Reflect.get(original, key);
+    return key === 'bigint' ? proxyFor(found as object, HRTIME_BIGINT) : found;
+  },
+};
+
+/** Formatting an explicit date is pure. */
+const hasDate = ([date]: readonly unknown[]): boolean => date !== undefined;
+const FORMAT = trapsFor('format() of Intl.DateTimeFormat', TIME, hasDate);
+const FORMAT_TO_PARTS = trapsFor('formatToParts() of Intl.DateTimeFormat', TIME, hasDate);
+const TIME_ORIGIN = trapsFor('performance.timeOrigin', TIME);
+
+let hasGuardedGetters = false;
+
+/** Wraps the getters once and for all, because replacing a getter takes as long as replacing all other properties. */
+function guardGetters(): void {
+  hasGuardedGetters = true;
+  guardGetter(ownerOf(Reflect.get(globalThis, 'performance'), 'timeOrigin'), 'timeOrigin', TIME_ORIGIN);
+  guardGetter(Intl.DateTimeFormat.prototype, 'format', {
+    apply(original, self) {
+      const format = Reflect.apply(original as never, self, []) as object;
+      return current === undefined ? format : proxyFor(format, FORMAT);
+    },
+  });
+}
+
+function guardGetter(holder: object | undefined, key: string, traps: ProxyHandler<object>): void {
+  const found = holder && Reflect.getOwnPropertyDescriptor(holder, key);
+  if (found?.get === undefined || found.configurable !== true) return;
+  Object.defineProperty(holder, key, { ...found, get: proxyFor(found.get, traps) as () => unknown });
+}
+
+/** @throws `ImpureFold` if a pure function is running */
+function report(name: string, instead: string): void {
+  if (current === undefined) return;
+  const error = new MemoirError('ImpureFold', `${current.name} used ${name}: ${instead}`);
+  current.violation ??= error;
+  throw error;
+}
+
+function promiseError(run: PureCall, promise: PromiseLike<unknown>): MemoirError {
+  // Its later use of `tx` fails; nobody awaits that, so it must not be reported as unhandled.
+  ignoreRejection(promise);
+  run.violation ??= new MemoirError('ImpureFold', `${run.name} returned a promise: ${ASYNCHRONOUS}`);
+  return run.violation;
+}
+
+const PROPERTIES: readonly GuardedProperty[] = [
+  new GuardedProperty(globalThis, 'Date', DATE),
+  // So that `new date.constructor()` is caught too.
+  new GuardedProperty(Date.prototype, 'constructor', DATE),
+  new GuardedProperty(Intl.DateTimeFormat.prototype, 'formatToParts', FORMAT_TO_PARTS),
+  ...propertiesOf(TIME, 'performance.now'),
+  ...propertiesOf(RANDOMNESS, 'Math.random', 'crypto.randomUUID', 'crypto.getRandomValues'),
+  ...propertiesOf(ASYNCHRONOUS, 'setTimeout', 'setInterval', 'setImmediate', 'queueMicrotask', 'fetch'),
+  ...propertiesOf(ASYNCHRONOUS, 'AbortSignal.timeout'),
+  ...propertyOf('process.nextTick', trapsFor('process.nextTick', ASYNCHRONOUS, isCalledByNode)),
+  ...propertyOf('process.hrtime', HRTIME),
+  ...propertyOf('process.uptime', trapsFor('process.uptime', TIME, isCalledByNode)),
+];
+
+function propertiesOf(instead: string, ...names: readonly string[]): GuardedProperty[] {
+  return names.flatMap((name) => propertyOf(name, trapsFor(name, instead)));
+}
+
+/** The replaceable property of a global, or of a member of one; empty if the host does not have it. */
+function propertyOf(name: string, traps: ProxyHandler<object>): GuardedProperty[] {
+  const [key = '', global] = name.split('.').toReversed();
+  const holder = ownerOf(global === undefined ? globalThis : Reflect.get(globalThis, global), key);
+  return holder === undefined ? [] : [new GuardedProperty(holder, key, traps)];
+}
+
+/** The object that has the own property: `holder` or one of its prototypes. */
+function ownerOf(holder: unknown, key: string): object | undefined {
+  let owner = holder as object | null | undefined;
+  while (owner && !Object.hasOwn(owner, key)) owner = Reflect.getPrototypeOf(owner);
+  return owner ?? undefined;
+}

@@ -1,0 +1,85 @@
+import type { LogEntry, ReadableLog } from '../../log/byte-log.js';
+import type { IndexedLog } from '../../log/indexed-log.js';
+import { assert } from '../../platform/assert.js';
+import { MemoirError } from '../../platform/errors.js';
+import type { Pacer } from '../../platform/scheduling/pacer.js';
+import { settled, type Steps } from '../../platform/async/steps.js';
+
+/** The most entries that are read ahead, and the bytes after which no more are added. */
+const ENTRIES_MAX = 2 ** 13;
+const BYTES_MAX = 2 ** 20;
+/** While entries are asked for in order, each read has this many times as many as the one before. */
+const GROWTH = 8;
+
+/** The log that entries come from. Both can change. */
+export interface EntrySource {
+  readonly log: ReadableLog;
+  readonly indexed: IndexedLog | undefined;
+  /** As in `Archive`. */
+  readonly version: number;
+}
+
+/** Reads entries in any order, and ahead while they are consecutive. It keeps no file open. */
+export class EntryCursor {
+  readonly #source: EntrySource;
+  readonly #pacer: Pacer;
+  /** Consecutive. */
+  #entries: readonly LogEntry[] = [];
+  #version = -1;
+
+  constructor(source: EntrySource, pacer: Pacer) {
+    this.#source = source;
+    this.#pacer = pacer;
+  }
+
+  /** An entry, if it was read ahead. */
+  find(offset: number): LogEntry | undefined {
+    if (this.#version !== this.#source.version) this.#entries = [];
+    return this.#entries[offset - (this.#entries[0]?.offset ?? 0)];
+  }
+
+  *at(offset: number): Steps<LogEntry> {
+    for (let entry = this.find(offset); ; entry = this.find(offset)) {
+      if (entry !== undefined) return entry;
+      const { version, indexed } = this.#source;
+      const [from, to] = this.#rangeAround(offset);
+      this.#entries = this.#pacer.isSync ? indexed!.entries(from, to) : yield* settled(this.#read(from, to));
+      this.#version = version;
+      assert(this.#entries[0]?.offset === from, 'the log has every entry up to its head');
+    }
+  }
+
+  /** If a read before an entry ends too early, the next one asks for that entry alone. */
+  #rangeAround(offset: number): readonly [from: number, to: number] {
+    const { length } = this.#entries;
+    const first = this.#entries[0]?.offset ?? NaN;
+    const count = Math.min(ENTRIES_MAX, length * GROWTH);
+    if (offset === first + length)
+      return [offset, Math.max(offset, Math.min(this.#source.log.head, offset + count - 1))];
+    if (offset !== first - 1) return [offset, offset];
+    const bytes = this.#entries.reduce((sum, { body }) => sum + body.length, 0);
+    const fitting = Math.ceil(Math.min(count, (length * BYTES_MAX) / bytes / 2));
+    return [Math.max(Math.min(offset, this.#source.log.floor), offset + 1 - fitting), offset];
+  }
+
+  async #read(from: number, to: number): Promise<readonly LogEntry[]> {
+    const { log, indexed } = this.#source;
+    const entries: LogEntry[] = [];
+    let bytes = 0;
+    try {
+      for await (const entry of log.read(from, to)) {
+        entries.push(entry);
+        bytes += entry.body.length;
+        if (bytes >= BYTES_MAX) break;
+      }
+      return entries;
+    } catch (error) {
+      // What was only read ahead must not fail the read.
+      if (entries.length > 0) return entries;
+      // The synchronous read notices if another process has replaced the file.
+      if (indexed !== undefined && error instanceof MemoirError && error.code === 'Damaged')
+        return indexed.entries(from, from);
+      throw error;
+    }
+  }
+}

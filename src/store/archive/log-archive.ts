@@ -1,0 +1,306 @@
+import { ByteReader } from '../../codecs/bytes/byte-reader.js';
+import { toMemoirError } from '../../codecs/bytes/value-error.js';
+import { json } from '../../codecs/json/json-codec.js';
+import type { Key } from '../../codecs/keys/key.js';
+import type {
+  Archive,
+  ArchivedStream,
+  BatchReader,
+  BatchToUndo,
+  FoundBatches,
+  OffsetRange,
+  ScannedStream,
+} from '../../log/archive.js';
+import type { AnyBatch } from '../../log/batch.js';
+import type { ReadableLog, WrittenSchema } from '../../log/byte-log.js';
+import { readSnapshotHeader, verifyChecksum } from '../../log/format/snapshot-decoder.js';
+import type { AsyncIndex, DiskSpace, IndexableLog, IndexedLog, KeySearch } from '../../log/indexed-log.js';
+import { compactedError } from '../../log/position.js';
+import { MemoirError } from '../../platform/errors.js';
+import { slicedPacer, SYNC, type Pacer } from '../../platform/scheduling/pacer.js';
+import { platform } from '../../platform/platform.js';
+import { runSteps, runStepsNow, settled, type Steps } from '../../platform/async/steps.js';
+import type { FullParts } from '../full-parts.js';
+import { batchIndexer } from './batch-indexer.js';
+import { EntryCursor } from './entry-cursor.js';
+import { EntryDecoders } from './entry-decoders.js';
+import { foundBatches } from './found-batches.js';
+import { rowKey, streamKey, UNMIGRATED_KEY } from './index-keys.js';
+import { IndexedStream } from './indexed-stream.js';
+import { firstWithin } from './retention-limit.js';
+import { ScannedStreams } from './scanned-streams.js';
+import { readUpTo, storedSource, type StoredBatches, type StoredCursor } from './stored-reader.js';
+
+/** Up to this many batches in memory are read one by one, which needs no database. */
+const SCANNED_BATCHES_MAX = 2 ** 12;
+
+export type ArchivedLog = ReadableLog & IndexableLog;
+
+/**
+ * The log outside the process, as readers of the past see it. With a bounded `keep` and no `retain`, the store retains
+ * only what is in memory: then only streams and builds of projections read here, and no index is built.
+ */
+export class LogArchive implements Archive, StoredBatches {
+  log: ArchivedLog;
+  indexed: IndexedLog | undefined;
+  version = 0;
+  /** As of the last check. */
+  diskSpace: DiskSpace | undefined;
+  whenStable: () => Promise<void> = () => Promise.resolve();
+  /** A writer replaces it, since it also knows the defaults of its log. */
+  retainsAll = (): boolean => (this.#parts.settings.retain ?? 'all') === 'all';
+  readonly #parts: FullParts;
+  /** The oldest batch that recovery loaded. */
+  readonly #loadedFrom: number;
+  #asyncIndex: AsyncIndex | undefined;
+  readonly #scanned: ScannedStreams;
+  readonly #damagedSnapshots = new Set<number>();
+  #decoders: { readonly version: number; readonly decoders: EntryDecoders } | undefined;
+
+  /** Makes the store read old batches from a log. */
+  constructor(parts: FullParts, log: ArchivedLog) {
+    this.#parts = parts;
+    this.#loadedFrom = parts.log.floor;
+    this.#scanned = new ScannedStreams(parts, (search, pacer) => this.#find(search, pacer));
+    this.log = log;
+    this.use(log);
+    parts.streams.stored = storedSource({ log: parts.log, feed: parts.feed, stored: this });
+  }
+
+  /** Reads from a log that was opened again. */
+  use(log: ArchivedLog): void {
+    const parts = this.#parts;
+    const mayBeErased = (offset: number): boolean =>
+      this.indexed === undefined ? parts.erasures.isRunning : offset <= this.indexed.erasure;
+    this.log = log;
+    if (parts.settings.retain !== 'window') {
+      const indexer = batchIndexer(parts, () => this.decoders, mayBeErased);
+      this.indexed = log.index?.(indexer);
+      this.#asyncIndex = log.asyncIndex?.(indexer);
+    }
+    this.forget();
+  }
+
+  forget(): void {
+    this.version++;
+    this.#scanned.clear();
+    this.#damagedSnapshots.clear();
+    // Also drops the entries that were read ahead.
+    if (this.#parts.settings.retain !== 'window') this.#parts.retained.archive = this;
+  }
+
+  get floor(): number {
+    const { compactedBefore } = this.#parts.retention;
+    const { floor } = this.log;
+    return compactedBefore <= floor
+      ? floor
+      : Math.max(floor, Math.min(compactedBefore, this.#parts.retention.oldestUnread));
+  }
+
+  async findFloor(): Promise<void> {
+    await this.log.findFloor?.();
+  }
+
+  get isSync(): boolean {
+    return this.indexed !== undefined;
+  }
+
+  get windowFloor(): number {
+    const { log, settings } = this.#parts;
+    // Once batches have left the memory, it has as many as `keep` allows.
+    if (!this.isSync || log.floor > this.#loadedFrom) return Infinity;
+    return runStepsNow(firstWithin(settings.keep, this.#parts, this.indexed, SYNC));
+  }
+
+  get sizes(): Archive['sizes'] {
+    const { indexed, diskSpace: disk } = this;
+    return { ...(indexed && { bytes: indexed.bytesFrom(0) }), ...(disk && { disk }) };
+  }
+
+  /** For the tables that the store has now. */
+  get decoders(): EntryDecoders {
+    // Both only grow.
+    const version = this.#parts.engine.tables.size + (this.#parts.settings.releases?.version ?? 0);
+    if (this.#decoders?.version !== version) this.#decoders = { version, decoders: new EntryDecoders(this.#parts) };
+    return this.#decoders.decoders;
+  }
+
+  reader(pacer: Pacer): ArchiveReader {
+    return new ArchiveReader(this, new EntryCursor(this, pacer));
+  }
+
+  *offsetAt(time: number, pacer: Pacer): Steps<number> {
+    const { log, retained } = this.#parts;
+    const isInMemory = time >= (log.floor > log.head ? log.lastAt : log.timeOf(log.floor));
+    if (isInMemory || retained.retainedFrom === log.floor) return log.offsetAt(time);
+    const floor = retained.floorFor(pacer);
+    const reader = this.reader(pacer);
+    let low = floor;
+    let high = log.floor;
+    while (low < high) {
+      const middle = Math.floor((low + high) / 2);
+      retained.checkBatch(middle, pacer);
+      const at = middle >= log.floor ? log.timeOf(middle) : yield* reader.timeOf(middle);
+      if (at <= time) low = middle + 1;
+      else high = middle;
+    }
+    // The batch before the floor may be later, too.
+    if (low === floor && floor > 1) throw compactedError(retained, floor - 1, floor);
+    return low - 1;
+  }
+
+  asyncReadError(requested: number, floor: number): MemoirError | undefined {
+    const { head, retainedFrom } = this.#parts.retained;
+    if (retainedFrom >= floor || requested < retainedFrom - 1) return undefined;
+    const message =
+      `batch ${requested} is not in memory, which begins with ${floor}, and this log cannot be read synchronously. ` +
+      'Use `asOfAsync`, `historyAsync`, `diffAsync`, `stepsAsync`, `firstWhereAsync` or `follow`';
+    return new MemoirError('OffsetCompacted', message, { reason: 'AsyncReadNeeded', requested, floor, head });
+  }
+
+  cursor(): StoredCursor {
+    const pacer = slicedPacer(platform);
+    const entries = new EntryCursor(this, pacer);
+    return {
+      find: (offset) => {
+        const entry = pacer.isDue() ? undefined : entries.find(offset);
+        return entry && this.decoders.decode(entry);
+      },
+      load: async (offset) => {
+        // Without I/O, a reader that never waits would keep the event loop to itself.
+        if (pacer.isDue()) await pacer.pause();
+        const entry = await runSteps(entries.at(offset));
+        return this.decoders.decode(entry);
+      },
+    };
+  }
+
+  windowReader(from: number): ((offset: number) => AnyBatch) | undefined {
+    const { retained } = this.#parts;
+    if (from < retained.windowFloor) return undefined;
+    const reader = this.reader(SYNC);
+    return (offset) => {
+      retained.checkBatch(offset, SYNC);
+      return runStepsNow(reader.at(offset));
+    };
+  }
+
+  /** The batches from the first one to `last`; undefined if the log no longer has them all. */
+  readOlder(last: number): AsyncIterable<AnyBatch> | undefined {
+    return this.log.floor > 1 ? undefined : readUpTo(this.cursor(), last);
+  }
+
+  *batchToUndo(offset: number, pacer: Pacer): Steps<BatchToUndo> {
+    return yield* this.undoReader(pacer)(offset);
+  }
+
+  undoReader(pacer: Pacer): (offset: number) => Steps<BatchToUndo> {
+    const cursor = new EntryCursor(this, pacer);
+    const decode = this.decoders.undoDecoder();
+    return function* (offset) {
+      return decode(yield* cursor.at(offset));
+    };
+  }
+
+  batchesOfRow(table: string, key: Key, range: OffsetRange, pacer: Pacer): Steps<FoundBatches | undefined> {
+    const keysIn = (schema: WrittenSchema) => {
+      const stored = this.decoders.schemaOf(schema).tables.get(table);
+      const isMigrated = stored !== undefined && stored.steps.length > 0;
+      const keys = [...(stored?.names.map((name) => rowKey(name, key)) ?? []), ...(isMigrated ? [UNMIGRATED_KEY] : [])];
+      return { keys, isMigrated };
+    };
+    return this.#find({ ...range, keysIn }, pacer);
+  }
+
+  *#find(search: KeySearch, pacer: Pacer): Steps<FoundBatches | undefined> {
+    if (this.indexed !== undefined) return { offsets: yield* this.indexed.find(search, pacer) };
+    const { log: memory, streams } = this.#parts;
+    const { from, to } = search;
+    // Memory can have batches that the log has removed, and can be read after the store has closed.
+    const isScanned =
+      from >= memory.floor && (to - from < SCANNED_BATCHES_MAX || from < this.log.floor || !streams.isOpen);
+    if (this.#asyncIndex === undefined || pacer.isSync || isScanned) return undefined;
+    const found = yield* this.#asyncIndex.find(search, pacer);
+    return foundBatches(found, {
+      memory,
+      decode: (entry) => this.decoders.decode(entry),
+      fallback: this.reader(pacer),
+    });
+  }
+
+  stream(name: string): ArchivedStream | undefined {
+    if (this.indexed === undefined) return undefined;
+    const { log } = this.#parts;
+    const offsetsOf = (group: number): number[] => {
+      const wanted = { keys: [streamKey(name, group)], isMigrated: false };
+      return runStepsNow(this.indexed!.find({ from: this.floor, to: log.floor - 1, keysIn: () => wanted }, SYNC));
+    };
+    const batch = (offset: number): AnyBatch => this.decoders.decode(this.indexed!.entries(offset, offset)[0]!);
+    // All three only grow, unless the version does.
+    return new IndexedStream({ name, offsetsOf, batch, state: () => `${this.version} ${this.floor + log.floor}` });
+  }
+
+  scanStream(name: string, pacer: Pacer, onGrowth?: (bytes: number) => void): Steps<ScannedStream> {
+    return this.#scanned.scan(name, pacer, onGrowth);
+  }
+
+  *snapshots(pacer: Pacer): Steps<readonly number[]> {
+    const offsets = pacer.isSync ? this.indexed!.snapshots() : yield* settled(this.log.shelf.list());
+    return offsets.filter((offset) => !this.#damagedSnapshots.has(offset));
+  }
+
+  *snapshot(offset: number, pacer: Pacer): Steps<Uint8Array> {
+    const { shelf } = this.log;
+    const bytes = pacer.isSync ? this.indexed!.snapshot(offset) : yield* settled(shelf.open(offset));
+    try {
+      for (const _ of verifyChecksum(readSnapshotHeader(bytes, [this.#parts.settings.codec, json])))
+        if (pacer.isDue()) yield pacer.pause();
+      return bytes;
+    } catch (cause) {
+      const error = toMemoirError(cause, shelf.pathOf?.(offset) ?? `the snapshot at offset ${offset}`);
+      if (error instanceof MemoirError && error.code === 'Damaged') void this.#setAside(offset, error);
+      throw error;
+    }
+  }
+
+  *inspectState(offset: number, pacer: Pacer): Steps<void> {
+    const { gaps, log, settings } = this.#parts;
+    // With an index, recovery has seen the schemas of all batches.
+    if (this.isSync || pacer.isSync || settings.projections.length === 0) return;
+    if (offset >= log.floor || offset < this.floor) return;
+    const { schema } = yield* new EntryCursor(this, pacer).at(offset);
+    gaps.addOlderSchema(this.decoders.schemaOf(schema).written, this.decoders.today, offset);
+  }
+
+  /** The read goes on from another snapshot. A writer builds this one again when it is next opened. */
+  async #setAside(offset: number, error: MemoirError): Promise<void> {
+    const { settings, feed } = this.#parts;
+    this.#damagedSnapshots.add(offset);
+    // A transaction may be running, in which `onError` could not use the store.
+    await platform.pause();
+    settings.onError(error);
+    if (!feed.closed) await this.log.shelf.setAside?.(offset).catch(settings.onError);
+  }
+}
+
+class ArchiveReader implements BatchReader {
+  readonly #archive: LogArchive;
+  readonly #cursor: EntryCursor;
+
+  constructor(archive: LogArchive, cursor: EntryCursor) {
+    this.#archive = archive;
+    this.#cursor = cursor;
+  }
+
+  *at(offset: number): Steps<AnyBatch> {
+    const entry = this.#cursor.find(offset) ?? (yield* this.#cursor.at(offset));
+    return this.#archive.decoders.decode(entry);
+  }
+
+  /** A batch begins with its offset and time in every schema, so this works where it cannot be converted, too. */
+  *timeOf(offset: number): Steps<number> {
+    const from = new ByteReader((yield* this.#cursor.at(offset)).body);
+    from.long();
+    return from.long();
+  }
+}

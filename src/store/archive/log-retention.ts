@@ -1,0 +1,189 @@
+import { asChunks } from '../../codecs/bytes/byte-arrays.js';
+import { SNAPSHOTS_KEPT } from '../../features/snapshots/newest-snapshot.js';
+import type { ConsumerPosition } from '../../log/byte-log.js';
+import { DEFAULT_KEEP, type Keep } from '../../log/retention-options.js';
+import { invalidDefinition, MemoirError } from '../../platform/errors.js';
+import { slicedPacer } from '../../platform/scheduling/pacer.js';
+import { platform } from '../../platform/platform.js';
+import { runSteps } from '../../platform/async/steps.js';
+import type { FullParts } from '../full-parts.js';
+import type { RecoveredStore } from '../recovery/recover-store.js';
+import { STREAMS_TABLE } from '../../features/events/stream-state/stream-tables.js';
+import { surplusSnapshots, type LogSizes, type SizedSnapshot } from './checkpoint-spacing.js';
+import { DiskWatch } from './disk-watch.js';
+import { buildMissingCheckpoints } from './missing-checkpoints.js';
+import { firstWithin, retentionOf, type LogDefaults } from './retention-limit.js';
+
+export interface LogRetentionParts extends RecoveredStore, LogDefaults {}
+
+/** Decides which batches and snapshots a log outside the process retains, and removes the others. */
+export class LogRetention {
+  readonly #parts: LogRetentionParts;
+  readonly #disk: DiskWatch;
+  /** The sizes of snapshots, by offset. */
+  readonly #sizes = new Map<number, number>();
+  /** The batches that this process has appended, and their size. */
+  readonly #appended = { batches: 0, bytes: 0 };
+  /** Runs work while no snapshot is saved, and the log is neither restored nor erased from. Set when it is started. */
+  #alone: ((work: () => Promise<void>) => Promise<void>) | undefined;
+  #isBuilding = false;
+
+  /** @throws `DefinitionInvalid` */
+  constructor(parts: LogRetentionParts) {
+    const { archive, log } = parts;
+    const { settings } = parts.parts;
+    this.#parts = parts;
+    archive.retainsAll = () => this.#limit === 'all';
+    this.#disk = new DiskWatch(archive, log, settings.onError);
+    if (typeof settings.retain === 'object' && settings.retain.bytes !== undefined && !archive.isSync)
+      throw invalidDefinition('retain.bytes', 'works with `fileLog` only: use batches or ageMs for this log');
+  }
+
+  get #limit(): ReturnType<typeof retentionOf> {
+    const { settings, metadata } = this.#parts.parts;
+    return retentionOf(settings, metadata, this.#parts);
+  }
+
+  /** False if the log has the bound that it gets by default, or by `keep`: that leaves no room for checkpoints. */
+  get #isChosen(): boolean {
+    return this.#limit === 'all' || typeof this.#parts.parts.settings.retain === 'object';
+  }
+
+  /** True if `compact` has dropped batches that the log still has. */
+  get isCompactionDue(): boolean {
+    return this.#parts.parts.retention.compactedBefore > this.#parts.log.floor;
+  }
+
+  /** Records in the log that a program without these options must not trim it. Call it before the first append. */
+  async markLog(): Promise<void> {
+    if (this.#isChosen) await this.#parts.log.markKept?.();
+  }
+
+  /** Call when the store is open. @param alone see `ErasureLog` */
+  start(alone: (work: () => Promise<void>) => Promise<void>): void {
+    const { parts, log } = this.#parts;
+    this.#alone = alone;
+    // With its default bound, a shared log has little more than memory has.
+    if (this.#isChosen || this.#parts.archive.isSync) log.startIndexing?.();
+    if (parts.settings.retain === undefined && this.#limit !== 'all' && 'join' in this.#parts.plan)
+      warnOfStreams(parts);
+    void this.#disk.check(this.#limit === 'all');
+    void this.#buildCheckpoints();
+  }
+
+  onAppended(batches: number, bytes: number): void {
+    this.#appended.batches += batches;
+    this.#appended.bytes += bytes;
+    if (this.#disk.isDue(bytes)) void this.#disk.check(this.#limit === 'all');
+  }
+
+  /** Removes what is no longer needed once a snapshot has been saved. */
+  async afterSnapshot(offset: number): Promise<void> {
+    const { parts, log } = this.#parts;
+    const { shelf } = log;
+    const hasCheckpoints = this.#isChosen && shelf.remove !== undefined;
+    this.#sizes.delete(offset);
+    if (!hasCheckpoints) await shelf.prune(offset, SNAPSHOTS_KEPT);
+    if (this.#limit !== 'all' || parts.retention.compactedBefore > 0) await this.#compact();
+    if (!hasCheckpoints) return;
+    const older = (await this.#snapshots()).slice(0, -SNAPSHOTS_KEPT);
+    await shelf.remove!(surplusSnapshots(older, this.#logSizes()));
+    void this.#buildCheckpoints();
+  }
+
+  async #compact(): Promise<void> {
+    const { parts, log } = this.#parts;
+    const { retention } = parts;
+    const limit = this.#limit;
+    // Batches go only when enough snapshots have them: with fewer, the log itself is the fallback.
+    const fallback = (await log.shelf.list())[SNAPSHOTS_KEPT - 1] ?? 0;
+    const first = limit === 'window' ? Infinity : await this.#firstWithin(limit);
+    const retained = Math.min(Math.max(first, retention.compactedBefore), parts.log.floor);
+    await retention.storedFollowers?.applyLimits((position) => this.#isOverHoldLimit(position, retained));
+    await log.compact(Math.min(retained, retention.oldestUnread, fallback + 1));
+  }
+
+  /** @param retained the oldest batch that the log would retain without consumers */
+  async #isOverHoldLimit({ offset, maxBytes, maxAgeMs }: ConsumerPosition, retained: number): Promise<boolean> {
+    const next = offset + 1;
+    if (this.#limit === 'all' || next >= retained) return false;
+    const sizes = this.#logSizes();
+    if (sizes.bytesFrom(next) - sizes.bytesFrom(retained) > maxBytes) return true;
+    return maxAgeMs < Infinity && next < (await this.#firstWithin({ ageMs: maxAgeMs }));
+  }
+
+  async #firstWithin(limit: Keep): Promise<number> {
+    const { parts, archive } = this.#parts;
+    return runSteps(firstWithin(limit, parts, archive.indexed, slicedPacer(platform)));
+  }
+
+  /** Oldest first. */
+  async #snapshots(): Promise<readonly SizedSnapshot[]> {
+    const { shelf } = this.#parts.log;
+    const offsets = await shelf.list();
+    const snapshots: SizedSnapshot[] = [];
+    for (const offset of offsets) {
+      const bytes =
+        this.#sizes.get(offset) ??
+        (await shelf.sizeOf?.(offset)) ??
+        snapshots.at(-1)?.bytes ??
+        (await shelf.open(offset)).length;
+      snapshots.push({ offset, bytes });
+    }
+    this.#sizes.clear();
+    for (const { offset, bytes } of snapshots) this.#sizes.set(offset, bytes);
+    return snapshots.reverse();
+  }
+
+  #logSizes(): LogSizes {
+    const { archive, log } = this.#parts;
+    const { batches, bytes } = this.#appended;
+    // Without an index, all batches are taken to have the mean size: that of the log, or else of this process.
+    const mean = log.meanEntryBytes ?? bytes / Math.max(1, batches);
+    const estimate = (offset: number): number => (log.head + 1 - offset) * mean;
+    return {
+      start: log.floor - 1,
+      bytesFrom: (offset) => archive.indexed?.bytesFrom(offset) ?? estimate(offset),
+      spacingBytesMin: log.checkpointBytesMin,
+    };
+  }
+
+  async #buildCheckpoints(): Promise<void> {
+    const { parts, archive, log } = this.#parts;
+    const alone = this.#alone;
+    if (alone === undefined || this.#isBuilding || !archive.isSync || !this.#isChosen) return;
+    this.#isBuilding = true;
+    await platform.idle();
+    const { version } = archive;
+    const isOver = (): boolean => !parts.streams.isOpen || archive.version !== version;
+    const save = (offset: number, bytes: Uint8Array): Promise<void> =>
+      alone(async () => {
+        if (!isOver()) await log.shelf.save(offset, asChunks(bytes));
+      });
+    try {
+      if (!isOver())
+        await buildMissingCheckpoints({ parts, log, sizes: this.#logSizes(), isOver, save }, await this.#snapshots());
+    } catch (error) {
+      if (!isOver()) parts.settings.onError(error);
+    }
+    this.#isBuilding = false;
+  }
+}
+
+/** Tells a store with event streams that are not state, once, that its log has a limit that it has not chosen. */
+function warnOfStreams({ engine, metadata, feed, settings, erasures }: FullParts): void {
+  const message =
+    `this log retains only the last ${DEFAULT_KEEP.batches} batches, so older events are deleted, and \`decideOn\` ` +
+    "then fails for their streams. Pass `retain: 'all'`, use `streamsAsState`, or confirm the limit with " +
+    '`retain: { batches }`';
+  const warn = (): void => {
+    // An erasure removes a stream from the table before it removes its position.
+    if (erasures.isRunning) return;
+    if (metadata.streams.size <= (engine.tables.get(STREAMS_TABLE)?.rowCountAt(Infinity) ?? 0)) return;
+    leave();
+    settings.onError(new MemoirError('OptionInvalid', message, { reason: 'StreamsNotRetained', path: 'retain' }));
+  };
+  const leave =
+    settings.events.size === 0 ? () => undefined : feed.add({ deliver: warn, reset: warn, end: () => undefined });
+  warn();
+}

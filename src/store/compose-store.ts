@@ -1,0 +1,53 @@
+import type { Events } from '../codecs/definitions/event-types.js';
+import type { Tables } from '../codecs/definitions/table-types.js';
+import type { NamedConsumers } from '../features/consumers/named-consumers.js';
+import { startEffects } from '../features/effects/start-effects.js';
+import { prepareForWrites } from '../core/store-parts.js';
+import { LoggedStore, type LoggedStoreParts } from './logged-store.js';
+import type { FullParts } from './full-parts.js';
+import { followStore } from './projected/follow-store.js';
+import type { OlderBatches } from '../features/derived-tables/refolded-batches.js';
+import { StoreReader } from './store-reader.js';
+import type { DurableStore, Store, SyncStore } from './types/writable-store.js';
+import { WritableStore } from './writable-store.js';
+import type { DurableWriter } from './writers/durable-writer.js';
+import { SyncWriter } from './writers/sync-writer.js';
+import type { MemoryWriter } from './writers/memory-writer.js';
+import { openFork } from './forks/open-fork.js';
+
+/** Makes a store that commits to memory. */
+export function memoryStore<S extends Tables, E extends Events>(parts: FullParts, writer: MemoryWriter): Store<S, E> {
+  prepareForWrites(parts);
+  const effects = startEffects(parts, writer);
+  return new WritableStore<S, E, false>({
+    parts,
+    writer,
+    effects,
+    openFork,
+    project: (...given) => followStore(parts, writer, ...given),
+  });
+}
+
+/** Makes a store that commits to a log outside the process. */
+export function durableStore(
+  parts: FullParts,
+  writer: DurableWriter | SyncWriter,
+  consumers: NamedConsumers | undefined,
+): DurableStore<Tables, Events> | SyncStore<Tables, Events> {
+  prepareForWrites(parts);
+  const effects = startEffects(parts, writer);
+  const project: LoggedStoreParts['project'] = (...given) => followStore(parts, writer, ...given);
+  const all = { parts, writer, consumers, effects, project, openFork };
+  return writer instanceof SyncWriter
+    ? new LoggedStore<Tables, Events, false>({ ...all, isSync: true })
+    : new LoggedStore<Tables, Events, true>(all);
+}
+
+/** Makes a store that only reads from these parts. Its batches come from elsewhere. */
+export function readOnlyStore<S extends Tables, E extends Events>(
+  parts: FullParts,
+  close: () => void | Promise<void>,
+  older?: OlderBatches,
+): StoreReader<S, E> {
+  return new StoreReader({ parts, close, openFork, project: (...given) => followStore(parts, older, ...given) });
+}

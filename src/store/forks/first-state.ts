@@ -1,0 +1,49 @@
+import { currentSchema } from '../../codecs/evolution/current-schema.js';
+import { tableLabel } from '../../codecs/values/state-hash.js';
+import { adoptProjections } from '../../features/derived-tables/build/stored-projections.js';
+import { paced } from '../../features/past-states/state-sources.js';
+import { checkUniqueKeys, type ReplacementState } from '../../features/snapshots/read-state.js';
+import { copyRowsInSteps, LoadedState } from '../../features/snapshots/snapshot-loader.js';
+import { verifySnapshot, type VerifiedSnapshotFile } from '../../features/snapshots/verified-snapshot.js';
+import { hashRows } from '../../features/state-hashes/rows-hash.js';
+import type { Pacer } from '../../platform/scheduling/pacer.js';
+import { platform } from '../../platform/platform.js';
+import { settled, type Steps } from '../../platform/async/steps.js';
+import { SLICE_MS } from '../../platform/scheduling/time-slices.js';
+import { trackDuplicates } from '../../projections/tables/duplicate-keys.js';
+import { Engine } from '../../projections/tables/engine.js';
+import type { FullParts } from '../full-parts.js';
+import type { FullSettings } from '../full-settings.js';
+import { snapshotOf, type WholeState } from './whole-state.js';
+
+/** The first state of a fork with the definitions of its parent. Both have the same row objects. */
+export function* sharedState(state: WholeState, settings: FullSettings, pacer: Pacer): Steps<ReplacementState> {
+  const { pinned, unknown } = state;
+  const engine = new Engine(settings.definitions, settings.filterRows);
+  trackDuplicates(engine);
+  yield* paced(copyRowsInSteps(pinned.tables, pinned.version, engine), pacer);
+  checkUniqueKeys(engine);
+  settings.unknownFields.addAll(state.unknownFields);
+  const rows = yield* settled(hashRows(engine, settings.stateHash, platform));
+  if (rows !== undefined)
+    for (const name of unknown.names) for (const row of unknown.rowsOf(name)!) rows.add(tableLabel(name), row);
+  return { ...state, engine, rows, head: pinned.offset };
+}
+
+/** Conversions and upgrades read encoded rows. */
+export function* encodedState(parent: FullParts, state: WholeState): Steps<VerifiedSnapshotFile> {
+  const { codec } = parent.settings;
+  const bytes = yield* settled(snapshotOf(parent, state, codec, parent.log.lineage).toBytes());
+  return yield* settled(verifySnapshot(bytes, { codec }, platform, { ownsBytes: true }));
+}
+
+/** The first state of a fork, converted to its definitions. */
+export function* convertedState(image: VerifiedSnapshotFile, settings: FullSettings): Steps<ReplacementState> {
+  const { definitions, filterRows, development, stateHash } = settings;
+  settings.releases?.start([image.schema]);
+  const today = currentSchema(settings);
+  const plan = { today, development, stateHash, sliceMs: SLICE_MS, scheduler: platform };
+  const loaded = yield* settled(LoadedState.loadInSlices(image, new Engine(definitions, filterRows), plan));
+  adoptProjections(loaded, settings, { written: image.schema, today });
+  return loaded;
+}

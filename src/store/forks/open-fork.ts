@@ -1,0 +1,137 @@
+import { ProjectionRebuilder } from '../../features/derived-tables/projection-rebuilder.js';
+import { startEffects } from '../../features/effects/start-effects.js';
+import { FORK_LINK, type ForkLink } from '../../features/merge/fork-link.js';
+import { readAbortedError, SlicedRead } from '../../features/past-states/sliced-read.js';
+import { checkReferencesInSlices } from '../../features/references/check-stored-references.js';
+import type { VerifiedSnapshotFile } from '../../features/snapshots/verified-snapshot.js';
+import { LoggedLimits } from '../../features/state-machines/logged-limits.js';
+import { missingUpgrades } from '../../features/upgrades/pending-upgrades.js';
+import { runUpgradesNow } from '../../features/upgrades/run-upgrades.js';
+import { offsetOf } from '../../log/position.js';
+import { detached } from '../../platform/async/async-context.js';
+import { MemoirError, show } from '../../platform/errors.js';
+import type { Pacer } from '../../platform/scheduling/pacer.js';
+import type { Steps } from '../../platform/async/steps.js';
+import { isPlainObject } from '../../codecs/values/plain-data.js';
+import { prepareForWrites } from '../../core/store-parts.js';
+import type { FullParts } from '../full-parts.js';
+import type { FullSettings } from '../full-settings.js';
+import { memoryPartsWith } from '../memory-parts.js';
+import { followStore } from '../projected/follow-store.js';
+import type { ForkOptions } from '../types/options.js';
+import type { WritableStoreParts } from '../writable-store.js';
+import { convertedState, encodedState, sharedState } from './first-state.js';
+import { ForkLifetime } from './fork-lifetime.js';
+import { forkSettings, type GivenOptions } from './fork-settings.js';
+import { ForkStore } from './fork-store.js';
+import { ForkWriter } from './fork-writer.js';
+import { ParentArchive } from './parent-archive.js';
+import { checkRepeatedUpgrades } from './repeated-upgrades.js';
+import { wholeStateAt } from './whole-state.js';
+import { currentSchema } from '../../codecs/evolution/current-schema.js';
+import { refuseOutdated } from '../../features/derived-tables/build/projection-versions.js';
+import { canBuild } from '../../features/derived-tables/new-build.js';
+
+/** Implements `fork`. */
+export async function openFork(parent: FullParts, options: ForkOptions): Promise<ForkStore> {
+  if (!isPlainObject(options))
+    throw new MemoirError('OptionInvalid', `fork needs options such as { at }, got ${show(options)}`);
+  parent.transactions.checkNotNested();
+  while (parent.erasures.isRunning) await parent.erasures.whenIdle();
+  parent.streams.checkOpen();
+  const lifetime = new ForkLifetime(parent.feed);
+  try {
+    // The fork outlives the request that may be making it.
+    return await detached(() => createFork(parent, options, lifetime));
+  } catch (error) {
+    // If the parent has ended the fork, that is the cause.
+    lifetime.check();
+    lifetime.close();
+    throw error;
+  }
+}
+
+async function createFork(parent: FullParts, options: ForkOptions & GivenOptions, lifetime: ForkLifetime) {
+  const { at, signal, ...given } = options;
+  const isConverted = given.tables !== undefined;
+  let time = parent.transactions.now();
+  const settings = forkSettings(parent, given, () => time);
+  const { state, image } = await new SlicedRead(parent, signal).run((pacer) =>
+    loadOrigin(parent, { at, settings, isConverted }, pacer),
+  );
+  lifetime.check();
+  if (at !== undefined) time = at instanceof Date ? Math.min(at.getTime(), time) : Math.max(state.at, 0);
+  const sequencesAtOrigin = new Map(state.sequences);
+  const parts = memoryPartsWith(settings, settings.lineage, state.engine, state);
+  parts.retention.times.isSimulated = true;
+  const archive = new ParentArchive(parent, parts, isConverted);
+  const writer = new ForkWriter(parts, archive, lifetime);
+  await bringUpToRelease(parts, writer, image);
+  lifetime.check();
+  if (signal?.aborted === true) throw readAbortedError();
+  const link: ForkLink<FullParts> = {
+    parent,
+    parts,
+    isConverted,
+    base: state.head,
+    headAtBase: parts.log.head,
+    sequencesAtOrigin,
+    hasFiredTimers: false,
+    warnings: [],
+    check() {
+      lifetime.check();
+      if (archive.isReplaced)
+        throw new MemoirError('LineageChanged', 'the fork was restored, so it no longer goes on from its parent');
+    },
+    parentBatches: (pacer) => archive.reader(pacer),
+    parentAt: async (offset, abort) =>
+      (await openFork(parent, { ...given, at: offset, ...(abort && { signal: abort }) }))[FORK_LINK],
+    setTime: (now) => void (time = now),
+    close: () => lifetime.close(),
+  };
+  const project: WritableStoreParts['project'] = (...args) => followStore(parts, writer, ...args);
+  return new ForkStore({ parts, writer, project, openFork, effects: startEffects(parts, writer, false) }, link);
+}
+
+interface Origin {
+  readonly at: ForkOptions['at'];
+  readonly settings: FullSettings;
+  readonly isConverted: boolean;
+}
+
+function* loadOrigin(parent: FullParts, { at = parent.log.head, settings, isConverted }: Origin, pacer: Pacer) {
+  const head = at instanceof Date ? yield* offsetAt(parent, at, pacer) : offsetOf(parent.retained, at);
+  const whole = yield* wholeStateAt(parent, head, pacer);
+  try {
+    const missing = missingUpgrades(settings.upgrades, { ...whole, head });
+    checkRepeatedUpgrades(parent, missing);
+    if (!isConverted && missing.length === 0)
+      return { state: yield* sharedState(whole, settings, pacer), image: undefined };
+    const image = yield* encodedState(parent, whole);
+    return { state: yield* convertedState(image, settings), image };
+  } finally {
+    whole.pinned.release();
+  }
+}
+
+function offsetAt({ views }: FullParts, date: Date, pacer: Pacer): Steps<number> {
+  if (Number.isNaN(date.getTime())) throw new MemoirError('OffsetInvalid', 'fork got an invalid Date');
+  return views.offsetAt(date, pacer);
+}
+
+/** Does what opening a store does after it has loaded its state. @param image that state, if it was converted */
+async function bringUpToRelease(parts: FullParts, writer: ForkWriter, image: VerifiedSnapshotFile | undefined) {
+  const { settings, engine, streamState } = parts;
+  streamState.checkOption();
+  if (image !== undefined) {
+    parts.gaps.addOlderSchema(image.schema, currentSchema(settings), image.offset - 1);
+    runUpgradesNow(parts, writer, image);
+    await checkReferencesInSlices(engine, settings);
+  }
+  settings.releases?.open();
+  const unbuildable = settings.projections.filter((projection) => !canBuild(parts, writer, projection));
+  refuseOutdated(unbuildable, parts.metadata.sequences);
+  await new ProjectionRebuilder(parts, writer).rebuildStale();
+  prepareForWrites(parts);
+  if (settings.machine !== undefined) new LoggedLimits(parts).adopt();
+}

@@ -1,0 +1,195 @@
+import type { Key } from '../../codecs/keys/key.js';
+import {
+  offsetsIn,
+  type Archive,
+  type ArchivedStream,
+  type BatchReader,
+  type BatchToUndo,
+  type FoundBatches,
+  type OffsetRange,
+  type ScannedStream,
+} from '../../log/archive.js';
+import type { AnyBatch } from '../../log/batch.js';
+import type { LogEntry } from '../../log/byte-log.js';
+import type { MemoirError } from '../../platform/errors.js';
+import { slicedPacer, type Pacer } from '../../platform/scheduling/pacer.js';
+import { platform } from '../../platform/platform.js';
+import { runSteps, type Steps } from '../../platform/async/steps.js';
+import { EntryDecoders } from '../archive/entry-decoders.js';
+import { readUpTo, storedSource, type StoredBatches, type StoredCursor } from '../archive/stored-reader.js';
+import type { FullParts } from '../full-parts.js';
+import { parentStream } from './parent-stream.js';
+import { batchToUndo } from './past-metadata.js';
+
+/** The history of a fork up to its origin, read from its parent. It holds nothing back there. */
+export class ParentArchive implements Archive, StoredBatches {
+  readonly sizes = {};
+  readonly #parent: FullParts;
+  readonly #parts: FullParts;
+  readonly #origin: number;
+  readonly #epoch: number;
+  /** Undefined if the fork has the definitions of its parent. */
+  readonly #decoders: EntryDecoders | undefined;
+  /** The events of a stream are read one by one, often from the same batch. */
+  #last: { readonly original: AnyBatch; readonly converted: AnyBatch } | undefined;
+
+  /** Makes a new fork read older batches from its parent. */
+  constructor(parent: FullParts, parts: FullParts, isConverted: boolean) {
+    const { log, feed, retained, streams, views } = parts;
+    this.#parent = parent;
+    this.#parts = parts;
+    this.#origin = log.head;
+    this.#epoch = log.epoch;
+    this.#decoders = isConverted ? new EntryDecoders(parts) : undefined;
+    retained.archive = this;
+    streams.stored = storedSource({ log, feed, stored: this });
+    views.tableCheck = () => this.#tableCheck();
+  }
+
+  /** True if the state of the fork was replaced. */
+  get isReplaced(): boolean {
+    return this.#parts.log.epoch !== this.#epoch;
+  }
+
+  /** A log has no gaps, so the parent's batches go before the first one of the fork does. */
+  get floor(): number {
+    const { log, retention } = this.#parts;
+    if (this.isReplaced || log.floor > this.#origin + 1) return log.floor;
+    return Math.min(log.floor, Math.max(this.#parent.retained.retainedFrom, retention.compactedBefore));
+  }
+
+  get isSync(): boolean {
+    return this.#parent.retained.floor <= this.floor || this.floor > this.#origin;
+  }
+
+  get version(): number {
+    return this.#parent.retained.version;
+  }
+
+  get windowFloor(): number {
+    return this.#parent.retained.windowFloor;
+  }
+
+  retainsAll(): boolean {
+    const { retained, settings } = this.#parent;
+    return this.#parts.settings.keep === 'all' && (retained.archive?.retainsAll() ?? settings.keep === 'all');
+  }
+
+  async findFloor(): Promise<void> {
+    await this.#parent.retained.archive?.findFloor();
+  }
+
+  async whenStable(): Promise<void> {
+    await this.#parent.streams.stored?.whenStable();
+  }
+
+  /** It also reads the parent's batches after the origin. */
+  reader(pacer: Pacer): BatchReader {
+    const batches = this.#parent.retained.reader(pacer);
+    const convert = this.#convert;
+    return {
+      *at(offset) {
+        return convert(yield* batches.at(offset));
+      },
+    };
+  }
+
+  cursor(): StoredCursor {
+    const batches = this.reader(slicedPacer(platform));
+    return { find: () => undefined, load: (offset) => runSteps(batches.at(offset)) };
+  }
+
+  windowReader(from: number): ((offset: number) => AnyBatch) | undefined {
+    const { retained } = this.#parts;
+    return from < retained.windowFloor ? undefined : (offset) => retained.at(offset);
+  }
+
+  /** The batches from the first one to `last`; undefined if not all are retained. */
+  readOlder(last: number): AsyncIterable<AnyBatch> | undefined {
+    return this.floor > 1 ? undefined : readUpTo(this.cursor(), last);
+  }
+
+  *offsetAt(time: number, pacer: Pacer): Steps<number> {
+    const { log } = this.#parts;
+    if (this.floor === log.floor || time >= log.timeOf(this.#origin)) return log.offsetAt(time);
+    return yield* this.#parent.retained.offsetAt(time, pacer);
+  }
+
+  asyncReadError(requested: number, floor: number): MemoirError | undefined {
+    if (this.isSync || requested < this.floor - 1) return undefined;
+    return this.#parent.retained.archive?.asyncReadError(requested, floor);
+  }
+
+  *batchToUndo(offset: number, pacer: Pacer): Steps<BatchToUndo> {
+    const read = yield* batchToUndo(this.#parent, offset, pacer);
+    if (this.#decoders === undefined) {
+      this.#parts.settings.unknownFields.addAll(this.#parent.settings.unknownFields);
+      return read;
+    }
+    const { batch, isPartial } = this.#decoders.undoDecoder()(this.#entryOf(read.batch));
+    return { batch, isPartial: isPartial || read.isPartial };
+  }
+
+  *batchesOfRow(table: string, key: Key, { from, to }: OffsetRange, pacer: Pacer): Steps<FoundBatches | undefined> {
+    const { archive } = this.#parent.retained;
+    // The parent's index knows rows by its own names and keys.
+    if (archive === undefined || this.#decoders !== undefined || from > this.#origin) return undefined;
+    const found = yield* archive.batchesOfRow(table, key, { from, to: Math.min(to, this.#origin) }, pacer);
+    return found && { ...found, offsets: [...found.offsets, ...offsetsIn({ from: this.#origin + 1, to })] };
+  }
+
+  stream(name: string): ArchivedStream {
+    const { memory, archive } = this.#parent.retained;
+    return parentStream({ name, memory, older: archive?.stream(name), convert: this.#convert });
+  }
+
+  *scanStream(name: string, pacer: Pacer, onGrowth?: (bytes: number) => void): Steps<ScannedStream> {
+    const { memory, archive } = this.#parent.retained;
+    const { version } = this.#parts.retained;
+    const older = yield* archive!.scanStream(name, pacer, onGrowth);
+    const stream = parentStream({ name, memory, older, convert: this.#convert });
+    return { ...stream, to: this.#origin, version, bytes: older.bytes };
+  }
+
+  *snapshots(pacer: Pacer): Steps<readonly number[]> {
+    const { archive } = this.#parent.retained;
+    if (archive === undefined || (pacer.isSync && !archive.isSync)) return [];
+    return (yield* archive.snapshots(pacer)).filter((offset) => offset <= this.#origin);
+  }
+
+  snapshot(offset: number, pacer: Pacer): Steps<Uint8Array> {
+    return this.#parent.retained.archive!.snapshot(offset, pacer);
+  }
+
+  *inspectState(offset: number, pacer: Pacer): Steps<void> {
+    const { archive } = this.#parent.retained;
+    if (archive !== undefined && offset <= this.#origin) yield* archive.inspectState(offset, pacer);
+  }
+
+  forget(): void {
+    this.#last = undefined;
+  }
+
+  /** Before the origin, a projection is also out of date wherever it is in the parent. */
+  #tableCheck(): (table: string, offset: number) => void {
+    const own = this.#parts.incomplete.tableCheck();
+    if (this.isReplaced) return own;
+    const inherited = this.#parent.views.tableCheck!();
+    return (table, offset) => {
+      own(table, offset);
+      if (offset < this.#origin) inherited(table, offset);
+    };
+  }
+
+  readonly #convert = (original: AnyBatch): AnyBatch => {
+    if (this.#decoders === undefined) return original;
+    if (this.#last?.original !== original)
+      this.#last = { original, converted: this.#decoders.decode(this.#entryOf(original)) };
+    return this.#last.converted;
+  };
+
+  #entryOf(batch: AnyBatch): LogEntry {
+    const { encoder, schema } = this.#parent.written(batch);
+    return { offset: batch.offset, body: encoder.encode(batch), schema };
+  }
+}

@@ -1,0 +1,84 @@
+import { TIMERS_SEQUENCE } from '../../codecs/schema/timers-schema.js';
+import type { MetadataContent } from '../../features/encoding/stored-metadata.js';
+import { offsetsIn, type BatchToUndo } from '../../log/archive.js';
+import type { AnyBatch, RememberedId } from '../../log/batch.js';
+import { omittedFrom } from '../../log/format/event-coder.js';
+import { MemoirError } from '../../platform/errors.js';
+import type { Pacer } from '../../platform/scheduling/pacer.js';
+import type { Steps } from '../../platform/async/steps.js';
+import { RESERVED_PREFIX } from '../../txn/metadata/reserved-sequences.js';
+import type { FullParts } from '../full-parts.js';
+
+/** The metadata of a store at an offset: that of its head, with the later batches taken back. */
+export function* metadataAt(parts: FullParts, offset: number, pacer: Pacer): Steps<MetadataContent> {
+  const { metadata, retained } = parts;
+  const { head } = retained;
+  const present = metadata.capture();
+  if (offset === head) return present;
+  const sequences = new Map(present.sequences);
+  const streams = new Map(present.streams);
+  const uncertain = new Set<string>();
+  const batches = retained.reader(pacer);
+  for (let later = head; later > offset; later--) {
+    const batch = yield* batches.at(later);
+    if (!present.unknown.isEmpty && (yield* batchToUndo(parts, later, pacer)).isPartial) throw partialError(later);
+    takeBackEvents(streams, batch);
+    for (const [name, after] of Object.entries(batch.sequences ?? {})) {
+      const isKnown = metadata.jumps.covers(later);
+      const before = isKnown || isCounter(name) ? metadata.jumps.before(later, name, after) : undefined;
+      if (before === undefined) sequences.delete(name);
+      else sequences.set(name, before);
+      if (!isKnown) uncertain.add(name);
+    }
+  }
+  for (let earlier = offset; uncertain.size > 0 && earlier >= retained.retainedFrom; earlier--) {
+    const batch = yield* batches.at(earlier);
+    for (const [name, last] of Object.entries(batch.sequences ?? {}))
+      if (uncertain.delete(name)) sequences.set(name, last);
+  }
+  if (retained.retainedFrom === 1) for (const name of uncertain) sequences.delete(name);
+  const forgotten = yield* forgottenIds(parts, offset, head, pacer);
+  const ids = [...forgotten, ...present.ids].filter((id) => id.offset <= offset);
+  const newest = offset < retained.retainedFrom ? undefined : yield* batches.at(offset);
+  return { sequences, streams, ids, newest, unknown: present.unknown };
+}
+
+/** As `Archive.batchToUndo`, for any batch that a store retains. */
+export function* batchToUndo({ retained, metadata }: FullParts, offset: number, pacer: Pacer): Steps<BatchToUndo> {
+  retained.checkBatch(offset, pacer);
+  const batch = retained.memory.find(offset);
+  if (batch === undefined) return yield* retained.archive!.batchToUndo(offset, pacer);
+  return { batch, isPartial: metadata.partial.has(offset) };
+}
+
+/** True for the sequences of `nextId`, and for the serial numbers of timers. */
+export function isCounter(sequence: string): boolean {
+  return sequence === TIMERS_SEQUENCE || !sequence.startsWith(RESERVED_PREFIX);
+}
+
+function takeBackEvents(streams: Map<string, number>, { events }: AnyBatch): void {
+  for (const { stream, position } of [...events, ...(omittedFrom(events)?.skipped ?? [])]) {
+    if (stream === undefined || position! > (streams.get(stream) ?? 0)) continue;
+    if (position === 1) streams.delete(stream);
+    else streams.set(stream, position! - 1);
+  }
+}
+
+/** The ids that have left the window between an offset and the head, as far as their batches are retained. */
+function* forgottenIds(parts: FullParts, since: number, head: number, pacer: Pacer): Steps<RememberedId[]> {
+  const { retained, settings } = parts;
+  const from = Math.max(retained.retainedFrom, since - settings.idWindow + 1);
+  const batches = retained.reader(pacer);
+  const ids: RememberedId[] = [];
+  for (const offset of offsetsIn({ from, to: Math.min(since, head - settings.idWindow) })) {
+    const { id, at, hasGeneratedId } = yield* batches.at(offset);
+    if (id !== undefined && hasGeneratedId !== true) ids.push({ id, offset, at });
+  }
+  return ids;
+}
+
+function partialError(offset: number): MemoirError {
+  const reason = `batch ${offset} changed tables that this store does not define`;
+  const message = `${reason}: fork at that offset or later, or open the store with these tables`;
+  return new MemoirError('SchemaIncompatible', message, { offset, reasons: [reason] });
+}

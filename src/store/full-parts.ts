@@ -1,0 +1,87 @@
+import { Consumers } from '../features/consumers/consumers.js';
+import { addEffects, type EffectParts } from '../features/effects/effects-feature.js';
+import { EncodedLog } from '../features/encoding/encoded-log.js';
+import { addEncoding, createEncodings, type Encodings } from '../features/encoding/encoding-feature.js';
+import type { StoredMetadata } from '../features/encoding/stored-metadata.js';
+import { addErasure, type ErasureParts } from '../features/erasure/erasure-parts.js';
+import type { StoreErasure } from '../features/erasure/targets/erasure-plan.js';
+import { addEvents, type EventParts } from '../features/events/events-feature.js';
+import { StreamIndex } from '../features/events/stream-index.js';
+import { addExpiry, type ExpiryParts } from '../features/expiry/expiry-feature.js';
+import { addPastStates } from '../features/past-states/past-states-feature.js';
+import type { ProjectionGaps } from '../features/derived-tables/build/projection-gaps.js';
+import { addProjections } from '../features/derived-tables/projections-feature.js';
+import { addQuotas } from '../features/quotas/quotas-feature.js';
+import { addRecording } from '../features/recorded-commands/recording-feature.js';
+import { addReferences } from '../features/references/references-feature.js';
+import { WriteMetrics } from '../features/statistics/write-metrics.js';
+import { addUpgrades } from '../features/upgrades/upgrades-feature.js';
+import { Erasures } from '../log/erasures.js';
+import type { Feed } from '../log/memory/feed.js';
+import type { LogOrigin } from '../log/memory/memory-log.js';
+import type { Retention } from '../projections/history/retention.js';
+import { createStoreParts, type StorePartsInit } from '../core/store-parts.js';
+import type { Committer } from '../txn/commit/committer.js';
+import type { FullSettings } from './full-settings.js';
+import { addTimers, type TimerParts } from '../features/timers/timers-feature.js';
+
+export interface FullPartsInit extends Pick<StorePartsInit, 'engine' | 'retained'> {
+  readonly log: EncodedLog;
+  readonly settings: FullSettings;
+  readonly metadata: StoredMetadata;
+  readonly pending?: StoredMetadata;
+  readonly gaps?: ProjectionGaps;
+  readonly createCommitter: (feed: Feed, retention: Retention, written: Encodings['written']) => Committer;
+}
+
+/** The parts of a store with all features. */
+export type FullParts = {
+  readonly settings: FullSettings;
+  readonly consumers: Consumers;
+  readonly writes: WriteMetrics;
+} & EventParts &
+  ExpiryParts &
+  TimerParts &
+  ErasureParts &
+  EffectParts;
+
+/** Creates the core of a store, and adds the features. Their order is that of their changes in a batch. */
+export function createFullParts(init: FullPartsInit): FullParts {
+  const { settings, engine, log, metadata, pending = metadata } = init;
+  metadata.follow(log);
+  const encodings = createEncodings(settings, engine, pending);
+  const erasures = new Erasures<StoreErasure>(log);
+  const coreInit: StorePartsInit = {
+    ...init,
+    eventTypes: settings.events.keys(),
+    createCommitter: (feed, retention) => init.createCommitter(feed, retention, encodings.written),
+    tokenLineage: settings.machine?.lineage,
+  };
+  return createStoreParts(coreInit, (core) => {
+    const allMetadata = core.allMetadata as readonly StoredMetadata[];
+    const parts = { ...core, ...encodings, settings, log, metadata, pending, allMetadata, erasures };
+    addEncoding(parts);
+    addReferences(parts);
+    const full = {
+      ...parts,
+      ...addPastStates(parts),
+      ...addEvents(parts),
+      ...addQuotas(parts),
+      ...addExpiry(parts),
+      ...addTimers(parts),
+      ...addProjections(parts, init.gaps),
+      ...addEffects(parts),
+      consumers: new Consumers({ ...parts, onError: settings.onError }),
+      writes: new WriteMetrics(),
+    };
+    addRecording(parts);
+    addUpgrades(parts);
+    addErasure(parts);
+    return full;
+  });
+}
+
+/** The log in memory of a full store: it encodes its old batches, and finds the events of each stream. */
+export function createLog(lineage: string, after: LogOrigin): EncodedLog {
+  return new EncodedLog(lineage, after, new StreamIndex());
+}

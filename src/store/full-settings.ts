@@ -1,0 +1,187 @@
+import type { Events } from '../codecs/definitions/event-types.js';
+import type { Tables } from '../codecs/definitions/table-types.js';
+import { effectsOf } from '../features/effects/effect.js';
+import type { EffectSettings } from '../features/effects/effects-feature.js';
+import { withOutboxTables } from '../features/effects/outbox-tables.js';
+import { Outbox } from '../features/effects/outbox.js';
+import {
+  encodingSettings,
+  markMigrated,
+  withHistory,
+  type EncodingSettings,
+} from '../features/encoding/encoding-feature.js';
+import { erasureSettings, type ErasureSettings } from '../features/erasure/erasure-parts.js';
+import { eventDefinitionsOf } from '../features/events/event.js';
+import type { EventSettings } from '../features/events/events-feature.js';
+import { streamPrefixesOf, withStreamTables } from '../features/events/stream-state/stream-tables.js';
+import { checkExpiringTables, expiringNames } from '../features/expiry/check-expiring-tables.js';
+import { expirySettings, type ExpirySettings } from '../features/expiry/expiry-feature.js';
+import { withExpiryIndex } from '../features/expiry/expiry-index.js';
+import { historySettings } from '../features/past-states/past-states-feature.js';
+import { resolveProjections } from '../features/derived-tables/definition/projection-dependencies.js';
+import { purityCheckInterval, type ProjectionSettings } from '../features/derived-tables/projections-feature.js';
+import { quotaSettings, type QuotaSettings } from '../features/quotas/quotas-feature.js';
+import { withMeasuredRows } from '../features/quotas/quotas.js';
+import { TableLinker } from '../features/references/link-table.js';
+import type { ReferenceSettings } from '../features/references/references-feature.js';
+import { VerifiedSnapshotFile } from '../features/snapshots/verified-snapshot.js';
+import { lineageOfCopy } from '../log/lineage.js';
+import { machineOf, withSortedMaps, type MachineSettings } from '../features/state-machines/machine-settings.js';
+import { upgradesOf } from '../features/upgrades/upgrade.js';
+import type { UpgradeSettings } from '../features/upgrades/upgrades-feature.js';
+import type { Keep } from '../log/retention-options.js';
+import { invalidDefinition as invalid, show } from '../platform/errors.js';
+import {
+  checkOptionNames,
+  CORE_OPTIONS,
+  coreSettings,
+  tableDefinitions,
+  type StoreSettings,
+} from '../core/store-settings.js';
+import type { StoreOptions } from './types/options.js';
+import { currentSchema } from '../codecs/evolution/current-schema.js';
+import { Releases } from '../codecs/schema-history/releases.js';
+import { TIMERS_TABLE } from '../codecs/schema/timers-schema.js';
+import { timerSettings, type TimerSettings } from '../features/timers/timers-feature.js';
+import { withTimerTable } from '../features/timers/timer-table.js';
+import { copyGraph } from '../codecs/values/copy-graph.js';
+
+/** The checked options of a store with all features, with defaults filled in. */
+export interface FullSettings
+  extends
+    StoreSettings,
+    Omit<EncodingSettings, 'events' | 'projections'>,
+    EventSettings,
+    ReferenceSettings,
+    QuotaSettings,
+    ExpirySettings,
+    TimerSettings,
+    ProjectionSettings,
+    EffectSettings,
+    UpgradeSettings,
+    ErasureSettings {
+  /** As they were given, for forks. */
+  readonly options: Omit<StoreOptions<Tables, Events>, 'snapshot'>;
+  /** What a log outside the process retains: `window` for the batches in memory. Undefined if the log decides. */
+  readonly retain?: Keep | 'window' | undefined;
+  /** True if no transactions will run: the batches come from elsewhere. */
+  readonly isReadOnly: boolean;
+  readonly snapshot: VerifiedSnapshotFile | undefined;
+  /** Undefined unless the store is that of a state machine. */
+  readonly machine: MachineSettings | undefined;
+}
+
+const OPTIONS = [
+  ...CORE_OPTIONS,
+  'events',
+  'streamsAsState',
+  'projections',
+  'checkPurity',
+  'effects',
+  'history',
+  'codec',
+  'migrate',
+  'drop',
+  'snapshot',
+  'stateHash',
+  'upgrades',
+  'limits',
+  'expiry',
+  'clockJumpMax',
+  'timers',
+  'repeats',
+  'personalMeta',
+];
+
+/**
+ * Checks all options of a store and fills in defaults.
+ *
+ * @param isReadOnly true if no transactions will run, so that references need no indexes
+ * @throws `DefinitionInvalid`
+ */
+export function resolveStoreOptions(options: StoreOptions<Tables, Events>, isReadOnly = false): FullSettings {
+  checkOptionNames(options, OPTIONS);
+  const core = coreSettings(options);
+  const { snapshot, stateHash = false } = options;
+  if (typeof stateHash !== 'boolean') throw invalid('stateHash', `must be true or false, got ${show(stateHash)}`);
+  if (snapshot !== undefined && !(snapshot instanceof VerifiedSnapshotFile))
+    throw invalid('snapshot', `must come from \`await readSnapshot(bytes)\`, got ${show(snapshot)}`);
+  const defined = resolveDefinitions(options, isReadOnly);
+  const upgrades = upgradesOf(options.upgrades ?? [], options.tables);
+  const effects = defined.outbox?.effects ?? [];
+  const handlers = effects.flatMap(({ name, handlers: on }) => Array.from(on.keys(), (type) => [name, type] as const));
+  const own = { ...currentSchema(defined), handlers, hasUpgrades: upgrades.length > 0 };
+  const releases = defined.machine === undefined ? new Releases(own) : undefined;
+  return {
+    ...core,
+    ...defined,
+    options: copyOptions(options),
+    definitions: withHistory(defined.definitions, own, releases),
+    releases,
+    isReadOnly,
+    snapshot,
+    lineage: snapshot === undefined ? core.lineage : (options.lineage ?? lineageOfCopy(core.lineage)),
+    stateHash,
+    ...expirySettings(options),
+    ...timerSettings(options),
+    upgrades,
+    ...erasureSettings(options),
+    purityCheckEvery: purityCheckInterval(options.checkPurity),
+    history: historySettings(options.history),
+  };
+}
+
+/** The caller may change its objects later. Definitions are known by their identity, and are not copied. */
+function copyOptions(options: StoreOptions<Tables, Events>): FullSettings['options'] {
+  const { snapshot: _, tables, events, projections, effects, upgrades, codec, ...plain } = options;
+  return {
+    ...copyGraph(plain),
+    ...(codec && { codec }),
+    tables: { ...tables },
+    events: { ...events },
+    projections: [...(projections ?? [])],
+    effects: [...(effects ?? [])],
+    upgrades: [...(upgrades ?? [])],
+  };
+}
+
+/** Checks the tables, and lets each feature add its tables and indexes. @throws `DefinitionInvalid` */
+function resolveDefinitions(options: StoreOptions<Tables, Events>, isReadOnly: boolean) {
+  const machine = machineOf(options);
+  const inStoredForm = machine === undefined ? <D>(definitions: D): D => definitions : withSortedMaps;
+  const events = inStoredForm(eventDefinitionsOf(options.events === undefined ? {} : options.events));
+  const { projections: given = [] } = options;
+  const own = tableDefinitions(options.tables, Array.isArray(given) && given.length > 0);
+  const resolved = resolveProjections(given, markMigrated(own, options.migrate), new Set(events.keys()));
+  const { projections } = resolved;
+  const { limits } = quotaSettings(options);
+  let { definitions } = resolved;
+  const effects = effectsOf(options.effects, events);
+  const outbox = effects.length === 0 ? undefined : new Outbox(effects, events);
+  if (outbox !== undefined) definitions = withOutboxTables(definitions);
+  const streamPrefixes = streamPrefixesOf(options.streamsAsState, events.size > 0);
+  if (streamPrefixes !== undefined) definitions = withStreamTables(definitions);
+  // A program that has a table of this name keeps it, and has no timers.
+  const hasTimers = events.size > 0 && !definitions.has(TIMERS_TABLE);
+  if (hasTimers) definitions = withTimerTable(definitions);
+  definitions = inStoredForm(definitions);
+  const linker = new TableLinker(options.tables, projections);
+  const constrained = new Map(definitions);
+  for (const [name, definition] of definitions)
+    constrained.set(name, withMeasuredRows(withExpiryIndex(name, linker.define(name, definition)), limits));
+  checkExpiringTables(expiringNames(definitions), linker.references.all);
+  return {
+    ...encodingSettings(options, resolved.definitions),
+    definitions: isReadOnly ? definitions : constrained,
+    derivedTables: new Set([...definitions.keys()].filter((name) => !own.has(name))),
+    unlistedTables: hasTimers ? [TIMERS_TABLE] : [],
+    machine,
+    events,
+    streamPrefixes,
+    projections,
+    outbox,
+    linker,
+    references: linker.references,
+    limits,
+  };
+}

@@ -1,0 +1,43 @@
+import { narrower, type Keep } from '../log/retention-options.js';
+import { invalidDefinition as invalid, MemoirError, show } from '../platform/errors.js';
+import { platform } from '../platform/platform.js';
+import type { Tables } from '../codecs/definitions/table-types.js';
+import type { ByteLog, LogPlan } from '../log/byte-log.js';
+import { checkKeep } from '../core/store-settings.js';
+import { resolveStoreOptions, type FullSettings } from './full-settings.js';
+import type { StoreOptions } from './types/options.js';
+
+/** Time between two attempts to open a locked log, in ms. */
+const RETRY_MS = 100;
+
+/** Opens a log. If another process has it open, tries again until `waitMs` have passed. @throws `LogLocked` */
+export async function openLog(plan: LogPlan, waitMs: number): Promise<ByteLog> {
+  const deadline = platform.elapsed() + waitMs;
+  for (;;) {
+    try {
+      return await plan.open();
+    } catch (error) {
+      const isLocked = error instanceof MemoirError && error.code === 'LogLocked';
+      if (!isLocked || platform.elapsed() >= deadline) throw error;
+      await platform.wait(RETRY_MS);
+    }
+  }
+}
+
+export function checkPlan(plan: LogPlan): void {
+  if (typeof plan !== 'object' || typeof (plan as Partial<LogPlan> | null)?.open !== 'function')
+    throw invalid('log', `must be a log such as \`fileLog({ dir })\` from memoir/log/file, got ${show(plan)}`);
+}
+
+/** The log provides the defaults of `codec` and `keep`. Without `retain`, a given `keep` limits the log, too. */
+export function settingsWith(
+  plan: LogPlan,
+  { retain, ...options }: StoreOptions<Tables> & { readonly retain?: Keep },
+  isReadOnly = false,
+): FullSettings {
+  const { codec = plan.codec, keep = plan.keep } = options;
+  const settings = resolveStoreOptions({ ...options, codec, ...(keep !== undefined && { keep }) }, isReadOnly);
+  if (retain === undefined) return { ...settings, retain: typeof keep === 'object' ? 'window' : keep };
+  checkKeep(retain, 'retain');
+  return { ...settings, retain: retain === 'all' ? retain : { ...retain }, keep: narrower(settings.keep, retain) };
+}

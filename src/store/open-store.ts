@@ -1,0 +1,216 @@
+import { dropSnapshotsAfterHead } from '../features/snapshots/newest-snapshot.js';
+import { detached } from '../platform/async/async-context.js';
+import { invalidDefinition as invalid, MemoirError, show } from '../platform/errors.js';
+import { refuseStoredTables } from '../features/events/stored-definitions.js';
+import type { Events, NoEvents } from '../codecs/definitions/event-types.js';
+import type { Tables } from '../codecs/definitions/table-types.js';
+import type { SharedLogPlan } from '../log/blocks/shared-log.js';
+import type { LogPlan } from '../log/byte-log.js';
+import { limitOrDefault } from '../core/store-settings.js';
+import type { ReadableStore } from './types/readable-store.js';
+import { SyncWriter } from './writers/sync-writer.js';
+import { checkPlan, openLog, settingsWith } from './open-log.js';
+import { readOnlyStore, durableStore } from './compose-store.js';
+import type { Projection, TablesOf } from '../features/derived-tables/definition/projection-types.js';
+import { followLog } from './replication/log-follower.js';
+import { initializeLog } from './recovery/initialize-log.js';
+import type { AnyStore, DurableStore, SyncStore } from './types/writable-store.js';
+import type { OpenOptions, SyncOptions } from './types/options.js';
+import type { SharedStore } from './types/shared-store.js';
+import { openSharedStore } from './sharing/open-shared-store.js';
+import type { FollowingOptions, FollowingStore } from './types/following-store.js';
+import { pendingUpgrades, refuseMissingUpgrades } from '../features/upgrades/pending-upgrades.js';
+import { prepareStore } from './prepare-store.js';
+
+/**
+ * Opens a store whose log several processes share, such as `etcdLog({ endpoints, name })` from `memoir/log/etcd`. Every
+ * process holds the whole state in memory. Depending on the log's options, one process or all of them can write.
+ *
+ * @param options the tables, the log, and other settings; see {@link OpenOptions}
+ * @returns the store, in the state after the last batch of the log; `role` says whether it accepts transactions
+ * @throws (rejects) the same errors as for a `DurableStore`, except `LogLocked`
+ */
+export function openStore<
+  const S extends Tables,
+  E extends Events = NoEvents,
+  const P extends readonly Projection[] = readonly [],
+>(
+  options: OpenOptions<S, E> & { readonly log: SharedLogPlan; readonly projections?: P },
+): Promise<SharedStore<S & TablesOf<P>, E>>;
+/**
+ * Opens a store whose transactions are synchronous: `transact` returns once the batch is in the log. This suits scripts
+ * and command-line tools. In a server, omit `sync`, so that concurrent transactions share disk syncs and the process is
+ * not blocked while it waits for the disk.
+ *
+ * @param options the tables, a `fileLog`, `sync: true`, and other settings; see {@link SyncOptions}
+ * @returns the store, in the state after the last batch of the log
+ * @throws (rejects) the same errors as for a `DurableStore`, and `OptionInvalid` if the log is not a `fileLog`
+ *
+ * @example
+ * ```ts
+ * import { mkdtempSync } from 'node:fs';
+ * import { tmpdir } from 'node:os';
+ * import { join } from 'node:path';
+ * import * as t from 'io-ts';
+ * import { openStore, table } from 'memoir';
+ * import { fileLog } from 'memoir/log/file';
+ *
+ * const tables = { tasks: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
+ * const log = fileLog({ dir: mkdtempSync(join(tmpdir(), 'tasks-')) });
+ * await using store = await openStore({ tables, log, sync: true });
+ * const { offset } = store.transact((tx) => tx.tasks.insert({ id: 't1' })); // on the disk from here on
+ * console.log(offset, store.now().tasks.size); // 1 1
+ * ```
+ */
+export function openStore<
+  const S extends Tables,
+  E extends Events = NoEvents,
+  const P extends readonly Projection[] = readonly [],
+>(options: SyncOptions<S, E> & { readonly projections?: P }): Promise<SyncStore<S & TablesOf<P>, E>>;
+/**
+ * Opens a store with a durable log. Its state is recovered from the log, and a transaction resolves once the log has
+ * its batch.
+ *
+ * @param options the tables, the log, and other settings; see {@link OpenOptions}
+ * @returns the store, in the state after the last batch of the log
+ * @throws (rejects) `DefinitionInvalid`, which names the option; `LogLocked`, `LogNotEmpty`, `Damaged`,
+ *   `FormatUnknown`, `SchemaIncompatible`, and `MissingValue`, `KeyInvalid` or `UniqueViolation` for rows that do not
+ *   fit an index. The log is then unchanged.
+ *
+ * @example
+ * ```ts
+ * import { mkdtempSync } from 'node:fs';
+ * import { tmpdir } from 'node:os';
+ * import { join } from 'node:path';
+ * import * as t from 'io-ts';
+ * import { openStore, table } from 'memoir';
+ * import { fileLog } from 'memoir/log/file';
+ *
+ * const tables = { tasks: table(t.strict({ id: t.string, done: t.boolean }), { primaryKey: 'id' }) };
+ * const dir = mkdtempSync(join(tmpdir(), 'tasks-'));
+ * const store = await openStore({ tables, log: fileLog({ dir }) });
+ * await store.transact((tx) => tx.tasks.insert({ id: 't1', done: false }));
+ * await store.close();
+ *
+ * const again = await openStore({ tables, log: fileLog({ dir }) });
+ * console.log(again.head, again.now().tasks.get('t1')?.done); // 1 false
+ * await again.close();
+ * ```
+ */
+export function openStore<
+  const S extends Tables,
+  E extends Events = NoEvents,
+  const P extends readonly Projection[] = readonly [],
+>(options: OpenOptions<S, E> & { readonly projections?: P }): Promise<DurableStore<S & TablesOf<P>, E>>;
+/**
+ * Opens a read-only store that follows a log while another process writes to it. It takes no lock and writes nothing,
+ * so any number of read-only stores can follow one log.
+ *
+ * @param options the tables, the log, `readOnly: true`, and other settings; see {@link FollowingOptions}
+ * @returns the store, in the current state of the log; it applies new batches until it is closed
+ * @throws (rejects) the same errors as for a `DurableStore`, except those of locking and writing the log
+ *
+ * @example
+ * ```ts
+ * import { mkdtempSync } from 'node:fs';
+ * import { tmpdir } from 'node:os';
+ * import { join } from 'node:path';
+ * import * as t from 'io-ts';
+ * import { openStore, table } from 'memoir';
+ * import { fileLog } from 'memoir/log/file';
+ *
+ * const tables = { tasks: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
+ * const log = fileLog({ dir: mkdtempSync(join(tmpdir(), 'tasks-')) });
+ * await using store = await openStore({ tables, log });
+ * await store.transact((tx) => tx.tasks.insert({ id: 't1' }));
+ *
+ * await using reader = await openStore({ tables, log, readOnly: true });
+ * const { offset } = await store.transact((tx) => tx.tasks.insert({ id: 't2' }));
+ * await reader.waitFor(offset);
+ * console.log(reader.now().tasks.size); // 2
+ * ```
+ */
+export function openStore<
+  const S extends Tables,
+  E extends Events = NoEvents,
+  const P extends readonly Projection[] = readonly [],
+>(options: FollowingOptions<S, E> & { readonly projections?: P }): Promise<FollowingStore<S & TablesOf<P>, E>>;
+export async function openStore(
+  options: OpenOptions<Tables, Events> | SyncOptions<Tables, Events> | FollowingOptions<Tables, Events>,
+): Promise<unknown> {
+  if (typeof options !== 'object' || (options as unknown) === null)
+    throw invalid('options', `must be an object such as { tables, log }, got ${show(options)}`);
+  const { readOnly = false } = options;
+  if (typeof readOnly !== 'boolean') throw invalid('readOnly', `must be true or false, got ${show(readOnly)}`);
+  // The timers and connections of the store outlive the request that may be opening it.
+  return await detached(() => (options.readOnly === true ? openToRead(options) : openToWrite(options)));
+}
+
+async function openToWrite(options: OpenOptions<Tables> | SyncOptions<Tables>): Promise<AnyStore<Tables, Events>> {
+  const { log: plan, pendingBytesMax, waitForLock, readOnly: _, sync = false, ...rest } = options;
+  checkPlan(plan);
+  if (typeof sync !== 'boolean') throw invalid('sync', `must be true or false, got ${show(sync)}`);
+  if (typeof rest.tables === 'object') refuseStoredTables(rest.tables);
+  if (rest.lineage !== undefined && rest.snapshot === undefined)
+    throw invalid('lineage', 'can be set only together with `snapshot`: without one, the log has its own');
+  const settings = settingsWith(plan, rest);
+  const pendingLimit = limitOrDefault('pendingBytesMax', pendingBytesMax, 2 ** 26);
+  if (sync && 'join' in plan) throw notSyncError();
+  if ('join' in plan) return openSharedStore(settings, plan as LogPlan as SharedLogPlan, pendingLimit);
+  const durableLog = await openLog(plan, limitOrDefault('waitForLock', waitForLock, 0));
+  try {
+    if (sync && durableLog.appendSync === undefined) throw notSyncError();
+    if (settings.snapshot !== undefined) await initializeLog(settings.snapshot, settings, durableLog);
+    if (durableLog.warning !== undefined) settings.onError(durableLog.warning);
+    await dropSnapshotsAfterHead(durableLog);
+    const how = { plan, pendingBytesMax: pendingLimit, sync };
+    const { parts, queue, writer, consumers } = await prepareStore(settings, durableLog, how);
+    writer.start();
+    consumers?.start();
+    return durableStore(parts, sync ? new SyncWriter(parts, queue, writer) : writer, consumers);
+  } catch (error) {
+    // The caller gets the first error.
+    await durableLog.close().catch(() => undefined);
+    throw error;
+  }
+}
+
+function notSyncError(): MemoirError {
+  const message = 'sync works with `fileLog` only: leave it out for this log, and await the transactions';
+  return new MemoirError('OptionInvalid', message, { path: 'sync' });
+}
+
+/** Options that a read-only store would ignore. */
+const WRITE_OPTIONS = [
+  'sync',
+  'snapshot',
+  'lineage',
+  'pendingBytesMax',
+  'waitForLock',
+  'limits',
+  'rowBytesMax',
+  'batchChangesMax',
+  'batchBytesMax',
+  'expiry',
+  'clockJumpMax',
+];
+
+async function openToRead(options: FollowingOptions<Tables>): Promise<ReadableStore<Tables, Events>> {
+  const { log: plan, readOnly: _, ...rest } = options;
+  checkPlan(plan);
+  const ignored = WRITE_OPTIONS.find((name) => name in rest);
+  if (ignored !== undefined) throw invalid(ignored, 'is not an option of a read-only store: leave it out');
+  const settings = settingsWith(plan, rest, true);
+  if (typeof plan.follow !== 'function')
+    throw invalid('log', 'cannot be followed while another process writes to it: open it without `readOnly`');
+  const follower = await followLog(settings, () => plan.follow!(settings.onError));
+  try {
+    const advice = 'open it once without `readOnly`, which runs the upgrade';
+    refuseMissingUpgrades(pendingUpgrades(follower.parts), 'this log', advice);
+  } catch (error) {
+    await follower.close();
+    throw error;
+  }
+  if ('join' in plan) follower.parts.projectionGuard.activate();
+  return readOnlyStore(follower.parts, () => follower.close(), follower.archive);
+}

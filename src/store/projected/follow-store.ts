@@ -1,0 +1,255 @@
+import type { Tables } from '../../codecs/definitions/table-types.js';
+import { currentSchema } from '../../codecs/evolution/current-schema.js';
+import { copyGraph } from '../../codecs/values/copy-graph.js';
+import { StoredMetadata } from '../../features/encoding/stored-metadata.js';
+import { DependencyRecord } from '../../features/derived-tables/build/dependency-record.js';
+import { buildAborted } from '../../features/derived-tables/build/online-build.js';
+import { refuseOutdated } from '../../features/derived-tables/build/projection-versions.js';
+import { StandaloneProjection, tablesForFollower } from '../../features/derived-tables/build/standalone-projection.js';
+import { adoptProjections } from '../../features/derived-tables/build/stored-projections.js';
+import { checkSources } from '../../features/derived-tables/definition/projection-dependencies.js';
+import { projectionOf, type ProjectionDefinition } from '../../features/derived-tables/definition/projection.js';
+import { canBuild, emptyState, newBuild } from '../../features/derived-tables/new-build.js';
+import type { OlderBatches } from '../../features/derived-tables/refolded-batches.js';
+import { LoadedState } from '../../features/snapshots/snapshot-loader.js';
+import { VerifiedSnapshotFile } from '../../features/snapshots/verified-snapshot.js';
+import { hashRows } from '../../features/state-hashes/rows-hash.js';
+import { compactedError, inFutureError } from '../../log/position.js';
+import type { Keep } from '../../log/retention-options.js';
+import { onAbort } from '../../platform/async/abort.js';
+import { checkOptions, invalidDefinition, MemoirError, show } from '../../platform/errors.js';
+import { platform, TIMER_MS_MAX } from '../../platform/platform.js';
+import { SLICE_MS } from '../../platform/scheduling/time-slices.js';
+import { definitionsOf, type EngineDefinitions } from '../../projections/tables/engine-definitions.js';
+import { Engine } from '../../projections/tables/engine.js';
+import { checkKeep, limitOrDefault } from '../../core/store-settings.js';
+import { MemoryCommitter, type Committer } from '../../txn/commit/committer.js';
+import { ERASURE_SEQUENCE } from '../../log/erasure-batch.js';
+import { parkedOffsets } from '../../txn/metadata/reserved-sequences.js';
+import { createFullParts, createLog, type FullParts } from '../full-parts.js';
+import type { FullSettings } from '../full-settings.js';
+import type { ProjectOptions } from '../types/readable-store.js';
+import { ProjectionFollower } from './projected-store.js';
+import {
+  projectionMetadata,
+  type FollowPlan,
+  type Hold,
+  type ProjectedStart,
+  type StartState,
+} from './projection-start.js';
+
+/**
+ * Starts a projection that follows a store at its own pace, with tables and history of its own.
+ *
+ * @param older reads batches that the source no longer has in memory; undefined if that is not possible
+ */
+export async function followStore(
+  source: FullParts,
+  older: OlderBatches | undefined,
+  given: unknown,
+  options: ProjectOptions,
+): Promise<ProjectionFollower<Tables>> {
+  checkOptions('project', options, ['snapshot', 'batches', 'keep', 'hold', 'retry', 'parkedMax']);
+  const { streams, settings, engine, log } = source;
+  streams.checkOpen();
+  const definition = projectionOf('projection', given);
+  checkSources('projection', definition, definitionsOf(engine), new Set(settings.events.keys()));
+  const plan = resolveFollowPlan(options, settings.onError);
+  const { snapshot } = options;
+  const keep = options.keep === undefined ? settings.keep : copyGraph(options.keep);
+  checkKeep(keep);
+  const { epoch } = log;
+  const build: ProjectedStart['build'] = (one, signal) =>
+    betweenErasures(source, () => buildState(source, older, one, plan, signal));
+  const loaded = snapshot === undefined ? undefined : await loadState(source, older, definition, snapshot);
+  const start = loaded ?? (await build(definition));
+  try {
+    // The source may have closed or been restored while the state was built.
+    streams.checkOpen();
+    if (log.epoch !== epoch) throw buildAborted(definition.name);
+    return new ProjectionFollower(
+      { source, older, ...createProjectionParts(source, start, keep), start, plan, build },
+      followStore,
+    );
+  } catch (error) {
+    start.hold.release();
+    throw error;
+  }
+}
+
+/** Builds a state again if values were erased meanwhile, which it may have. */
+async function betweenErasures(source: FullParts, build: () => Promise<StartState>): Promise<StartState> {
+  const { log, erasures, streams } = source;
+  for (;;) {
+    if (erasures.isRunning) await erasures.whenIdle();
+    const { erasures: before, epoch } = log;
+    try {
+      const built = await build();
+      if (log.erasures === before) return built;
+      built.hold.release();
+    } catch (error) {
+      // An erasure by another process changes the log, or makes the store open it again, before the store knows of it.
+      if (error instanceof MemoirError && ['LineageChanged', 'StoreClosed'].includes(error.code))
+        await streams.stored?.whenStable();
+      if (log.erasures === before || log.epoch !== epoch) throw error;
+    }
+  }
+}
+
+/** Builds the state of a projection from the rows or the log of the source. */
+async function buildState(
+  source: FullParts,
+  older: OlderBatches | undefined,
+  definition: ProjectionDefinition,
+  plan: FollowPlan,
+  signal?: AbortSignal,
+): Promise<StartState> {
+  const empty = emptyState(source, definition, tablesForFollower(definition, source.engine));
+  // A wait before another attempt ends with the source, or when the build is aborted.
+  const stopped = new AbortController();
+  const stop = (): void => stopped.abort();
+  const leave = source.feed.add({ deliver: () => undefined, reset: stop, end: stop });
+  const wait = (ms: number): Promise<void> => platform.wait(ms, stopped.signal);
+  const build = newBuild(source, older, empty, { sliceMs: SLICE_MS, signal, wait, retryPolicy: plan });
+  const hold = holdBatches(source, definition, () => build.head);
+  const stopListening = onAbort(signal, () => {
+    stop();
+    hold.release();
+  });
+  try {
+    await build.begin();
+    // Rows read in slices are of different offsets until the batches in between are folded.
+    if (definition.from === 'rows') await build.settle();
+    const { state, head, at, parked } = build;
+    const rows = await hashRows(state.engine, source.settings.stateHash, platform);
+    return { state, rows, head, at, parked, hold };
+  } catch (error) {
+    hold.release();
+    throw error;
+  } finally {
+    leave();
+    stopListening();
+  }
+}
+
+/** Loads the state of a projection from a snapshot of it; undefined if it is outdated, and must be built again. */
+async function loadState(
+  source: FullParts,
+  older: OlderBatches | undefined,
+  definition: ProjectionDefinition,
+  snapshot: unknown,
+): Promise<StartState | undefined> {
+  const { engine, settings, log, retained } = source;
+  if (!(snapshot instanceof VerifiedSnapshotFile))
+    throw new MemoirError('OptionInvalid', `snapshot must come from readSnapshot(bytes), got ${show(snapshot)}`);
+  if (snapshot.lineage !== log.lineage)
+    throw new MemoirError('LineageChanged', 'the snapshot is of a projection of another log', { lineage: log.lineage });
+  const { offset } = snapshot;
+  if (offset + 1 < retained.retainedFrom) throw compactedError(retained, offset + 1, retained.retainedFrom);
+  if (offset > log.head) throw inFutureError(log, offset);
+  const { development, filterRows, stateHash } = settings;
+  const definitions = tablesForFollower(definition, engine);
+  const today = currentSchema({ definitions, events: new Map(), migrate: migrationsOf(definitions, settings) });
+  const plan = { today, development, stateHash, sliceMs: SLICE_MS, scheduler: platform };
+  const hold = holdBatches(source, definition, () => offset);
+  try {
+    const image = await LoadedState.loadInSlices(snapshot, new Engine(definitions, filterRows), plan);
+    refuseOutdated([definition], image.sequences);
+    adoptProjections(image, { ...settings, projections: [definition] }, { written: snapshot.schema, today });
+    const record = new DependencyRecord(definition, settings);
+    const isErased = source.erasures.isRunning || offset < (source.metadata.sequences.get(ERASURE_SEQUENCE) ?? 0);
+    if ((isErased || record.changeSince(image.sequences) !== undefined) && canBuild(source, older, definition)) {
+      hold.release();
+      return undefined;
+    }
+    record.keepOrRefuse(definition.name, image.sequences, settings.onError);
+    const state = new StandaloneProjection({ engine: image.engine, definition, settings });
+    const parked = parkedOffsets(image.sequences).map((at) => ({ offset: at, error: parkedBefore(definition, at) }));
+    return { state, rows: image.rows, head: image.head, at: image.at, parked, hold };
+  } catch (error) {
+    hold.release();
+    throw error;
+  }
+}
+
+/** The steps of the source's `migrate` for the tables that a projection has. */
+function migrationsOf(tables: EngineDefinitions, { migrate = {} }: FullSettings): unknown {
+  return Object.fromEntries(Object.entries(migrate as object).filter(([name]) => tables.has(name)));
+}
+
+/** Keeps the batches in the source that the projection has yet to fold. */
+function holdBatches({ retention }: FullParts, { name }: ProjectionDefinition, head: () => number): Hold {
+  const hold: Hold = { head, release: retention.pinBatches(`the projection ${name}`, () => hold.head() + 1) };
+  return hold;
+}
+
+/** Makes the parts of the store that has the projection's tables. */
+function createProjectionParts(
+  source: FullParts,
+  start: StartState,
+  keep: Keep,
+): { readonly parts: FullParts; readonly committer: Committer } {
+  const { engine, definition } = start.state;
+  const settings: FullSettings = {
+    ...source.settings,
+    // Its tables are rebuilt, not converted along a history.
+    releases: undefined,
+    keep,
+    idWindow: 0,
+    definitions: definitionsOf(engine),
+    migrate: migrationsOf(definitionsOf(engine), source.settings),
+    events: new Map(),
+    projections: [definition],
+    outbox: undefined,
+    streamPrefixes: undefined,
+    derivedTables: new Set(definition.tables.keys()),
+    unlistedTables: [],
+    machine: undefined,
+    upgrades: [],
+  };
+  const log = createLog(source.log.lineage, { head: start.head, lastAt: start.at });
+  const metadata = new StoredMetadata(0, settings.stateHash);
+  metadata.reset({ head: start.head, ...projectionMetadata(start, source.settings) });
+  let committer: Committer | undefined;
+  const parts = createFullParts({
+    settings,
+    engine,
+    log,
+    metadata,
+    createCommitter: (feed, retention) => (committer = new MemoryCommitter(log, feed, retention)),
+  });
+  return { parts, committer: committer! };
+}
+
+/** The error listed for a batch that the projection had skipped before the snapshot was taken. */
+function parkedBefore({ name }: ProjectionDefinition, offset: number): MemoirError {
+  return new MemoirError(
+    'ProjectionFailed',
+    `${name} could not fold batch ${offset} and skipped it before the snapshot was taken: to fold it, mend the fold ` +
+      'and follow without the snapshot',
+    { projection: name, offset },
+  );
+}
+
+function delayOrDefault(name: string, given: unknown, usual: number): number {
+  const ms = limitOrDefault(name, given, usual);
+  if (ms > TIMER_MS_MAX) throw invalidDefinition(name, `must be at most ${TIMER_MS_MAX} ms, got ${ms}`);
+  return ms;
+}
+
+function resolveFollowPlan(
+  { batches, retry = {}, parkedMax, hold = false }: ProjectOptions,
+  onError: FollowPlan['onError'],
+): FollowPlan {
+  if (typeof retry !== 'object' || (retry as unknown) === null)
+    throw new MemoirError('OptionInvalid', `retry must be { times, firstMs }, got ${show(retry)}`);
+  checkOptions('retry', retry, ['times', 'firstMs']);
+  return {
+    batches: Math.max(1, limitOrDefault('batches', batches, 256)),
+    times: limitOrDefault('retry.times', retry.times, 3),
+    firstMs: delayOrDefault('retry.firstMs', retry.firstMs, 100),
+    parkedMax: limitOrDefault('parkedMax', parkedMax, 1000),
+    hold,
+    onError,
+  };
+}

@@ -1,0 +1,55 @@
+import { currentSchema } from '../../codecs/evolution/current-schema.js';
+import { snapshotLayoutFor } from '../../features/encoding/encoding-feature.js';
+import { takeSnapshot, type Snapshot } from '../../features/snapshots/snapshot.js';
+import { runUpgradesNow } from '../../features/upgrades/run-upgrades.js';
+import type { ByteLog } from '../../log/byte-log.js';
+import { MemoirError } from '../../platform/errors.js';
+import { platform } from '../../platform/platform.js';
+import { LoadedState } from '../../features/snapshots/snapshot-loader.js';
+import type { VerifiedSnapshotFile } from '../../features/snapshots/verified-snapshot.js';
+import { SLICE_MS } from '../../platform/scheduling/time-slices.js';
+import { Engine } from '../../projections/tables/engine.js';
+import { adoptProjections } from '../../features/derived-tables/build/stored-projections.js';
+import { missingUpgrades } from '../../features/upgrades/pending-upgrades.js';
+import { checkReferencesInSlices } from '../../features/references/check-stored-references.js';
+import type { FullSettings } from '../full-settings.js';
+import { createMemoryParts } from '../memory-parts.js';
+import { MemoryWriter } from '../writers/memory-writer.js';
+
+/** Writes a snapshot to an empty log. @throws `LogNotEmpty`, and errors for rows that do not fit the tables */
+export async function initializeLog(
+  image: VerifiedSnapshotFile,
+  settings: FullSettings,
+  durableLog: ByteLog,
+): Promise<void> {
+  const { floor, head } = durableLog;
+  if (head > 0)
+    throw new MemoirError(
+      'LogNotEmpty',
+      `the log already has data up to offset ${head}: open it without \`snapshot\`, and call \`restore\` if the ` +
+        'snapshot is to replace that data',
+      { floor, head },
+    );
+  const { definitions, filterRows, development, codec, lineage } = settings;
+  settings.releases?.start([image.schema]);
+  const today = currentSchema(settings);
+  const plan = { today, development, stateHash: false, sliceMs: SLICE_MS, scheduler: platform };
+  const loaded = await LoadedState.loadInSlices(image, new Engine(definitions, filterRows), plan);
+  if (missingUpgrades(settings.upgrades, loaded).length > 0) {
+    const upgraded = upgradedSnapshot(settings, image);
+    return durableLog.begin({ lineage, offset: upgraded.offset, snapshot: upgraded.chunks() });
+  }
+  settings.releases?.open();
+  adoptProjections(loaded, settings, { written: image.schema, today });
+  await checkReferencesInSlices(loaded.engine, settings);
+  const snapshot = loaded.snapshot(snapshotLayoutFor(codec, today, loaded), lineage, platform);
+  await durableLog.begin({ lineage, offset: image.offset, snapshot: snapshot.chunks() });
+}
+
+/** Runs the upgrades on a snapshot for a new log: converted to the present tables first, it would lack old fields. */
+function upgradedSnapshot(settings: FullSettings, image: VerifiedSnapshotFile): Snapshot {
+  const parts = createMemoryParts(settings);
+  runUpgradesNow(parts, new MemoryWriter(parts), image);
+  settings.releases?.open();
+  return takeSnapshot(parts, 'the snapshot for a new log');
+}

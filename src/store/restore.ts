@@ -1,0 +1,247 @@
+import type { StoreSchema } from '../codecs/schema/store-schema.js';
+import { currentSchema, type CurrentSchema } from '../codecs/evolution/current-schema.js';
+import type { ReplacementState } from '../features/snapshots/read-state.js';
+import { checkOptions, MemoirError, show } from '../platform/errors.js';
+import { definitionsOf, hasSameDefinitions } from '../projections/tables/engine-definitions.js';
+import { Engine } from '../projections/tables/engine.js';
+import { inSlices } from '../platform/scheduling/time-slices.js';
+import { LoadedState, type LoadPlan } from '../features/snapshots/snapshot-loader.js';
+import { sliceMsOf } from '../features/snapshots/snapshot.js';
+import { VerifiedSnapshotFile, type VerifiedSnapshot } from '../features/snapshots/verified-snapshot.js';
+import type { AnyBatch } from '../log/batch.js';
+import { isCopiedLog, isSameLog, lineageOfCopy } from '../log/lineage.js';
+import { platform } from '../platform/platform.js';
+import { FOREIGN_ERASURE } from '../features/erasure/targets/erasure-plan.js';
+import { missingUpgrades, refuseMissingUpgrades } from '../features/upgrades/pending-upgrades.js';
+import { rebuildOutdated } from '../features/derived-tables/build/offline-build.js';
+import type { FullParts } from './full-parts.js';
+import type { RestoreOptions } from './types/options.js';
+import { streamPrefixesIn, withoutUnknownProjections } from '../txn/metadata/reserved-sequences.js';
+import { DependencyRecord } from '../features/derived-tables/build/dependency-record.js';
+import { refuseOutdated } from '../features/derived-tables/build/projection-versions.js';
+import { adoptProjections } from '../features/derived-tables/build/stored-projections.js';
+import { approximateBytes } from '../features/encoding/stored-batches.js';
+
+/** A snapshot that is being restored into a store. */
+export class SnapshotRestore {
+  readonly #parts: FullParts;
+  readonly #image: VerifiedSnapshotFile;
+  readonly #options: RestoreOptions;
+  #loaded: LoadedState | undefined;
+
+  private constructor(
+    parts: FullParts,
+    image: VerifiedSnapshotFile,
+    loaded: LoadedState | undefined,
+    options: RestoreOptions,
+  ) {
+    this.#parts = parts;
+    this.#image = image;
+    this.#loaded = loaded;
+    this.#options = options;
+  }
+
+  /**
+   * Verifies the snapshot and loads it into new tables, in time slices, while the store remains in use.
+   *
+   * @param canBuild true if the store supports `projections: 'build'`, which a durable log does not
+   */
+  static async prepare(
+    parts: FullParts,
+    given: Uint8Array | VerifiedSnapshot,
+    options: RestoreOptions,
+    canBuild = false,
+  ): Promise<SnapshotRestore> {
+    parts.streams.checkOpen();
+    checkOptions('restore', options, ['codec', 'sliceMs', 'lineage', ...(canBuild ? ['projections'] : [])]);
+    const { lineage: _, projections, ...reading } = options;
+    if (![undefined, 'build'].includes(projections))
+      throw new MemoirError('OptionInvalid', `projections must be 'build' or left out, got ${show(projections)}`);
+    sliceMsOf(reading);
+    if (given instanceof VerifiedSnapshotFile) return new SnapshotRestore(parts, given, undefined, options);
+    const { codec } = parts.settings;
+    const { engine, plan } = createLoadTarget(parts, options);
+    const { image, loaded } = await LoadedState.verified(given as Uint8Array, { codec, ...reading }, engine, plan);
+    checkState(loaded, parts);
+    await updateProjections(loaded, image, parts, options);
+    parts.streams.checkOpen();
+    return new SnapshotRestore(parts, image, loaded, options);
+  }
+
+  get offset(): number {
+    return this.#image.offset;
+  }
+
+  /** The lineage of the log that the snapshot was taken of. */
+  get sourceLineage(): string {
+    return this.#image.lineage;
+  }
+
+  /** The lineage of the log after the restore. Must be read once the snapshot is loaded. */
+  get lineage(): string {
+    const { log } = this.#parts;
+    const { lineage: given } = this.#options;
+    if (typeof given === 'function') return checkLineage(given(this.#image, this.#loaded?.newestWithId as never));
+    const continues = this.#image.lineage === log.lineage && this.#image.offset >= log.head;
+    if (given !== undefined || continues) return given ?? log.lineage;
+    const isCopy = isCopiedLog(log.lineage) || !isSameLog(this.#image.lineage, log.lineage);
+    return isCopy ? lineageOfCopy(platform.lineage()) : platform.lineage();
+  }
+
+  /**
+   * Calls `act` with the loaded state, synchronously after checking that it has the store's current schema. If a table
+   * or an index was added or dropped in the meantime, the snapshot is loaded again.
+   *
+   * @throws (rejects) `ProjectionStale` if a projection was rebuilt in the meantime
+   */
+  async whenLoaded<A>(act: (loaded: LoadedState) => A): Promise<Awaited<A>> {
+    for (;;) {
+      const loaded = this.#loaded;
+      if (loaded !== undefined && hasSameDefinitions(this.#parts.engine, loaded.engine)) {
+        checkProjectionVersions(loaded, this.#parts);
+        checkProjectionOptions(loaded, this.#parts);
+        return await act(loaded);
+      }
+      await this.load();
+    }
+  }
+
+  /** Loads the snapshot under the store's current schema, unless that is done. */
+  async load(): Promise<void> {
+    const { engine: present, streams } = this.#parts;
+    if (this.#loaded === undefined || !hasSameDefinitions(present, this.#loaded.engine)) {
+      const { engine, plan } = createLoadTarget(this.#parts, this.#options);
+      plan.beforeRows?.(this.#image.schema);
+      const loaded = await LoadedState.loadInSlices(this.#image, engine, plan);
+      checkState(loaded, this.#parts);
+      await updateProjections(loaded, this.#image, this.#parts, this.#options);
+      this.#loaded = loaded;
+    }
+    streams.checkOpen();
+  }
+}
+
+/** An empty engine with the store's current schema, and the options for loading a snapshot into it. */
+function createLoadTarget(
+  { engine: present, settings }: FullParts,
+  options: RestoreOptions,
+): { readonly engine: Engine; readonly plan: LoadPlan } {
+  const { development, filterRows, stateHash } = settings;
+  const { version } = present;
+  const definitions = definitionsOf(present);
+  const releases = settings.releases?.fork();
+  const today = currentSchema({ ...settings, definitions, releases });
+  const beforeRows = (schema: StoreSchema): void => releases?.startInPlaceOf(settings.releases!, schema);
+  const plan = { development, stateHash, sliceMs: sliceMsOf(options), scheduler: platform, today, beforeRows };
+  return { engine: new Engine(definitions, filterRows, version), plan };
+}
+
+/** The schema of a store with the tables and the history of a loaded state. */
+export function schemaOfLoaded({ engine, releases }: LoadedState, { settings }: FullParts): CurrentSchema {
+  return currentSchema({ ...settings, definitions: definitionsOf(engine), releases });
+}
+
+/** Refuses a state with streams that the store would lose, or without its upgrades, which run only when it opens. */
+function checkState(loaded: LoadedState, { settings, streamState }: FullParts): void {
+  streamState.checkOption(streamPrefixesIn(loaded.sequences));
+  const advice =
+    'create a store from it with the option `snapshot`, which runs the upgrade, and restore a snapshot of that store';
+  refuseMissingUpgrades(missingUpgrades(settings.upgrades, loaded), 'the snapshot', advice);
+}
+
+/**
+ * Rebuilds the projections of a state whose dependencies have changed. Those that were made by other versions are
+ * refused, or rebuilt if the options say so.
+ */
+async function updateProjections(
+  loaded: LoadedState,
+  image: VerifiedSnapshotFile,
+  parts: FullParts,
+  options: RestoreOptions,
+): Promise<void> {
+  const { projector, settings } = parts;
+  if (loaded.head === 0) return;
+  const definitions = projector?.definitionsAt(parts.log.head) ?? [];
+  const today = schemaOfLoaded(loaded, parts);
+  adoptProjections(loaded, { ...settings, projections: definitions }, { written: image.schema, today });
+  if (options.projections === undefined) checkProjectionVersions(loaded, parts);
+  // Tables of removed projections are not loaded. With their versions left, they would seem up to date if added again.
+  else loaded.sequences = withoutUnknownProjections(loaded.sequences, definitions);
+  // A replica gets rebuilt tables from the store that it follows.
+  if (settings.isReadOnly) return;
+  for await (const _ of inSlices(rebuildOutdated(loaded, definitions, settings), sliceMsOf(options), platform));
+}
+
+/** Compares with the projections at the head of the log, because a restore discards pending batches. */
+function checkProjectionVersions({ head, sequences }: LoadedState, { projector, log }: FullParts): void {
+  if (head > 0) refuseOutdated(projector?.definitionsAt(log.head) ?? [], sequences);
+}
+
+/** Refuses a state that was loaded before a projection was rebuilt with the same version and other options. */
+function checkProjectionOptions({ head, sequences }: LoadedState, { projector, log, settings }: FullParts): void {
+  if (head === 0 || settings.isReadOnly) return;
+  for (const definition of projector?.definitionsAt(log.head) ?? []) {
+    if (new DependencyRecord(definition, settings).changeSince(sequences) === undefined) continue;
+    const { name: projection } = definition;
+    const message = `the projection ${projection} was rebuilt while the snapshot was loaded: restore it again`;
+    throw new MemoirError('ProjectionStale', message, { reason: 'DependencyChanged', projection });
+  }
+}
+
+function checkLineage(lineage: unknown): string {
+  if (typeof lineage === 'string' && lineage !== '') return lineage;
+  throw new MemoirError('OptionInvalid', `lineage must return a non-empty string, got ${show(lineage)}`);
+}
+
+/**
+ * Replaces the state of a store, and notifies its subscribers.
+ *
+ * @param isReplaced true if batches that were read may have been replaced by others, even if the lineage is the same
+ */
+export function replaceState(parts: FullParts, state: ReplacementState, lineage: string, isReplaced = false): void {
+  replaceContent(parts, state, () => {
+    parts.settings.skippedEvents.forget(() => true);
+    parts.log.reset(lineage, { head: state.head, lastAt: state.at }, isReplaced);
+    parts.retention.reset();
+  });
+}
+
+/**
+ * Replaces the state of a store by the same one without the values that another process has erased, and its batches by
+ * `history`, which ends at the present head. Streams go on.
+ */
+export function replaceHistory(parts: FullParts, state: ReplacementState, history: readonly AnyBatch[]): void {
+  const end = parts.erasures.begin(FOREIGN_ERASURE);
+  replaceContent(parts, state, () => {
+    const { log, retention, engine } = parts;
+    parts.settings.skippedEvents.forget((stream) => !state.streams.has(stream));
+    // The log may have removed batches while they were read, and with them the time before the first one.
+    const kept = history.filter(({ offset }) => offset >= log.floor);
+    const before = state.head - kept.length;
+    log.clear({ head: before, lastAt: log.timeOf(before) });
+    retention.reset();
+    for (const batch of kept) {
+      log.append([batch], { expect: log.head });
+      retention.recordBatch(engine.version, approximateBytes(batch));
+    }
+    retention.startAt(state.head);
+  });
+  end(true);
+}
+
+function replaceContent(parts: FullParts, state: ReplacementState, replaceLog: () => void): void {
+  const { transactions, engine, log, retention, allMetadata, feed, projector, gaps } = parts;
+  transactions.checkNotNested();
+  projector?.goBack(log.head);
+  engine.adopt(state.engine);
+  if (state.releases !== undefined) parts.settings.releases?.adopt(state.releases);
+  replaceLog();
+  gaps.reset();
+  parts.reconstruction.forget();
+  for (const metadata of allMetadata) metadata.reset(state);
+  // The states before a rebuild can still be read if the same log was read again.
+  gaps.addRebuilds((name) => parts.metadata.sequences.get(name));
+  parts.projectionGuard.reset();
+  feed.reset();
+  retention.trim();
+}

@@ -1,0 +1,257 @@
+import type { BlockLog } from '../../log/blocks/block-log.js';
+import type { Block } from '../../log/blocks/block.js';
+import { Cancellation } from '../../platform/async/abort.js';
+import { platform } from '../../platform/platform.js';
+
+/** A process that has not appended for this time no longer has a turn, in ms. */
+const ACTIVE_MS = 500;
+
+/** Turns are taken for this time after the last sign that processes compete, in ms. */
+const CONTENDED_MS = 1000;
+
+/** Lost appends in a row that show competition. One only shows that the process had not read the newest block. */
+export const LOSSES_MIN = 2;
+
+/** Turns end when this many in a row were left unfinished: the processes have little to write. */
+const UNFINISHED_MAX = 2;
+
+/** An append that takes longer no longer holds transactions back, in ms. */
+const APPEND_MS_MAX = 1000;
+
+/**
+ * The time in which each process has a turn, in ms. Turns of several appends are faster than those of one: the next
+ * process first has to apply what the others have written, and to run its transactions again.
+ */
+const ROUND_MS = 60;
+
+/** A process that takes longer to begin its turn was not waiting for it, in ms. */
+const HANDOVER_MS_MAX = 100;
+
+/** How often a process that appends looks whether another one asks for a turn, in ms. */
+const REQUESTS_MS = 40;
+
+/** A process has this many times the usual time to begin its turn, and half of it to continue. */
+const PATIENCE = 4;
+
+/** The longest wait for a process that has reserved the next append, in ms. */
+const RESERVED_MS_MAX = 20_000;
+
+/** The weight of the newest time in the average. */
+const WEIGHT = 1 / 4;
+
+/**
+ * Lets processes that write to one log append in turn, in the order of their ids. Without turns, the process that has
+ * just appended is usually first again, and the transactions of the others run in vain. The last block of a turn says
+ * so. A process may have nothing to write when it is its turn, so the next one goes on after a while. As long as
+ * processes rarely meet, nobody waits. Turns only save work: the log itself decides.
+ *
+ * In a handover, one process finishes its turn, and the next in order appends. Only handovers are timed, and only they
+ * prolong the turns. Any other pause between two blocks includes a wait that this class has caused.
+ */
+export class AppendTurns {
+  readonly #log: Pick<BlockLog, 'process' | 'askForTurn' | 'readTurnRequest' | 'report'>;
+  /** When each process last appended, or asked for a turn. */
+  readonly #active = new Map<string, number>();
+  /** The process that has appended the newest entries, and when. */
+  #last = '';
+  #lastAt = -Infinity;
+  /** When its turn began, and whether it is over. */
+  #turnAt = -Infinity;
+  #isOver = false;
+  /** When processes were last seen to compete. */
+  #contendedAt = -Infinity;
+  /** The appends that this process has lost since its last block. */
+  #losses = 0;
+  /** The turns in a row that were left unfinished. */
+  #unfinished = 0;
+  /** When the append of this process began that is in progress, and whether its turn ends with it. */
+  #appendingAt = -Infinity;
+  #isEnding = false;
+  /** The average time of a handover, in ms. */
+  #handoverMs = 5;
+  /** The average time of an append of this process, in ms. */
+  #appendMs = 5;
+  #isAsking = false;
+  /** When this process last looked for a request, and the id of the one that it found. */
+  #lookedAt = -Infinity;
+  #found: string | undefined;
+  /** The process that has reserved the next append, which may be this one. */
+  #reserved: { readonly process: string; readonly until: number } | undefined;
+  /** Exists while something waits. */
+  #changed: Cancellation | undefined;
+  #waiting: Promise<void> | undefined;
+
+  constructor(log: Pick<BlockLog, 'process' | 'askForTurn' | 'readTurnRequest' | 'report'>) {
+    this.#log = log;
+  }
+
+  record({ process, bodies, endsTurn }: Pick<Block, 'process' | 'bodies' | 'endsTurn'>): void {
+    if (bodies.length === 0) return;
+    const now = platform.elapsed();
+    if (process === this.#log.process && this.#appendingAt > 0) {
+      this.#appendMs += (now - this.#appendingAt - this.#appendMs) * WEIGHT;
+    }
+    this.#active.set(process, now);
+    if (process === this.#reserved?.process && process !== this.#log.process) this.#reserved = undefined;
+    if (process === this.#log.process) this.#losses = 0;
+    if (process !== this.#last || this.#isOver) this.#recordTurn(process, now);
+    this.#last = process;
+    this.#lastAt = now;
+    this.#appendingAt = -Infinity;
+    this.#isOver = endsTurn === true;
+    this.#notify();
+  }
+
+  /** Must be called when transactions are reverted because another process was first. */
+  recordConflict(): void {
+    if (++this.#losses >= LOSSES_MIN) this.#contendedAt = platform.elapsed();
+    // They wait for the block of that process.
+    this.#isEnding = true;
+  }
+
+  /** Lets the others wait for this process, unless they do so already. Call when they keep it from appending. */
+  ask(): void {
+    const { process } = this.#log;
+    if (this.#isAsking || platform.elapsed() - (this.#active.get(process) ?? -Infinity) < ACTIVE_MS / 2) return;
+    this.#isAsking = true;
+    const end = (): void => void (this.#isAsking = false);
+    const succeed = (): void => void this.#active.set(process, platform.elapsed());
+    // If it fails, the next conflict asks again.
+    void this.#log.askForTurn().then(succeed, this.#log.report).finally(end);
+  }
+
+  /**
+   * Asks the others to wait for an append that takes longer to prepare than a turn. They may append once more before
+   * they see that, so there is time for several attempts.
+   */
+  async reserve(attemptMs: number): Promise<void> {
+    this.#reserved = { process: this.#log.process, until: 0 };
+    await this.#log.askForTurn(Math.ceil(3 * (attemptMs + REQUESTS_MS))).catch(this.#log.report);
+  }
+
+  /** Withdraws a reservation, so that no process finds it later. */
+  release(): void {
+    if (this.#reserved?.process !== this.#log.process) return;
+    this.#reserved = undefined;
+    void this.#log.askForTurn().catch(this.#log.report);
+  }
+
+  /** Resolves when a transaction can run with a good chance that it need not run again. */
+  async ready(): Promise<void> {
+    if (this.#readyInMs() <= 0) return;
+    this.#waiting ??= this.#wait(() => this.#readyInMs()).finally(() => (this.#waiting = undefined));
+    await this.#waiting;
+  }
+
+  /** Resolves when it is this process's turn. */
+  async next(): Promise<void> {
+    // The answer only counts for later appends. In a log that is this quiet, it would be out of date by then.
+    if (platform.elapsed() - this.#lastAt < RESERVED_MS_MAX) void this.#look();
+    await this.#wait(() => this.#turnInMs());
+  }
+
+  /** Must be called when an append begins. Returns whether it ends the turn of this process. */
+  recordStart(): boolean {
+    const now = platform.elapsed();
+    this.#appendingAt = now;
+    const turnMs = ROUND_MS / this.#ring().length;
+    const isFirst = this.#last !== this.#log.process || this.#isOver;
+    const endsAt = (isFirst ? now + this.#appendMs : this.#turnAt) + turnMs;
+    this.#isEnding = this.#isContended() && now + 2 * this.#appendMs > endsAt;
+    return this.#isEnding;
+  }
+
+  /** Call with the first block of a turn, before it becomes the last one. */
+  #recordTurn(process: string, now: number): void {
+    this.#turnAt = now;
+    const isContended = this.#isContended();
+    this.#unfinished = isContended && !this.#isOver ? this.#unfinished + 1 : 0;
+    if (!isContended) return;
+    const pauseMs = now - this.#lastAt;
+    if (!this.#isOver) {
+      if (this.#unfinished >= UNFINISHED_MAX && this.#losses < LOSSES_MIN) this.#contendedAt = -Infinity;
+    } else if (process === this.#last) {
+      // The others have missed their turns, perhaps because their connections are slow.
+      if (this.#placeOf(process) > 0) this.#handoverMs = Math.min(HANDOVER_MS_MAX, 2 * this.#handoverMs);
+    } else if (this.#placeOf(process) === 0 && pauseMs < HANDOVER_MS_MAX) {
+      this.#contendedAt = now;
+      this.#handoverMs += (pauseMs - this.#handoverMs) * WEIGHT;
+    }
+  }
+
+  /** Gives a turn to a process that has asked for one. */
+  async #look(): Promise<void> {
+    if (platform.elapsed() - this.#lookedAt <= REQUESTS_MS) return;
+    this.#lookedAt = Infinity;
+    // A database that does not answer will not accept appends either.
+    const request = await this.#log.readTurnRequest().catch(this.#log.report);
+    this.#lookedAt = platform.elapsed();
+    if (request === undefined || request.id === this.#found) return;
+    this.#found = request.id;
+    if (request.process === this.#log.process) return;
+    this.#active.set(request.process, this.#lookedAt);
+    this.#contendedAt = this.#lookedAt;
+    if (request.process === this.#reserved?.process) this.#reserved = undefined;
+    // Of two processes that reserve, the faster one appends.
+    if (request.reservedMs > 0 && this.#reserved?.process !== this.#log.process)
+      this.#reserved = {
+        process: request.process,
+        until: this.#lookedAt + Math.min(request.reservedMs, RESERVED_MS_MAX),
+      };
+    this.#notify();
+  }
+
+  #notify(): void {
+    this.#changed?.abort();
+    this.#changed = undefined;
+  }
+
+  async #wait(remainingMs: () => number): Promise<void> {
+    const start = platform.elapsed();
+    for (let ms = remainingMs(); ms > 0; ms = remainingMs()) {
+      // The reservation may have been withdrawn.
+      if (this.#reserved !== undefined) void this.#look();
+      // After a whole round, the others may not know that this process waits.
+      else if (platform.elapsed() - start > ROUND_MS) this.ask();
+      this.#changed ??= new Cancellation();
+      await platform.wait(ms, this.#changed);
+    }
+  }
+
+  #readyInMs(): number {
+    if (!this.#isContended()) return 0;
+    // What runs during the last append of a turn would be in the next one, after the turns of the others.
+    const answeredInMs = this.#isEnding ? this.#appendingAt + APPEND_MS_MAX - platform.elapsed() : 0;
+    return Math.max(this.#turnInMs(), answeredInMs);
+  }
+
+  #turnInMs(): number {
+    const reservedMs = (this.#reserved?.until ?? 0) - platform.elapsed();
+    if (reservedMs > 0) return Math.min(reservedMs, REQUESTS_MS);
+    if (!this.#isContended()) return 0;
+    const { process } = this.#log;
+    const isMine = this.#last === process && !this.#isOver;
+    if (isMine) return 0;
+    const place = this.#placeOf(process);
+    const turns = this.#isOver ? place : place + 1 / 2;
+    return this.#lastAt + turns * PATIENCE * Math.max(this.#handoverMs, this.#appendMs) - platform.elapsed();
+  }
+
+  /** The number of processes whose turns come between the newest turn and that of an active process. */
+  #placeOf(process: string): number {
+    const ring = this.#ring();
+    const after = ring.filter((other) => other > this.#last);
+    return [...after, ...ring.slice(0, ring.length - after.length)].indexOf(process);
+  }
+
+  #isContended(): boolean {
+    return platform.elapsed() - this.#contendedAt < CONTENDED_MS;
+  }
+
+  /** The active processes, in the order of their turns. */
+  #ring(): readonly string[] {
+    const from = platform.elapsed() - ACTIVE_MS;
+    for (const [process, at] of this.#active) if (at < from) this.#active.delete(process);
+    return [...new Set([...this.#active.keys(), this.#log.process])].sort();
+  }
+}

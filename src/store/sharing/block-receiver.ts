@@ -1,0 +1,356 @@
+import { currentSchema } from '../../codecs/evolution/current-schema.js';
+import type { StoreSchema } from '../../codecs/schema/store-schema.js';
+import type { AnyBatch } from '../../log/batch.js';
+import { renewedError } from '../../log/blocks/block-chain.js';
+import type { BlockLog } from '../../log/blocks/block-log.js';
+import type { BlockReader } from '../../log/blocks/block-reader.js';
+import { continues, isMarker, LogMoved, type Block } from '../../log/blocks/block.js';
+import type { SharedLogPlan } from '../../log/blocks/shared-log.js';
+import type { LogEntry } from '../../log/byte-log.js';
+import { Cancellation, onAbort } from '../../platform/async/abort.js';
+import { MemoirError } from '../../platform/errors.js';
+import { platform } from '../../platform/platform.js';
+import { ignoreRejection } from '../../platform/async/promises.js';
+import { settlesWithin } from '../../platform/async/settles-within.js';
+import { definitionsOf } from '../../projections/tables/engine-definitions.js';
+import { timedOutError, unansweredError } from '../../txn/commit/commit-errors.js';
+import type { CommitQueue } from '../../txn/commit/commit-queue.js';
+import { MemoryCommitter } from '../../txn/commit/committer.js';
+import { FOREIGN_ERASURE } from '../../features/erasure/targets/erasure-plan.js';
+import { entryDecoder, logReadOptions } from '../../features/encoding/stored-batches.js';
+import type { FullParts } from '../full-parts.js';
+import { replaceHistory, replaceState } from '../restore.js';
+import { BatchApplier } from '../replication/batch-applier.js';
+import { readHistory, readReplacement } from '../../features/snapshots/read-state.js';
+import type { SnapshotSchedule } from '../writers/snapshot-schedule.js';
+import type { WriterElection } from './writer-election.js';
+import { schemaInNotes } from '../../log/format/schema-notes.js';
+
+/** The wait before a log is followed again that the database has refused to read, in ms. */
+const RETRY_MS = 100;
+
+/** Blocks that are applied in one step with a state that was read again after an erasure. */
+const BLOCKS_AHEAD = 1000;
+
+/** True for errors about entries and snapshots that were removed or replaced, perhaps while they were read. */
+export function isOutdatedRead(error: unknown): boolean {
+  return error instanceof MemoirError && ['OffsetCompacted', 'OffsetInvalid', 'LineageChanged'].includes(error.code);
+}
+
+function unreadableError(cause: unknown): MemoirError {
+  return new MemoirError('LogRefused', 'the log cannot be read any more', { cause });
+}
+
+export interface BlockReceiverParts {
+  readonly parts: FullParts;
+  readonly queue: CommitQueue;
+  readonly log: BlockLog;
+  readonly election: WriterElection;
+  readonly schedule: SnapshotSchedule;
+  readonly plan: Pick<SharedLogPlan, 'timeoutMs'>;
+}
+
+/** Applies the blocks of other processes to a store, and reads the log again if it cannot be continued. */
+export class BlockReceiver {
+  readonly #parts: BlockReceiverParts;
+  readonly #hasCalls: () => boolean;
+  readonly #applier: BatchApplier;
+  readonly #ends = new AbortController();
+  /** Called when blocks have been accepted, and when batches have been appended or applied. */
+  #waiting = new Set<() => void>();
+  /** Decodes the blocks of other processes, as long as the number of tables is the same. */
+  #decoder: { readonly tables: number; readonly decode: (entry: LogEntry) => AnyBatch } | undefined;
+  #failure: { readonly cause: unknown } | undefined;
+  /** Ends the wait for the block that has caused a conflict. */
+  #conflict: Cancellation | undefined;
+  /** The error of the last such wait that took too long. */
+  #timeout: MemoirError | undefined;
+  /** How often the log was read again. */
+  reloads = 0;
+  /** Resolves when the state may be replaced. Called while no append is in progress. */
+  beforeReload = (): Promise<void> => Promise.resolve();
+
+  /** @param hasCalls whether this process has transactions that have not ended */
+  constructor(receiver: BlockReceiverParts, hasCalls: () => boolean) {
+    const { log, feed, retention, engine, allMetadata, transactions } = receiver.parts;
+    const committer = new MemoryCommitter(log, feed, retention);
+    this.#parts = receiver;
+    this.#hasCalls = hasCalls;
+    this.#applier = new BatchApplier({ engine, committer, allMetadata, transactions });
+    receiver.queue.onConflict = () => void this.#limitConflict();
+  }
+
+  stop(): void {
+    this.#ends.abort();
+    this.#conflict?.abort();
+    this.advanced();
+  }
+
+  /** @throws `LogRefused` or `StoreClosed` if this has ended: nothing would resume the queue after a conflict */
+  checkReceiving(): void {
+    if (this.#failure !== undefined) throw unreadableError(this.#failure.cause);
+    if (this.#isOver()) throw new MemoirError('StoreClosed', 'the store is closed; it can only be read');
+  }
+
+  /** Resolves when the blocks that have stopped the queue are applied. @throws (rejects) `LogRefused` if none comes */
+  async whenResumed(): Promise<void> {
+    const earlier = this.#timeout;
+    while (this.#parts.queue.isSuspended && !this.#isOver()) await this.nextAdvance();
+    if (this.#timeout !== earlier) throw this.#timeout!;
+  }
+
+  /** Rejects the waiting transactions if no block arrives after a conflict. Later ones try to append again. */
+  async #limitConflict(): Promise<void> {
+    if (this.#isOver()) return;
+    const { queue, plan } = this.#parts;
+    const conflict = new Cancellation();
+    this.#conflict = conflict;
+    await platform.wait(plan.timeoutMs, conflict);
+    if (conflict.aborted) return;
+    const error = unansweredError(timedOutError(plan.timeoutMs, undefined));
+    this.#timeout = error;
+    queue.takeBack(() => error);
+    this.#resume();
+    this.advanced();
+  }
+
+  /** From here on, the queue waits for this receiver, which resumes it however its work ends. */
+  #suspend(): Promise<void> {
+    this.#conflict?.abort();
+    return this.#parts.queue.suspend();
+  }
+
+  #resume(): void {
+    this.#conflict?.abort();
+    this.#parts.queue.resume();
+  }
+
+  /** Resolves when an erasure that a read has met in the log is applied. */
+  async whenErased(): Promise<void> {
+    while (this.#parts.log.isBehindErasure && !this.#isOver()) await this.nextAdvance();
+  }
+
+  /** Runs until the store is closed or the log cannot be read any more, which is reported. */
+  async run(): Promise<void> {
+    let isOutdated = false;
+    while (!this.#isOver()) {
+      const ending = new AbortController();
+      const stopListening = onAbort(this.#ends.signal, () => ending.abort());
+      try {
+        if (isOutdated) await this.#reload();
+        isOutdated = false;
+        await this.#receiveAll(ending.signal);
+        // That ends only when this store or its connection is closed.
+        this.#disconnect(new MemoirError('StoreClosed', 'the connection to the database is closed'));
+      } catch (error) {
+        const code = error instanceof MemoirError ? error.code : '';
+        if (this.#isOver()) return;
+        if (code === 'StoreClosed') this.#disconnect(error);
+        else if (isOutdatedRead(error)) isOutdated = true;
+        else if (code !== 'LogRefused') this.#fail(error);
+        else {
+          this.#parts.log.report(error);
+          await platform.wait(RETRY_MS, this.#ends.signal);
+        }
+      } finally {
+        stopListening();
+        ending.abort();
+        // Until the state is up to date, the log refuses appends, and transactions run again.
+        this.#resume();
+        this.advanced();
+      }
+    }
+  }
+
+  /** Refuses further transactions. The program has closed the connection itself, so this is not reported. */
+  #disconnect(cause: unknown): void {
+    if (this.#isOver()) return;
+    this.#failure = { cause };
+    this.stop();
+  }
+
+  /** Ends the store, because the log cannot be read any more. */
+  #fail(error: unknown): void {
+    if (this.#isOver()) return;
+    const { parts, queue, election } = this.#parts;
+    this.#failure = { cause: error };
+    this.stop();
+    // Without heartbeats, another process takes over.
+    void election.close();
+    queue.takeBack(() => unreadableError(error));
+    parts.settings.onError(error);
+    parts.streams.close();
+  }
+
+  async #receiveAll(signal: AbortSignal): Promise<void> {
+    const { log, queue } = this.#parts;
+    const blocks = log.blocks(signal);
+    for (let next = blocks.next(); ;) {
+      const { done, value: block } = await next;
+      if (done === true) return;
+      next = blocks.next();
+      // It is awaited later, unless receiving this block fails.
+      ignoreRejection(next);
+      try {
+        await this.#receive(block);
+      } finally {
+        // While further blocks are waiting, an append would be refused.
+        const mayAppend = this.#hasCalls() && block.endsTurn !== true;
+        if (queue.isSuspended && !(mayAppend && (await settlesWithin(1, next)))) this.#resume();
+        this.advanced();
+      }
+    }
+  }
+
+  /** A method, so that the compiler does not assume that it is unchanged after an await. */
+  #isOver(): boolean {
+    return this.#ends.signal.aborted;
+  }
+
+  async #receive(block: Block): Promise<void> {
+    const { log, queue, election } = this.#parts;
+    const newest = log.newest!;
+    if (block.index <= newest.index) return;
+    log.checkNext(block);
+    if (block.process === log.process && block.epoch === newest.epoch && block.generation === newest.generation) {
+      if (block.bodies.length === 0) {
+        log.accept(block);
+        return election.update();
+      }
+      // Own batches are applied when their append resolves. If it rejects, they are read like those of others.
+      await queue.whenAppended();
+      if (block.index <= log.newest!.index) return;
+    }
+    // Before a later marker, the answer to an own append is missing.
+    if (isMarker(block, newest) && block.index === newest.index + 1) return log.accept(block);
+    await this.#suspend();
+    const { index } = log.newest!;
+    if (block.index <= index) return;
+    log.checkNext(block);
+    if (!continues(block, log.newest!) || block.index > index + 1)
+      throw new MemoirError('LineageChanged', 'another process has restored the log, or renewed its lineage');
+    log.checkNotErased(block);
+    const recorded = block.bodies.length === 0 ? await log.newestSchema(block) : undefined;
+    if (recorded !== undefined) this.#parts.parts.settings.releases?.learn(schemaInNotes(recorded.notes));
+    this.#apply(block, await log.entries(block));
+  }
+
+  /** Applies the block after the newest one, while the queue is suspended. */
+  #apply(block: Block, entries: readonly LogEntry[]): void {
+    const { log, queue, election, schedule, parts } = this.#parts;
+    const batches = this.#decode(entries);
+    parts.feed.after(() => {
+      queue.takeBack(() => new LogMoved(block.index));
+      for (const [i, batch] of batches.entries()) {
+        this.#applier.apply(batch);
+        parts.log.keepBytes(block.bodies[i]!, block.schema!);
+        parts.gaps.addBatch(batch);
+        parts.projectionGuard.addBatch(batch);
+      }
+    });
+    parts.retention.trim();
+    log.accept(block);
+    schedule.count(
+      batches.length,
+      block.bodies.reduce((sum, { length }) => sum + length, 0),
+    );
+    // The process whose block makes a snapshot due saves it.
+    if (schedule.isDue) schedule.startOver();
+    election.update();
+  }
+
+  #decode(entries: readonly LogEntry[]): readonly AnyBatch[] {
+    const { metadata, engine } = this.#parts.parts;
+    const tables = engine.tables.size;
+    // A table was added.
+    if (this.#decoder?.tables !== tables) this.#decoder = { tables, decode: this.#createDecoder() };
+    const { decode } = this.#decoder;
+    return entries.map((entry) => {
+      const batch = decode(entry);
+      if (metadata.lastPartial === batch.offset) metadata.partial.add(batch.offset);
+      return batch;
+    });
+  }
+
+  #createDecoder(): (entry: LogEntry) => AnyBatch {
+    const { log, parts } = this.#parts;
+    const { settings, engine, metadata, gaps } = parts;
+    const today = currentSchema({ ...settings, definitions: definitionsOf(engine) });
+    const onSchema = (written: StoreSchema, from: number): void => gaps.addSchema(written, today, from);
+    return entryDecoder({ ...logReadOptions(settings, log, today, metadata), onSchema });
+  }
+
+  /** Reads the log again and replaces the state: it was restored, has lost its end, or has dropped unread batches. */
+  async #reload(): Promise<void> {
+    const { log, queue, parts, election } = this.#parts;
+    await this.#suspend();
+    await this.beforeReload();
+    // `log` moves together with the state: an append after unread blocks would damage the log.
+    const latest = await log.latest();
+    if (await this.#reloadErased(latest)) return;
+    const state = await readReplacement(parts, latest);
+    const before = log.newest!;
+    const newest = latest.newest!;
+    const isErased = latest.erasure !== log.erasure;
+    log.moveTo(newest);
+    queue.takeBack(() => new LogMoved(newest.index));
+    const end = isErased ? parts.erasures.begin(FOREIGN_ERASURE) : undefined;
+    replaceState(parts, state, log.lineage, !continues(newest, before));
+    end?.(true);
+    this.reloads++;
+    this.#resume();
+    this.advanced();
+    if (newest.epoch === before.epoch) election.update();
+    else {
+      election.prepareAgain();
+      parts.settings.onError(renewedError(before.head, newest));
+    }
+    await log.findFloor();
+  }
+
+  /**
+   * Replaces the state and the history by the same ones without what another process has erased, so that streams go on.
+   * The log does not say which values those were. Returns false if the log has changed in other ways, too.
+   */
+  async #reloadErased(latest: BlockReader): Promise<boolean> {
+    const { log, queue, parts } = this.#parts;
+    if (log.isOutdated || latest.erasure === log.erasure || !continues(latest.newest!, log.newest!)) return false;
+    const same = await readHistory(parts, latest);
+    if (same === undefined) return false;
+    // Projections lack some rows until the batch of the erasure, so readers should not get a turn before it.
+    const next: (readonly [Block, readonly LogEntry[]])[] = [];
+    for await (const block of latest.readBlocks(log.newest!.index + 1))
+      if (next.push([block, await latest.entries(block)]) === BLOCKS_AHEAD) break;
+    const recorded = await latest.newestSchema(next.at(-1)?.[0] ?? log.newest);
+    if (recorded !== undefined) parts.settings.releases?.learn(schemaInNotes(recorded.notes));
+    queue.takeBack(() => new LogMoved(latest.newest!.index));
+    replaceHistory(parts, same.state, same.history);
+    log.erasure = latest.erasure;
+    this.reloads++;
+    for (const [block, entries] of next) if (block.index > log.newest!.index) this.#apply(block, entries);
+    this.#resume();
+    this.advanced();
+    return true;
+  }
+
+  /** Resolves when a block is applied, or when the log was read again: it may then end before that index. */
+  async waitFor(index: number, reloads = this.reloads): Promise<void> {
+    const { log, parts } = this.#parts;
+    const isBehind = (): boolean => log.isOutdated || log.newest!.index < index || parts.log.head < log.head;
+    while (this.reloads === reloads && isBehind()) {
+      parts.streams.checkOpen();
+      this.checkReceiving();
+      await this.nextAdvance();
+    }
+  }
+
+  async nextAdvance(): Promise<void> {
+    await new Promise<void>((resolve) => this.#waiting.add(resolve));
+  }
+
+  advanced(): void {
+    const waiting = this.#waiting;
+    this.#waiting = new Set();
+    for (const resolve of waiting) resolve();
+  }
+}

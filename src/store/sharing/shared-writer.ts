@@ -1,0 +1,291 @@
+import type { AnyBatch } from '../../log/batch.js';
+import { ANY_PROCESS, LogMoved } from '../../log/blocks/block.js';
+import { MemoirError } from '../../platform/errors.js';
+import { platform } from '../../platform/platform.js';
+import { SerialQueue } from '../../platform/async/serial-queue.js';
+import { settlesWithin } from '../../platform/async/settles-within.js';
+import type { VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
+import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
+import type { ErasureLog } from '../../features/erasure/storage/erasure-log.js';
+import { ProjectionRebuilder } from '../../features/derived-tables/projection-rebuilder.js';
+import type { RestoreOptions } from '../types/options.js';
+import { missingUpgrades } from '../../features/upgrades/pending-upgrades.js';
+import { runUpgrades } from '../../features/upgrades/run-upgrades.js';
+import type { DurableWriter } from '../writers/durable-writer.js';
+import type { FullWriter } from '../writers/full-writer.js';
+import { LOSSES_MIN, type AppendTurns } from './append-turns.js';
+import { BlockReceiver, type BlockReceiverParts } from './block-receiver.js';
+import { sharedErasureLog } from './shared-erasure.js';
+import { recordRelease } from '../../features/encoding/log-history.js';
+
+export interface SharedWriterParts extends BlockReceiverParts {
+  readonly writer: DurableWriter;
+  readonly turns: AppendTurns;
+}
+
+/**
+ * Commits to a log that other processes write to, too. Transactions that were not in the log yet when another process
+ * appended are reverted, and run again on the new state.
+ */
+export class SharedWriter implements FullWriter {
+  readonly isAsync = true;
+  readonly #parts: SharedWriterParts;
+  readonly #receiver: BlockReceiver;
+  /** Calls that have not ended. */
+  readonly #calls = new Set<Promise<unknown>>();
+  #following: Promise<void> = Promise.resolve();
+  #closed: Promise<void> | undefined;
+  readonly #markers = new SerialQueue();
+  readonly #loneCommits = new SerialQueue();
+  #nextMarker: Promise<void> | undefined;
+  /** Resolves when the call has ended that the others wait for. */
+  #alone: Promise<unknown> | undefined;
+  #upgradeFailure: { readonly error: unknown } | undefined;
+
+  constructor(shared: SharedWriterParts) {
+    this.#parts = shared;
+    this.#receiver = new BlockReceiver(shared, () => this.#calls.size > 0);
+    const { queue, log } = shared;
+    const { onAppended } = queue;
+    log.onAccepted = (block) => {
+      shared.turns.record(block);
+      this.#receiver.advanced();
+    };
+    queue.onAppended = (batches, bytes) => {
+      onAppended(batches, bytes);
+      this.#receiver.advanced();
+    };
+  }
+
+  /** Resolves when no restore or erasure is under way that can have made a read of the log fail. */
+  async whenStable(): Promise<void> {
+    await this.#parts.writer.whenStable();
+    await this.#receiver.whenErased();
+  }
+
+  start(): void {
+    this.#following = this.#receiver.run();
+  }
+
+  /**
+   * Upgrades data of older releases, and rebuilds projections that other programs have not kept up to date, before this
+   * process accepts transactions.
+   */
+  async prepare(): Promise<void> {
+    const { parts, writer, log, schedule } = this.#parts;
+    try {
+      await runUpgrades({ parts, writer, log, schedule, repeat: (attempt) => this.#attempts(attempt) });
+    } catch (error) {
+      this.#upgradeFailure = { error };
+      this.#receiver.advanced();
+      throw error;
+    }
+    const commit = <A>(append: () => A): Promise<A> => this.#attempts(() => writer.commit(append));
+    await new ProjectionRebuilder(parts, { commit, readOlder: (last) => writer.readOlder(last) }).rebuildStale();
+  }
+
+  /** Resolves when this or another process has run the upgrades. @throws (rejects) what one of them has thrown here */
+  async whenUpgraded(): Promise<void> {
+    const { parts } = this.#parts;
+    const { settings, log, metadata } = parts;
+    while (missingUpgrades(settings.upgrades, { head: log.head, sequences: metadata.sequences }).length > 0) {
+      if (this.#upgradeFailure !== undefined) throw this.#upgradeFailure.error;
+      parts.streams.checkOpen();
+      await this.#receiver.nextAdvance();
+    }
+  }
+
+  /** Records the release of this process in the log, unless it is there. Call it when the upgrades have run. */
+  async recordRelease(): Promise<void> {
+    const { parts, queue, log } = this.#parts;
+    parts.settings.releases?.open();
+    await this.#untilAppended(() => queue.runExclusive(() => recordRelease(log, parts.written().schema)));
+  }
+
+  get hasQueuedCalls(): boolean {
+    return this.#calls.size > 0;
+  }
+
+  get erasureLog(): ErasureLog | undefined {
+    const { writer, log } = this.#parts;
+    if (log.rewrite === undefined) return undefined;
+    const repeat = <A>(step: () => Promise<A>): Promise<A> => this.#repeatAlone(step);
+    const sync = (): Promise<void> => this.sync();
+    return sharedErasureLog(writer.erasureLog!, { blocks: log, receiver: this.#receiver, repeat, sync });
+  }
+
+  checkWritable(): void {
+    this.#receiver.checkReceiving();
+    this.#parts.writer.checkWritable();
+    this.#parts.election.checkWriter();
+  }
+
+  checkSequences(): void {
+    if (this.#parts.log.writer !== ANY_PROCESS) return;
+    const message =
+      'nextId cannot be used in transactAsync while other processes write, too: take the number in a `transact`';
+    throw new MemoirError('OptionInvalid', message, { path: 'writers' });
+  }
+
+  async transact(body: AnyBody, options: AnyTransactOptions): Promise<unknown> {
+    const { parts, writer } = this.#parts;
+    const start = platform.elapsed();
+    try {
+      parts.streams.checkOpen();
+      const value = await this.#repeat(() => writer.transactPending(body, options));
+      parts.writes.durations.record(platform.elapsed() - start);
+      return value;
+    } catch (error) {
+      parts.writes.countError(error);
+      // A caller that tries again at once must let the log answer, or another process give up writing.
+      if (error instanceof MemoirError && error.code === 'LogRefused') await platform.pause();
+      throw error;
+    }
+  }
+
+  async transactOnce(body: AnyBody, options: AnyTransactOptions): Promise<unknown> {
+    this.checkWritable();
+    return this.#parts.writer.transactOnce(body, options);
+  }
+
+  async commit<A>(append: () => A): Promise<A> {
+    return this.#repeat(() => this.#parts.writer.commit(append));
+  }
+
+  /** As `commit`, when no other batch of this process is pending. */
+  async commitAlone<A>(append: () => A): Promise<A> {
+    return this.#loneCommits.run(() => this.#repeatAlone(() => this.#parts.writer.commit(append)));
+  }
+
+  async restore(snapshot: Uint8Array | VerifiedSnapshot, options: RestoreOptions): Promise<void> {
+    return this.#repeat(() => this.#parts.writer.restore(snapshot, options));
+  }
+
+  readOlder(last: number): AsyncIterable<AnyBatch> | undefined {
+    return this.#parts.writer.readOlder(last);
+  }
+
+  async saveSnapshot(): Promise<number> {
+    return this.#parts.writer.saveSnapshot();
+  }
+
+  /** Resolves when every batch has been applied that any process had appended before the call. */
+  async sync(): Promise<void> {
+    this.#parts.parts.streams.checkOpen();
+    const { reloads } = this.#receiver;
+    const last = await this.#parts.log.lastIndex();
+    if (last !== undefined) {
+      await this.#receiver.waitFor(last, reloads);
+      return this.#receiver.reloads === reloads ? undefined : this.sync();
+    }
+    // All calls that were made before a marker is appended can wait for the same one.
+    this.#nextMarker ??= this.#markers.run(() => {
+      this.#nextMarker = undefined;
+      return this.#untilAppended(() => this.#parts.log.appendMarker());
+    });
+    return this.#nextMarker;
+  }
+
+  /** Appends a block without entries, again if another process was first. */
+  async #untilAppended(append: () => Promise<void>): Promise<void> {
+    const { log } = this.#parts;
+    for (;;) {
+      const next = (log.newest?.index ?? 0) + 1;
+      const { reloads } = this.#receiver;
+      try {
+        await append();
+        return;
+      } catch (error) {
+        // Whether the empty block was stored does not matter to callers.
+        this.#parts.parts.streams.checkOpen();
+        if (!(error instanceof LogMoved)) throw error;
+        await this.#receiver.waitFor(next, reloads);
+      }
+    }
+  }
+
+  /** Commits pending transactions, then lets another process write. */
+  async close(): Promise<void> {
+    this.#closed ??= this.#close();
+    return this.#closed;
+  }
+
+  async #close(): Promise<void> {
+    const { parts, election, writer, log, plan } = this.#parts;
+    parts.consumers.stopBlocking();
+    // A restore repeats its append for as long as the database does not answer.
+    if (this.#calls.size > 0) await settlesWithin(plan.timeoutMs, this.#whenCallsEnded());
+    log.stopRepeating();
+    await this.#whenCallsEnded();
+    await election.close();
+    this.#receiver.stop();
+    try {
+      await writer.close();
+    } finally {
+      await this.#following;
+      // Calls that wait find out that the store is closed.
+      this.#receiver.advanced();
+    }
+  }
+
+  async #whenCallsEnded(): Promise<void> {
+    while (this.#calls.size > 0) await Promise.allSettled(this.#calls);
+  }
+
+  /** Runs a transaction again until no other process was first. @throws `LogRefused` if another process writes alone */
+  #repeat<A>(attempt: () => Promise<A>, isAlone = false): Promise<A> {
+    const { election } = this.#parts;
+    const call = this.#attempts(() => {
+      election.checkWriter();
+      return attempt();
+    }, isAlone);
+    this.#calls.add(call);
+    const end = (): void => void this.#calls.delete(call);
+    call.then(end, end);
+    return call;
+  }
+
+  /** Like `#repeat`, for an attempt that takes long. Other calls wait, and after a conflict, other processes do. */
+  async #repeatAlone<A>(attempt: () => Promise<A>): Promise<A> {
+    // Closing does not wait for calls that begin after it.
+    if (this.#closed !== undefined) throw new MemoirError('StoreClosed', 'the store is closed');
+    const { queue, turns, log } = this.#parts;
+    let lostMs: number | undefined;
+    const call = this.#repeat(async () => {
+      if (lostMs !== undefined && log.writer === ANY_PROCESS) await turns.reserve(lostMs);
+      await queue.waitForPending(false);
+      const start = platform.elapsed();
+      return attempt().finally(() => (lostMs = platform.elapsed() - start));
+    }, true);
+    this.#alone = Promise.allSettled([call]).finally(() => {
+      this.#alone = undefined;
+      turns.release();
+    });
+    return call;
+  }
+
+  async #attempts<A>(attempt: () => Promise<A>, isAlone = false): Promise<A> {
+    const { turns, log } = this.#parts;
+    for (let attempts = 1; ; attempts++) {
+      if (log.writer === ANY_PROCESS) await turns.ready();
+      const { epoch } = log;
+      if (this.#alone !== undefined && !isAlone) await this.#alone;
+      this.#receiver.checkReceiving();
+      try {
+        return await attempt();
+      } catch (error) {
+        if (!(error instanceof LogMoved)) throw error;
+      }
+      if (log.writer === ANY_PROCESS && !isAlone && attempts >= LOSSES_MIN) turns.ask();
+      await this.#receiver.whenResumed();
+      if (log.epoch !== epoch || log.isOutdated) throw rewoundRefusal();
+    }
+  }
+}
+
+/** The transaction does not run again by itself: its caller may rely on others that are gone. */
+function rewoundRefusal(): MemoirError {
+  const message =
+    'the database may have lost the end of the log, so this transaction was not committed: repeat it if it applies';
+  return new MemoirError('LogRefused', message, { reason: 'LogRewound' });
+}

@@ -1,0 +1,218 @@
+import type { Events } from '../codecs/definitions/event-types.js';
+import type { Tables } from '../codecs/definitions/table-types.js';
+import { currentSchema } from '../codecs/evolution/current-schema.js';
+import type { Kind } from '../codecs/schema-history/schema-history.js';
+import { traceName } from '../codecs/schema-history/trace-name.js';
+import type { AnyConsumeOptions } from '../features/consumers/consumers.js';
+import { openStream, scanStream } from '../features/events/stream-methods.js';
+import type { FirstState, ReadOptions, Step, StepsRange } from '../features/past-states/past-types.js';
+import type { Projection } from '../features/derived-tables/definition/projection-types.js';
+import { readStateHash } from '../features/state-hashes/read-state-hash.js';
+import type { EventStream } from '../log/event-stream-types.js';
+import { OffsetWaiters } from '../log/streams/offset-waiters.js';
+import type { Abort } from '../platform/async/abort.js';
+import { checkOptions, MemoirError } from '../platform/errors.js';
+import type { Change } from '../log/batch.js';
+import type { AnyHandler, Consumption } from '../features/consumers/consumer.js';
+import { offsetOf, type Position } from '../log/position.js';
+import { SYNC, type Pacer } from '../platform/scheduling/pacer.js';
+import { runStepsNow, type Steps } from '../platform/async/steps.js';
+import { definitionsOf } from '../projections/tables/engine-definitions.js';
+import type { View } from '../projections/views/view-types.js';
+import { takeSnapshot, type Snapshot } from '../features/snapshots/snapshot.js';
+import { CoreReader } from '../core/core-reader.js';
+import type { HistoryRange, RowChange } from '../core/store-types.js';
+import { lastErasure } from '../txn/metadata/erases.js';
+import { checkStore } from './check-store.js';
+import { firstWhere } from '../features/past-states/first-where.js';
+import { readDiff, readRowHistory } from '../core/past-reads.js';
+import { SlicedRead } from '../features/past-states/sliced-read.js';
+import { stepsInSlices, stepsOf } from '../features/past-states/steps.js';
+import { statsOf, type StoreStats } from '../features/statistics/stats.js';
+import type { FullParts } from './full-parts.js';
+import type { ProjectedStore, ProjectOptions, ReadableStore } from './types/readable-store.js';
+import type { ForkOptions } from './types/options.js';
+
+export interface StoreReaderParts {
+  /** Where the store reads from. */
+  readonly parts: FullParts;
+  /** Starts a projection that follows the store. */
+  readonly project: (projection: unknown, options: ProjectOptions) => Promise<unknown>;
+  /** Absent if the store cannot be forked. */
+  readonly openFork?: (parent: FullParts, options: ForkOptions) => Promise<unknown>;
+  readonly close: () => void | Promise<void>;
+}
+
+type From = Pick<HistoryRange, 'from'>;
+
+/** The key of a method for `memoir/metrics`, which a read-only copy of the methods has, too. */
+const HISTOGRAMS = Symbol.for('memoir.histograms');
+
+/** The same for `memoir/mirror`. */
+const SETUP = Symbol.for('memoir.setup');
+
+/** The reading methods of the core, and those of the features. */
+export class StoreReader<S extends Tables, E extends Events> extends CoreReader<S, E> implements ReadableStore<S, E> {
+  readonly #parts: FullParts;
+  readonly #project: StoreReaderParts['project'];
+  readonly #openFork: StoreReaderParts['openFork'];
+  readonly #close: StoreReaderParts['close'];
+  #waiters: OffsetWaiters | undefined;
+
+  constructor({ parts, project, openFork, close }: StoreReaderParts) {
+    super(parts);
+    this.#parts = parts;
+    this.#project = project;
+    this.#openFork = openFork;
+    this.#close = close;
+  }
+
+  get retainedFrom(): number {
+    return this.#parts.retained.retainedFrom;
+  }
+
+  get lastErasure(): number {
+    return lastErasure(this.#parts);
+  }
+
+  async waitFor(point: number | Position, options: { readonly signal?: Abort } = {}): Promise<void> {
+    checkOptions('waitFor', options, ['signal']);
+    const { log, feed, streams } = this.#parts;
+    const offset = offsetOf(log, point);
+    // Also during the delivery of that batch, which is over before the caller continues.
+    if (log.head >= offset) return;
+    streams.checkOpen();
+    this.#waiters ??= new OffsetWaiters(log, feed);
+    await this.#waiters.wait(offset, options.signal);
+  }
+
+  async asOfAsync(
+    point: number | Date | Position,
+    options: { readonly label?: string } & ReadOptions = {},
+  ): Promise<View<S>> {
+    checkOptions('asOfAsync', options, ['label', 'signal']);
+    const { label = 'asOfAsync()' } = options;
+    return this.#inSlices(options, (pacer) => this.#parts.views.asOf(point, label, pacer));
+  }
+
+  async diffAsync(
+    from: number | Position,
+    to: number | Position,
+    options: ReadOptions = {},
+  ): Promise<readonly Change<S>[]> {
+    checkOptions('diffAsync', options, ['signal']);
+    return this.#inSlices(options, (pacer) => readDiff(this.#parts, from, to, pacer));
+  }
+
+  steps(range: StepsRange = {}): Iterable<Step<S, E>> {
+    this.#parts.liveQueries.refuseUntrackedRead();
+    return stepsOf(this.#parts, range) as Iterable<Step<S, E>>;
+  }
+
+  stepsAsync(range: StepsRange & ReadOptions = {}): AsyncIterable<Step<S, E>> {
+    return stepsInSlices(this.#parts, range) as AsyncIterable<Step<S, E>>;
+  }
+
+  firstWhere(condition: (view: View<S>) => unknown, options: From = {}): FirstState<S, E> | undefined {
+    this.#parts.liveQueries.refuseUntrackedRead();
+    checkOptions('firstWhere', options, ['from']);
+    return runStepsNow(firstWhere(this.#parts, condition, options.from, SYNC)) as FirstState<S, E> | undefined;
+  }
+
+  async firstWhereAsync(
+    condition: (view: View<S>) => unknown,
+    options: From & ReadOptions = {},
+  ): Promise<FirstState<S, E> | undefined> {
+    checkOptions('firstWhereAsync', options, ['from', 'signal']);
+    return this.#inSlices(options, (pacer) => firstWhere(this.#parts, condition, options.from, pacer));
+  }
+
+  async historyAsync<R>(
+    table: string,
+    key: unknown,
+    range: HistoryRange & ReadOptions = {},
+  ): Promise<readonly RowChange<R>[]> {
+    checkOptions('historyAsync', range, ['from', 'to', 'signal']);
+    // A caller that has seen the batch of an erasure must not get the erased values.
+    if (this.#parts.erasures.isRunning) await this.#parts.erasures.whenIdle();
+    return this.#inSlices(range, (pacer) => readRowHistory(this.#parts, { table, key }, range, pacer));
+  }
+
+  /** @typeParam A the result of the work, with the types of the tables */
+  #inSlices<A>({ signal }: ReadOptions, work: (pacer: Pacer) => Steps<unknown>): Promise<A> {
+    return new SlicedRead(this.#parts, signal).run(work) as Promise<A>;
+  }
+
+  snapshot(options: { readonly label?: string } = {}): Snapshot {
+    this.#parts.liveQueries.refuseUntrackedRead();
+    checkOptions('snapshot', options, ['label']);
+    return takeSnapshot(this.#parts, options.label ?? 'snapshot()');
+  }
+
+  stateHash(point?: number | Position): string {
+    return readStateHash(this.#parts, point);
+  }
+
+  consume(handler: AnyHandler, options: AnyConsumeOptions): Consumption {
+    return this.#parts.consumers.consume(handler, options, false);
+  }
+
+  stream(name: string): EventStream<E> {
+    return openStream(this.#parts, name).stream as EventStream<E>;
+  }
+
+  async streamAsync(name: string, options: ReadOptions = {}): Promise<EventStream<E>> {
+    checkOptions('streamAsync', options, ['signal']);
+    return scanStream(this.#parts, name, options.signal) as Promise<EventStream<E>>;
+  }
+
+  async project<O extends Tables, P extends Tables>(
+    projection: Projection<O, P>,
+    options: ProjectOptions = {},
+  ): Promise<ProjectedStore<O & P>> {
+    return this.#project(projection, options) as Promise<ProjectedStore<O & P>>;
+  }
+
+  /** The caller's interface computes the type of the fork from the options. */
+  async fork(options: ForkOptions = {}): Promise<never> {
+    if (this.#openFork !== undefined) return this.#openFork(this.#parts, options) as Promise<never>;
+    throw new MemoirError('OptionInvalid', 'a projection cannot be forked: fork the store that it follows');
+  }
+
+  stats(): StoreStats<S> {
+    this.#parts.liveQueries.refuseUntrackedRead();
+    return statsOf(this.#parts) as StoreStats<S>;
+  }
+
+  /** The histograms behind the durations in `stats`. They tell their listeners of each duration. */
+  [HISTOGRAMS](): Pick<FullParts['writes'], 'durations' | 'syncs'> {
+    return this.#parts.writes;
+  }
+
+  [SETUP](): object {
+    const { settings, engine, erasures, streams, retained } = this.#parts;
+    streams.checkOpen();
+    const schema = currentSchema({ ...settings, definitions: definitionsOf(engine) });
+    return {
+      schema,
+      onError: settings.onError,
+      whenErased: () => erasures.whenIdle(),
+      retainsAll: retained.archive?.retainsAll() ?? settings.keep === 'all',
+      findFloor: async () => await retained.archive?.findFloor(),
+      trace: (kind: Kind, name: string, field?: string) =>
+        schema.releases && traceName(schema.releases.of(schema), kind, name, field),
+    };
+  }
+
+  check(): void {
+    checkStore(this.#parts);
+  }
+
+  close(): void | Promise<void> {
+    return this.#close();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
+}

@@ -1,0 +1,179 @@
+import type { PersonalFields } from '../../features/events/personal-fields.js';
+import type { Meta } from '../../log/batch.js';
+import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
+import type { Migrate } from '../../codecs/evolution/current-schema.js';
+import type { Quota, Tables } from '../../codecs/definitions/table-types.js';
+import type { CodecEvents, Events, NoEvents } from '../../codecs/definitions/event-types.js';
+import type { LogPlan } from '../../log/byte-log.js';
+import type { Batch } from '../../log/batch.js';
+import type { Keep } from '../../log/retention-options.js';
+import type { HistoryOptions } from '../../projections/history/retention.js';
+import type { ReadSnapshotOptions, VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
+import type { Projection } from '../../features/derived-tables/definition/projection-types.js';
+import type { Effects } from '../../features/effects/effect-types.js';
+import type { CoreOptions } from '../../core/store-options.js';
+import type { Upgrade } from '../../features/upgrades/upgrade.js';
+import type { TimerOptions } from '../../features/timers/timer-types.js';
+import type { Position } from '../../log/position.js';
+import type { Abort } from '../../platform/async/abort.js';
+
+/** Options of `createStore`. */
+export interface StoreOptions<S extends Tables, E extends Events = NoEvents> extends CoreOptions<S>, TimerOptions {
+  /**
+   * The io-ts codec or Standard Schema of each domain event's data, by event type. For an event type whose definition
+   * has changed, see `event`.
+   */
+  readonly events?: E;
+  /** Tables and values that are derived from this store's batches, each created by `projection`. */
+  readonly projections?: readonly Projection[];
+  /**
+   * Side effects of events, each created by `effects`. Read-only stores and replicas do not run the handlers; they only
+   * list the pending deliveries.
+   */
+  readonly effects?: readonly Effects[];
+  /**
+   * Makes event streams part of the state: `true` for all streams, or a list of name prefixes. Their events then stay
+   * in memory, in snapshots and in the state hash until a transaction truncates or deletes the stream. The option
+   * applies from the next batch on, and cannot be turned off again. In a state machine, `setupEntries` turns it on.
+   * Default: false.
+   */
+  readonly streamsAsState?: boolean | readonly string[];
+  /**
+   * How much of the history retained by `keep` stays in memory as row versions. Default: all of it. Older states take
+   * less memory, but `asOf` has to reconstruct them from a checkpoint and the batches after it.
+   */
+  readonly history?: HistoryOptions;
+  /**
+   * The maximum number of rows and their maximum total size, across all tables, including those of projections. A
+   * transaction that would exceed a limit fails with `BatchTooLarge`. Default: no limits.
+   */
+  readonly limits?: Quota;
+  /**
+   * Declares which properties of `meta` hold personal data, and whose. `erase` replaces exactly these properties, and
+   * searches the others for the erased strings.
+   */
+  readonly personalMeta?: PersonalFields<Meta> | readonly PersonalFields<Meta>[];
+  /** Converts rows that were written under older definitions; see {@link Migrate}. */
+  readonly migrate?: Migrate<S>;
+  /**
+   * Functions, made by `upgrade`, that move data of older releases between tables. Each runs once, in this order,
+   * before the store can be used.
+   */
+  readonly upgrades?: readonly Upgrade[];
+  /**
+   * Stored tables and fields whose data to delete: names such as `notes` and `tasks.level`, or `'all'` for all that the
+   * definitions lack. Default: none, so such data stay in snapshots, for releases that define them.
+   */
+  readonly drop?: readonly string[] | 'all';
+  /** The encoding of snapshots, such as `avro` from `memoir/avro`. Default: JSON, which needs no code generation. */
+  readonly codec?: ByteCodec;
+  /**
+   * The initial state, from `readSnapshot`. The store gets a new lineage, because the original log may have continued
+   * after the snapshot. If you are sure that it has not, pass its `lineage` to continue that log.
+   */
+  readonly snapshot?: VerifiedSnapshot;
+  /** Maintains the hash for `stateHash()`. Default: false, because it hashes two rows per change. */
+  readonly stateHash?: boolean;
+  /**
+   * Checks that the folds of projections are deterministic, by running them twice on every n-th batch: `{ every: n }`.
+   * If the results differ, the transaction fails with `ImpureFold`. Default: no check.
+   */
+  readonly checkPurity?: Sampling;
+  /**
+   * When expired rows are deleted from tables with `expires`. `timer` (the default): as soon as they expire.
+   * `transactions`: as part of the next transaction, by its commit time, so that only your transactions change the
+   * store. In both modes, transactions never see an expired row.
+   */
+  readonly expiry?: 'timer' | 'transactions';
+  /**
+   * Protects expiring rows and timers from a wrong clock. If the clock jumps ahead by more than this many ms, the store
+   * reports the jump to `onError`, and both ignore the jump until you call `confirmClock()`. Default: one hour. Has
+   * no effect on rows with `expiry: 'transactions'`, or on timers with `timers: 'manual'`.
+   */
+  readonly clockJumpMax?: number;
+}
+
+/** Options of `openStore`. */
+export interface OpenOptions<S extends Tables, E extends Events = NoEvents> extends LogOptions<S, E> {
+  readonly sync?: false;
+}
+
+/** Options of `openStore` for a store whose transactions are synchronous. */
+export interface SyncOptions<S extends Tables, E extends Events = NoEvents> extends LogOptions<S, E> {
+  /**
+   * Makes `transact` synchronous: it returns once the batch is in the log. This blocks the process while the disk
+   * syncs, so it suits scripts and command-line tools. Only with `fileLog`.
+   */
+  readonly sync: true;
+  /** The log: `fileLog({ dir })` from `memoir/log/file`. */
+  readonly log: LogPlan & { readonly join?: undefined };
+}
+
+/** Options of all stores that write to a log outside the process. */
+export interface LogOptions<S extends Tables, E extends Events = NoEvents> extends StoreOptions<S, E> {
+  /**
+   * Where the store persists its batches: `fileLog({ dir })` from `memoir/log/file`, or a shared log such as
+   * `postgresLog`.
+   */
+  readonly log: LogPlan;
+  /**
+   * How much history the log retains in its storage, which can be more than `keep` retains in memory. Default: the
+   * value of `keep`, if you set it. Otherwise, a new `fileLog` and a PostgreSQL log retain everything, and etcd and
+   * JetStream logs the last 100,000 batches.
+   */
+  readonly retain?: Keep;
+  /**
+   * The initial state for an empty log, from `readSnapshot`. It is written atomically. Omit this option when you open
+   * the log again.
+   */
+  readonly snapshot?: VerifiedSnapshot;
+  /** The lineage (id) of a log that starts from `snapshot`; not allowed without `snapshot`. Default: a random id. */
+  readonly lineage?: string;
+  readonly readOnly?: false;
+  /**
+   * The maximum bytes of batches waiting to be written to the log. Above it, transactions fail with `PendingFull`.
+   * Default: 64 MiB.
+   */
+  readonly pendingBytesMax?: number;
+  /**
+   * How long to wait for another process to close the log before failing with `LogLocked`, in ms. Default: 0. In a
+   * rolling deployment, this lets the new process open the log as soon as the old process has closed it.
+   */
+  readonly waitForLock?: number;
+}
+
+/** How often `checkPurity` checks a batch: `{ every: 100 }` checks every 100th. */
+export interface Sampling {
+  readonly every: number;
+}
+
+/** Options of `restore`. */
+export interface RestoreOptions extends ReadSnapshotOptions {
+  /**
+   * The lineage of the log after the restore. Default: the current lineage if the snapshot is from this log and not
+   * older than its head, otherwise a new one. If you pass a function, it is called after the snapshot has been verified
+   * and loaded, and before anything is replaced; if it throws, nothing is restored.
+   *
+   * @param last the newest batch of the snapshot, if its id is still remembered
+   */
+  readonly lineage?: string | ((snapshot: VerifiedSnapshot, last: Batch<Tables, CodecEvents> | undefined) => string);
+  /**
+   * With `'build'`, projections that the snapshot lacks, or has in another version, are rebuilt from the snapshot's
+   * rows before the state becomes visible. Otherwise, and always for projections with `from: 'log'`, such a snapshot is
+   * refused with `ProjectionStale`. Only for stores in memory.
+   */
+  readonly projections?: 'build';
+}
+
+/** Options of `fork`. Those of `createStore` default to the parent's. */
+export interface ForkOptions extends Pick<StoreOptions<Tables>, 'history' | 'stateHash' | 'onError'> {
+  /** The moment from which the fork goes on: the state after a batch, or at a time. Default: now. */
+  readonly at?: number | Date | Position;
+  /** Aborts the making of the fork. */
+  readonly signal?: Abort;
+  /**
+   * How many of its own batches the fork retains. When it drops the first, it also loses the history before it.
+   * Default: `'all'` if the parent has that, or has streams and retains its whole log; otherwise as in `createStore`.
+   */
+  readonly keep?: Keep;
+}

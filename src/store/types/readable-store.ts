@@ -1,0 +1,120 @@
+import type { ConsumeMethod } from '../../features/consumers/consumer-types.js';
+import type { StreamMethods } from '../../features/events/stream-methods.js';
+import type { Keep } from '../../log/retention-options.js';
+import type { Projection } from '../../features/derived-tables/definition/projection-types.js';
+import type { VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
+import type { Abort } from '../../platform/async/abort.js';
+import type { MemoirError } from '../../platform/errors.js';
+import type { Tables } from '../../codecs/definitions/table-types.js';
+import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
+import type { Policy } from '../../features/consumers/backpressure.js';
+import type { Position } from '../../log/position.js';
+import type { Snapshot } from '../../features/snapshots/snapshot.js';
+import type { Parked } from '../../features/derived-tables/build/parked-batches.js';
+import type { StoreStats } from '../../features/statistics/stats.js';
+import type { PastMethods } from '../../features/past-states/past-types.js';
+import type { CoreReadableStore } from '../../core/store-types.js';
+
+/** Options of `project`. */
+export interface ProjectOptions {
+  /**
+   * A snapshot of the projection to resume from, read by `readSnapshot`. Default: the projection is built from the log
+   * or from the current rows, depending on its `from` option.
+   */
+  readonly snapshot?: VerifiedSnapshot;
+  /** Batches folded per turn of the event loop. Default: 256. */
+  readonly batches?: number;
+  /** How much history the projection keeps. Default: as much as the store. */
+  readonly keep?: Keep;
+  /**
+   * Keeps the store from removing batches that the projection has not folded yet. Default: false, which protects those
+   * batches only until the projection has first caught up with the store.
+   */
+  readonly hold?: boolean;
+  /**
+   * Retries of a failed fold (default: 3), and the delay before the first one (default: 100 ms). The delay doubles each
+   * time, up to a minute.
+   */
+  readonly retry?: { readonly times?: number; readonly firstMs?: number };
+  /** How many failing batches the projection may skip (park). One more failure stops it. Default: 1,000. */
+  readonly parkedMax?: number;
+}
+
+/**
+ * The result of `store.project`: a projection that follows a store asynchronously. It is a read-only store with the
+ * projection's tables and its source tables, as of the last batch that it has folded. It uses the same offsets as the
+ * store that it follows.
+ */
+export interface ProjectedStore<S extends Tables> extends ReadableStore<S>, Disposable {
+  /** The number of batches that the projection has not folded yet. */
+  readonly lag: number;
+  /** The batches that were skipped because a fold still failed after all retries. Snapshots record their offsets. */
+  readonly parked: readonly Parked[];
+  /**
+   * The error that stopped the projection, for example because the store removed batches that it still needed;
+   * undefined if there is none. A stopped projection remains readable.
+   */
+  readonly failure: MemoirError | undefined;
+  /**
+   * Returns to the state before a batch, and folds all batches from there again. Batches that were parked earlier
+   * remain parked. If the batch itself was parked and the state before it is gone, the projection is rebuilt. Streams
+   * with markers get `reset`, and live queries run again.
+   *
+   * @param offset the first batch to fold again, for example a parked one
+   * @param next the projection with corrected folds
+   * @throws (rejects) `OffsetCompacted` if the state before the batch, or a batch from it on, is gone; `OffsetInvalid`,
+   *   `OffsetInFuture`; `StoreClosed` if the projection has stopped; `DefinitionInvalid` if `next` has other tables
+   */
+  replay(offset: number, next?: Projection): Promise<void>;
+  /** Stops following. The last state remains readable. */
+  close(): void;
+}
+
+/** The read methods of a store: its current state, past states, and changes. */
+export interface ReadableStore<S extends Tables, E extends Events = NoEvents>
+  extends CoreReadableStore<S, E>, PastMethods<S, E>, StreamMethods<E>, ConsumeMethod<S, E, Policy> {
+  /**
+   * Resolves once the store has the batch at an offset, and has delivered it to subscribers.
+   *
+   * @throws (rejects) `WaitAborted`, `StoreClosed`
+   */
+  waitFor(offset: number | Position, options?: { readonly signal?: Abort }): Promise<void>;
+  /**
+   * Sizes, memory use, and the lag of each subscriber. It is cheap enough to poll: the cost depends only on the number
+   * of tables, indexes, pins and subscribers.
+   */
+  stats(): StoreStats<S>;
+  /**
+   * Takes a snapshot of the current state, to encode with `toBytes` or `chunks` while the store stays in use. The call
+   * copies nothing, but the snapshot pins history until it is encoded or closed.
+   */
+  snapshot(options?: { readonly label?: string }): Snapshot;
+  /**
+   * Returns a hash of the state at an offset (default: the head), as 32 hexadecimal digits. Equal states have equal
+   * hashes on any machine, and a snapshot at that offset has the same hash. Requires the option `stateHash: true`, and
+   * works only for batches that this process has applied and still has in memory.
+   *
+   * @throws `OptionInvalid` if the store keeps no hash, `OffsetCompacted`, `OffsetInFuture`, `LineageChanged`
+   */
+  stateHash(offset?: number | Position): string;
+  /**
+   * Verifies the store's integrity: checks its internal structures against each other, and recomputes its projections
+   * to compare their tables. The time is linear in the number of rows and retained batches.
+   *
+   * @throws `Defect`, with the reason `ProjectionDiffers` for a projection; `ProjectionFailed` if a fold throws
+   */
+  check(): void;
+  /**
+   * Starts a projection that follows this store at its own pace, outside its transactions, with tables of its own.
+   *
+   * @param projection created by `projection`; it may read and follow any of the store's tables
+   * @returns (a promise of) the projection as a read-only store, once its initial state is built
+   * @throws (rejects) `DefinitionInvalid`; `OffsetCompacted` if batches that it is built from are gone;
+   *   `ProjectionStale` for a snapshot of another version, `LineageChanged` for one of another log, `OffsetInFuture`
+   *   for one that is ahead; `WaitAborted` if the store is restored in the meantime
+   */
+  project<O extends Tables, P extends Tables>(
+    projection: Projection<O, P>,
+    options?: ProjectOptions,
+  ): Promise<ProjectedStore<O & P>>;
+}

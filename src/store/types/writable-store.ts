@@ -1,0 +1,231 @@
+import type { ConsumeMethod, NamedConsumerMethods } from '../../features/consumers/consumer-types.js';
+import type { IndexesOf, IndexSpec, RowOf, Table, Tables } from '../../codecs/definitions/table-types.js';
+import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
+import type { Block, Policy } from '../../features/consumers/backpressure.js';
+import type { Position } from '../../log/position.js';
+import type { VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
+import type { View } from '../../projections/views/view-types.js';
+import type { StoreEffects } from '../../features/effects/control-types.js';
+import type { CoreStore, TransactMethods, WriteMethods } from '../../core/store-types.js';
+import type { ForkOptions, RestoreOptions, StoreOptions } from './options.js';
+import type { ReadableStore } from './readable-store.js';
+import type { Rebuilding } from '../../features/derived-tables/rebuild-types.js';
+import type { AddIndexOptions } from '../../features/schema-changes/schema-changes.js';
+import type {
+  NewName,
+  One,
+  WithIndex,
+  WithoutIndex,
+  WithTable,
+} from '../../features/schema-changes/schema-change-types.js';
+import type { AsyncTransactMethod } from '../../features/async-transactions/async-types.js';
+import type { FirstState } from '../../features/past-states/past-types.js';
+import type { EraseMethod } from '../../features/erasure/erasure-types.js';
+import type { MergeMethod } from '../../features/merge/merge-types.js';
+import type { UndoMethod } from '../../features/undo/undo-types.js';
+import type { FiredTimers } from '../../features/timers/timer-types.js';
+import type { Projection, TablesOf } from '../../features/derived-tables/definition/projection-types.js';
+import type { LogPlan } from '../../log/byte-log.js';
+
+/** The methods that all writable stores share. */
+export interface AnyStore<S extends Tables, E extends Events = NoEvents>
+  extends
+    ReadableStore<S, E>,
+    WriteMethods<S, E>,
+    AsyncTransactMethod<S, E>,
+    Rebuilding,
+    ForkMethod<S, E>,
+    EraseMethod<S> {
+  /** Lists and controls the deliveries of the store's effects. Throws `OptionInvalid` if the store has no effects. */
+  readonly effects: StoreEffects;
+  /**
+   * Confirms that the clock is right after it has jumped ahead by more than `clockJumpMax`, so that rows expire and
+   * timers fire by the new time. Until you call this, they do so as if the clock had not jumped.
+   */
+  confirmClock(): void;
+  /**
+   * Fires all timers that are due by the store's clock, even if that has jumped, and resolves when their batches are in
+   * the log. A store does this by itself, unless it has `timers: 'manual'`.
+   *
+   * @returns how many timers this call has fired and parked
+   * @throws (rejects) as `transact` does if the store accepts no writes
+   */
+  fireTimers(): Promise<FiredTimers>;
+  /**
+   * Replaces the state by that of a snapshot. If the snapshot is damaged or does not fit the schema, nothing changes.
+   * It is loaded in time slices while the store remains in use; transactions committed in the meantime are lost. Live
+   * queries run again. Streams with markers get `reset` and continue; others end with `LineageChanged`, unless the
+   * snapshot is of this log and not older than its head. Open views keep their state. Concurrent restores run one after
+   * the other, in the order of the calls.
+   *
+   * With a durable log, the content of the log is replaced, too, atomically: after a crash it is entirely the old or
+   * entirely the new one. Transactions made while the log is being replaced reject with `Aborted`.
+   *
+   * @throws (rejects) `Damaged`, `FormatUnknown`, `SchemaIncompatible`, `UniqueViolation`, `MissingValue`,
+   *   `KeyInvalid`, `StoreClosed`; `LogRefused` if the log rejected the snapshot, and nothing has changed;
+   *   `OutcomeUnknown` if it is unknown whether the log was replaced: the store is read-only until it is opened again
+   */
+  restore(snapshot: Uint8Array | VerifiedSnapshot, options?: RestoreOptions): Promise<void>;
+}
+
+/** A store in memory: transactions are synchronous. */
+export interface Store<S extends Tables, E extends Events = NoEvents>
+  extends AnyStore<S, E>, CoreStore<S, E>, UndoMethod<S, E, false>, MergeMethod<S, E>, SchemaMethods<S, E, 'memory'> {}
+
+/** A store with a durable log, as `openStore` returns it: `transact` resolves once the batch is in the log. */
+export interface DurableStore<S extends Tables, E extends Events = NoEvents>
+  extends
+    AnyStore<S, E>,
+    TransactMethods<S, E, true>,
+    UndoMethod<S, E, true>,
+    MergeMethod<S, E>,
+    SchemaMethods<S, E, 'durable'>,
+    NamedConsumerMethods,
+    AsyncDisposable {
+  /**
+   * Finds the first state in which a condition is true, as on any `ReadableStore`. With `from: 'log'`, it
+   * returns a promise and searches the whole stored log from its first batch, including batches that are not in memory.
+   * If the log has already removed batches, the search begins at `floor`.
+   */
+  firstWhere(
+    condition: (view: View<S>) => unknown,
+    options: { readonly from: 'log' },
+  ): Promise<FirstState<S, E> | undefined>;
+  firstWhere(
+    condition: (view: View<S>) => unknown,
+    options?: { readonly from?: number | Position },
+  ): FirstState<S, E> | undefined;
+  /**
+   * Calls a handler for each batch, as on any `ReadableStore`. A durable store has one more policy:
+   * `{ block: n }` makes writers wait for the consumer.
+   */
+  consume: ConsumeMethod<S, E, Policy | Block>['consume'];
+  /**
+   * Saves a snapshot beside the log, so that the store opens faster, and drops batches that the log no longer needs.
+   *
+   * @returns the offset of the snapshot
+   */
+  saveSnapshot(): Promise<number>;
+  /**
+   * Waits until pending transactions are in the log, then ends change streams, live queries and `waitFor`, and unlocks
+   * the log. Running effect handlers first get five seconds to finish; then their `signal` is aborted, and they get one
+   * more second.
+   *
+   * @throws (rejects) `LogRefused` or `OutcomeUnknown` if earlier writes may not be durable. The log is unlocked
+   *   anyway.
+   */
+  close(): Promise<void>;
+}
+
+/**
+ * A store with a durable log and synchronous transactions, as `openStore` returns it with `sync: true`. `transact` and
+ * `undo` return once the batch is in the log.
+ *
+ * Besides the errors of a store in memory, both methods throw `LogRefused` if the batch is certainly not in the log,
+ * and `OutcomeUnknown`, with the transaction's `id`, if it may be. The store is then read-only until it is reopened.
+ * They throw `Aborted` while `restore` or `erase` is replacing the log: await that call first.
+ */
+export interface SyncStore<S extends Tables, E extends Events = NoEvents>
+  extends Store<S, E>, Pick<DurableStore<S, E>, 'saveSnapshot'>, NamedConsumerMethods, AsyncDisposable {
+  /**
+   * Finds the first state in which a condition is true. With `from: 'log'`, it also searches the stored batches that
+   * are not in memory, and returns a promise.
+   */
+  readonly firstWhere: DurableStore<S, E>['firstWhere'];
+  // The compiler cannot tell that these fit the methods of `Store`, so they have the signatures of both.
+  readonly addIndex: SchemaMethods<S, E, 'sync'>['addIndex'] & Store<S, E>['addIndex'];
+  readonly dropIndex: SchemaMethods<S, E, 'sync'>['dropIndex'] & Store<S, E>['dropIndex'];
+  readonly addTable: SchemaMethods<S, E, 'sync'>['addTable'] & Store<S, E>['addTable'];
+  /** Ends change streams, live queries and `waitFor`, and unlocks the log. All batches are already in the log. */
+  // oxlint-disable-next-line typescript/no-misused-promises -- nothing is lost if the caller does not wait
+  close(): Promise<void>;
+}
+
+/** The method of the stores that can be forked. */
+export interface ForkMethod<S extends Tables, E extends Events = NoEvents> {
+  /**
+   * Makes a fork with other definitions, to rehearse a release. Rows are converted, upgrades run and projections are
+   * rebuilt, as when a store is opened.
+   *
+   * @throws (rejects) also `DefinitionInvalid`, `SchemaIncompatible`, and errors for rows that do not fit
+   */
+  fork<const T extends Tables, F extends Events = NoEvents, const P extends readonly Projection[] = readonly []>(
+    options: ForkOptions & Omit<StoreOptions<T, F>, 'snapshot' | 'lineage' | 'clock'> & { readonly projections?: P },
+  ): Promise<Fork<T & TablesOf<P>, F>>;
+  /**
+   * Makes a store in memory that goes on from a retained moment of this one, and has no effect on it. Close the fork
+   * when you are done. It also closes when this store erases values, is restored, or closes.
+   *
+   * @throws (rejects) `OffsetCompacted`, `OffsetInFuture`, `OffsetInvalid`, `LineageChanged`, `WaitAborted`,
+   *   `StoreClosed`
+   */
+  fork(options?: ForkOptions): Promise<Fork<S, E>>;
+}
+
+/**
+ * A store in memory whose history up to `origin` is that of its parent. It delivers no effects, and its clock stands
+ * still until you advance it. Once it is closed, it cannot be read.
+ */
+export interface Fork<S extends Tables, E extends Events = NoEvents> extends Store<S, E> {
+  /** The position in the parent from which the fork goes on. */
+  readonly origin: Position;
+  /**
+   * Moves the fork's clock forward. Each timer on the way fires at its own time, and rows expire.
+   *
+   * @throws (rejects) `OptionInvalid` for a time before that of the fork; `StoreClosed`
+   */
+  advanceTo(time: number | Date): Promise<FiredTimers>;
+  /**
+   * Writes the fork with its history to an empty log, such as `fileLog({ dir })`, for `openStore`.
+   *
+   * @throws (rejects) `LogNotEmpty`, `LogLocked`, `StoreClosed`
+   */
+  save(log: LogPlan): Promise<void>;
+}
+
+/** The kinds of writable stores. */
+interface StoreOfKind<S extends Tables, E extends Events> {
+  readonly memory: Store<S, E>;
+  readonly durable: DurableStore<S, E>;
+  readonly sync: SyncStore<S, E>;
+}
+
+/** The methods that return the store with the types of other tables. */
+interface SchemaMethods<S extends Tables, E extends Events, K extends keyof StoreOfKind<S, E>> {
+  /**
+   * Adds an index to a table while the store is in use. It is built in time slices, and includes rows written in the
+   * meantime. When it is complete, views of the present head and later can use it; older views throw `IndexNotYet`.
+   *
+   * @returns this store, typed with the index
+   * @throws (rejects) `UniqueViolation` with the primary keys of the rows that share a key; `MissingValue` or
+   *   `KeyInvalid` if a row has no valid key; `DefinitionInvalid` if the index already exists; `WaitAborted`,
+   *   `StoreClosed`, `NestedTransaction`. Nothing has changed then.
+   */
+  addIndex<N extends keyof S & string, I extends string, const D extends IndexSpec<RowOf<S[N]>>>(
+    table: N & One<N>,
+    name: I & NewName<I, keyof IndexesOf<S[N]> | 'primaryKey'>,
+    definition: D,
+    options?: AddIndexOptions,
+  ): Promise<StoreOfKind<WithIndex<S, N, I, D>, E>[K]>;
+  /**
+   * Drops an index immediately, also for views of older offsets: using it then throws `IndexDropped`. Live queries that
+   * read it run again.
+   *
+   * @returns this store, typed without the index
+   * @throws `IndexDropped`, `RangeInvalid` if it never existed, `StoreClosed`, `NestedTransaction`
+   */
+  dropIndex<N extends keyof S & string, I extends keyof IndexesOf<S[N]> & string>(
+    table: N & One<N>,
+    name: I & One<I>,
+  ): StoreOfKind<WithoutIndex<S, N, I>, E>[K];
+  /**
+   * Adds an empty table. All views opened from then on have it; at older offsets it is empty.
+   *
+   * @returns this store, typed with the table
+   * @throws `DefinitionInvalid` if the table already exists, `StoreClosed`, `NestedTransaction`
+   */
+  addTable<N extends string, T extends Table>(
+    name: N & NewName<N, keyof S>,
+    definition: T,
+  ): StoreOfKind<WithTable<S, N, T>, E>[K];
+}

@@ -1,0 +1,198 @@
+import type { Events } from '../codecs/definitions/event-types.js';
+import type { Table, Tables } from '../codecs/definitions/table-types.js';
+import { copyGraph } from '../codecs/values/copy-graph.js';
+import type { AsyncBody } from '../features/async-transactions/async-types.js';
+import type { ErasureReceipt } from '../features/erasure/erasure-types.js';
+import type { Projection } from '../features/derived-tables/definition/projection-types.js';
+import type { UndoMethod, UndoRange } from '../features/undo/undo-types.js';
+import { mergeFork } from '../features/merge/merge-fork.js';
+import { undo } from '../features/undo/undo.js';
+import { type Position } from '../log/position.js';
+import { IS_ASYNC } from '../core/is-async.js';
+import { MemoirError } from '../platform/errors.js';
+import type { VerifiedSnapshot } from '../features/snapshots/verified-snapshot.js';
+import { AsyncTransactionRunner, type AnyAsyncBody } from '../features/async-transactions/async-transaction-runner.js';
+import type { Outcome, TransactMethods } from '../core/store-types.js';
+import { compact, dryRun, together } from '../core/writes.js';
+import { NO_OPTIONS, type AnyBody, type AnyTransactOptions } from '../txn/transaction-runner.js';
+import type { OutboxProcessor } from '../features/effects/outbox-processor.js';
+import { OLD_EVENTS, oldEventsOf, type OldEvents } from '../features/events/old-events.js';
+import { WRITTEN_BATCHES, type WrittenBatches } from '../features/undo/actor-stacks.js';
+import {
+  COMMAND_STACKS,
+  LoggedCommandStacks,
+  type CommandNames,
+  type CommandStacks,
+} from '../features/undo/command-stacks.js';
+import { ProjectionRebuilder } from '../features/derived-tables/projection-rebuilder.js';
+import { eraseRow } from '../features/erasure/erase-row.js';
+import { refusedError } from '../features/erasure/storage/erasure-log.js';
+import type { Appended, Body, DryRun } from '../txn/transaction-types.js';
+import type { FullParts } from './full-parts.js';
+import { StoreReader, type StoreReaderParts } from './store-reader.js';
+import { SchemaChanges, type AddIndexOptions } from '../features/schema-changes/schema-changes.js';
+import { insertStoredRows, storedRows } from '../features/schema-changes/stored-rows.js';
+import type { StoreEffects } from '../features/effects/control-types.js';
+import type { RestoreOptions } from './types/options.js';
+import type { RebuildOptions, Rebuilt } from '../features/derived-tables/rebuild-types.js';
+import type { AnyStore } from './types/writable-store.js';
+import type { FullWriter } from './writers/full-writer.js';
+import type { Alarm } from '../features/expiry/alarm.js';
+import { startExpiryAlarm } from '../features/expiry/expiry-feature.js';
+import { reportStrandedTimers } from '../features/timers/stranded-timers.js';
+import { TimerRunner } from '../features/timers/timer-runner.js';
+import type { FiredTimers } from '../features/timers/timer-types.js';
+
+/** The key of a method that returns the parts of a store, for `openStores`. */
+export const STORE_PARTS = Symbol('parts');
+
+export interface WritableStoreParts extends Omit<StoreReaderParts, 'close'> {
+  /** How the store commits. */
+  readonly writer: FullWriter;
+  /** Undefined if it has none. */
+  readonly effects: OutboxProcessor | undefined;
+}
+
+/**
+ * A store that transactions can write to, in memory or in a log.
+ *
+ * @typeParam IsAsync whether its writer returns promises
+ */
+export class WritableStore<S extends Tables, E extends Events, IsAsync extends boolean>
+  extends StoreReader<S, E>
+  implements AnyStore<S, E>, TransactMethods<S, E, IsAsync>, UndoMethod<S, E, IsAsync>
+{
+  readonly #parts: FullParts;
+  readonly #writer: FullWriter;
+  readonly #effects: OutboxProcessor | undefined;
+  #asyncTransactions: AsyncTransactionRunner | undefined;
+  /** Undefined if no rows expire. */
+  #expiryAlarm: Alarm | undefined;
+  readonly #timers: TimerRunner;
+
+  constructor({ parts, writer, effects, ...reading }: WritableStoreParts) {
+    super({ ...reading, parts, close: () => writer.close() });
+    this.#parts = parts;
+    this.#writer = writer;
+    this.#effects = effects;
+    this.#startExpiryAlarm();
+    this.#timers = new TimerRunner(parts, writer);
+    reportStrandedTimers(parts);
+  }
+
+  get [IS_ASYNC](): boolean {
+    return this.#writer.isAsync === true;
+  }
+
+  get effects(): StoreEffects {
+    if (this.#effects !== undefined) return this.#effects.control;
+    throw new MemoirError('OptionInvalid', 'the store has no effects: create it with { effects: [effects({ … })] }');
+  }
+
+  transact<A>(body: Body<S, A, E>, options: AnyTransactOptions = NO_OPTIONS): Outcome<IsAsync, Appended<S, A, E>> {
+    return this.#writer.transact(body as unknown as AnyBody, options) as Outcome<IsAsync, Appended<S, A, E>>;
+  }
+
+  async transactAsync<A>(body: AsyncBody<S, A, E>, options: unknown = NO_OPTIONS): Promise<Appended<S, A, E>> {
+    this.#asyncTransactions ??= new AsyncTransactionRunner(this.#parts, this.#writer);
+    try {
+      return (await this.#asyncTransactions.run(body as unknown as AnyAsyncBody, options)) as Appended<S, A, E>;
+    } catch (error) {
+      this.#parts.writes.countError(error);
+      throw error;
+    }
+  }
+
+  /** The type of the result depends on the options: see `UndoMethod`. */
+  undo(target: number | Position | UndoRange, options: object = {}): never {
+    return undo(this.#parts, this.#writer, target, options) as never;
+  }
+
+  /** The type of the result depends on the options: see `MergeMethod`. */
+  async merge(fork: { readonly origin: Position }, options: object = {}): Promise<never> {
+    return mergeFork(this.#parts, this.#writer, fork, options) as Promise<never>;
+  }
+
+  [STORE_PARTS](): Pick<WritableStoreParts, 'parts' | 'effects'> {
+    return { parts: this.#parts, effects: this.#effects };
+  }
+
+  /** For `undoStacks`. */
+  [WRITTEN_BATCHES](): WrittenBatches {
+    const { retained: log, committer } = this.#parts;
+    return { log, committer, hasQueuedCalls: () => this.#writer.hasQueuedCalls === true };
+  }
+
+  /** For `serve`. */
+  [COMMAND_STACKS](names: CommandNames): CommandStacks {
+    return new LoggedCommandStacks(this.#parts, names);
+  }
+
+  /** For `serve`. */
+  [OLD_EVENTS](): OldEvents | undefined {
+    return oldEventsOf(this.#parts);
+  }
+
+  with<A>(body: Body<S, A, E>, options: AnyTransactOptions = NO_OPTIONS): DryRun<S, A, E> {
+    return dryRun(this.#parts, body as unknown as AnyBody, options) as DryRun<S, A, E>;
+  }
+
+  together<A>(work: () => A): A {
+    return together(this.#parts, work);
+  }
+
+  compact(before: number | Position): void {
+    compact(this.#parts, before);
+  }
+
+  async restore(snapshot: Uint8Array | VerifiedSnapshot, options: RestoreOptions = {}): Promise<void> {
+    return this.#writer.restore(snapshot, options);
+  }
+
+  confirmClock(): void {
+    const { expirer, transactions } = this.#parts;
+    expirer.confirmClock(transactions.now());
+    this.#expiryAlarm?.resume();
+    this.#timers.confirmClock();
+  }
+
+  async fireTimers(): Promise<FiredTimers> {
+    return this.#timers.fireAll();
+  }
+
+  async erase(target: unknown, options: unknown = {}): Promise<ErasureReceipt> {
+    this.#writer.checkWritable();
+    if (this.#writer.erasureLog === undefined) throw refusedError();
+    return eraseRow(this.#parts, this.#writer.erasureLog, copyGraph(target), copyGraph(options));
+  }
+
+  // Each of these returns this store, whose type the caller's interface computes from the arguments.
+
+  async addIndex(table: string, name: string, spec: unknown, options: AddIndexOptions = {}): Promise<never> {
+    await new SchemaChanges(this.#parts).addIndex(table, name, spec, options);
+    return this as never;
+  }
+
+  dropIndex(table: string, name: string): never {
+    new SchemaChanges(this.#parts).dropIndex(table, name);
+    return this as never;
+  }
+
+  addTable(name: string, definition: Table): never {
+    const stored = storedRows(this.#parts, name, definition);
+    new SchemaChanges(this.#parts).addTable(name, definition, stored.rows);
+    insertStoredRows(this.#parts, this.#writer, name, stored);
+    this.#startExpiryAlarm();
+    return this as never;
+  }
+
+  async rebuild<O extends Tables>(projection: Projection<O>, options: RebuildOptions<O> = {}): Promise<Rebuilt<O>> {
+    return new ProjectionRebuilder(this.#parts, this.#writer).rebuild(projection, options);
+  }
+
+  #startExpiryAlarm(): void {
+    const { expirer, settings } = this.#parts;
+    if (!expirer.isActive || settings.expiry !== 'timer') return;
+    this.#expiryAlarm ??= startExpiryAlarm(this.#parts, this.#writer);
+  }
+}

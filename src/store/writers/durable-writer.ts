@@ -1,0 +1,266 @@
+import { MemoirError } from '../../platform/errors.js';
+import { platform } from '../../platform/platform.js';
+import { SerialQueue } from '../../platform/async/serial-queue.js';
+import { proportionalScheduler } from '../../platform/scheduling/time-slices.js';
+import type { ByteLog, LogPlan } from '../../log/byte-log.js';
+import { takeSnapshot, type Snapshot } from '../../features/snapshots/snapshot.js';
+import type { VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
+import type { CommitQueue } from '../../txn/commit/commit-queue.js';
+import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
+import { LogRetention } from '../archive/log-retention.js';
+import { durableErasureLog, type AppendedLog, type ErasureLog } from '../../features/erasure/storage/erasure-log.js';
+import type { FullParts } from '../full-parts.js';
+import type { RecoveredStore } from '../recovery/recover-store.js';
+import { replaceState, schemaOfLoaded, SnapshotRestore } from '../restore.js';
+import type { RestoreOptions } from '../types/options.js';
+import { ClockCheck } from '../../core/clock-check.js';
+import type { FullWriter } from './full-writer.js';
+import type { SnapshotSchedule } from './snapshot-schedule.js';
+import { snapshotLayoutFor } from '../../features/encoding/encoding-feature.js';
+
+export interface DurableWriterParts extends RecoveredStore {
+  /** Appends the batches of transactions to `durableLog`. */
+  readonly queue: CommitQueue;
+  readonly durableLog: ByteLog;
+  /** `durableLog`, as `queue` appends to it. Undefined if nothing can be erased from it. */
+  readonly appendedLog?: AppendedLog;
+  readonly schedule: SnapshotSchedule;
+  readonly plan: LogPlan;
+}
+
+/** What a transaction returned: its batch, unless it was empty. */
+type Outcome = { readonly appended?: false; readonly repeated?: true };
+type Thrown = { readonly error: unknown };
+
+/**
+ * Length of a time slice for encoding a snapshot, in ms. A short slice mostly fits into the time that a group of
+ * transactions waits for the disk. On a busy event loop, slices are merged up to `BUSY_SLICE_MS`.
+ */
+const SNAPSHOT_SLICE_MS = 1.5;
+const BUSY_SLICE_MS = 3;
+
+/** Commits to a log outside the process: a transaction is over when that log has its batch. */
+export class DurableWriter implements FullWriter {
+  readonly isAsync = true;
+  readonly #parts: FullParts;
+  readonly #queue: CommitQueue;
+  readonly #durableLog: ByteLog;
+  readonly #schedule: SnapshotSchedule;
+  readonly #retention: LogRetention;
+  readonly readOlder: FullWriter['readOlder'];
+  readonly #restores = new SerialQueue();
+  /** Snapshots, restores and erasures of the log: one at a time. */
+  readonly #logWork = new SerialQueue();
+  readonly #appendedLog: AppendedLog | undefined;
+  /** The snapshot that is being saved. */
+  #saving: Snapshot | undefined;
+  #closed: Promise<void> | undefined;
+
+  constructor({ parts, archive, queue, durableLog, appendedLog, schedule, plan }: DurableWriterParts) {
+    this.#parts = parts;
+    this.#queue = queue;
+    this.#durableLog = durableLog;
+    this.#appendedLog = appendedLog;
+    this.#schedule = schedule;
+    this.#retention = new LogRetention({ parts, archive, log: durableLog, plan });
+    this.readOlder = (last) => archive.readOlder(last);
+    archive.whenStable = () => this.whenStable();
+    parts.feed.add(new ClockCheck(parts));
+    parts.writes.syncs = durableLog.syncs;
+    queue.onAppended = (batches, bytes) => this.#appended(batches, bytes);
+    durableLog.onFailure((error) => {
+      queue.handleLogFailure(error);
+      void this.#report(error);
+    });
+  }
+
+  /** A synchronous append reports errors during the transaction, when `onError` could not use the store yet. */
+  async #report(error: MemoirError): Promise<void> {
+    if (this.#parts.transactions.isRunning) await platform.pause();
+    this.#parts.settings.onError(error);
+  }
+
+  get erasureLog(): ErasureLog | undefined {
+    if (this.#appendedLog === undefined) return undefined;
+    return durableErasureLog(this.#parts, this.#durableLog, this.#appendedLog, {
+      alone: (work) => this.#logWork.run(work),
+      commit: (append) => this.commit(append),
+    });
+  }
+
+  /** As in `StoredBatches`. */
+  whenStable(): Promise<void> {
+    return this.#logWork.whenIdle();
+  }
+
+  checkWritable(): void {
+    this.#parts.streams.checkOpen();
+    this.#queue.checkWritable();
+  }
+
+  transact(body: AnyBody, options: AnyTransactOptions): Promise<unknown> {
+    return this.#transact(body, options, true);
+  }
+
+  transactOnce(body: AnyBody, options: AnyTransactOptions): Promise<unknown> {
+    return this.#transact(body, options, false);
+  }
+
+  /** One attempt of a transaction that was accepted earlier. Also runs while the store closes, which waits for it. */
+  transactPending(body: AnyBody, options: AnyTransactOptions): Promise<unknown> {
+    return this.#transact(body, options, false, this.#queue);
+  }
+
+  #transact(
+    body: AnyBody,
+    options: AnyTransactOptions,
+    isMeasured: boolean,
+    guard: { checkWritable(): void } = this,
+  ): Promise<unknown> {
+    const { transactions } = this.#parts;
+    // A fold must not read the clock, not even by a transaction that is refused because it is in one.
+    const start = isMeasured && !transactions.isRunning ? platform.elapsed() : undefined;
+    try {
+      guard.checkWritable();
+      return this.#settle(transactions.run(body, options) as Outcome, undefined, isMeasured, start);
+    } catch (error) {
+      return this.#settle(undefined, { error }, isMeasured, start);
+    }
+  }
+
+  /** Waits for the log. A function of its own, since each call keeps all variables of an async function in memory. */
+  async #settle(value: Outcome | undefined, thrown: Thrown | undefined, isMeasured: boolean, start?: number) {
+    const { consumers, writes } = this.#parts;
+    try {
+      // Promises settle in the order of the calls, so errors and empty transactions wait for earlier batches, too.
+      await this.#queue.waitForPending(
+        value !== undefined && value.appended === undefined && value.repeated === undefined,
+      );
+      if (consumers.isFull) await consumers.waitForRoom();
+      if (thrown !== undefined) throw thrown.error;
+    } catch (error) {
+      if (isMeasured) writes.countError(error);
+      throw error;
+    }
+    if (start !== undefined) writes.durations.record(platform.elapsed() - start);
+    return value;
+  }
+
+  async commit<A>(append: () => A): Promise<A> {
+    this.#queue.checkWritable();
+    const result = append();
+    await this.#queue.waitForPending(true);
+    return result;
+  }
+
+  /** Call before the first append. */
+  async markLog(): Promise<void> {
+    await this.#retention.markLog();
+  }
+
+  /** Call when the store is open: starts the work on the log in the background. */
+  start(): void {
+    this.#retention.start((work) => this.#logWork.run(work));
+  }
+
+  async saveSnapshot(): Promise<number> {
+    this.#parts.streams.checkOpen();
+    return this.#logWork.run(() => this.#save());
+  }
+
+  async restore(given: Uint8Array | VerifiedSnapshot, options: RestoreOptions): Promise<void> {
+    this.#queue.checkWritable();
+    return this.#restores.run(async () => {
+      const restoring = await SnapshotRestore.prepare(this.#parts, given, options);
+      await restoring.load();
+      // A snapshot that is being saved describes the present log, and must not end up beside the restored one.
+      await this.#logWork.run(() => this.#queue.runExclusive(() => this.#replace(restoring)));
+    });
+  }
+
+  /** Replaces the content of the log, then the state in memory. */
+  async #replace(restoring: SnapshotRestore): Promise<void> {
+    this.#parts.streams.checkOpen();
+    const { lineage, offset } = restoring;
+    await restoring.whenLoaded((loaded) => {
+      const layout = snapshotLayoutFor(this.#parts.settings.codec, schemaOfLoaded(loaded, this.#parts), loaded);
+      const snapshot = loaded.snapshot(layout, lineage, platform);
+      return this.#durableLog.begin({ lineage, offset, snapshot: this.#schedule.measure(snapshot.chunks()) });
+    });
+    try {
+      await restoring.whenLoaded((loaded) => {
+        this.#queue.discardPending();
+        replaceState(this.#parts, loaded, lineage);
+      });
+    } catch (cause) {
+      const message = 'the log was restored, but the store in memory was not: open it again';
+      throw new MemoirError('OutcomeUnknown', message, { cause });
+    }
+  }
+
+  async #save(): Promise<number> {
+    const { shelf } = this.#durableLog;
+    const snapshot = takeSnapshot(
+      this.#parts,
+      'the snapshot beside the log',
+      proportionalScheduler(platform, BUSY_SLICE_MS),
+    );
+    this.#saving = snapshot;
+    try {
+      await shelf.save(snapshot.offset, this.#schedule.measure(snapshot.chunks({ sliceMs: SNAPSHOT_SLICE_MS })));
+    } catch (error) {
+      if (this.#saving !== snapshot) return this.#save();
+      throw error;
+    } finally {
+      // If saving fails before the first read, the snapshot is still open.
+      snapshot.close();
+      if (this.#saving === snapshot) this.#saving = undefined;
+    }
+    await this.#retention.afterSnapshot(snapshot.offset);
+    return snapshot.offset;
+  }
+
+  /** If a snapshot is being saved, frees the history that it holds. It is taken again when saving continues. */
+  postponeSnapshot(): void {
+    this.#saving?.close();
+    this.#saving = undefined;
+  }
+
+  async close(): Promise<void> {
+    this.#closed ??= this.#close();
+    return this.#closed;
+  }
+
+  async #close(): Promise<void> {
+    const { streams } = this.#parts;
+    streams.stop();
+    // The callers of transactions that fail now get the error.
+    await this.#queue.waitForPending(false).catch(() => undefined);
+    streams.close();
+    await this.#logWork.whenIdle();
+    await this.#queue.whenAppended();
+    await this.#saveAtClose();
+    try {
+      await this.#durableLog.close();
+    } finally {
+      this.#parts.log.close();
+    }
+  }
+
+  /** Saves a snapshot with which the store opens faster, or after which the log deletes what `compact` has dropped. */
+  async #saveAtClose(): Promise<void> {
+    if (!(this.#schedule.isDueAtClose || this.#retention.isCompactionDue) || this.#queue.hasFailed) return;
+    await this.#save().catch((error: unknown) => {
+      // A failure of the log has been reported already.
+      if (!this.#queue.hasFailed) this.#parts.settings.onError(error);
+    });
+  }
+
+  /** Starts a snapshot if one is due. */
+  #appended(batches: number, bytes: number): void {
+    this.#schedule.count(batches, bytes);
+    this.#retention.onAppended(batches, bytes);
+    if (!this.#schedule.isDue || this.#logWork.size > 0 || !this.#parts.streams.isOpen) return;
+    this.saveSnapshot().catch((error: unknown) => this.#parts.settings.onError(error));
+  }
+}

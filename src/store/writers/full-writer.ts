@@ -1,0 +1,12 @@
+import type { ErasureLog } from '../../features/erasure/storage/erasure-log.js';
+import type { VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
+import type { StoreWriter } from '../../core/store-writer.js';
+import type { RestoreOptions } from '../types/options.js';
+
+/** A writer that can also change and replace its log. */
+export interface FullWriter extends StoreWriter {
+  /** Undefined if batches cannot be changed. */
+  readonly erasureLog?: ErasureLog | undefined;
+  /** Replaces the store's state, and that of its log, by a snapshot. */
+  restore(snapshot: Uint8Array | VerifiedSnapshot, options: RestoreOptions): Promise<void>;
+}

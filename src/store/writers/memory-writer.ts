@@ -1,0 +1,76 @@
+import { platform } from '../../platform/platform.js';
+import { SerialQueue } from '../../platform/async/serial-queue.js';
+import type { VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
+import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
+import type { FullParts } from '../full-parts.js';
+import { replaceState, SnapshotRestore } from '../restore.js';
+import type { RestoreOptions } from '../types/options.js';
+import { ClockCheck } from '../../core/clock-check.js';
+import { memoryErasureLog, type ErasureLog } from '../../features/erasure/storage/erasure-log.js';
+import type { FullWriter } from './full-writer.js';
+import type { AnyBatch } from '../../log/batch.js';
+
+/**
+ * One transaction in so many is measured: two looks at the clock take a tenth of the time of a small one. A prime
+ * number, so that a program that repeats a few transactions in turn gets all of them measured.
+ */
+const SAMPLED = 127;
+
+/** Commits to a log in memory: a transaction is over when `transact` returns. */
+export class MemoryWriter implements FullWriter {
+  readonly #parts: FullParts;
+  /** Restores and erasures. */
+  readonly #restores = new SerialQueue();
+  readonly erasureLog: ErasureLog;
+  #untilSample = 1;
+
+  constructor(parts: FullParts) {
+    this.#parts = parts;
+    this.erasureLog = memoryErasureLog(parts, (work) => this.#restores.run(work));
+    parts.feed.add(new ClockCheck(parts));
+  }
+
+  checkWritable(): void {
+    this.#parts.streams.checkOpen();
+  }
+
+  transact(body: AnyBody, options: AnyTransactOptions): unknown {
+    try {
+      // A fold must not read the clock, not even by a transaction that is refused because it is in one.
+      if (--this.#untilSample > 0 || this.#parts.transactions.isRunning) return this.transactOnce(body, options);
+      this.#untilSample = SAMPLED;
+      const start = platform.elapsed();
+      const result = this.transactOnce(body, options);
+      this.#parts.writes.durations.record(platform.elapsed() - start);
+      return result;
+    } catch (error) {
+      this.#parts.writes.countError(error);
+      throw error;
+    }
+  }
+
+  transactOnce(body: AnyBody, options: AnyTransactOptions): unknown {
+    this.#parts.streams.checkOpen();
+    return this.#parts.transactions.run(body, options);
+  }
+
+  commit<A>(append: () => A): A {
+    return append();
+  }
+
+  readOlder(_last: number): AsyncIterable<AnyBatch> | undefined {
+    return undefined;
+  }
+
+  async restore(given: Uint8Array | VerifiedSnapshot, options: RestoreOptions): Promise<void> {
+    return this.#restores.run(async () => {
+      const restoring = await SnapshotRestore.prepare(this.#parts, given, options, true);
+      await restoring.whenLoaded((loaded) => replaceState(this.#parts, loaded, restoring.lineage));
+    });
+  }
+
+  close(): void {
+    this.#parts.streams.close();
+    this.#parts.log.close();
+  }
+}

@@ -1,0 +1,45 @@
+import type { Events, NoEvents } from '../codecs/definitions/event-types.js';
+import type { Tables } from '../codecs/definitions/table-types.js';
+import type { Projection, TablesOf } from '../features/derived-tables/definition/projection-types.js';
+import type { SharedStore } from '../store/types/shared-store.js';
+import type { DurableStore } from '../store/types/writable-store.js';
+import { detached } from '../platform/async/async-context.js';
+import { NamedStores } from './named-stores.js';
+import { storesSettings } from './stores-settings.js';
+import type { Stores, StoresOptions } from './stores-types.js';
+
+/**
+ * Gives access to many stores with the same definitions, such as one for each tenant. A store opens when it is used,
+ * closes when it is idle, and wakes up for its timers, effects and expiring rows.
+ *
+ * @param options the tables, the `logs`, and other settings; see {@link StoresOptions}
+ * @throws (rejects) `DefinitionInvalid`; `LogLocked` if another process has the folder open; `LogRefused`
+ *
+ * @example
+ * ```ts
+ * import { mkdtempSync } from 'node:fs';
+ * import { tmpdir } from 'node:os';
+ * import { join } from 'node:path';
+ * import * as t from 'io-ts';
+ * import { table } from 'memoir';
+ * import { fileLogs, openStores } from 'memoir/stores';
+ *
+ * const tables = { tasks: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
+ * await using teams = await openStores({ tables, logs: fileLogs({ dir: mkdtempSync(join(tmpdir(), 'teams-')) }) });
+ * await teams.create('acme');
+ * await teams.use('acme', (store) => store.transact((tx) => tx.tasks.insert({ id: 't1' })));
+ * console.log(await teams.use('acme', (store) => store.now().tasks.size)); // 1
+ * ```
+ */
+export function openStores<
+  const S extends Tables,
+  E extends Events = NoEvents,
+  const P extends readonly Projection[] = readonly [],
+  IsShared extends boolean = boolean,
+>(
+  options: StoresOptions<S, E, IsShared> & { readonly projections?: P },
+): Promise<Stores<[IsShared] extends [true] ? SharedStore<S & TablesOf<P>, E> : DurableStore<S & TablesOf<P>, E>>>;
+export async function openStores(options: StoresOptions<Tables, Events>): Promise<unknown> {
+  const settings = storesSettings(options);
+  return detached(async () => new NamedStores(await settings.logs.open(), settings));
+}

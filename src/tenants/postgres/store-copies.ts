@@ -1,0 +1,52 @@
+import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
+import { backUpLog, BEGIN_READING, restoreLog } from '../../log/postgres/maintenance/log-maintenance.js';
+import { withPooledConnection } from '../../log/postgres/maintenance/single-connection.js';
+import { TransactionStore } from '../../log/postgres/maintenance/transaction-store.js';
+import type { Query } from '../../log/postgres/postgres-client.js';
+import { channelOf } from '../../log/postgres/postgres-tables.js';
+import { platform } from '../../platform/platform.js';
+import { SerialQueue } from '../../platform/async/serial-queue.js';
+import type { Catalog } from '../catalog.js';
+import { existsError } from '../fleet/copy-checks.js';
+import type { StoreCopies } from '../fleet/fleet-types.js';
+import { beingDeletedError } from '../store-names.js';
+import type { LeaseParts } from './process-lease.js';
+
+/** Copies stores out of PostgreSQL, and into it. A copy is one transaction, which includes the row of the catalog. */
+export function postgresCopies(
+  parts: LeaseParts,
+  catalog: Pick<Catalog, 'has' | 'purge'>,
+  codec: ByteCodec,
+): StoreCopies {
+  const { client, tables, fleet } = parts;
+  // One at a time: they keep their connection for long, and commits and the lease need the others.
+  const queue = new SerialQueue();
+  const connected = <A>(work: (query: Query) => Promise<A>) => queue.run(() => withPooledConnection(client, work));
+  const placeOf = (log: string) => ({ ...tables, name: log, channel: channelOf(tables, log), sender: '' });
+  const findLog = `select log from ${tables.stores} s
+    where fleet = $1 and name = $2 and not is_deleted and exists (select from ${tables.blocks} where log = s.log)`;
+  const createDue = `insert into ${tables.stores} (fleet, name, log, wake_at) values ($1, $2, $3, 0)
+    on conflict do nothing returning 1`;
+  return {
+    codec,
+    export: (name, dir) =>
+      connected(async (query) => {
+        await query(BEGIN_READING);
+        const [row] = await query(findLog, [fleet, name]);
+        const report = row && (await backUpLog(new TransactionStore(query, placeOf(row[0]!)), dir));
+        await query('rollback');
+        return report;
+      }),
+    async import(name, dir, moment) {
+      if (await catalog.has(name)) throw existsError(name);
+      if (!(await catalog.purge(name))) throw beingDeletedError(name);
+      const log = `${fleet}/${platform.lineage()}`;
+      return connected(async (query) => {
+        const staleProjections = await restoreLog(query, placeOf(log), dir, moment);
+        if ((await query(createDue, [fleet, name, log])).length === 0) throw existsError(name);
+        await query('commit');
+        return { staleProjections };
+      });
+    },
+  };
+}

@@ -1,0 +1,139 @@
+import { openStore } from '../store/open-store.js';
+import { STORE_PARTS, type WritableStoreParts } from '../store/writable-store.js';
+import type { SharedStore } from '../store/types/shared-store.js';
+import { MemoirError } from '../platform/errors.js';
+import { platform } from '../platform/platform.js';
+import type { Claim } from './catalog.js';
+import type { HostedStore } from './hosting.js';
+import { estimateMemory } from './memory-estimate.js';
+import type { StoresSettings } from './stores-settings.js';
+
+/** A store wakes up this long before its work is due, in ms. It is at least the time between two polls. */
+export const WAKE_AHEAD_MS = 1000;
+/** A store that has closed with work which it could not do wakes up after this time, in ms. */
+export const WAKE_AGAIN_MS = 60_000;
+/** Work that has been due for this long without any commit is stuck, in ms. */
+const STUCK_MS = 3000;
+
+type Internals = Pick<WritableStoreParts, 'parts' | 'effects'>;
+
+/** An open store, with what decides when it closes and wakes up. */
+export class ResidentStore {
+  readonly store: HostedStore;
+  claim: Claim;
+  readonly #internals: Internals;
+  #measured = { head: -1, floor: -1, bytes: 0 };
+  /** When due work was first seen at this offset. */
+  #overdue: { readonly head: number; readonly since: number } | undefined;
+
+  private constructor(store: HostedStore, claim: Claim) {
+    this.store = store;
+    this.claim = claim;
+    this.#internals = (store as unknown as { [STORE_PARTS](): Internals })[STORE_PARTS]();
+  }
+
+  static async open(name: string, claim: Claim, settings: StoresSettings): Promise<ResidentStore> {
+    const log = { ...claim.log, runsEffects: 'manual' };
+    let resident: ResidentStore | undefined = undefined;
+    const onError = (error: unknown): void => {
+      if (error instanceof MemoirError && error.reason === 'LogRewound') resident?.claim.invalidate?.();
+      settings.report(error, name);
+    };
+    resident = new ResidentStore(await openStore({ ...settings.ofStore, log, onError }), claim);
+    const { parts, effects } = resident.#internals;
+    // Handlers begin in a later turn of the event loop.
+    if (parts.settings.outbox !== undefined) parts.settings.outbox.store = name;
+    effects?.setActive(claim.isOwner);
+    return resident;
+  }
+
+  /** Goes on under a new claim. A new owner first reads what the old one has written. */
+  async setClaim(claim: Claim): Promise<void> {
+    this.claim = claim;
+    if (claim.isOwner) await this.sync();
+    this.#internals.effects?.setActive(claim.isOwner);
+  }
+
+  /** Catches up with other processes. */
+  async sync(): Promise<void> {
+    await (this.store as Partial<Pick<SharedStore<never>, 'sync'>>).sync?.();
+  }
+
+  /** True if its log has failed, or a caller has closed it. Only opening it again helps. */
+  get hasFailed(): boolean {
+    const { streams, committer } = this.#internals.parts;
+    return !streams.isOpen || ('hasFailed' in committer && committer.hasFailed === true);
+  }
+
+  get memoryBytes(): number {
+    const { parts } = this.#internals;
+    const { head, floor } = parts.log;
+    if (head !== this.#measured.head || floor !== this.#measured.floor)
+      this.#measured = { head, floor, bytes: estimateMemory(parts) };
+    return this.#measured.bytes;
+  }
+
+  /** Whether closing would interrupt work, or the store would wake up again at once. */
+  get isBusy(): boolean {
+    const { parts, effects } = this.#internals;
+    return parts.committer.pending.length > 0 || effects?.isDelivering === true || this.#isDueWithin(WAKE_AHEAD_MS);
+  }
+
+  /** Whether it has work within this time, or deliveries that wait for another attempt. */
+  expectsWork(ms: number): boolean {
+    return this.#isDueWithin(ms) || (this.claim.isOwner && this.#internals.effects?.hasWork === true);
+  }
+
+  /** Begins no more deliveries, and waits for those that are running. Undefined if there are none. */
+  finishEffects(): Promise<void> | undefined {
+    const { effects } = this.#internals;
+    const finished = effects?.close();
+    return effects?.isDelivering === true ? finished : undefined;
+  }
+
+  /**
+   * Closes the store and releases its claim.
+   *
+   * @param isEvicted whether it makes room for others, so that failing deliveries must not bring it back at once
+   */
+  async close(isEvicted: boolean): Promise<void> {
+    const { parts, effects } = this.#internals;
+    const { hasFailed } = this;
+    const now = parts.settings.clock();
+    const isStuck = !hasFailed && this.#isStuck();
+    // After a failure, the state may differ from the log, so only opening it tells what is due.
+    let wakeAt = 0;
+    try {
+      await this.store.close();
+      if (hasFailed || parts.committer.pending.length > 0) return;
+      const later = now + WAKE_AGAIN_MS;
+      const deliverAt = isEvicted && this.claim.isOwner ? later : 0;
+      const dueTimes = this.#dueTimes().map((at) => (isStuck && at <= now ? later : at));
+      wakeAt = Math.min(...dueTimes, effects?.hasWork === true ? deliverAt : Infinity);
+    } finally {
+      await this.claim.release(wakeAt);
+    }
+  }
+
+  #dueAt(): number {
+    return Math.min(...this.#dueTimes());
+  }
+
+  /** When the next timer fires, and when the next row expires by itself. */
+  #dueTimes(): readonly number[] {
+    const { settings, timerQueue, expirer } = this.#internals.parts;
+    const timerAt = settings.timers === 'automatic' ? timerQueue.next() : Infinity;
+    return [timerAt, settings.expiry === 'timer' ? expirer.next() : Infinity];
+  }
+
+  #isDueWithin(ms: number): boolean {
+    return this.claim.isOwner && !this.#isStuck() && this.#dueAt() <= this.#internals.parts.settings.clock() + ms;
+  }
+
+  #isStuck(): boolean {
+    const { settings, log } = this.#internals.parts;
+    if (this.#dueAt() > settings.clock()) return false;
+    if (this.#overdue?.head !== log.head) this.#overdue = { head: log.head, since: platform.elapsed() };
+    return platform.elapsed() - this.#overdue.since > STUCK_MS;
+  }
+}

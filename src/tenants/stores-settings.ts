@@ -1,0 +1,62 @@
+import type { Events } from '../codecs/definitions/event-types.js';
+import type { Tables } from '../codecs/definitions/table-types.js';
+import { copyGraph } from '../codecs/values/copy-graph.js';
+import { resolveStoreOptions } from '../store/full-settings.js';
+import type { LogOptions, StoreOptions } from '../store/types/options.js';
+import { invalidDefinition as invalid, show } from '../platform/errors.js';
+import { platform } from '../platform/platform.js';
+import { ignoreRejection } from '../platform/async/promises.js';
+import { checkKeep, limitOrDefault } from '../core/store-settings.js';
+import type { StoreLogs } from './catalog.js';
+import type { StoresOptions } from './stores-types.js';
+
+/** The checked options of `openStores`. */
+export interface StoresSettings {
+  readonly logs: StoreLogs;
+  /** For `openStore`, and the part of them that `createStore` takes. */
+  readonly ofStore: Omit<LogOptions<Tables, Events>, 'log'>;
+  readonly inMemory: StoreOptions<Tables, Events>;
+  readonly idleMs: number;
+  readonly memoryBytesMax: number;
+  readonly openMax: number;
+  readonly wake: boolean;
+  readonly clock: () => number;
+  /** Never throws. */
+  readonly report: (error: unknown, store?: string) => void;
+}
+
+const OF_ONE_LOG = ['log', 'snapshot', 'lineage', 'readOnly', 'waitForLock', 'sync'];
+
+/** @throws `DefinitionInvalid` */
+export function storesSettings(options: StoresOptions<Tables, Events>): StoresSettings {
+  if (typeof options !== 'object' || (options as unknown) === null)
+    throw invalid('options', `must be an object such as { tables, logs }, got ${show(options)}`);
+  const { logs, idleMs, memoryBytesMax, openMax, wake = true, onError = logError, ...rest } = options;
+  if (typeof (logs as Partial<StoreLogs> | undefined)?.isShared !== 'boolean')
+    throw invalid('logs', `must be the result of \`fileLogs\` or \`postgresLogs\`, got ${show(logs)}`);
+  const single = OF_ONE_LOG.find((name) => name in rest);
+  if (single !== undefined) throw invalid(single, 'is an option of openStore, but not of openStores: leave it out');
+  if (typeof wake !== 'boolean') throw invalid('wake', `must be true or false, got ${show(wake)}`);
+  if (typeof onError !== 'function') throw invalid('onError', `must be a function, got ${show(onError)}`);
+  const { retain, pendingBytesMax, ...given } = rest;
+  if (retain !== undefined) checkKeep(retain, 'retain');
+  limitOrDefault('pendingBytesMax', pendingBytesMax, 0);
+  // Stores open later, when the caller may have changed its objects, so they get copies.
+  const { options: inMemory, clock } = resolveStoreOptions(given);
+  return {
+    logs,
+    ofStore: { ...rest, ...inMemory, ...(retain && { retain: copyGraph(retain) }) },
+    inMemory,
+    idleMs: limitOrDefault('idleMs', idleMs, 60_000),
+    memoryBytesMax: limitOrDefault('memoryBytesMax', memoryBytesMax, 2 ** 29),
+    openMax: limitOrDefault('openMax', openMax, 10_000),
+    wake,
+    clock,
+    // An error of `onError` itself can be reported nowhere.
+    report: (error, store) => ignoreRejection(new Promise((resolve) => resolve(onError(error, store)))),
+  };
+}
+
+function logError(cause: unknown, store: string | undefined): void {
+  platform.onError(store === undefined ? cause : new Error(`in the store ${show(store)}`, { cause }));
+}

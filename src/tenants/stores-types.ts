@@ -1,0 +1,114 @@
+import type { Events } from '../codecs/definitions/event-types.js';
+import type { Tables } from '../codecs/definitions/table-types.js';
+import type { LogOptions } from '../store/types/options.js';
+import type { RestoreBackupOptions } from '../log/file/backup/folder-backups.js';
+import type { LogReport } from '../log/file/repair/verify.js';
+import type { StoreLogs } from './catalog.js';
+import type { ForEachOptions, ForEachResult, ImportedStore } from './fleet/fleet-types.js';
+
+/** The options of `openStore` that describe one log, and so do not apply to many. */
+type OfOneLog = 'log' | 'snapshot' | 'lineage' | 'readOnly' | 'waitForLock';
+
+/** Options of `openStores`. Those of `openStore`, such as `tables` and `limits`, apply to each store. */
+export interface StoresOptions<S extends Tables, E extends Events, IsShared extends boolean = boolean> extends Omit<
+  LogOptions<S, E>,
+  OfOneLog | 'onError'
+> {
+  /** Where the stores are: `fileLogs({ dir })`, or `postgresLogs({ pool })` from `memoir/stores/postgres`. */
+  readonly logs: StoreLogs<IsShared>;
+  /** A store closes when nobody has used it for this long, in ms. Default: 60,000. */
+  readonly idleMs?: number;
+  /** Above this estimated memory of all open stores, the least recently used ones close. Default: 512 MiB. */
+  readonly memoryBytesMax?: number;
+  /** The same for the number of open stores. Default: 10,000. */
+  readonly openMax?: number;
+  /** With false, this process opens no store for its timers, effects or expiring rows. For scripts. Default: true. */
+  readonly wake?: boolean;
+  /** Gets the errors of background work, with the name of the store if they concern one. Default: `console.error`. */
+  readonly onError?: (error: unknown, store: string | undefined) => void;
+}
+
+/** Options of `use` and `hold`. */
+export interface UseOptions {
+  /** Creates the store if it does not exist. Default: false. */
+  readonly create?: boolean;
+}
+
+/** Keeps a store open until it is released. */
+export interface StoreHold<Store> extends Disposable {
+  readonly name: string;
+  readonly store: Store;
+  /** Asks you to release the hold: the store is being deleted, has failed or has moved, or all stores are closing. */
+  readonly signal: AbortSignal;
+  /** Lets the store close. Do not use it afterwards. Further calls do nothing. */
+  release(): void;
+}
+
+/** What `stats` says about the stores in this process. */
+export interface StoresStats {
+  readonly open: number;
+  /** The estimated memory of the open stores, and its limit. */
+  readonly memoryBytes: number;
+  readonly memoryBytesMax: number;
+  /** How often a store was opened, how often that was for its due work, and how often opening failed. */
+  readonly opened: number;
+  readonly woken: number;
+  readonly failed: number;
+  /** How often a store was closed to make room. */
+  readonly evicted: number;
+  /** The ten largest open stores, largest first. */
+  readonly largest: readonly { readonly name: string; readonly memoryBytes: number }[];
+}
+
+/**
+ * Many stores with the same definitions, by name. A name is any text of 1 to 80 bytes in UTF-8 without control
+ * characters, and is compared exactly. Other names are refused with `OptionInvalid`.
+ */
+export interface Stores<Store> extends AsyncDisposable {
+  /**
+   * Opens a store if it is closed, and keeps it open until `work` has ended.
+   *
+   * @returns what `work` returns
+   * @throws (rejects) `OptionInvalid` with the reason `StoreNotFound`; the errors of `openStore`; `StoreClosed`
+   */
+  use<A>(name: string, work: (store: Store) => A, options?: UseOptions): Promise<Awaited<A>>;
+  /** As `use`, for work that is not one function, such as a subscription. */
+  hold(name: string, options?: UseOptions): Promise<StoreHold<Store>>;
+  /** Creates an empty store, without opening it. Returns false if it exists. */
+  create(name: string): Promise<boolean>;
+  has(name: string): Promise<boolean>;
+  /** The names of all stores, or of those above `after`, in the order of their code points. Opens none. */
+  list(options?: { readonly after?: string | undefined }): AsyncIterable<string>;
+  /**
+   * Deletes a store with its whole history. New callers are refused at once, and the data are removed when the present
+   * callers in all processes have finished. Returns false if there is no such store.
+   *
+   * @throws (rejects) `LogLocked` if it is still in use after 30 seconds; it is then removed as soon as that ends
+   */
+  delete(name: string): Promise<boolean>;
+  /**
+   * Copies a store with its whole history to a new folder, as a backup. The store may be in use.
+   *
+   * @throws (rejects) `OptionInvalid` with the reason `StoreNotFound`; `LogNotEmpty`, `Damaged`, `LogRefused`
+   */
+  export(name: string, dir: string): Promise<LogReport>;
+  /**
+   * Creates a store from a backup or a data folder, or from its history up to a moment. It appears whole or not at
+   * all. As in every copy, its effects wait for `store.effects.resume`.
+   *
+   * @throws (rejects) `LogNotEmpty` if the store exists; `FormatUnknown`; the errors of `restore` of a `fileLog`
+   */
+  import(name: string, dir: string, options?: RestoreBackupOptions): Promise<ImportedStore>;
+  /**
+   * Calls `work` for each store, without closing others to make room. A store that fails does not stop the rest.
+   *
+   * @throws (rejects) the reason of the `signal`; `StoreClosed`, `OptionInvalid`; `LogRefused` if the catalog fails
+   */
+  forEach(work: (store: Store, name: string) => unknown, options?: ForEachOptions): Promise<ForEachResult>;
+  stats(): StoresStats;
+  /**
+   * Lets running effects finish, then refuses new callers and waits for the present ones. Closes all stores, and lets
+   * other processes take them.
+   */
+  close(): Promise<void>;
+}

@@ -1,0 +1,236 @@
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
+import { deserialize, serialize } from 'node:v8';
+
+import { MemoirError, messageOf, type MergePreview } from '../../entries/index.js';
+import { equalPlain } from '../../entries/internal.js';
+import type { AnyTables, ControlAnswer, ControlRequest, KeyedRow, Reply } from './messages.js';
+import { systemEndpoint } from './system-endpoint.js';
+
+/** A store with a durable log, from `openStore`. */
+export interface ControlledStore {
+  readonly lineage?: string;
+  readonly head: number;
+  transact(body: never, options?: never): Promise<unknown>;
+  undo(offset: number, options?: never): Promise<unknown>;
+}
+
+/** A store that was opened with `sync: true`. */
+interface ControlledSyncStore {
+  readonly lineage?: string;
+  readonly head: number;
+  transact(body: never, options?: never): unknown;
+  undo(offset: number, options?: never): unknown;
+  /** Only stores with a durable log have it. */
+  saveSnapshot(): Promise<number>;
+}
+
+/** The result of `openControlSocket`. The open socket does not keep the process alive. */
+export interface ControlSocket extends AsyncDisposable {
+  /** Stops taking requests. Call it before you close the store. */
+  close(): Promise<void>;
+}
+
+type Transact = (body: (tx: unknown) => void, options: object) => unknown;
+
+const DEFER_CONSTRAINTS = Symbol.for('memoir.deferConstraints');
+
+interface TableWriter {
+  [DEFER_CONSTRAINTS](): void;
+  get(key: unknown): unknown;
+  insert(row: unknown): unknown;
+  put(row: unknown): unknown;
+}
+
+/** The largest request. One has all rows of a transaction. */
+const REQUEST_BYTES_MAX = 2 ** 28;
+
+/**
+ * Lets `memoir import` and `memoir undo` write through this program while it has the data folder open. They reach it by
+ * the socket `control.sock` in that folder, or on Windows by a named pipe. Only the same user can send requests.
+ *
+ * @param store a store with a log in files
+ * @param options `dir`: its data folder
+ * @returns the socket, to be closed before the store
+ * @throws (rejects) `OptionInvalid`; errors of the file system
+ *
+ * @example
+ * ```ts
+ * import { mkdtempSync } from 'node:fs';
+ * import { tmpdir } from 'node:os';
+ * import { join } from 'node:path';
+ * import * as t from 'io-ts';
+ * import { openStore, table } from 'memoir';
+ * import { askProgram, openControlSocket } from 'memoir/control';
+ * import { fileLog } from 'memoir/log/file';
+ *
+ * const dir = mkdtempSync(join(tmpdir(), 'tasks-'));
+ * const tables = { tasks: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
+ * await using store = await openStore({ tables, log: fileLog({ dir }) });
+ * await using control = await openControlSocket(store, { dir });
+ *
+ * await store.transact((tx) => tx.tasks.insert({ id: 't1' }));
+ * console.log(await askProgram(dir, { kind: 'undo', offset: 1, meta: {} })); // { offset: 2, changes: 1 }
+ * ```
+ */
+export async function openControlSocket(
+  store: ControlledStore | ControlledSyncStore,
+  options: { readonly dir: string },
+): Promise<ControlSocket> {
+  const { dir } = options;
+  if (typeof dir !== 'string' || dir === '')
+    throw new MemoirError('OptionInvalid', 'openControlSocket needs { dir }, the data folder of the store');
+  if (typeof (store as Partial<ControlledStore> | undefined)?.undo !== 'function')
+    throw new MemoirError('OptionInvalid', 'openControlSocket needs a store that can be written, from openStore');
+  const server = createServer((request, response) => void answerRequest(store, request, response));
+  const unasked = connectionsWithoutRequest(server);
+  const withdraw = await systemEndpoint()
+    .open(server, dir)
+    .catch((error: unknown) => {
+      server.close();
+      throw error;
+    });
+  server.unref();
+  const end = async (): Promise<void> => {
+    await withdraw();
+    // Ends when the requests that run have been answered.
+    await new Promise<void>((done) => {
+      server.close(() => done());
+      for (const socket of unasked) socket.destroy();
+    });
+  };
+  let ended: Promise<void> | undefined;
+  const close = async (): Promise<void> => (ended ??= end());
+  return { close, [Symbol.asyncDispose]: close };
+}
+
+/** The connections that have not sent a whole request. `close` must not wait for them: their process may be stopped. */
+function connectionsWithoutRequest(server: Server): ReadonlySet<Socket> {
+  const found = new Set<Socket>();
+  server.on('connection', (socket: Socket) => {
+    found.add(socket);
+    socket.once('close', () => found.delete(socket));
+  });
+  server.on('request', (request: IncomingMessage) => request.once('end', () => found.delete(request.socket)));
+  return found;
+}
+
+async function answerRequest(
+  store: ControlledStore | ControlledSyncStore,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
+  let reply: Reply;
+  try {
+    reply = { answer: await performRequest(store, deserialize(await readAll(request)) as ControlRequest) };
+  } catch (error) {
+    reply = refusal(error);
+  }
+  response.setHeader('connection', 'close').end(serialize(reply));
+}
+
+function refusal(error: unknown): Reply {
+  if (!(error instanceof MemoirError)) return { code: 'OptionInvalid', message: messageOf(error) };
+  const { code, message, reason } = error;
+  return { code, message, ...(reason !== undefined && { reason }) };
+}
+
+async function readAll(request: IncomingMessage): Promise<Buffer> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of request as AsyncIterable<Buffer>) {
+    bytes += chunk.length;
+    // The rest is read, too, because the other side takes no answer before it has sent all.
+    if (bytes <= REQUEST_BYTES_MAX) chunks.push(chunk);
+  }
+  if (bytes > REQUEST_BYTES_MAX)
+    throw new MemoirError('BatchTooLarge', `the request has more than ${REQUEST_BYTES_MAX} bytes: send fewer rows`);
+  return Buffer.concat(chunks);
+}
+
+/**
+ * Performs a request on a store of this process, as its control socket would.
+ *
+ * @param store a store with a durable log
+ * @param request what to do; see {@link ControlRequest}
+ * @returns the answer that `askProgram` would get
+ * @throws (rejects) the errors of the store
+ *
+ * @example
+ * ```ts
+ * import { mkdtempSync } from 'node:fs';
+ * import { tmpdir } from 'node:os';
+ * import { join } from 'node:path';
+ * import * as t from 'io-ts';
+ * import { openStore, table } from 'memoir';
+ * import { performRequest } from 'memoir/control';
+ * import { fileLog } from 'memoir/log/file';
+ *
+ * const tables = { notes: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
+ * await using store = await openStore({ tables, log: fileLog({ dir: mkdtempSync(join(tmpdir(), 'notes-')) }) });
+ * console.log((await performRequest(store, { kind: 'ping' })).offset); // 0
+ * ```
+ */
+export async function performRequest(
+  store: ControlledStore | ControlledSyncStore,
+  request: ControlRequest,
+): Promise<ControlAnswer> {
+  switch (request.kind) {
+    case 'ping':
+      return { offset: store.head, changes: 0, ...(store.lineage !== undefined && { lineage: store.lineage }) };
+    case 'undo':
+      return answerOf(await store.undo(request.offset, { meta: request.meta } as never));
+    case 'undoWith':
+      return undoWith(store, request);
+    case 'write': {
+      const body = (tx: unknown): void => {
+        const table = (tx as Readonly<Record<string, Partial<TableWriter> | undefined>>)[request.table];
+        if (typeof table?.insert !== 'function')
+          throw new MemoirError('OptionInvalid', `the program has no table ${request.table} to write to`);
+        // The rows may refer to each other in a cycle.
+        table[DEFER_CONSTRAINTS]?.();
+        for (const row of request.rows) writeRow(table as TableWriter, row, request);
+      };
+      return answerOf(await (store.transact as unknown as Transact).call(store, body, { meta: request.meta }));
+    }
+    default:
+      throw new MemoirError(
+        'OptionInvalid',
+        'the program does not know this request: it has another version of memoir',
+      );
+  }
+}
+
+async function undoWith(
+  store: ControlledStore | ControlledSyncStore,
+  { target, merge, resolve: side, keepEvents, dryRun, meta }: Extract<ControlRequest, { kind: 'undoWith' }>,
+): Promise<ControlAnswer> {
+  const compensate = keepEvents === true ? () => undefined : undefined;
+  const options = { merge, resolve: side && (() => side), compensate, dryRun, meta };
+  const result = await store.undo(target as never, options as never);
+  if (dryRun !== true) return answerOf(result);
+  const { changes, conflicts, resolved, violations } = result as MergePreview<AnyTables>;
+  const preview = { changes, conflicts, resolved, violations: violations.map(messageOf) };
+  return { offset: store.head, changes: 0, preview };
+}
+
+function answerOf(batch: unknown): ControlAnswer {
+  const { offset, changes } = batch as { readonly offset: number; readonly changes: readonly unknown[] };
+  return { offset, changes: changes.length };
+}
+
+function writeRow(
+  writer: TableWriter,
+  { key, row }: KeyedRow,
+  { table, onConflict }: Extract<ControlRequest, { kind: 'write' }>,
+): void {
+  const existing = key === undefined ? undefined : writer.get(key);
+  if (existing === undefined) writer.insert(row);
+  else if (equalPlain(existing, row) || onConflict === 'skip') return;
+  else if (onConflict === 'replace') writer.put(row);
+  else
+    throw new MemoirError('UniqueViolation', `${table} has another row with the key ${String(key)}`, {
+      table,
+      key: Array.isArray(key) ? key : [key],
+    });
+}

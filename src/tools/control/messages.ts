@@ -1,0 +1,61 @@
+import {
+  type ErrorCode,
+  type ErrorFields,
+  type MergePreview,
+  type Meta,
+  type Table,
+  type UndoRange,
+} from '../../entries/index.js';
+
+export type AnyTables = Readonly<Record<string, Table<Readonly<Record<string, unknown>>>>>;
+
+/** A row to write, with its primary key as `get` takes it. `key` is omitted if the row lacks a field of the key. */
+export interface KeyedRow {
+  readonly key?: unknown;
+  readonly row: unknown;
+}
+
+/** What a running program can be asked to do. Each request is one transaction. */
+export type ControlRequest =
+  /** Only returns the newest offset and the lineage. */
+  | { readonly kind: 'ping' }
+  | {
+      readonly kind: 'write';
+      readonly table: string;
+      readonly rows: readonly KeyedRow[];
+      /** What to do if a different row with the same key exists. An equal row is never written again. */
+      readonly onConflict: 'refuse' | 'replace' | 'skip';
+      readonly meta: Meta;
+    }
+  | { readonly kind: 'undo'; readonly offset: number; readonly meta: Meta }
+  /** An undo with options. It has a kind of its own, so that a program which does not know them refuses it. */
+  | {
+      readonly kind: 'undoWith';
+      readonly target: number | UndoRange;
+      readonly merge?: boolean;
+      /** The side that wins all conflicts. */
+      readonly resolve?: 'ours' | 'theirs' | undefined;
+      /** Undoes batches with events too, and emits nothing to compensate for them. */
+      readonly keepEvents?: boolean;
+      readonly dryRun?: boolean;
+      readonly meta: Meta;
+    };
+
+/** The answer to a `ControlRequest`. */
+export interface ControlAnswer {
+  /** The offset of the batch that was written, or of the newest batch if nothing has changed. */
+  readonly offset: number;
+  /** The number of changes in the batch; 0 if nothing has changed. */
+  readonly changes: number;
+  /** The id of the program's log. Only in the answer to `ping`, and not from programs before memoir 0.4. */
+  readonly lineage?: string;
+  /** Only in the answer to a dry run: its `MergePreview`, with the messages of the violations. */
+  readonly preview?: Pick<MergePreview<AnyTables>, 'changes' | 'conflicts' | 'resolved'> & {
+    readonly violations: readonly string[];
+  };
+}
+
+/** An answer, or an error of memoir without its stack. */
+export type Reply =
+  | { readonly answer: ControlAnswer }
+  | { readonly code: ErrorCode; readonly message: string; readonly reason?: ErrorFields['reason'] };

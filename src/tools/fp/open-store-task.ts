@@ -1,0 +1,72 @@
+import type { taskEither as TE } from 'fp-ts';
+
+import {
+  openStore,
+  type DurableStore,
+  type EventSchemas,
+  type FollowingOptions,
+  type FollowingStore,
+  type MemoirError,
+  type NoEvents,
+  type OpenOptions,
+  type Projection,
+  type SharedStore,
+  type SyncOptions,
+  type SyncStore,
+  type Tables,
+  type TablesOf,
+} from '../../entries/index.js';
+import type { SharedLogPlan } from '../../entries/log-shared.js';
+import { taskOf } from './outcomes.js';
+
+/**
+ * `openStore` as a `TaskEither`. Each run opens a store, of the kind that `openStore` gives for the options.
+ *
+ * @param options as for `openStore`
+ * @returns `left` with a `MemoirError`, such as `LogLocked`; `right` with the store
+ *
+ * @example
+ * ```ts
+ * import { either as E } from 'fp-ts';
+ * import * as t from 'io-ts';
+ * import { table } from 'memoir';
+ * import { openStoreTask } from 'memoir/fp';
+ * import { fileLog } from 'memoir/log/file';
+ *
+ * const tables = { tasks: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
+ * const opened = await openStoreTask({ tables, log: fileLog({ dir: 'data' }) })();
+ * if (E.isLeft(opened)) console.error(opened.left.code);
+ * ```
+ */
+export function openStoreTask<
+  const S extends Tables,
+  E extends EventSchemas = NoEvents,
+  const P extends readonly Projection[] = readonly [],
+>(
+  options: OpenOptions<S, E> & { readonly log: SharedLogPlan; readonly projections?: P },
+): TE.TaskEither<MemoirError, SharedStore<S & TablesOf<P>, E>>;
+/** Opens a store whose transactions are synchronous. */
+export function openStoreTask<
+  const S extends Tables,
+  E extends EventSchemas = NoEvents,
+  const P extends readonly Projection[] = readonly [],
+>(options: SyncOptions<S, E> & { readonly projections?: P }): TE.TaskEither<MemoirError, SyncStore<S & TablesOf<P>, E>>;
+/** Opens a store with a durable log. */
+export function openStoreTask<
+  const S extends Tables,
+  E extends EventSchemas = NoEvents,
+  const P extends readonly Projection[] = readonly [],
+>(
+  options: OpenOptions<S, E> & { readonly projections?: P },
+): TE.TaskEither<MemoirError, DurableStore<S & TablesOf<P>, E>>;
+/** Opens a read-only store that follows a log. */
+export function openStoreTask<
+  const S extends Tables,
+  E extends EventSchemas = NoEvents,
+  const P extends readonly Projection[] = readonly [],
+>(
+  options: FollowingOptions<S, E> & { readonly projections?: P },
+): TE.TaskEither<MemoirError, FollowingStore<S & TablesOf<P>, E>>;
+export function openStoreTask(options: object): TE.TaskEither<MemoirError, unknown> {
+  return taskOf<never, unknown>(() => openStore(options as OpenOptions<Tables>));
+}

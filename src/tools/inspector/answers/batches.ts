@@ -1,0 +1,70 @@
+import { recordedCommand } from '../../../entries/index.js';
+import { withoutRecording } from '../../../entries/internal.js';
+import type { BatchLine } from '../answers.js';
+import { offsetAsked, type Answer } from '../inspected.js';
+import { CELL, cutText, DETAIL, shown, shownChange, shownFields } from '../shown.js';
+import type { AnyBatch } from '../source.js';
+import { WorkLimit } from '../work-limit.js';
+
+/** Batches in an answer. */
+const BATCHES_MAX = 200;
+/** Batches that are read at once. */
+const CHUNK = 64;
+/** Changes and types of events in the line of a batch. */
+const FIRST = 3;
+/** Changes and events of a single batch in an answer. */
+const CHANGES_MAX = 100;
+
+/** The newest batches before an offset that concern a table, an actor or an event type. */
+export const batchesAnswer: Answer<'batches'> = async ({ source }, parameters) => {
+  const limit = parameters.count('limit', 100, BATCHES_MAX);
+  const [table, actor, event] = ['table', 'actor', 'event'].map((name) => parameters.text(name));
+  const isWanted = ({ meta, changes, events }: AnyBatch): boolean =>
+    (actor === undefined || meta.actor === actor) &&
+    (table === undefined || changes.some((change) => change.table === table)) &&
+    (event === undefined || events.some(({ type }) => type === event));
+  const work = new WorkLimit();
+  const batches: BatchLine[] = [];
+  const { floor, head } = source;
+  let offset = Math.min(head, parameters.count('before', Infinity) - 1);
+  for (; offset >= floor && batches.length < limit; offset--) {
+    if (offset % CHUNK === 0 && !(await work.goOn())) break;
+    // The program may drop old batches in the meantime.
+    if (offset < source.floor) break;
+    const batch = source.batch(offset);
+    if (isWanted(batch)) batches.push(batchLine(batch));
+  }
+  return { batches, ...(offset >= source.floor && { next: offset + 1 }) };
+};
+
+/** A batch with a part of its changes, and its first events. */
+export const batchAnswer: Answer<'batch'> = (inspected, parameters) => {
+  const batch = inspected.source.batch(offsetAsked(inspected, parameters));
+  const from = parameters.count('from', 0);
+  const { changes, events } = batch;
+  const command = recordedCommand(batch);
+  return {
+    ...batchLine(batch),
+    ...(command !== undefined && { command: shown(command, DETAIL) }),
+    from,
+    shown: changes.slice(from, from + CHANGES_MAX).map(shownChange),
+    eventData: events.slice(0, CHANGES_MAX).map(({ type, stream, data }) => ({
+      type,
+      ...(stream !== undefined && { stream: cutText(stream, CELL.text) }),
+      data: shown(data, DETAIL),
+    })),
+    eventCount: events.length,
+  };
+};
+
+export function batchLine({ offset, at, id, hasGeneratedId, meta, changes, events }: AnyBatch): BatchLine {
+  return {
+    offset,
+    at,
+    ...(id !== undefined && hasGeneratedId !== true && { id: cutText(id, CELL.text) }),
+    meta: shownFields(withoutRecording(meta), CELL),
+    changes: changes.length,
+    first: changes.slice(0, FIRST).map(shownChange),
+    events: events.slice(0, FIRST).map(({ type }) => type),
+  };
+}

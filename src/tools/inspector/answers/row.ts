@@ -1,0 +1,104 @@
+import { withoutRecording } from '../../../entries/internal.js';
+import { Buffer } from 'node:buffer';
+
+import { equalPlain } from '../../../entries/internal.js';
+import type { RowEvent, TextAnswer } from '../answers.js';
+import { offsetAsked, tableName, type Answer } from '../inspected.js';
+import { RequestProblem } from '../request-parameters.js';
+import { CELL, changedFields, cutText, DETAIL, entriesOf, keyFromText, shownFields, shownKey } from '../shown.js';
+import { readAt, tableIn, type AnyRowChange, type Source } from '../source.js';
+import { keyArgument } from './rows.js';
+
+/** Changes of a row in an answer. */
+const CHANGES_MAX = 100;
+/** Those of them that may be later than the moment. */
+const LATER_MAX = 20;
+/** Batches that are searched for recent changes, and changes in them. */
+const BATCHES_MAX = 1000;
+const SEARCHED_MAX = 10_000;
+/** Characters of a long value in an answer. */
+const TEXT_MAX = 100_000;
+
+/** A row at a moment, and who changed it when. */
+export const rowAnswer: Answer<'row'> = async (inspected, parameters) => {
+  const { source } = inspected;
+  const name = tableName(inspected, parameters);
+  const parts = keyFromText(parameters.required('key'));
+  return readAt(source, offsetAsked(inspected, parameters), async (moment) => {
+    const { offset } = moment;
+    const table = tableIn(moment, name);
+    const key = keyArgument(table, parts);
+    const row = table.get(key);
+    const near = changesNear(source, name, key, offset);
+    const isHot = near.length === CHANGES_MAX;
+    const all = isHot ? near : (await source.historyAsync(name, key)).toReversed();
+    const later = all.filter((change) => change.offset > offset).length;
+    const start = isHot ? 0 : Math.max(0, Math.min(later - LATER_MAX, all.length - CHANGES_MAX));
+    const history = all.slice(start, start + CHANGES_MAX);
+    return {
+      offset,
+      keyParts: shownKey(parts),
+      ...(row !== undefined && { fields: shownFields(row, DETAIL) }),
+      history: history.map(eventOf),
+      isCut: isHot || history.length < all.length,
+    };
+  });
+};
+
+/**
+ * The changes of a row in the batches around a moment, newest first. For a row that changes all the time, these are
+ * enough, and its whole history would take long to read.
+ */
+function changesNear(source: Source, table: string, key: unknown, offset: number): readonly AnyRowChange[] {
+  const search = (from: number, to: number, limit: number): readonly AnyRowChange[] => {
+    const found: AnyRowChange[] = [];
+    const step = from < to ? 1 : -1;
+    for (let at = from, searched = 0; at !== to && found.length < limit && searched < SEARCHED_MAX; at += step) {
+      const batch = source.batch(at);
+      searched += batch.changes.length;
+      const change = batch.changes.find((one) => one.table === table && equalPlain(one.key, key));
+      if (change !== undefined) found.push({ ...batch, ...change });
+    }
+    return found;
+  };
+  const before = search(offset, Math.max(source.floor - 1, offset - BATCHES_MAX), CHANGES_MAX);
+  const after = search(offset + 1, Math.min(source.head, offset + BATCHES_MAX) + 1, CHANGES_MAX - before.length);
+  return [...after.toReversed(), ...before];
+}
+
+function eventOf({ offset, at, meta, kind, before, after }: AnyRowChange): RowEvent {
+  return { offset, at, meta: shownFields(withoutRecording(meta), CELL), kind, fields: changedFields(before, after) };
+}
+
+/**
+ * A long value as text, from a character on. `path` leads to it: the position of a field in the row, then positions in
+ * lists and objects, with points between them.
+ */
+export const valueAnswer: Answer<'value'> = async (inspected, parameters): Promise<TextAnswer> => {
+  const name = tableName(inspected, parameters);
+  const parts = keyFromText(parameters.required('key'));
+  const path = parameters.required('path').split('.').map(Number);
+  const from = parameters.count('from', 0);
+  return readAt(inspected.source, offsetAsked(inspected, parameters), (moment) => {
+    const table = tableIn(moment, name);
+    let value: unknown = table.get(keyArgument(table, parts));
+    for (const position of path) {
+      if (typeof value !== 'object' || value === null) throw new RequestProblem(404, 'there is no such value');
+      value = Array.isArray(value) ? value[position] : entriesOf(value)[position]?.[1];
+    }
+    if (value === undefined) throw new RequestProblem(404, 'there is no such value');
+    const text = textOf(value);
+    return { text: cutText(text.slice(from), TEXT_MAX), length: text.length };
+  });
+};
+
+/** A value as text: much like JSON, but for values that JSON lacks. */
+function textOf(value: unknown): string {
+  if (typeof value === 'string') return value;
+  if (value instanceof Uint8Array) return Buffer.from(value).toString('hex');
+  const plain = (_: string, item: unknown): unknown => {
+    if (typeof item === 'bigint') return `${item}n`;
+    return item instanceof Uint8Array ? Buffer.from(item).toString('hex') : item;
+  };
+  return JSON.stringify(value, plain, 2);
+}

@@ -1,0 +1,63 @@
+import type { IncomingMessage } from 'node:http';
+
+import type { MemoirError } from '../../entries/index.js';
+import type { Answers, Bounds } from './answers.js';
+import { RequestProblem, type RequestParameters } from './request-parameters.js';
+import type { Moment, Source } from './source.js';
+import type { SqlRunner } from './sql-runner.js';
+import type { StoreAccess } from './store-access.js';
+
+/** What one inspector shows. */
+export interface Inspected {
+  readonly source: Source;
+  readonly title: string;
+  readonly canUndo: boolean;
+  /** Who uses the page, as far as the program knows. */
+  readonly actor: ((request: IncomingMessage) => string | undefined) | undefined;
+  readonly queries: ReadonlyMap<string, (moment: Moment) => unknown>;
+  readonly projections: ReadonlyMap<string, InspectedProjection>;
+  readonly sql: SqlRunner | undefined;
+}
+
+/** The same before a request, which may choose the store. */
+export interface Inspection extends Omit<Inspected, 'source' | 'title'> {
+  readonly access: StoreAccess;
+  readonly title: string | undefined;
+}
+
+/** A projection that follows the store. */
+export interface InspectedProjection {
+  readonly head: number;
+  readonly lag: number;
+  readonly failure: MemoirError | undefined;
+  readonly parked: readonly { readonly offset: number; readonly error: unknown }[];
+}
+
+export interface RequestContext {
+  /** Aborted when the browser no longer waits for the answer, or the store is about to close. */
+  readonly signal: AbortSignal;
+  readonly request: IncomingMessage;
+}
+
+/** Answers one kind of request. */
+export type Answer<N extends keyof Answers> = (
+  inspected: Inspected,
+  parameters: RequestParameters,
+  context: RequestContext,
+) => Answers[N] | Promise<Answers[N]>;
+
+export function boundsOf({ lineage, head, floor }: Source): Bounds {
+  return { lineage, head, floor };
+}
+
+/** The name of a table that the request is about. */
+export function tableName({ source }: Inspected, parameters: RequestParameters): string {
+  const name = parameters.required('table');
+  if (!Object.hasOwn(source.stats().tables, name)) throw new RequestProblem(404, `there is no table ${name}`);
+  return name;
+}
+
+/** The offset whose state the request is about; by default, the newest. */
+export function offsetAsked({ source }: Inspected, parameters: RequestParameters): number {
+  return parameters.count('at', source.head);
+}

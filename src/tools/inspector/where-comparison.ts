@@ -1,0 +1,113 @@
+// The comparisons of `parseWhere` as conditions of `memoir/query`. Its values have no type of their own: each is read
+// as every type that it can be, and the value in a row decides which reading counts.
+import { Buffer } from 'node:buffer';
+
+import { MemoirError } from '../../entries/index.js';
+import type { Condition, Path } from '../../query/checked-query.js';
+import { compileCondition } from '../../query/engine/condition.js';
+import { compilePath, typeOf } from '../../query/engine/values.js';
+
+export const OPERATORS = ['=', '!=', '<', '<=', '>', '>=', 'contains'] as const;
+export type Operator = (typeof OPERATORS)[number];
+
+const RANGES = { '<': 'lt', '<=': 'lte', '>': 'gt', '>=': 'gte' } as const;
+
+const BY_UTF16: Readonly<Record<keyof typeof RANGES, (a: string, b: string) => boolean>> = {
+  '<': (a, b) => a < b,
+  '<=': (a, b) => a <= b,
+  '>': (a, b) => a > b,
+  '>=': (a, b) => a >= b,
+};
+
+/** The value in a comparison. */
+export interface Given {
+  readonly text: string;
+  /** True for the word `null` without quotes. */
+  readonly isNull: boolean;
+  /** The field that it is compared with. */
+  readonly field: string;
+  /** The text as a time; NaN if it is none. */
+  readonly time: number;
+}
+
+/** A condition on the field that a name means: the one with that name, or else one within an object or a list. */
+export function onField(name: string, conditionAt: (path: Path) => Condition): Condition {
+  const path = name.split('.');
+  if (path.length === 1) return conditionAt(path);
+  const isMissing: Condition = { kind: 'in', path: [name], values: [undefined] };
+  // The paths of queries do not lead into lists, as `tags.0` and `tags.length` do.
+  const mayEnterList = path.some((part) => /^(\d+|length)$/.test(part));
+  const nested = mayEnterList ? onValue((row) => path.reduce(propertyOf, row), conditionAt([])) : conditionAt(path);
+  return anyOf(allOf({ kind: 'not', of: isMissing }, conditionAt([name])), allOf(isMissing, nested));
+}
+
+/** The condition throws `OptionInvalid` for a value whose type the text cannot be read as. */
+export function comparison(path: Path, operator: Operator, given: Given): Condition {
+  if (operator === '!=') return { kind: 'not', of: comparison(path, '=', given) };
+  if (operator === 'contains')
+    return anyOf(
+      { kind: 'contains', path, value: given.text },
+      { kind: 'some', path, where: comparison([], '=', given) },
+    );
+  const readings = readingsOf(given);
+  const read = compilePath(path);
+  const typed: Condition[] =
+    operator === '='
+      ? [{ kind: 'in', path, values: [given.text, ...readings, ...(given.isNull ? [null] : [])] }]
+      : [
+          textComparison(path, operator, given.text),
+          ...readings.map((value) => ({ kind: RANGES[operator], path, value })),
+        ];
+  const types = new Set(['missing', 'null', 'string', ...readings.map(typeOf)]);
+  const holdsForText = compileCondition(textComparison([], operator, given.text));
+  const testOtherTypes = (row: unknown): boolean => {
+    const value = read(row);
+    if (types.has(typeOf(value))) return false;
+    if (value instanceof Uint8Array) return holdsForText(Buffer.from(value).toString('base64url'));
+    throw incomparable(value, given);
+  };
+  return anyOf(...typed, { kind: 'custom', test: testOtherTypes });
+}
+
+/** The values besides a string that the text can stand for. */
+function readingsOf({ text, time }: Given): readonly (number | bigint | boolean | Date)[] {
+  return [
+    ...(text.trim() === '' || Number.isNaN(Number(text)) ? [] : [Number(text)]),
+    ...(/^-?\d+$/.test(text) ? [BigInt(text)] : []),
+    ...(text === 'true' || text === 'false' ? [text === 'true'] : []),
+    ...(Number.isNaN(time) ? [] : [new Date(time)]),
+  ];
+}
+
+function textComparison(path: Path, operator: '=' | keyof typeof RANGES, text: string): Condition {
+  if (operator === '=') return { kind: 'in', path, values: [text] };
+  if (!/[\ud800-\uffff]/.test(text)) return { kind: RANGES[operator], path, value: text };
+  // This grammar orders text by UTF-16 unit, and queries by code point. The two differ only from U+D800 on.
+  const test = (value: unknown): boolean => typeof value === 'string' && BY_UTF16[operator](value, text);
+  return onValue(compilePath(path), { kind: 'custom', test });
+}
+
+function onValue(read: (row: unknown) => unknown, condition: Condition): Condition {
+  const holds = compileCondition(condition);
+  return { kind: 'custom', test: (row) => holds(read(row)) };
+}
+
+function propertyOf(value: unknown, name: string): unknown {
+  const hasIt = typeof value === 'object' && value !== null && Object.hasOwn(value, name);
+  return hasIt ? (value as Readonly<Record<string, unknown>>)[name] : undefined;
+}
+
+function incomparable(value: unknown, { field, text }: Given): MemoirError {
+  const scalar = value as number | bigint | boolean | Date;
+  const example = typeOf(value) === 'object' ? 'lists or objects' : scalar.valueOf();
+  const message = `${field} has values such as ${String(example)}, which ${text} cannot be compared with`;
+  return new MemoirError('OptionInvalid', message);
+}
+
+function anyOf(...of: readonly Condition[]): Condition {
+  return { kind: 'or', of };
+}
+
+function allOf(...of: readonly Condition[]): Condition {
+  return { kind: 'and', of };
+}

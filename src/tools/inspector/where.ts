@@ -1,0 +1,149 @@
+import { MemoirError } from '../../entries/index.js';
+import type { Condition } from '../../query/checked-query.js';
+import { compileCondition } from '../../query/engine/condition.js';
+import { comparison, onField, OPERATORS } from './where-comparison.js';
+
+type Row = Readonly<Record<string, unknown>>;
+
+/** Whether a row fulfils a condition. @throws `OptionInvalid` if a value cannot be compared with the one in the text */
+export type RowTest = (row: Row) => boolean;
+
+/** Options of `parseWhere`. */
+export interface WhereOptions {
+  /** The fields that the condition may name. By default, any name is accepted, and a row may lack the field. */
+  readonly fields?: readonly string[];
+  /** Parses a time to milliseconds since 1970, and returns NaN if the text is not a time. Default: `Date.parse`. */
+  readonly timeOf?: (text: string) => number;
+}
+
+interface Token {
+  readonly text: string;
+  /** `word` may be a name, a keyword or a value. */
+  readonly kind: 'word' | 'quoted' | 'symbol' | 'end';
+}
+
+const TOKEN = /\s*(?:'((?:[^']|'')*)'|"((?:[^"]|"")*)"|(!=|<=|>=|[=<>()])|([^\s=<>!()'"]+)|(\S))/y;
+
+/**
+ * Parses a condition on rows that a person has typed, such as `queue = mail and (priority >= 5 or not done = true)`.
+ * The inspector and the command line use it as their filter. The text is never run as code.
+ *
+ * A comparison is a field, one of `= != < <= > >= contains`, and a value, which is parsed as the type that the field
+ * has in the row. There is also `is null`, `is missing` and `is not …`. Text with spaces is in quotes, and
+ * `address.city` is a field within an object.
+ *
+ * @param text the condition
+ * @param options the known fields, and how to read times; see {@link WhereOptions}
+ * @throws `OptionInvalid`, which says what is wrong with the text
+ *
+ * @example
+ * ```ts
+ * import { parseWhere } from 'memoir/inspector';
+ *
+ * const isUrgent = parseWhere('priority >= 5 and not done = true', { fields: ['priority', 'done'] });
+ * console.log(isUrgent({ priority: 7, done: false })); // true
+ * ```
+ */
+export function parseWhere(text: string, options: WhereOptions = {}): RowTest {
+  return compileCondition(new Parser(tokensOf(text), text, options).parse());
+}
+
+function tokensOf(text: string): readonly Token[] {
+  const tokens: Token[] = [];
+  TOKEN.lastIndex = 0;
+  for (let found = TOKEN.exec(text); found !== null; found = TOKEN.exec(text)) {
+    const [, single, double, symbol, word, other] = found;
+    if (other !== undefined) throw invalid(text, `${other} is not expected`);
+    if (symbol !== undefined) tokens.push({ kind: 'symbol', text: symbol });
+    else if (word !== undefined) tokens.push({ kind: 'word', text: word });
+    else tokens.push({ kind: 'quoted', text: single?.replaceAll("''", "'") ?? double!.replaceAll('""', '"') });
+  }
+  return tokens;
+}
+
+class Parser {
+  readonly #tokens: readonly Token[];
+  readonly #text: string;
+  readonly #fields: readonly string[] | undefined;
+  readonly #timeOf: (text: string) => number;
+  #at = 0;
+
+  constructor(tokens: readonly Token[], text: string, { fields, timeOf = Date.parse }: WhereOptions) {
+    this.#tokens = tokens;
+    this.#text = text;
+    this.#fields = fields;
+    this.#timeOf = timeOf;
+  }
+
+  parse(): Condition {
+    const condition = this.#or();
+    if (this.#next.kind !== 'end') throw invalid(this.#text, `${this.#next.text} is not expected`);
+    return condition;
+  }
+
+  get #next(): Token {
+    return this.#tokens[this.#at] ?? { kind: 'end', text: 'the end' };
+  }
+
+  /** Takes the next token if it is this keyword or symbol. */
+  #take(text: string): boolean {
+    const { kind, text: next } = this.#next;
+    const isIt = kind !== 'quoted' && next.toLowerCase() === text;
+    if (isIt) this.#at++;
+    return isIt;
+  }
+
+  #or(): Condition {
+    const of = [this.#and()];
+    while (this.#take('or')) of.push(this.#and());
+    return of.length === 1 ? of[0]! : { kind: 'or', of };
+  }
+
+  #and(): Condition {
+    const of = [this.#not()];
+    while (this.#take('and')) of.push(this.#not());
+    return of.length === 1 ? of[0]! : { kind: 'and', of };
+  }
+
+  #not(): Condition {
+    if (this.#take('not')) return { kind: 'not', of: this.#not() };
+    if (!this.#take('(')) return this.#comparison();
+    const inner = this.#or();
+    if (!this.#take(')')) throw invalid(this.#text, `expected ")" instead of ${this.#next.text}`);
+    return inner;
+  }
+
+  #comparison(): Condition {
+    const field = this.#field();
+    if (this.#take('is')) {
+      const isNot = this.#take('not');
+      const isNull = this.#take('null');
+      if (!isNull && !this.#take('missing')) throw invalid(this.#text, 'expected "null" or "missing" after "is"');
+      const condition = onField(field, (path) => ({ kind: 'in', path, values: [isNull ? null : undefined] }));
+      return isNot ? { kind: 'not', of: condition } : condition;
+    }
+    const operator = OPERATORS.find((known) => this.#take(known));
+    if (operator === undefined)
+      throw invalid(this.#text, `expected =, <, contains or the like after ${field}, not ${this.#next.text}`);
+    const { kind, text } = this.#next;
+    if (kind !== 'word' && kind !== 'quoted') throw invalid(this.#text, `expected a value instead of ${text}`);
+    this.#at++;
+    const given = { text, isNull: kind === 'word' && text === 'null', field, time: this.#timeOf(text) };
+    return onField(field, (path) => comparison(path, operator, given));
+  }
+
+  #field(): string {
+    const { kind, text } = this.#next;
+    if (kind !== 'word' && kind !== 'quoted') throw invalid(this.#text, `expected a field instead of ${text}`);
+    this.#at++;
+    const [first] = text.split('.');
+    const fields = this.#fields;
+    if (fields !== undefined && !fields.includes(text) && !fields.includes(first!))
+      throw invalid(this.#text, `there is no field ${first}; the fields are ${fields.join(', ')}`);
+    return text;
+  }
+}
+
+function invalid(text: string, problem: string): MemoirError {
+  return new MemoirError('OptionInvalid', `${JSON.stringify(text)}: ${problem}`);
+}

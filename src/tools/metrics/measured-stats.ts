@@ -1,0 +1,12 @@
+import type { StoreStats } from '../../entries/index.js';
+import type { StoresStats } from '../../entries/stores.js';
+
+/** What the metrics read: the `stats` of a store, or their sum over many stores, which has no offsets. */
+export interface MeasuredStats extends Omit<StoreStats, 'head' | 'floor' | 'stored' | 'log' | 'history' | 'builds'> {
+  readonly head?: number;
+  readonly floor?: number;
+  readonly stored?: Omit<NonNullable<StoreStats['stored']>, 'from'>;
+  readonly log: Pick<StoreStats['log'], 'bytes'>;
+  readonly history: Pick<StoreStats['history'], 'checkpointBytes'>;
+  readonly stores?: StoresStats;
+}

@@ -1,0 +1,57 @@
+import { MemoirError } from '../../entries/index.js';
+import { addInstruments, type Meter } from './meter.js';
+import { namedStores, type MeasuredStore, type MeasuredStores } from './named-store.js';
+import { prometheusText } from './prometheus-text.js';
+
+/** The metrics of one or several stores. */
+export interface StoreMetrics {
+  /** The `Content-Type` of `text()`. */
+  readonly contentType: string;
+  /** The present values in the text format of Prometheus. It costs as much as `store.stats()`. */
+  text(): string;
+  /**
+   * Registers the same metrics with OpenTelemetry, which reads them whenever it exports.
+   *
+   * @param meter from `metrics.getMeter('memoir')` of `@opentelemetry/api`, after the program has set up its SDK
+   * @returns a function that stops the reporting; the next export then sets all series but the counters to 0
+   */
+  addTo(meter: Meter): () => void;
+}
+
+/**
+ * Measures stores for Prometheus and OpenTelemetry: transactions and their errors, durations, sizes, history, and the
+ * lag of subscribers.
+ *
+ * @param stores a store, or several by name; the name is the label `store`, and `default` for a single one. The
+ *   result of `openStores` counts as one store.
+ * @throws `OptionInvalid` if `stores` is neither a store nor an object of stores
+ *
+ * @example
+ * ```ts
+ * import * as t from 'io-ts';
+ * import { createStore, table } from 'memoir';
+ * import { metrics } from 'memoir/metrics';
+ *
+ * const tasks = table(t.strict({ id: t.string }), { primaryKey: 'id' });
+ * const store = createStore({ tables: { tasks } });
+ * store.transact((tx) => tx.tasks.insert({ id: 't1' }));
+ *
+ * const measured = metrics({ shop: store });
+ * const line = measured.text().split('\n').find((one) => one.startsWith('memoir_table_rows'));
+ * console.log(line); // memoir_table_rows{store="shop",table="tasks"} 1
+ * ```
+ */
+export function metrics(
+  stores: MeasuredStore | MeasuredStores | Readonly<Record<string, MeasuredStore | MeasuredStores>>,
+): StoreMetrics {
+  const named = namedStores(stores);
+  return {
+    contentType: 'text/plain; version=0.0.4; charset=utf-8',
+    text: () => prometheusText(named),
+    addTo: (meter) => {
+      if (typeof (meter as Partial<Meter> | undefined)?.addBatchObservableCallback !== 'function')
+        throw new MemoirError('OptionInvalid', "addTo needs a meter of OpenTelemetry: metrics.getMeter('memoir')");
+      return addInstruments(meter, named);
+    },
+  };
+}

@@ -1,0 +1,55 @@
+import type { StoresStats } from '../../entries/stores.js';
+import { HOSTING, type HostedStore, type Hosting } from '../../tenants/hosting.js';
+import { histogramsOf, type Histogram, type Histograms } from './histograms.js';
+import { LabelLimit } from './label-limit.js';
+import type { MeasuredStats } from './measured-stats.js';
+import { sumCounted, sumStats } from './sum-stats.js';
+
+export interface ManyStores {
+  readonly [HOSTING]: Hosting;
+  stats(): StoresStats;
+}
+
+/** A program may call `metrics` for each request. Its counters must go on, and its listeners must not pile up. */
+const known = new WeakMap<ManyStores, SummedStores>();
+
+/** The result of `openStores`, measured like one store. */
+export class SummedStores {
+  readonly histograms: Record<keyof Histograms, Histogram> = {
+    durations: { listeners: new Set() },
+    syncs: { listeners: new Set() },
+  };
+  readonly #stores: ManyStores;
+  readonly #names = new LabelLimit();
+  #closed = sumCounted([]);
+
+  private constructor(stores: ManyStores) {
+    this.#stores = stores;
+    const hosting = stores[HOSTING];
+    hosting.onClosing((_, store) => this.#keepCounters(store));
+    for (const source of ['durations', 'syncs'] as const) {
+      const passOn = (seconds: number): void => this.histograms[source].listeners.forEach((record) => record(seconds));
+      const listenTo = (store: HostedStore): void => void histogramsOf(store)[source]?.listeners.add(passOn);
+      for (const [, store] of hosting.openStores()) listenTo(store);
+      hosting.onOpened(listenTo);
+    }
+  }
+
+  static of(stores: ManyStores): SummedStores {
+    if (!known.has(stores)) known.set(stores, new SummedStores(stores));
+    return known.get(stores)!;
+  }
+
+  stats(): MeasuredStats {
+    const open = Array.from(this.#stores[HOSTING].openStores(), ([, store]) => store.stats());
+    const stores = this.#stores.stats();
+    const named = stores.largest.map((one) => ({ ...one, name: this.#names.limited(one.name) }));
+    const largest = named.filter((one) => one === named.find(({ name }) => name === one.name));
+    return { ...sumStats(open, this.#closed), stores: { ...stores, largest } };
+  }
+
+  #keepCounters(store: HostedStore): void {
+    const { writes, liveQueries } = sumCounted([this.#closed, store.stats()]);
+    this.#closed = { writes: { ...writes, pendingBytes: 0 }, liveQueries: { ...liveQueries, open: 0 } };
+  }
+}

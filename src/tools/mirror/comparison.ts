@@ -1,0 +1,89 @@
+// Makes the mirrored tables equal to the store, whatever they contain. The rows and events of the store stream into
+// temporary tables, and the database finds the differences. So memory does not grow with the data.
+
+import type { Position } from '../../entries/index.js';
+import { platform } from '../../entries/internal.js';
+import type { Session } from './databases/database.js';
+import { eventValues, rowValues, type Row, type Target } from './layout/layout.js';
+import { quote } from './layout/names.js';
+import { LABEL, readBatches } from './read-batches.js';
+import { columnList, RowWriter } from './row-writer.js';
+import type { MirrorSettings } from './settings.js';
+import type { State } from './stored-state.js';
+import { columnDefinition } from './table-changes.js';
+
+/** The state of the store that was read. */
+export type Staged = Pick<State, 'lineage' | 'offset' | 'at' | 'lastErasure'>;
+
+/** Call its methods once each, in their order. */
+export class Comparison {
+  readonly #session: Session;
+  readonly #settings: MirrorSettings;
+  readonly #writers = new Map<Target, RowWriter>();
+
+  constructor(session: Session, settings: MirrorSettings) {
+    this.#session = session;
+    this.#settings = settings;
+  }
+
+  async stageRows(): Promise<Staged> {
+    const { store, layout } = this.#settings;
+    for (const target of layout.targets) await this.#createStage(target);
+    const { lineage, head, lastErasure } = store;
+    const at = store.lastBatch()?.at;
+    const view = store.asOf(head, { label: LABEL });
+    try {
+      for (const [name, target] of layout.tables) {
+        const writer = this.#writers.get(target)!;
+        for (const row of view[name]!.scan()) await writer.add(rowValues(target, row as Row));
+      }
+    } finally {
+      view.close();
+    }
+    return { lineage, offset: head, at, lastErasure };
+  }
+
+  /** Returns the first offset whose events the log still had. */
+  async stageEvents(last: Position): Promise<number> {
+    const { store, layout, whenErased } = this.#settings;
+    if (layout.events.size === 0) return 1;
+    await whenErased();
+    const floor = Math.min(store.retainedFrom, last.offset + 1);
+    for await (const batch of readBatches(store, floor, last)) {
+      for (const [target, values] of eventValues(layout, batch)) await this.#writers.get(target)!.add(values);
+      // PostgreSQL ends a transaction that is idle for long, and a mirror that is closed notices it at a statement.
+      if (batch.offset % 1000 === 0) await this.#session.query("select ''");
+    }
+    return floor;
+  }
+
+  async writeDifferences(): Promise<void> {
+    const { database, query } = this.#session;
+    for (const [target, writer] of this.#writers) {
+      await writer.flush();
+      const table = database.table(target.name);
+      const stage = this.#stageOf(target);
+      const columns = columnList(target);
+      const rowOf = (alias: string): string => target.columns.map(({ name }) => `${alias}.${quote(name)}`).join();
+      const isEqual = `s._key = m._key and (${rowOf('s')}) ${database.same} (${rowOf('m')})`;
+      await query(`delete from ${table} as m where not exists (select 1 from ${stage} s where ${isEqual})`);
+      await platform.pause();
+      // SQLite needs the `where` to parse the rest (https://sqlite.org/lang_upsert.html#parsing_ambiguity).
+      const staged = `select ${columns} from ${stage} where true`;
+      await query(`insert into ${table} (${columns}) ${staged} on conflict (_key) do nothing`);
+      await query(`drop table ${stage}`);
+    }
+  }
+
+  async #createStage(target: Target): Promise<void> {
+    const { database, query } = this.#session;
+    const columns = target.columns.map((column) => columnDefinition(database, column));
+    await query(`create table ${this.#stageOf(target)} (${columns.join()}, primary key (_key))`);
+    this.#writers.set(target, new RowWriter(this.#session, target, this.#stageOf(target)));
+  }
+
+  #stageOf(target: Target): string {
+    const { database, layout } = this.#settings;
+    return `${database.temporary}.memoir_stage_${layout.targets.indexOf(target)}`;
+  }
+}

@@ -1,0 +1,29 @@
+import type { EventSchemas, ReadableStore, Tables } from '../../entries/index.js';
+import type { Mirror, MirrorOptions } from './mirror-types.js';
+import { RunningMirror } from './running-mirror.js';
+import { mirrorSettings } from './settings.js';
+
+/**
+ * Keeps a copy of tables and events in ordinary tables of PostgreSQL or SQLite. It runs in the background until it or
+ * the store is closed, and continues after a restart from the position that the database has.
+ *
+ * @throws `OptionInvalid`, `StoreClosed`
+ * @example
+ * ```ts
+ * import * as t from 'io-ts';
+ * import { createStore, table } from 'memoir';
+ * import { mirror } from 'memoir/mirror';
+ * import pg from 'pg';
+ *
+ * const users = table(t.strict({ id: t.string, email: t.string }), { primaryKey: 'id' });
+ * const store = createStore({ tables: { users } });
+ * const copy = mirror(store, { postgres: new pg.Pool(), tables: ['users'] });
+ * await copy.sync();
+ * ```
+ */
+export function mirror<S extends Tables, E extends EventSchemas>(
+  store: ReadableStore<S, E>,
+  options: NoInfer<MirrorOptions<S, E>>,
+): Mirror {
+  return new RunningMirror(mirrorSettings(store, options));
+}

@@ -1,0 +1,166 @@
+// One transaction of a mirror.
+//
+// Invariants:
+// - The transaction takes the mirror's lock, reads the stored state, and writes rows and the new state together. What
+//   it writes follows from the stored state, so a crash, a lost answer or a second process repeats and skips nothing.
+// - After each commit, the tables show one state of the store, and the events that its log retains.
+// - Batches are applied only to the state before them. In any doubt, everything is compared.
+// - A process whose store lags does not take the mirror back.
+
+import { MemoirError } from '../../entries/index.js';
+import { platform, show } from '../../entries/internal.js';
+import { digestOfText } from '../../web/protocol/definitions.js';
+import { applyBatches } from './apply-batches.js';
+import { Comparison } from './comparison.js';
+import type { Query, Session } from './databases/database.js';
+import { Leftovers } from './leftovers.js';
+import { readBatches } from './read-batches.js';
+import type { MirrorSettings } from './settings.js';
+import { readState, writeState, type MadeTable, type State } from './stored-state.js';
+import { TableChanges } from './table-changes.js';
+
+export interface Update {
+  readonly state: State;
+  readonly warnings?: readonly MemoirError[];
+  /** True if this process has left the work to another. */
+  readonly standsBy?: boolean;
+}
+
+export class Updater {
+  readonly #settings: MirrorSettings;
+  /** The newest committed state that this process has written or confirmed. */
+  #own: State | undefined;
+  /** Since when a process with another layout has left the mirror behind the store, at this offset. */
+  #stalled: { readonly offset: number; readonly since: number } | undefined;
+  /** The generation of the last takeover that was reported. */
+  #reported = 0;
+
+  constructor(settings: MirrorSettings) {
+    this.#settings = settings;
+  }
+
+  /** @param wasReset true if the state of the store was replaced since the last update */
+  async update(query: Query, wasReset: boolean): Promise<Update> {
+    const { store, database, name } = this.#settings;
+    const state = await readState(database, query, name);
+    if (state !== undefined) {
+      // Another process may know more of a shared log.
+      if (state.lineage !== store.lineage || state.offset > store.head || state.floor > store.retainedFrom)
+        await store.sync?.();
+      if (this.#leavesToOther(state)) return { state, warnings: this.#takeoverWarnings(state), standsBy: true };
+    }
+    const types = sortsDates(state) ? database.types : (database.unsortedTypes ?? database.types);
+    const session = { database, query, types };
+    const update = await this.#write(session, state, wasReset);
+    const after = await this.#expireEvents(session, update.state);
+    if (after !== state) await writeState(session, name, after);
+    return { ...update, state: after };
+  }
+
+  onCommitted({ state, standsBy = false }: Update): void {
+    if (!standsBy) this.#own = state;
+  }
+
+  /** Of processes that disagree, the one that began last has the mirror. @throws `Conflict` */
+  #leavesToOther(state: State): boolean {
+    const { store, layout, name, timeoutMs } = this.#settings;
+    const isTakenOver = this.#own?.lineage === store.lineage && state.generation > this.#own.generation;
+    if (state.lineage !== store.lineage) {
+      if (!isTakenOver) return false;
+      const message = `a store with another log has taken over the mirror ${show(name)}: give each its own \`name\``;
+      throw new MemoirError('Conflict', message, { reason: 'MirrorFailed', lineage: state.lineage });
+    }
+    if (state.offset > store.head) {
+      // Either this store lags, or its log has gone back. A store that writes does not lag.
+      const wasFurther = this.#own?.lineage === store.lineage && this.#own.offset > store.head;
+      return !wasFurther && !('transact' in store);
+    }
+    if (!isTakenOver || state.digest === layout.digest) return false;
+    if (state.offset === store.head) return true;
+    if (this.#stalled?.offset !== state.offset) this.#stalled = { offset: state.offset, since: platform.elapsed() };
+    return platform.elapsed() - this.#stalled.since < timeoutMs;
+  }
+
+  #takeoverWarnings({ digest, generation }: State): MemoirError[] {
+    const { layout, name } = this.#settings;
+    if (digest === layout.digest || generation === this.#reported) return [];
+    this.#reported = generation;
+    const message =
+      `the mirror ${show(name)} stands by, as one with other definitions or options has taken over. That is normal ` +
+      'during a deployment. If they are different mirrors, give each a `name` of its own';
+    return [new MemoirError('Conflict', message, { reason: 'MirrorFailed' })];
+  }
+
+  async #write(session: Session, state: State | undefined, wasReset: boolean): Promise<Update> {
+    const { store, layout } = this.#settings;
+    const canContinue =
+      state !== undefined &&
+      !wasReset &&
+      state.digest === layout.digest &&
+      (await new TableChanges(session, this.#settings).isIntact()) &&
+      (await this.#isInHistory(state)) &&
+      state.lastErasure === store.lastErasure &&
+      state.releases === this.#releases() &&
+      // Only at the start: processes whose floors differ would delete and copy the same events in turns.
+      (this.#own !== undefined || state.floor <= store.retainedFrom);
+    if (!canContinue) return this.#compare(session, state);
+    return { state: state.offset === store.head ? state : await applyBatches(session, this.#settings, state) };
+  }
+
+  /** Deletes the events of the batches that the log has dropped. */
+  async #expireEvents({ database, query }: Session, state: State): Promise<State> {
+    const { store, layout } = this.#settings;
+    const floor = Math.min(store.retainedFrom, state.offset + 1);
+    if (layout.events.size === 0 || floor <= state.floor) return state;
+    for (const { name } of layout.events.values())
+      await query(`delete from ${database.table(name)} where _offset < ${database.parameter(0)}`, [floor]);
+    return { ...state, floor };
+  }
+
+  #releases(): string {
+    const { layout, trace } = this.#settings;
+    return digestOfText(layout.targets.map((target) => trace(target)?.changes).join());
+  }
+
+  /** True if the retained batches lead from the state to that of the store. */
+  async #isInHistory(state: State): Promise<boolean> {
+    const { store } = this.#settings;
+    if (state.lineage !== store.lineage || state.offset > store.head) return false;
+    // A restore may have put other rows at this offset. Only a mirror that was running would have been told.
+    if (state.offset < store.retainedFrom) return state.offset + 1 === store.retainedFrom && this.#own !== undefined;
+    if (state.offset === store.head) return state.at === store.lastBatch()?.at;
+    for await (const { at } of readBatches(store, state.offset, state)) if (at !== state.at) return false;
+    return true;
+  }
+
+  async #compare(session: Session, before: State | undefined): Promise<Update> {
+    const { layout } = this.#settings;
+    const changes = new TableChanges(session, this.#settings);
+    // First, so that a release that arrives meanwhile causes another comparison.
+    const releases = this.#releases();
+    const made = await changes.apply(before?.tables ?? (await changes.reclaim()));
+    const comparison = new Comparison(session, this.#settings);
+    const staged = await comparison.stageRows();
+    const floor = await comparison.stageEvents(staged);
+    await comparison.writeDifferences();
+    const leftovers = new Leftovers(session, layout);
+    const tables: MadeTable[] = [];
+    for (const table of made) tables.push(await leftovers.prune(table));
+
+    const generation = (before?.generation ?? 0) + 1;
+    const state = {
+      ...staged,
+      floor,
+      releases,
+      digest: layout.digest,
+      generation,
+      tables,
+      sortsDates: sortsDates(before),
+    };
+    return { state, warnings: leftovers.warnings };
+  }
+}
+
+function sortsDates(state: State | undefined): boolean {
+  return state === undefined || state.sortsDates === true;
+}

@@ -1,0 +1,103 @@
+import type { Row } from '../../../codecs/definitions/index-definition.js';
+import { TIMERS_TABLE } from '../../../codecs/schema/timers-schema.js';
+import { equalPlain } from '../../../codecs/values/equality.js';
+import { getOwn, isPlainObject } from '../../../codecs/values/plain-data.js';
+import type { AnyConflict } from '../../../features/merge/conflicts.js';
+import type { RecordedOutcome } from '../../../features/recorded-commands/recorded-command.js';
+import { tupleOf, type AnyChange, type AnyEvent } from '../../../log/batch.js';
+import { rowId } from '../../../log/streams/net-changes.js';
+import type { OriginalAndReplayed } from '../replay-types.js';
+
+export type ChangePair = OriginalAndReplayed<AnyChange | undefined>;
+
+/** These say when a timer was set, and not what it does. */
+const ALWAYS_IGNORED = [`${TIMERS_TABLE}.offset`, `${TIMERS_TABLE}.serial`];
+
+/** Decides whether the store and the fork have done the same. */
+export class Comparison {
+  readonly #ignored: ReadonlySet<string>;
+
+  /** @param ignore the names of tables and event types, alone or with a field */
+  constructor(ignore: readonly string[]) {
+    this.#ignored = new Set([...ALWAYS_IGNORED, ...ignore]);
+  }
+
+  /** The rows that were changed differently. The order of the changes does not count. */
+  differentChanges(original: readonly AnyChange[], replayed: readonly AnyChange[]): readonly ChangePair[] {
+    const isIdentical = ({ table, key, after }: AnyChange, i: number): boolean =>
+      table === replayed[i]!.table && equalPlain(key, replayed[i]!.key) && equalPlain(after, replayed[i]!.after);
+    if (original.length === replayed.length && original.every(isIdentical)) return [];
+    const pairs = new Map<string, ChangePair>();
+    for (const change of original) pairs.set(idOf(change), { original: change, replayed: undefined });
+    for (const change of replayed) {
+      const id = idOf(change);
+      pairs.set(id, { original: pairs.get(id)?.original, replayed: change });
+    }
+    return [...pairs.values()].filter((pair) => !this.#sameChange(pair));
+  }
+
+  /** Positions do not count: one missing event would shift all later ones. */
+  sameEvents(original: readonly AnyEvent[], replayed: readonly AnyEvent[]): boolean {
+    const isCompared = ({ type }: AnyEvent): boolean => !this.#ignored.has(type);
+    const first = original.filter(isCompared);
+    const second = replayed.filter(isCompared);
+    const isSame = ({ type, stream, data }: AnyEvent, i: number): boolean =>
+      type === second[i]!.type && stream === second[i]!.stream && this.sameRow(type, data, second[i]!.data);
+    return first.length === second.length && first.every(isSame);
+  }
+
+  /** True if the fork has only ignored differences from the row that a merged batch has found. */
+  ignoresConflict({ table, base, ours }: AnyConflict): boolean {
+    return this.sameRow(table, base, ours);
+  }
+
+  /** @param name of a table or an event type */
+  sameRow(name: string, a: Row | undefined, b: Row | undefined): boolean {
+    if (this.#ignored.has(name) || equalPlain(a, b)) return true;
+    return a !== undefined && b !== undefined && this.#differentFields(name, a, b).length === 0;
+  }
+
+  /** A field that neither side has written does not count: an earlier command has made it differ. */
+  #sameChange({ original, replayed }: ChangePair): boolean {
+    const { table, before, after } = (original ?? replayed)!;
+    if (original === undefined || replayed === undefined) return this.sameRow(table, before, after);
+    if (this.sameRow(table, original.after, replayed.after)) return true;
+    if (original.after === undefined || replayed.after === undefined) return false;
+    const fields = this.#differentFields(table, original.after, replayed.after);
+    return !fields.some((field) => writes(original, field) || writes(replayed, field));
+  }
+
+  #differentFields(name: string, a: Row, b: Row): readonly string[] {
+    return Object.keys({ ...a, ...b }).filter(
+      (field) => !equalPlain(getOwn(a, field), getOwn(b, field)) && !this.#ignored.has(`${name}.${field}`),
+    );
+  }
+}
+
+/** Messages do not count. @param hasAnswer false if the log lacks the original value or data */
+export function sameOutcome(original: RecordedOutcome, replayed: RecordedOutcome, hasAnswer: boolean): boolean {
+  if (original.status === 'accepted')
+    return replayed.status === 'accepted' && (!hasAnswer || sameCommonParts(original.value, replayed.value));
+  if (replayed.status === 'accepted' || original.code !== replayed.code) return false;
+  // A server leaves out data that it cannot store.
+  return original.data === undefined || sameCommonParts(original.data, replayed.data);
+}
+
+/**
+ * Compares only the properties that both values have. Handlers often return rows, and an answer has no schema by which
+ * an old one could get added and renamed fields.
+ */
+export function sameCommonParts(a: unknown, b: unknown): boolean {
+  if (Array.isArray(a) && Array.isArray(b))
+    return a.length === b.length && a.every((one, i) => sameCommonParts(one, b[i]));
+  if (!isPlainObject(a) || !isPlainObject(b)) return equalPlain(a, b);
+  return Object.keys(a).every((name) => !Object.hasOwn(b, name) || sameCommonParts(a[name], b[name]));
+}
+
+function writes({ before, after }: AnyChange, field: string): boolean {
+  return before === undefined || !equalPlain(getOwn(before, field), getOwn(after!, field));
+}
+
+function idOf({ table, key }: AnyChange): string {
+  return rowId(table, tupleOf(key));
+}

@@ -1,0 +1,67 @@
+import type { Tables } from '../../../codecs/definitions/table-types.js';
+import { cloneData } from '../../../codecs/values/plain-data.js';
+import type { AnyChange, Change } from '../../../log/batch.js';
+import { getOrInsert } from '../../../platform/collections/maps.js';
+import type { CommandCounts, MergedCommand, ReplayCounts, ReplayDifference, ReplayReport } from '../replay-types.js';
+
+/** Counts all that a replay finds, and keeps the first of each kind. */
+export class Tally {
+  readonly #listMax: number;
+  readonly #counts = { replayed: 0, different: 0, merged: 0, unsupported: 0, differentBatches: 0 };
+  readonly #commands = new Map<string, Record<keyof CommandCounts, number>>();
+  readonly #differences: ReplayDifference<Tables>[] = [];
+  readonly #merged: MergedCommand[] = [];
+  /** Listed apart, so that commands with passwords cannot push those out of the list that make the replay fail. */
+  readonly #unsupported: MergedCommand[] = [];
+
+  constructor(listMax: number) {
+    this.#listMax = listMax;
+  }
+
+  get counts(): ReplayCounts {
+    return { ...this.#counts };
+  }
+
+  addReplayed(name: string): void {
+    this.#count(name, 'replayed');
+  }
+
+  addMerged(command: MergedCommand): void {
+    const isUnsupported = ['removed', 'version', 'input'].includes(command.reason);
+    this.#count(command.name, 'merged');
+    if (isUnsupported) this.#counts.unsupported++;
+    this.#keep(isUnsupported ? this.#unsupported : this.#merged, command);
+  }
+
+  addDifference(difference: ReplayDifference<Tables>): void {
+    if (difference.command === undefined) this.#counts.differentBatches++;
+    else this.#count(difference.command.name, 'different');
+    this.#keep(this.#differences, difference);
+  }
+
+  /** @param rows the difference of the final states */
+  report(from: number, to: number, rows: readonly AnyChange[]): Omit<ReplayReport<Tables>, 'warnings'> {
+    const { replayed, different, unsupported, differentBatches } = this.#counts;
+    const isDifferent = different + unsupported + differentBatches + rows.length > 0;
+    const otherwise = replayed === 0 ? 'untested' : 'same';
+    return {
+      verdict: isDifferent ? 'different' : otherwise,
+      from,
+      to,
+      counts: { ...this.#counts, rows: rows.length },
+      commands: Object.fromEntries(this.#commands),
+      differences: this.#differences,
+      merged: [...this.#unsupported, ...this.#merged].slice(0, this.#listMax).sort((a, b) => a.offset - b.offset),
+      rows: cloneData(rows.slice(0, this.#listMax)) as readonly Change<Tables>[],
+    };
+  }
+
+  #count(name: string, kind: keyof CommandCounts): void {
+    this.#counts[kind]++;
+    getOrInsert(this.#commands, name, () => ({ replayed: 0, different: 0, merged: 0 }))[kind]++;
+  }
+
+  #keep<A>(list: A[], item: A): void {
+    if (list.length < this.#listMax) list.push(cloneData(item));
+  }
+}

@@ -1,0 +1,143 @@
+// Invariants:
+// - Each batch of the store becomes a batch of the fork, with the same time, even if nothing is left of its changes.
+// - The base of the fork moves with that commit, so a replay can stop anywhere, and a merge or a replay can follow.
+// - What a handler or a constraint throws is an outcome. A failure of the fork, its log or `resolve` ends the replay.
+
+import { rejectionReason } from '../../../commands/rejection.js';
+import { optionalDetails } from '../../../commands/run-once.js';
+import type { AnyConflict, AnyResolve } from '../../../features/merge/conflicts.js';
+import type { RecordedOutcome } from '../../../features/recorded-commands/recorded-command.js';
+import type { AnyBatch, Meta } from '../../../log/batch.js';
+import { withoutRecording } from '../../../log/command-record.js';
+import { erasesOf } from '../../../log/erasure-batch.js';
+import { isCompacted } from '../../../log/position.js';
+import { MemoirError, type ErrorCode } from '../../../platform/errors.js';
+import { UPGRADED, upgradeSequence } from '../../../txn/metadata/reserved-sequences.js';
+import type { AnyBody } from '../../../txn/transaction-runner.js';
+import { PublicTransaction } from '../../../txn/transaction.js';
+import { CannotRerun, type Obstacle, type Rerun } from '../sources/command-source.js';
+import { mergeBatch } from './merge-batch.js';
+import { MissingStreams, type OldStreams } from './old-streams.js';
+import { isBookkeeping, isCopiedWhole, ranWithoutExpiry } from './program-changes.js';
+import type { ReplayTarget } from './replay-target.js';
+import { runHandler } from './run-handler.js';
+
+/** What a batch has done in the fork. */
+export interface Replayed {
+  readonly batch: AnyBatch;
+  readonly outcome: RecordedOutcome;
+  readonly conflicts?: readonly AnyConflict[];
+}
+
+export type ResolveInBatch = (conflict: AnyConflict, batch: AnyBatch) => unknown;
+
+/** The outcome of a batch without a handler. */
+export const COMMITTED: RecordedOutcome = Object.freeze({ status: 'accepted', value: undefined });
+
+/** These say nothing about a command or a batch. */
+const FAILURES = new Set<ErrorCode>([
+  'Damaged',
+  'Defect',
+  'HistoryFull',
+  'LogRefused',
+  'ProjectionStale',
+  'StoreClosed',
+]);
+
+const NOTHING: AnyBody = () => undefined;
+
+/** Repeats batches of a store in its fork. */
+export class BatchReplayer {
+  readonly #target: ReplayTarget;
+  readonly #streams: OldStreams;
+  readonly #resolve: ResolveInBatch | undefined;
+
+  constructor(target: ReplayTarget, streams: OldStreams, resolve: ResolveInBatch | undefined) {
+    this.#target = target;
+    this.#streams = streams;
+    this.#resolve = resolve;
+  }
+
+  /** Runs the command of a batch again. Unless the result is `Replayed`, the fork is unchanged. */
+  run(original: AnyBatch, rerun: Rerun): Replayed | Obstacle | MissingStreams {
+    const target = this.#target;
+    const meta = withoutRecording(original.meta);
+    const body: AnyBody = (tx) => this.#streams.provide(tx, () => runHandler(tx, rerun, original, target.numbers));
+    try {
+      const accepted = rerun.outcome.status === 'accepted' ? meta : acceptedMeta(meta, rerun);
+      const batch = target.commit(original, accepted, body, rerun.run.at);
+      return { batch, outcome: { status: 'accepted', value: batch.result } };
+    } catch (error) {
+      if (error instanceof MissingStreams) return error;
+      if (error instanceof CannotRerun) return error.obstacle;
+      // The fork of a state machine wraps that error.
+      if (isCompacted(error) || (error instanceof MemoirError && isCompacted(error.cause)))
+        return { name: rerun.name, reason: 'history' };
+      const outcome = rejectionOf(error);
+      return { batch: target.commit(original, rejectedMeta(meta, outcome.code), NOTHING), outcome };
+    }
+  }
+
+  /** Merges a batch. Returns undefined if it is part of an upgrade that the fork has run by itself. */
+  merge(original: AnyBatch): Replayed | undefined {
+    const target = this.#target;
+    const meta = copiedMeta(original);
+    const commit = (body: AnyBody, skipsExpiry = ranWithoutExpiry(original)): AnyBatch => {
+      const work = () => target.commit(original, meta, body);
+      return skipsExpiry ? target.parts.expirer.pauseDuring(work) : work();
+    };
+    if (this.#hasUpgraded(meta)) return void commit(NOTHING);
+    const conflicts: AnyConflict[] = [];
+    const progress = { isResolving: false };
+    const resolve: AnyResolve = (conflict) => {
+      progress.isResolving = true;
+      const decision = this.#resolve?.(conflict, original);
+      progress.isResolving = false;
+      if (decision === undefined) conflicts.push(conflict);
+      return decision ?? 'theirs';
+    };
+    const body: AnyBody = (tx) =>
+      mergeBatch(target.parts, PublicTransaction.openOf(tx), original, target.numbers, resolve);
+    const skipsExpiry = isBookkeeping(target.parts, original) || isCopiedWhole(target.parts, original);
+    try {
+      return { batch: commit(body, skipsExpiry), outcome: COMMITTED, conflicts };
+    } catch (error) {
+      if (progress.isResolving || isBadDecision(error)) throw error;
+      const outcome = rejectionOf(error);
+      return { batch: commit(NOTHING), outcome, conflicts };
+    }
+  }
+
+  #hasUpgraded({ upgrade }: Meta): boolean {
+    const { sequences } = this.#target.parts.metadata;
+    return typeof upgrade === 'string' && sequences.get(upgradeSequence(upgrade)) === UPGRADED;
+  }
+}
+
+/** @throws the error if it is a failure */
+function rejectionOf(error: unknown): Extract<RecordedOutcome, { status: 'rejected' }> {
+  if (error instanceof MemoirError && FAILURES.has(error.code)) throw error;
+  const reason = rejectionReason(error);
+  return { status: 'rejected', code: reason.code, message: reason.message, ...optionalDetails(reason) };
+}
+
+function isBadDecision(error: unknown): boolean {
+  return error instanceof MemoirError && (error.code === 'OptionInvalid' || error.code === 'KeyChanged');
+}
+
+/** The `meta` that a rejected command would have had otherwise. Only state machines say that one is accepted. */
+function acceptedMeta({ code: _code, outcome: _outcome, ...meta }: Meta, rerun: Rerun): Meta {
+  const { user } = rerun.describe();
+  return { ...(user && { actor: String(user.id) }), ...meta, ...('index' in meta && { outcome: 'accepted' }) };
+}
+
+function rejectedMeta({ actor: _actor, ...meta }: Meta, code: string): Meta {
+  return { ...meta, code, outcome: 'rejected' };
+}
+
+/** The fork has never had the erased values, so an erasure is an ordinary change there. */
+export function copiedMeta(batch: AnyBatch): Meta {
+  if (erasesOf(batch) === undefined) return withoutRecording(batch.meta);
+  const { erases: _, ...meta } = batch.meta;
+  return meta;
+}

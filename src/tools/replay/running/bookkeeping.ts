@@ -1,0 +1,46 @@
+// What memoir itself has put into a batch. The fork takes it over, whatever becomes of the rest of the batch.
+
+import type { Row } from '../../../codecs/definitions/index-definition.js';
+import { DELIVERIES_TABLE } from '../../../codecs/evolution/event-rows.js';
+import { freezePlain } from '../../../codecs/values/plain-data.js';
+import { EFFECTS_TABLE } from '../../../features/effects/outbox-tables.js';
+import { tupleOf, type AnyBatch } from '../../../log/batch.js';
+import { SETTING_PREFIX } from '../../../log/format/snapshot-layout.js';
+import { SESSION_TABLES } from '../../../features/sessions/session-table-names.js';
+import { upgradeSequence, UPGRADES_BASE } from '../../../txn/metadata/reserved-sequences.js';
+import type { OpenTransaction } from '../../../txn/transaction.js';
+import { REPLAYED_SEQUENCE } from '../../../features/merge/replay-warnings.js';
+import { isCounter } from '../../../store/forks/past-metadata.js';
+
+/** They keep what clients were really told and what was really sent, so that a saved fork does nothing twice. */
+const COPIED_TABLES = new Set([...SESSION_TABLES, DELIVERIES_TABLE, EFFECTS_TABLE]);
+
+export function copyBookkeeping(tx: OpenTransaction, { changes, sequences }: AnyBatch): void {
+  for (const { table, key, after } of changes) if (COPIED_TABLES.has(table)) copyRow(tx, table, key, after);
+  if (sequences === undefined) return;
+  for (const [name, value] of Object.entries(sequences)) {
+    const ours = tx.changedSequences?.get(name) ?? tx.storedSequences.get(name) ?? 0;
+    if (isCounter(name) || name === REPLAYED_SEQUENCE ? value > ours : isLoggedSetting(name))
+      tx.recordSequence(name, value);
+  }
+}
+
+/** The other reserved sequences are about projections, effects and erasures, which the fork records by itself. */
+function isLoggedSetting(name: string): boolean {
+  return name.startsWith(SETTING_PREFIX) || name.startsWith(upgradeSequence('')) || name === UPGRADES_BASE;
+}
+
+/** Puts or deletes a row of one of memoir's tables, if the fork has that table. The store has checked the row. */
+export function copyRow(tx: OpenTransaction, name: string, given: unknown, row: Row | undefined): void {
+  const table = tx.engine.tables.get(name);
+  if (table === undefined) return;
+  const key = tupleOf(given);
+  if (row === undefined) {
+    if (table.rowByKey(key) !== undefined) tx.engine.remove(table, table.slotOf(key));
+    return;
+  }
+  if (tx.development) freezePlain(row);
+  table.prepare(row);
+  tx.bytes += table.rowSize.of(row);
+  tx.engine.put(table, key, table.slotOf(key), row);
+}

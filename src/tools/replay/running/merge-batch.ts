@@ -1,0 +1,50 @@
+import { TIMERS_TABLE } from '../../../codecs/schema/timers-schema.js';
+import { EVENTS_TABLE } from '../../../codecs/evolution/event-rows.js';
+import { STREAMS_TABLE } from '../../../features/events/stream-state/stream-tables.js';
+import { truncatedStream } from '../../../features/events/stream-state/stream-writes.js';
+import { eventsOf } from '../../../features/events/transaction-events.js';
+import type { AnyResolve } from '../../../features/merge/conflicts.js';
+import { mergeChanges } from '../../../features/merge/merge-changes.js';
+import { isFiring } from '../../../features/timers/fire-timer.js';
+import type { FullParts } from '../../../store/full-parts.js';
+import type { AnyBatch } from '../../../log/batch.js';
+import type { OpenTransaction } from '../../../txn/transaction.js';
+import { copyRow } from './bookkeeping.js';
+import type { OriginalNumbers } from './original-numbers.js';
+import { isCopiedWhole, programChanges, programTableChanges } from './program-changes.js';
+import { renumberTimers, repeatFiring, repeatTimerChange } from './timers.js';
+
+/** Does in a transaction of the fork what a batch did in the store, without the code that has made the batch. */
+export function mergeBatch(
+  parts: FullParts,
+  tx: OpenTransaction,
+  batch: AnyBatch,
+  numbers: OriginalNumbers,
+  resolve: AnyResolve,
+): void {
+  const changes = isCopiedWhole(parts, batch) ? programTableChanges(parts, batch) : programChanges(parts, batch);
+  const firing = changes.find((change) => isFiring(batch, change));
+  if (firing !== undefined) {
+    repeatFiring(tx, firing, parts.settings.events);
+    renumberTimers(tx, numbers.drawer(tx, batch));
+    return;
+  }
+  const rows = changes.filter(({ table }) => table !== TIMERS_TABLE);
+  // As in the store, a row that is already expired when it is written stays until the next batch.
+  parts.expirer.pauseDuring(() => mergeChanges(parts, tx, rows, resolve));
+  for (const change of changes) if (change.table === TIMERS_TABLE) repeatTimerChange(tx, change);
+  for (const { type, data, stream } of batch.events) eventsOf(tx).emitted.emit(type, data, { stream }, 'normalize');
+  if (parts.settings.streamPrefixes !== undefined) repeatStreamChanges(tx, batch);
+}
+
+/** Of streams that are state: truncations, and the older events that a setup entry of a state machine brings. */
+function repeatStreamChanges(tx: OpenTransaction, { changes, events }: AnyBatch): void {
+  const hasOlderEvents = events.length === 0 && truncatedStream(changes) === undefined;
+  for (const change of changes) {
+    const { table, key, after } = change;
+    if (hasOlderEvents && (table === EVENTS_TABLE || table === STREAMS_TABLE)) copyRow(tx, table, key, after);
+    if (truncatedStream([change]) === undefined) continue;
+    const stream = eventsOf(tx).stream(key);
+    stream.truncate(Math.min(after!['start'] as number, stream.head + 1));
+  }
+}

@@ -1,0 +1,64 @@
+import { TIMERS_TABLE } from '../../../codecs/schema/timers-schema.js';
+import { changesOfBody, isExpired } from '../../../features/merge/expired-changes.js';
+import { relatedTables } from '../../../features/merge/expired-rows.js';
+import type { FullParts } from '../../../store/full-parts.js';
+import { kindOf, type AnyBatch, type AnyChange } from '../../../log/batch.js';
+import { erasesOf } from '../../../log/erasure-batch.js';
+import { SESSION_TABLES } from '../../../features/sessions/session-table-names.js';
+import { upgradeSequence } from '../../../txn/metadata/reserved-sequences.js';
+
+/** True for the tables of the fork that the program writes, and for its timers. */
+export function isProgramTable({ engine, settings }: FullParts, table: string): boolean {
+  if (SESSION_TABLES.has(table) || !engine.tables.has(table)) return false;
+  return table === TIMERS_TABLE || !settings.derivedTables.has(table);
+}
+
+/** False for the tables in which a ready-made fold keeps its intermediate results, such as `totals.sums`. */
+export function isProjectionTable({ settings }: FullParts, table: string): boolean {
+  const owner = settings.projections.find(({ tables }) => tables.has(table));
+  return owner !== undefined && !(owner.tables.has(owner.name) && table.startsWith(`${owner.name}.`));
+}
+
+/** True if a batch changed only timers and internal tables, which means that it deleted no expired rows. */
+export function isBookkeeping(parts: FullParts, { changes, events }: AnyBatch): boolean {
+  return events.length === 0 && changes.every(({ table }) => table === TIMERS_TABLE || !isProgramTable(parts, table));
+}
+
+/** True for erasures and upgrades. They delete no expired rows first, and can change them like any others. */
+export function ranWithoutExpiry(batch: AnyBatch): boolean {
+  const { upgrade } = batch.meta;
+  const isUpgrade = typeof upgrade === 'string' && batch.sequences?.[upgradeSequence(upgrade)] !== undefined;
+  return isUpgrade || erasesOf(batch) !== undefined;
+}
+
+/** True if the fork must repeat all changes of a batch, and expire no rows itself. */
+export function isCopiedWhole(parts: FullParts, batch: AnyBatch): boolean {
+  return ranWithoutExpiry(batch) || renewsReferencedRow(parts, batch);
+}
+
+/**
+ * True if a batch reinserted an expired row that other rows can reference. If it also reinserted those rows unchanged,
+ * the log shows no change for them. The fork must then copy the batch's deletions instead of running its own expiry.
+ */
+function renewsReferencedRow({ engine, settings }: FullParts, { changes, at }: AnyBatch): boolean {
+  return changes.some(
+    ({ table, before, after }) =>
+      after !== undefined &&
+      settings.references.to(table).length > 0 &&
+      isExpired(engine.tables.get(table)!, before, at),
+  );
+}
+
+/** All changes of the program's tables, including those that expiry has made. */
+export function programTableChanges(parts: FullParts, { changes }: Pick<AnyBatch, 'changes'>): readonly AnyChange[] {
+  return changes.filter(({ table }) => isProgramTable(parts, table));
+}
+
+/** The changes that the program has made in a batch. The fork folds its own projections and expires its own rows. */
+export function programChanges(parts: FullParts, batch: Pick<AnyBatch, 'changes' | 'at'>): readonly AnyChange[] {
+  const changes = programTableChanges(parts, batch);
+  if (!changes.some(({ table, before }) => isExpired(parts.engine.tables.get(table)!, before, batch.at)))
+    return changes;
+  const ofBody = changesOfBody(relatedTables(parts), changes, batch.at);
+  return ofBody.map((change) => ({ ...change, kind: kindOf(change.before, change.after) }));
+}

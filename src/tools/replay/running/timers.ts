@@ -1,0 +1,45 @@
+import { TIMERS_SEQUENCE, TIMERS_TABLE } from '../../../codecs/schema/timers-schema.js';
+import type { EventDefinitions } from '../../../features/events/emitted-events.js';
+import { changedFields, withFields } from '../../../features/merge/merge-fields.js';
+import { fireTimer } from '../../../features/timers/fire-timer.js';
+import type { TimerRow } from '../../../features/timers/timer-row.js';
+import type { AnyChange } from '../../../log/batch.js';
+import type { OpenTransaction } from '../../../txn/transaction.js';
+import { changeOf } from '../../../txn/writes/row-change.js';
+import { copyRow } from './bookkeeping.js';
+
+/** Fires the fork's timer where the store has fired its own, unless the fork has none with that key and time. */
+export function repeatFiring(tx: OpenTransaction, { key, before, after }: AnyChange, events: EventDefinitions): void {
+  const timer = tx.writer(TIMERS_TABLE).get(key) as TimerRow | undefined;
+  if (timer === undefined || timer.at !== before!['at']) return;
+  fireTimer(tx, timer, timer.repeat === undefined ? undefined : (after as TimerRow | undefined)?.at, events);
+}
+
+/** Sets, cancels, parks or retries a timer as a batch did. The last two do not create one that the fork lacks. */
+export function repeatTimerChange(tx: OpenTransaction, { key, before, after }: AnyChange): void {
+  const ours = tx.writer(TIMERS_TABLE).get(key);
+  const isSetOrCancelled = before === undefined || after === undefined || before['offset'] !== after['offset'];
+  if (isSetOrCancelled) copyRow(tx, TIMERS_TABLE, key, after);
+  else if (ours !== undefined) copyRow(tx, TIMERS_TABLE, key, withFields(ours, changedFields(before, after), after));
+}
+
+/**
+ * Gives the timers that a transaction has set their original serial numbers. The key of an unnamed timer is made from
+ * its number, and the batch that fires it must find the same timer in the fork.
+ */
+export function renumberTimers(tx: OpenTransaction, draw: (sequence: string) => number): void {
+  const last = tx.changedSequences?.get(TIMERS_SEQUENCE);
+  if (last === undefined) return;
+  const first = (tx.storedSequences.get(TIMERS_SEQUENCE) ?? 0) + 1;
+  const serials = Array.from({ length: last - first + 1 }, () => draw(TIMERS_SEQUENCE));
+  if (serials.every((serial, i) => serial === first + i)) return;
+  const timers = tx.engine
+    .changes(changeOf)
+    .flatMap(({ table, after }) => (table === TIMERS_TABLE && after !== undefined ? [after as TimerRow] : []));
+  for (const { timerKey } of timers) copyRow(tx, TIMERS_TABLE, timerKey, undefined);
+  for (const timer of timers) {
+    const serial = serials[timer.serial - first]!;
+    const timerKey = timer.timerKey === `memoir.${timer.serial}` ? `memoir.${serial}` : timer.timerKey;
+    copyRow(tx, TIMERS_TABLE, timerKey, { ...timer, timerKey, serial });
+  }
+}

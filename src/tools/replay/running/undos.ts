@@ -1,0 +1,40 @@
+// An undo has restored the rows that its batch changed in the store. In the fork, that batch may have changed others.
+
+import { isPlainObject } from '../../../codecs/values/plain-data.js';
+import { createBatch, type AnyBatch, type AnyChange } from '../../../log/batch.js';
+import { slicedPacer } from '../../../platform/scheduling/pacer.js';
+import { platform } from '../../../platform/platform.js';
+import type { Steps } from '../../../platform/async/steps.js';
+import { invertChange } from '../../../projections/tables/diff.js';
+import { Comparison } from '../report/comparison.js';
+import { isProgramTable, programChanges } from './program-changes.js';
+import type { ReplayTarget } from './replay-target.js';
+
+/**
+ * The batch to merge for one of the store: the same, unless it undoes a batch that has done something else in the fork.
+ * Undefined if what it would have done then is unknown.
+ */
+export function* batchToMerge(target: ReplayTarget, batch: AnyBatch): Steps<AnyBatch | undefined> {
+  const { link, parts, firstDifference } = target;
+  const { undoes, undoesRange } = batch.meta;
+  if (isPlainObject(undoesRange)) return Number(undoesRange['to']) < firstDifference ? batch : undefined;
+  if (typeof undoes !== 'number' || undoes < firstDifference || undoes >= batch.offset) return batch;
+  const replayed = target.batchFor(undoes);
+  if (replayed === undefined || undoes < link.parent.retained.retainedFrom) return undefined;
+  const original = yield* link.parentBatches(slicedPacer(platform)).at(undoes);
+
+  const inverseOf = (one: AnyBatch) => programChanges(parts, one).map(invertChange);
+  const comparison = new Comparison([]);
+  // The events and further changes of an undo come from `compensate`, which got the original batch.
+  if (batch.events.length > 0 && !comparison.sameEvents(original.events, replayed.events)) return undefined;
+  if (areSame(comparison, inverseOf(original), inverseOf(replayed))) return batch;
+  if (!areSame(comparison, inverseOf(original), programChanges(parts, batch))) return undefined;
+  const others = batch.changes.filter(({ table }) => !isProgramTable(parts, table));
+  return createBatch({ ...batch, changes: [...inverseOf(replayed), ...others] });
+}
+
+/** Compares the values before the changes, too. */
+function areSame(comparison: Comparison, a: readonly AnyChange[], b: readonly AnyChange[]): boolean {
+  const backwards = comparison.differentChanges(a.map(invertChange), b.map(invertChange));
+  return backwards.length === 0 && comparison.differentChanges(a, b).length === 0;
+}

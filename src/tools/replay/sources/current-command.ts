@@ -1,0 +1,47 @@
+import type { AnyCommand } from '../../../commands/command-types.js';
+import { inputReader, type ReadInput } from '../../../web/protocol/command-input.js';
+import { ServedCommand } from '../../../web/server/commands/served-command.js';
+import { sameCommonParts } from '../report/comparison.js';
+import { CannotRerun } from './command-source.js';
+
+/** Today's definition of a command. A recorded input is the output of a schema, whose transforms must not run twice. */
+export class CurrentCommand {
+  readonly handler: AnyCommand['handler'];
+  readonly #withCodecs: ServedCommand;
+  /** By version. */
+  readonly #schemas: ReadonlyMap<number, ReadInput>;
+
+  constructor(name: string, command: AnyCommand) {
+    const { codec, handler, options } = command;
+    const steps = Object.entries(options.upcasts ?? {});
+    const upcasts = Object.fromEntries(steps.map(([from, step]) => [from, { codec: step.codec, to: step.to }]));
+    const older = steps.map(([from, step]) => [Number(from), inputReader(step)] as const);
+    this.handler = handler;
+    this.#withCodecs = new ServedCommand(name, { codec, handler, options: { ...options, upcasts } });
+    this.#schemas = new Map([...older, [this.#withCodecs.version, inputReader(command)]]);
+  }
+
+  reads(version: number): boolean {
+    return version >= this.#withCodecs.oldest && version <= this.#withCodecs.version;
+  }
+
+  /** @throws `CannotRerun`, and what an upcast throws */
+  read(version: number, input: unknown): unknown {
+    try {
+      return this.#withCodecs.read(version, input);
+    } catch {
+      return this.#withCodecs.read(version, this.#withDefaults(version, input));
+    }
+  }
+
+  /** The schema may add and remove fields. If it changes or rejects a value, the command cannot be replayed. */
+  #withDefaults(version: number, input: unknown): unknown {
+    try {
+      const output = this.#schemas.get(version)!(input);
+      if (sameCommonParts(input, output)) return output;
+    } catch {
+      // Reported below, like a changed value.
+    }
+    throw new CannotRerun({ name: this.#withCodecs.name, reason: 'input' });
+  }
+}

@@ -1,0 +1,167 @@
+import type { Observable } from 'rxjs';
+
+import type { KeyOf, Position, RowOf, Tables, View } from '../../entries/core.js';
+import type { AnswerOf, InputOf, User } from '../../entries/commands.js';
+import type { HistoryChange } from '../protocol/history.js';
+import type { Problem } from '../protocol/problem.js';
+import type { UndoResult } from '../protocol/undo.js';
+import type { Query, QueryPage } from '../../entries/query.js';
+
+/** Options of `connect`. */
+export interface ConnectOptions<S extends Tables, C, U extends User = User> {
+  /** Where the handler of `serve` is mounted, such as `/api`. */
+  readonly url: string | URL;
+  /**
+   * The name of the store, if the server has many. The server refuses requests for which its `storeOf` finds another
+   * one, so waiting commands never reach the wrong store.
+   */
+  readonly store?: string | undefined;
+  /** The tables that the server has, or some of them. */
+  readonly tables: S;
+  /** The commands that `run` can call, by name: the same definitions as on the server. */
+  readonly commands?: C;
+  /**
+   * The logged-in user, as the server's `authenticate` finds it. Handlers get this user when they run on the client.
+   */
+  readonly user: U;
+  /** Headers for each request, such as `authorization`. A function is called each time, so it can renew a token. */
+  readonly headers?: HeaderFields | (() => HeaderFields | Promise<HeaderFields>);
+  /** Replaces the global `fetch`, for example to send cookies to another origin. */
+  readonly fetch?: (url: string, init: RequestInit) => Promise<Response>;
+  /**
+   * A name under which synced rows and waiting commands are saved in IndexedDB, separately for each user and `store`.
+   * By default, they are kept only in memory.
+   */
+  readonly storage?: string;
+  /** How long rows stay synced after the last subscriber of their query has left, in ms. Default: 5000. */
+  readonly lingerMs?: number;
+  /** As for a store. In `development`, the default, rows are frozen so that they cannot be modified by accident. */
+  readonly mode?: 'development' | 'production';
+  /**
+   * Called with errors that no caller can catch: those that a subscriber or another callback throws, a storage failure,
+   * or the rejection of a command that a closed tab left behind. Default: `console.error`.
+   */
+  readonly onError?: (error: unknown) => void;
+}
+
+type HeaderFields = Readonly<Record<string, string>>;
+
+/** The result of a query on a client. */
+export interface Synced<A> {
+  /** The result on the rows that the client holds, with the effects of its waiting commands. */
+  readonly value: A;
+  /**
+   * True until the client has the server's rows for this query, from the network or from its storage. It is true again
+   * while a waiting command makes the query need related rows that the client lacks.
+   */
+  readonly isLoading: boolean;
+}
+
+/** The changes of a row, as `history` of a client emits them. */
+export interface SyncedHistory<R> {
+  /** The changes that the server has committed, oldest first. */
+  readonly value: readonly HistoryChange<R>[];
+  /** True until the server has answered. */
+  readonly isLoading: boolean;
+  /** True if the `limit` has left out older changes. */
+  readonly hasMore: boolean;
+}
+
+/** Options of a client's `query`. */
+export interface ServerQueryOptions {
+  /** A past state, by offset, position or time. Default: the present one. */
+  readonly at?: number | Position | Date;
+  readonly signal?: AbortSignal;
+}
+
+/** A command that the server has yet to answer. */
+export interface WaitingCommand {
+  readonly id: string;
+  readonly name: string;
+  readonly input: unknown;
+  /** Present if the command takes effect only when the server has run it. It says why, for the developer. */
+  readonly needsServer?: string;
+}
+
+/** The connection state of a client, and its unanswered commands. */
+export interface ClientStatus {
+  /** The state of the connection. It is `offline` after a failed attempt to connect, and after `disconnect`. */
+  readonly connection: 'connecting' | 'online' | 'offline' | 'closed';
+  /** The position in the server's log up to which the client is synced. Updates and heartbeats advance it. */
+  readonly position: Position | undefined;
+  /** The commands that the server has not answered yet. With `storage`, those of all the user's tabs. */
+  readonly waiting: readonly WaitingCommand[];
+  /** Why the server has refused the last request. The client keeps trying. */
+  readonly problem: Problem | undefined;
+  /** What the user must do to resolve `problem`, if anything: log in, or reload the page. Waiting commands are kept. */
+  readonly needs: 'login' | 'reload' | undefined;
+}
+
+/**
+ * The result of `connect`. A client keeps a local copy of the rows that its live queries need, and applies commands
+ * optimistically, before the server confirms them.
+ */
+export interface Client<S extends Tables, C> extends Disposable {
+  /**
+   * Emits the result of a query immediately, and again whenever it changes. The query's rows are synced while it has
+   * subscribers. The observable fails with a `ServerError` if the server refuses the query.
+   */
+  live<A>(query: Query<A, View<S>>): Observable<Synced<A>>;
+  /** Returns the result of a query on the rows that the client already holds, without starting to sync the query. */
+  peek<A>(query: Query<A, View<S>>): Synced<A>;
+  /**
+   * Asks the server for a page of a query with a `limit`: its `rows`, and the cursor `next` if more rows follow. To get
+   * those, pass the cursor as the option `after` of the query.
+   */
+  query<A>(query: Query<A, View<S>>, options: ServerQueryOptions & { readonly page: true }): Promise<QueryPage<A>>;
+  /**
+   * Asks the server for the result of a query, once.
+   *
+   * @throws (rejects) `ServerError`, and the errors of `fetch`
+   */
+  query<A>(query: Query<A, View<S>>, options?: ServerQueryOptions): Promise<A>;
+  /**
+   * Emits the changes of a row, and again whenever the server has changed it. They are not stored for use offline.
+   *
+   * @param options `limit`: only this number of the newest changes
+   */
+  history<N extends keyof S & string>(
+    table: N,
+    key: KeyOf<S[N]>,
+    options?: { readonly limit?: number },
+  ): Observable<SyncedHistory<RowOf<S[N]>>>;
+  /**
+   * Runs a command optimistically on the client, and queues it for the server. The server runs the queued commands in
+   * order and exactly once, as soon as it can be reached.
+   *
+   * @returns the server's result, once the client's state includes the command
+   * @throws (rejects) a `Rejection` if the server refuses the command, whose local effects are then rolled back;
+   *   `RowInvalid` or `UnknownField` for invalid input; `OptionInvalid` for an unknown name; `PendingFull` if 10,000
+   *   commands are waiting; `StoreClosed` if the client is closed first, in which case the command may still run
+   */
+  run<N extends keyof C & string>(name: N, input: InputOf<C[N]>): Promise<AnswerOf<Pick<C, N>>>;
+  /**
+   * Undoes the user's newest command that has the option `canUndo`. It is queued like a command, and takes effect when
+   * the server has run it.
+   *
+   * @returns the name of the command, or null if there is nothing to undo
+   * @throws (rejects) a `Rejection` with the code `Conflict`, `UndoNotAllowed` or `UndoUnavailable`; and as `run` does
+   */
+  undo(): Promise<UndoResult>;
+  /** Redoes the command that the user has undone last. It returns and rejects as `undo` does. */
+  redo(): Promise<UndoResult>;
+  /** The current connection state and waiting commands. */
+  readonly status: ClientStatus;
+  /** Emits the status at once, and then each change. */
+  statusChanges(): Observable<ClientStatus>;
+  /** Goes offline until `reconnect` is called. Live queries keep working on the local rows, and commands are queued. */
+  disconnect(): void;
+  /** Tries to reach the server now, for example after a login. */
+  reconnect(): void;
+  /**
+   * Ends all live queries and closes the connection.
+   * @param options `forget: true` also deletes the data saved in IndexedDB, for example at logout
+   * @throws (rejects) `LogRefused` if that data is not deleted within two seconds
+   */
+  close(options?: { readonly forget?: boolean }): Promise<void>;
+}

@@ -1,0 +1,28 @@
+import type { Tables } from '../../entries/core.js';
+import type { User } from '../../features/sessions/caller.js';
+import { checkConnectOptions } from './check-options.js';
+import type { Client, ConnectOptions } from './client-types.js';
+import { SyncedClient } from './synced-client.js';
+
+/**
+ * Creates a client for a server of `memoir/server`. The client is returned immediately and connects in the background.
+ * If the connection fails or is lost, the client retries with exponential backoff.
+ *
+ * @param options the `url`, the `tables` and `commands` that the server has, and the `user`; see {@link ConnectOptions}
+ * @throws `OptionInvalid` for a missing, unknown or invalid option; `DefinitionInvalid` for an invalid definition
+ *
+ * @example
+ * ```ts ignore it needs a server
+ * const desk = connect({ url: '/api', tables, commands, user: { id: 'ada' } });
+ * desk.live(openTickets).subscribe(({ value, isLoading }) => render(value, isLoading));
+ * await desk.run('close', { id: 17 });
+ * ```
+ */
+export function connect<
+  S extends Tables,
+  C extends Readonly<Record<string, object>> = Record<never, never>,
+  U extends User = User,
+>(options: ConnectOptions<S, C, U>): Client<S, C> {
+  checkConnectOptions(options);
+  return new SyncedClient(options) as Client<S, C>;
+}

@@ -1,0 +1,173 @@
+// Tells which rows a client is sure to hold.
+//
+// The server sends, for each part of a query, the first `limit` rows in its order. So a client that runs that part on
+// the server's rows finds either fewer, and holds all that meet its condition, or the last one up to which it does.
+// Waiting commands change only rows that the client holds, so both remain true with their effects.
+
+import { compileCondition, equalPlain, idOfAll, Run } from '../../../entries/internal.js';
+import type { Condition, Included, Selection, Source } from '../../../entries/internal.js';
+import { plainToJson } from '../../../codecs/values/plain-json.js';
+import { getOrInsert } from '../../../platform/collections/maps.js';
+import type { MirrorTable, Row } from '../../protocol/mirror-table.js';
+import type { OrderTerm } from '../../../query/checked-query.js';
+import { conjunctsOf, linksOf } from '../../../query/engine/condition.js';
+import { withoutPauses } from '../../../query/engine/read.js';
+import { compileRows } from '../../../query/engine/selection.js';
+import { compileKey, compileOrder } from '../../../query/engine/values.js';
+
+/** Some rows of a table. */
+export interface Range {
+  readonly table: string;
+  /** The values that these fields have in all of them. */
+  readonly fixed: Row;
+  /** Further conditions that all of them meet. */
+  readonly conditions?: readonly Condition[];
+  readonly order?: readonly OrderTerm[] | undefined;
+  readonly after?: Selection['after'];
+}
+
+/** How much of a range the client holds: all, the rows up to one in the order of the range, or none for sure. */
+export type Reach = 'all' | Row | undefined;
+
+export const compiledRows = cached((selection: Selection) => withoutPauses(compileRows(selection)));
+const textOf = cached<Condition, string>(plainToJson);
+const testOf = cached((condition: Condition) => compileCondition(condition));
+
+export function cached<K extends object, V>(compute: (key: K) => V): (key: K) => V {
+  const values = new WeakMap<K, V>();
+  return (key) => getOrInsert(values, key, () => compute(key));
+}
+
+/** The fields of a row that a condition reads. */
+export function fieldsIn(condition: Condition): readonly string[] {
+  if (condition.kind === 'has') return condition.link.from;
+  if ('of' in condition) return [condition.of].flat().flatMap(fieldsIn);
+  return 'path' in condition ? condition.path.slice(0, 1) : [];
+}
+
+/** The tables that a selection reads. */
+export const tablesOf = cached((source: Source & Partial<Selection>): readonly string[] => {
+  return [source.table, ...[...(source.with ?? []), ...linksOf(source.where)].flatMap((one) => tablesOf(one))];
+});
+
+export function hasLinks(condition: Condition): boolean {
+  return linksOf(condition).length > 0;
+}
+
+function isAmong(conditions: readonly Condition[], condition: Condition): boolean {
+  return conditions.some((other) => textOf(other) === textOf(condition));
+}
+
+/** A synced query, or the part of one that reads related rows. */
+class Part {
+  readonly conditions: readonly Condition[];
+  readonly #run: Run;
+  readonly #parent: Part | undefined;
+  #found: Map<unknown, readonly Row[]> | undefined;
+
+  constructor(
+    readonly selection: Selection | Included,
+    parent: Part | undefined,
+    run: Run,
+  ) {
+    this.conditions = conjunctsOf(selection.where);
+    this.#parent = parent;
+    this.#run = run;
+  }
+
+  /** The rows that the server has sent for this part, by the id of the key that relates them. */
+  get found(): ReadonlyMap<unknown, readonly Row[]> {
+    if (this.#found !== undefined) return this.#found;
+    const { selection } = this;
+    const keyOf = compileKey('from' in selection ? selection.from : []);
+    const found = (this.#found = new Map());
+    for (const row of this.#parent === undefined ? [{}] : [...this.#parent.found.values()].flat()) {
+      const key = keyOf(row);
+      if (key) getOrInsert(found, idOfAll(key), () => compiledRows(selection)(this.#run, key, selection.after));
+    }
+    return found;
+  }
+
+  /** @param open those of the conditions with a `$has` that the client can decide only for rows of a part with them */
+  reach({ fixed, conditions = [], order, after }: Range, open: readonly Condition[]): Reach {
+    const { key, limit, after: ownAfter, order: ownOrder } = this.selection;
+    const isImplied = (condition: Condition): boolean =>
+      (!hasLinks(condition) &&
+        fieldsIn(condition).every((field) => Object.hasOwn(fixed, field)) &&
+        testOf(condition)(fixed)) ||
+      isAmong(conditions, condition);
+    if (!this.conditions.every(isImplied) || !key.every((field) => Object.hasOwn(fixed, field))) return undefined;
+    if (!open.every((condition) => isAmong(this.conditions, condition))) return undefined;
+    if (this.#parent === undefined && limit === Infinity && ownAfter === undefined) return 'all';
+    const varying = (terms: readonly OrderTerm[] = []) => terms.filter(({ path }) => !Object.hasOwn(fixed, path[0]!));
+    if (ownAfter !== undefined && !equalPlain([order, after], [ownOrder, ownAfter])) return undefined;
+    const rows = this.found.get(idOfAll(key.map((field) => fixed[field])));
+    if (rows === undefined || rows.length < limit) return rows && 'all';
+    const isFixedHere = (field: string): boolean =>
+      key.includes(field) || equalPlain(rows.at(-1)?.[field], fixed[field]);
+    // A last row outside of the range would say nothing about it.
+    const isComparable = Object.keys(fixed).every(isFixedHere) && equalPlain(varying(order), varying(ownOrder));
+    return order !== undefined && isComparable ? rows.at(-1) : undefined;
+  }
+}
+
+/** What the client holds of one state of the server. */
+export class Coverage {
+  /** Reads the server's rows, without the effects of commands. */
+  readonly server: Run;
+  /** The rows that commands have inserted, by the id of their table and key. The server has none that refer to them. */
+  readonly #inserted = new Set<unknown>();
+  readonly #tables: ReadonlyMap<string, MirrorTable>;
+  readonly #parts = new Map<string, Part[]>();
+
+  /** @param hasRows how many rows the server sends for each `$has` */
+  constructor(view: object, synced: readonly Selection[], tables: ReadonlyMap<string, MirrorTable>, hasRows: number) {
+    this.server = new Run(view);
+    this.#tables = tables;
+    const add = (selection: Selection, parent?: Part): void => {
+      const part = new Part(selection, parent, this.server);
+      getOrInsert(this.#parts, selection.table, () => []).push(part);
+      for (const included of selection.with) add(included, part);
+      for (const link of linksOf(selection.where)) {
+        const order = tables.get(link.table)?.orderOf(undefined) ?? [];
+        add({ ...link, order, limit: hasRows, one: false, with: [] }, part);
+      }
+    };
+    for (const selection of synced) add(selection);
+  }
+
+  noteInsert(table: string, row: Row): void {
+    const key = this.#tables.get(table)!.primaryKey.map((field) => row[field]);
+    if (!this.#has(this.server.view, table, key)) this.#inserted.add(idOfAll([table, ...key]));
+  }
+
+  /** @param view has the effects of the commands that have run so far */
+  reach(range: Range, view: object): Reach {
+    const isWhole = (table: string): boolean => this.reach({ table, fixed: {} }, view) === 'all';
+    const open = (range.conditions ?? []).filter((one) => !linksOf(one).flatMap(tablesOf).every(isWhole));
+    if (open.length === 0 && this.#isKnownByKey(range, view)) return 'all';
+    let furthest: Row | undefined;
+    for (const part of this.#parts.get(range.table) ?? []) {
+      const reach = part.reach(range, open);
+      if (reach === 'all') return reach;
+      if (reach !== undefined && (furthest === undefined || compileOrder(range.order!)(reach, furthest) > 0))
+        furthest = reach;
+    }
+    return furthest;
+  }
+
+  /** True if the range is one row that the client has, or only has rows that refer to one which a command has made. */
+  #isKnownByKey({ table, fixed }: Range, view: object): boolean {
+    const { primaryKey, references } = this.#tables.get(table)!;
+    const key = compileKey(primaryKey)(fixed);
+    if (key !== undefined && [view, this.server.view].some((one) => this.#has(one, table, key))) return true;
+    return references.some(({ to, fields }) =>
+      this.#inserted.has(idOfAll([to, ...fields.map((field) => fixed[field])])),
+    );
+  }
+
+  #has(view: object, table: string, key: readonly unknown[]): boolean {
+    const reader = Reflect.get(view, table) as { has(key: unknown): boolean };
+    return reader.has(this.#tables.get(table)!.isKeyBare ? key[0] : key);
+  }
+}

@@ -1,0 +1,153 @@
+import { createStore, type CoreStore, type CoreStoreOptions, type Tables, type View } from '../../../entries/core.js';
+import { mirrorTable, type MirrorTable, type Row } from '../../protocol/mirror-table.js';
+import type { SyncStart } from '../../protocol/sync.js';
+import { idOfAll, type Selection } from '../../../entries/internal.js';
+import { getOrInsert } from '../../../platform/collections/maps.js';
+import type { Synced } from '../client-types.js';
+import { Coverage, tablesOf } from './coverage.js';
+import { runLocally } from './local-transaction.js';
+import { OptimisticResult, type ChangedRow } from './optimistic-result.js';
+
+/** A row as the server has it. */
+export interface ServerRow {
+  readonly table: string;
+  /** The values of its primary key. */
+  readonly key: readonly unknown[];
+  /** Undefined if the client is not to hold it. */
+  readonly row: Row | undefined;
+}
+
+/** Rows by `idOfRow`. */
+export type ServerRows = Map<string, ServerRow>;
+
+export function idOfRow({ table, key }: Pick<ServerRow, 'table' | 'key'>): string {
+  return String(idOfAll([table, ...key]));
+}
+
+/** The queries for which the server has sent the rows. */
+export interface SyncedQueries {
+  readonly selections: readonly Selection[];
+  /** How many rows it has sent for each `$has`. */
+  readonly hasRows: number;
+}
+
+interface Writer {
+  put(row: Row): unknown;
+  delete(key: unknown): boolean;
+}
+
+/** The effects of the waiting commands. */
+interface Overlay {
+  /** The state before them. */
+  readonly view: View<Tables>;
+  readonly coverage: Coverage;
+  /** The rows that they have changed, by table and `idOfRow`. */
+  readonly changes: Map<string, Map<string, ServerRow & { after: Row | undefined }>>;
+}
+
+/** The rows of the server, with the effects of waiting commands on top. */
+export class LocalStore {
+  readonly store: CoreStore<Tables>;
+  readonly #tables: ReadonlyMap<string, MirrorTable>;
+  #overlay: Overlay | undefined;
+  #isTrusted = false;
+
+  constructor(
+    options: CoreStoreOptions<Tables>,
+    readonly hidden: SyncStart['hidden'],
+  ) {
+    const tables = Object.keys(options.tables).map((name) => {
+      const fields = Object.hasOwn(hidden, name) ? hidden[name]! : [];
+      return mirrorTable(name, options.tables, fields, () => this.#isTrusted);
+    });
+    this.#tables = new Map(tables.map((one) => [one.name, one]));
+    this.store = createStore({
+      ...options,
+      tables: Object.fromEntries(tables.map(({ name, table }) => [name, table])),
+      constraints: 'external',
+      // Without history, a row that the server has erased is gone here, too.
+      keep: { batches: 0 },
+      rowBytesMax: Infinity,
+      // Next.js refuses to prerender a page that calls `Date.now`, and nothing here depends on the time.
+      clock: () => 0,
+    });
+  }
+
+  /** The server's rows, without the effects of commands. */
+  serverRows(): ServerRows {
+    const rows: ServerRows = new Map();
+    this.#readServer((view) => {
+      for (const { name: table, primaryKey } of this.#tables.values())
+        for (const row of view[table]!.scan() as Iterable<Row>) {
+          const one = { table, key: primaryKey.map((field) => row[field]), row };
+          rows.set(idOfRow(one), one);
+        }
+    });
+    return rows;
+  }
+
+  /** The server's version of a row. */
+  serverRow({ table, key }: Pick<ServerRow, 'table' | 'key'>): ServerRow {
+    const row = this.#readServer((view) => view[table]!.get(this.#asArgument(table, key) as never));
+    return { table, key, row: row as Row | undefined };
+  }
+
+  /** Takes back the effects of all commands, and writes rows of the server. */
+  rewind(changed: ServerRows): void {
+    const overwritten = [...(this.#overlay?.changes.values() ?? [])].flatMap((rows) => [...rows]);
+    const rows = overwritten.length === 0 ? changed : new Map<string, ServerRow>([...overwritten, ...changed]);
+    if (rows.size > 0) this.#write(rows);
+    this.#overlay?.view.close();
+    this.#overlay = undefined;
+  }
+
+  /** Shows the effects of a command. @throws if it fails or needs the server; it has no effects then */
+  show(body: (tx: object) => unknown, at: number, synced: () => SyncedQueries): void {
+    const { coverage, changes } = (this.#overlay ??= this.#createOverlay(synced()));
+    const batch = this.store.transact((tx) => runLocally(tx, at, this.#tables, coverage, body));
+    for (const { table, before, after } of batch.changes as readonly (Partial<ChangedRow> & { table: string })[]) {
+      const key = this.#tables.get(table)!.primaryKey.map((field) => (before ?? after)![field]);
+      const rows = getOrInsert(changes, table, () => new Map());
+      getOrInsert(rows, idOfRow({ table, key }), () => ({ table, key, row: before, after })).after = after;
+    }
+  }
+
+  /** What is certain of a synced query's result on the local rows. */
+  resultOf(selection: Selection, value: unknown): Synced<unknown> {
+    if (!tablesOf(selection).some((table) => this.#overlay?.changes.has(table))) return { value, isLoading: false };
+    const { coverage, changes } = this.#overlay!;
+    const changesOf = (table: string): readonly ChangedRow[] =>
+      Array.from(changes.get(table)?.values() ?? [], ({ row, after }) => ({ before: row, after }));
+    const result = this.store.read((view) => new OptimisticResult(selection, value, view, coverage, changesOf));
+    return { value: result.value, isLoading: !result.isComplete };
+  }
+
+  #createOverlay({ selections, hasRows }: SyncedQueries): Overlay {
+    const view = this.store.now({ label: 'the state of the server' });
+    return { view, coverage: new Coverage(view, selections, this.#tables, hasRows), changes: new Map() };
+  }
+
+  #write(rows: ServerRows): void {
+    this.#isTrusted = true;
+    try {
+      this.store.transact((tx) => {
+        const writers = tx as unknown as Readonly<Record<string, Writer>>;
+        // First all deletions: in one update, rows may exchange their unique keys.
+        for (const { table, key, row } of rows.values())
+          if (row === undefined || this.#tables.get(table)!.hasUniqueIndex)
+            writers[table]!.delete(this.#asArgument(table, key));
+        for (const { table, row } of rows.values()) if (row !== undefined) writers[table]!.put(row);
+      });
+    } finally {
+      this.#isTrusted = false;
+    }
+  }
+
+  #readServer<A>(read: (view: View<Tables>) => A): A {
+    return this.#overlay === undefined ? this.store.read(read) : read(this.#overlay.view);
+  }
+
+  #asArgument(table: string, key: readonly unknown[]): unknown {
+    return this.#tables.get(table)!.isKeyBare ? key[0] : key;
+  }
+}

@@ -1,0 +1,138 @@
+// On the server's rows, a synced query gives the server's result. With the effects of commands, it may need rows that
+// the client lacks: the one that moves up into a limit, or the related rows of one that enters the result. Rows of
+// other queries would take their place. So a list ends where the client's knowledge ends, and a result that lacks
+// anything else is marked as incomplete.
+
+import { compileCondition, compileRead, compileTest, equalPlain, idOfAll, Run } from '../../../entries/internal.js';
+import type { Link, Selection, Source } from '../../../entries/internal.js';
+import type { Row } from '../../protocol/mirror-table.js';
+import { ALWAYS } from '../../../query/checked-query.js';
+import { conjunctsOf, linksOf } from '../../../query/engine/condition.js';
+import { compileKey, compileOrder } from '../../../query/engine/values.js';
+import { cached, compiledRows, fieldsIn, hasLinks, type Coverage, type Range } from './coverage.js';
+
+/** A row that waiting commands have changed: as the server has it, and as it is now. */
+export interface ChangedRow {
+  readonly before: Row | undefined;
+  readonly after: Row | undefined;
+}
+
+type Key = NonNullable<Parameters<ReturnType<typeof compileRead>>[1]>;
+
+const compiledTest = cached(compileTest);
+const compiledExists = cached(({ table, where, key }: Link) => compileRead({ table, where, key, limit: 1 }));
+
+/** The check of one result. */
+export class OptimisticResult {
+  isComplete = true;
+  readonly value: unknown;
+  readonly #run: Run;
+  readonly #coverage: Coverage;
+  readonly #changesOf: (table: string) => readonly ChangedRow[];
+
+  /** @param value the result of the selection on the view, which has the effects of the commands */
+  constructor(
+    selection: Selection,
+    value: unknown,
+    view: object,
+    coverage: Coverage,
+    changesOf: (table: string) => readonly ChangedRow[],
+  ) {
+    this.#run = new Run(view);
+    this.#coverage = coverage;
+    this.#changesOf = changesOf;
+    this.value = this.#mayBeUncertain(selection) ? this.#cut(selection, [], value) : value;
+  }
+
+  /** Looks only at the changed rows, so that most commands cost nothing for the other rows of a long result. */
+  #mayBeUncertain(selection: Selection): boolean {
+    const rows = this.#movedRows(selection);
+    // All parts are looked at, since each can make the result incomplete.
+    const isRelatedUncertain = selection.with.map((included) => this.#mayBeUncertain(included)).includes(true);
+    const lacksRelated = (row: Row): boolean =>
+      selection.with.some((included) => {
+        const key = compileKey(included.from)(row);
+        return key !== undefined && (included.with.length > 0 || !this.#holdsAll(rangeOf(included, key)));
+      });
+    return isRelatedUncertain || (selection.limit < Infinity ? rows.length > 0 : rows.some(lacksRelated));
+  }
+
+  /** Ends each list at the last row that is certain. What needs no change keeps its identity. */
+  #cut(selection: Selection, key: Key, value: unknown): unknown {
+    const { order, after, one, limit } = selection;
+    if (limit === 0) return value;
+    const reach = this.#coverage.reach({ ...rangeOf(selection, key), order, after }, this.#run.view);
+    if (reach === 'all' && selection.with.length === 0) return value;
+    const rows = compiledRows(selection)(this.#run, key, after);
+    const compare = compileOrder(order);
+    const certain = typeof reach === 'object' ? rows.filter((row) => compare(row, reach) <= 0) : rows;
+    if (reach === undefined || (one && reach !== 'all' && certain.length === 0)) this.isComplete = false;
+    const results = (one ? [value] : value) as readonly Row[];
+    const kept = certain.map((row, i) => this.#cutRelated(selection, row, results[i]!));
+    if (one) return kept[0] ?? null;
+    return kept.length === results.length && kept.every((result, i) => result === results[i]) ? value : kept;
+  }
+
+  #cutRelated({ with: included }: Selection, row: Row, result: Row): Row {
+    let kept = result;
+    for (const one of included) {
+      const key = compileKey(one.from)(row);
+      const related = key === undefined ? result[one.name] : this.#cut(one, key, result[one.name]);
+      if (related !== result[one.name]) kept = { ...kept, [one.name]: related };
+    }
+    return kept;
+  }
+
+  /** The rows, in both versions, that may have another place in a result than on the server, or other related rows. */
+  #movedRows(source: Source & Partial<Selection>): readonly Row[] {
+    const { key: own, where, order = [], with: included = [] } = source;
+    const fields = [own, fieldsIn(where), ...order.map(({ path }) => path), ...included.map(({ from }) => from)].flat();
+    const changes = this.#changesOf(source.table).filter(
+      ({ before, after }) => !before || !after || fields.some((field) => !equalPlain(before[field], after[field])),
+    );
+    const current: readonly Row[] = [
+      ...changes.flatMap(({ after }) => (after ? [after] : [])),
+      ...linksOf(where).flatMap((link) => this.#rowsWithOtherHas(source, link)),
+    ];
+    // A `$has` is true if the client holds such a row, but false only if it holds all that could be one.
+    const mayMatch = compileCondition(where, (link) => (row) => {
+      const key = compileKey(link.from)(row);
+      return key !== undefined && (exists(link, key, this.#run) || !this.#holdsAll(rangeOf(link, key)));
+    });
+    const isUndecided = (row: Row): boolean => !compiledTest(where)(row, this.#run) && mayMatch(row);
+    if (hasLinks(where) && current.some(isUndecided)) this.isComplete = false;
+    return [...current, ...changes.flatMap(({ before }) => (before ? [before] : []))];
+  }
+
+  /** The rows of a source for which the commands have changed the answer of one `$has`. */
+  #rowsWithOtherHas({ table, where }: Source, link: Link): readonly Row[] {
+    const keys = this.#movedRows(link).map(compileKey(link.key));
+    const find = compileRead({ table, where: ALWAYS, key: link.from });
+    return [...new Map(keys.map((key) => [idOfAll(key ?? []), key])).values()].flatMap((key) => {
+      if (key === undefined || exists(link, key, this.#run) === exists(link, key, this.#coverage.server)) return [];
+      const range = rangeOf({ table, where, key: link.from }, key);
+      const conditions = range.conditions!.filter((condition) => !hasLinks(condition));
+      // Rows that the server has had no reason to send may meet the condition now.
+      if (exists(link, key, this.#run) && !this.#holdsAll({ ...range, conditions })) this.isComplete = false;
+      return find(this.#run, key);
+    });
+  }
+
+  #holdsAll(range: Range): boolean {
+    return this.#coverage.reach(range, this.#run.view) === 'all';
+  }
+}
+
+function exists(link: Link, key: Key, run: Run): boolean {
+  return compiledExists(link)(run, key).length > 0;
+}
+
+function rangeOf({ table, where, key: fields }: Source, key: Key): Range {
+  const conditions = conjunctsOf(where);
+  const equalities = conditions.flatMap((one) =>
+    one.kind === 'in' && one.values.length === 1 && one.path.length === 1 && !one.ignoreCase
+      ? [[one.path[0]!, one.values[0]] as const]
+      : [],
+  );
+  return { table, conditions, fixed: Object.fromEntries([...equalities, ...fields.map((name, i) => [name, key[i]])]) };
+}

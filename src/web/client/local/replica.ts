@@ -1,0 +1,130 @@
+import { MemoirError, type CoreStoreOptions, type Tables } from '../../../entries/core.js';
+import { equalPlain, type Selection } from '../../../entries/internal.js';
+import { freezePlain } from '../../../codecs/values/plain-data.js';
+import { Rejection } from '../../../commands/rejection.js';
+import { messageOf } from '../../../platform/error-message.js';
+import { HAS_ROWS } from '../../protocol/sync.js';
+import type { ClientCommands } from '../queue/client-commands.js';
+import type { CommandQueue, QueuedCommand } from '../queue/command-queue.js';
+import { LocalStore, type ServerRows, type SyncedQueries } from './local-store.js';
+import { NeedsServer } from './local-transaction.js';
+import { includes, type ServerState, type Subscribed } from './server-state.js';
+
+export interface ReplicaParts {
+  readonly options: CoreStoreOptions<Tables> & { readonly onError: (error: unknown) => void };
+  readonly queue: CommandQueue;
+  readonly commands: ClientCommands;
+  /** Undefined if the query cannot be read. */
+  readonly selectionOf: (query: Subscribed) => Selection | undefined;
+}
+
+/** What a client shows: a state of the server, and on top of it the commands that this state lacks. */
+export class ClientReplica {
+  state: ServerState | undefined;
+  /** How often the server has replaced all rows, as it does for other rights or another lineage. */
+  wholeStates = 0;
+  /** It is replaced when other fields become hidden. */
+  local: LocalStore;
+  readonly #parts: ReplicaParts;
+  /** The commands that were run on the present rows of the server. */
+  #shown: QueuedCommand[] = [];
+  /** Why the last run of a command has had no effect. */
+  readonly #reasons = new WeakMap<QueuedCommand, string>();
+  readonly #tracked = new Set<ServerRows>();
+
+  constructor(parts: ReplicaParts) {
+    this.#parts = parts;
+    this.local = new LocalStore(parts.options, {});
+  }
+
+  serverRows(): ServerRows {
+    return this.local.serverRows();
+  }
+
+  /** Why a command takes effect only when the server has run it, if that is so. */
+  needsServer(command: QueuedCommand): string | undefined {
+    return this.#reasons.get(command);
+  }
+
+  /** Returns a map that gets the present version of each row that the server changes from now on. */
+  trackChanges(): ServerRows {
+    const rows: ServerRows = new Map();
+    this.#tracked.add(rows);
+    return rows;
+  }
+
+  stopTracking(rows: ServerRows): void {
+    this.#tracked.delete(rows);
+  }
+
+  /** Moves to another state of the server. @param isWhole true if `rows` replace all that the client holds */
+  advance(state: ServerState, rows: ServerRows, isWhole: boolean): void {
+    let { local } = this;
+    if (this.#parts.options.mode !== 'production')
+      for (const result of Object.values(state.results)) if (!Object.isFrozen(result)) freezePlain(result);
+    const dropped = isWhole
+      ? Array.from(local.serverRows(), ([id, one]) => [id, { ...one, row: undefined }] as const)
+      : [];
+    let changed = dropped.length === 0 ? rows : new Map([...dropped, ...rows]);
+    for (const old of this.#tracked)
+      for (const [id, one] of changed) if (!old.has(id)) old.set(id, local.serverRow(one));
+    if (!equalPlain(state.hidden, local.hidden)) {
+      changed = new Map([...local.serverRows(), ...changed]);
+      local = new LocalStore(this.#parts.options, state.hidden);
+    }
+    // Commands can read other rows when other queries are synced.
+    const isRerun = local !== this.local || changed.size > 0 || state.served !== this.state?.served;
+    local.store.together(() => {
+      if (isRerun) local.rewind(changed);
+      if (isRerun) this.#shown = [];
+      if (local !== this.local) this.local.rewind(new Map());
+      this.local = local;
+      this.state = state;
+      if (isWhole) this.wholeStates++;
+      this.#parts.queue.dropLost(state.position);
+      this.showCommands();
+    });
+  }
+
+  /** Call for the command that was added last. */
+  showNew(command: QueuedCommand): void {
+    this.#shown.push(command);
+    this.#show(command);
+  }
+
+  /** Call after commands were answered, or have come from other tabs. */
+  showCommands(): void {
+    const { queue } = this.#parts;
+    queue.settle((command) => includes(this.state, command) === true);
+    // A state that says nothing about this tab is older than it.
+    const isIncluded = (command: QueuedCommand) => includes(this.state, command) ?? !queue.isOwn(command);
+    const due = queue.all.filter((command) => !isIncluded(command));
+    const canContinue = this.#shown.every((command, i) => command === due[i]);
+    this.local.store.together(() => {
+      if (!canContinue) this.local.rewind(new Map());
+      for (const command of due.slice(canContinue ? this.#shown.length : 0)) this.#show(command);
+    });
+    this.#shown = due;
+  }
+
+  /** If a command fails here, it has no effect, and is still sent: only the server refuses commands. */
+  #show(command: QueuedCommand): void {
+    const { commands, options } = this.#parts;
+    try {
+      this.local.show((tx) => commands.run(command, tx), command.at, this.#syncedQueries);
+      this.#reasons.delete(command);
+    } catch (error) {
+      const reason = error instanceof NeedsServer ? error.message : `it fails on the client: ${messageOf(error)}`;
+      const isExpected = error instanceof NeedsServer || error instanceof Rejection || error instanceof MemoirError;
+      // Later, since the program may call the client, which is in the middle of an update.
+      if (!isExpected && reason !== this.#reasons.get(command)) queueMicrotask(() => options.onError(error));
+      this.#reasons.set(command, reason);
+    }
+  }
+
+  readonly #syncedQueries = (): SyncedQueries => {
+    const { subscriptions = [], served = [], stream } = this.state ?? {};
+    const selections = subscriptions.flatMap((one, i) => (served[i] === 'rows' && this.#parts.selectionOf(one)) || []);
+    return { selections, hasRows: stream === undefined ? 1 : HAS_ROWS };
+  };
+}

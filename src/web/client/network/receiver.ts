@@ -1,0 +1,222 @@
+// Keeps a client's state up to date, with one stream for all its queries.
+//
+// Invariants:
+// - At most one request is on its way, and a change of the queries never aborts it. The open stream goes on until that
+//   request has changed it, or has brought the first update of a new one.
+// - The client never shows a state that is older than one that it has shown of the same lineage.
+// - A state tells which of the stored commands it includes. So a stream reports on the tabs that have commands in the
+//   queue, and on any other tab of the user whose commands have run lately or run while it is open.
+
+import type { Tables } from '../../../entries/core.js';
+import { ANY_CLIENT, CLIENTS_MAX, type SyncRequest } from '../../protocol/sync.js';
+import { rowsDoNotFit, type ClientDefinitions } from './client-definitions.js';
+import type { CommandQueue } from '../queue/command-queue.js';
+import type { ClientReplica } from '../local/replica.js';
+import { RetryLoop, type Attempt } from './retry-loop.js';
+import { isOlder, resumeFrom, type ServerState, type Subscribed } from '../local/server-state.js';
+import type { ClientStorage } from '../storage/storage.js';
+import { StreamPermit } from './stream-permit.js';
+import type { Subscriptions } from '../subscriptions.js';
+import { SyncStream } from './sync-stream.js';
+import { isUnreadable, serverIsBehind, ServerError } from './transport.js';
+
+export interface ReceiverParts {
+  readonly url: string | URL;
+  readonly tables: Tables;
+  readonly definitions: ClientDefinitions;
+  readonly subscriptions: Subscriptions;
+  readonly replica: ClientReplica;
+  readonly queue: CommandQueue;
+  readonly storage: ClientStorage | undefined;
+  /** Called after each update, and after each failure. */
+  readonly onChange: (isOnline: boolean) => void;
+  readonly onError: (error: unknown) => void;
+}
+
+export class Receiver {
+  readonly loop: RetryLoop;
+  readonly #parts: ReceiverParts;
+  readonly #permit: StreamPermit;
+  #stream: SyncStream | undefined;
+  /** The keys of the queries that the stream has, or will have after the last change; undefined if not known. */
+  #keys: Set<string> | undefined;
+  #revision = 0;
+  #isOnline = false;
+  /** False if a request was too large with it: it repeats the queries of the last stream. */
+  #sendsResume = true;
+  /** True if the server's log has lost its end, but has kept its lineage. */
+  #isRewound = false;
+  #pollTimer: ReturnType<typeof setTimeout> | undefined;
+
+  constructor(parts: ReceiverParts) {
+    this.#parts = parts;
+    this.#permit = new StreamPermit(parts.url);
+    this.loop = new RetryLoop(
+      (attempt) => this.#request(attempt),
+      () => parts.onChange((this.#isOnline &&= this.#stream !== undefined)),
+    );
+  }
+
+  /** Begins with a new stream. */
+  restart(isRewound = false): void {
+    this.#isRewound ||= isRewound;
+    this.stop();
+    this.loop.restart();
+  }
+
+  stop(): void {
+    this.loop.stop();
+    this.#closeStream();
+    this.#permit.release();
+    clearTimeout(this.#pollTimer);
+  }
+
+  /** Call when commands were answered, or have come from other tabs. */
+  noteCommands(): void {
+    const { queue } = this.#parts;
+    // A tab that polls asks at once for the effects of its own.
+    const isDue =
+      this.#stream !== undefined || queue.all.some((one) => queue.isOwn(one) && one.acceptedAt !== undefined);
+    if (isDue && !this.#knowsTabs()) this.loop.wake();
+  }
+
+  /** Sends a request, unless the stream is as it should be. Returns true if another one is needed at once. */
+  async #request(attempt: Attempt): Promise<boolean> {
+    const { signal } = attempt;
+    const { replica, storage, definitions, tables } = this.#parts;
+    await storage?.opened;
+    signal.throwIfAborted();
+    await this.#permit.renew();
+    signal.throwIfAborted();
+    this.#pollUnlessPermitted();
+    const wanted = this.#parts.subscriptions.all;
+    if (this.#fits(wanted)) return false;
+
+    const keys = (this.#keys = new Set(wanted.map(({ key }) => key)));
+    const stream = new SyncStream(definitions, tables);
+    const overwritten = replica.trackChanges();
+    let isDone = false;
+    signal.addEventListener('abort', stream.close);
+    try {
+      isDone = await this.#start(stream, wanted, attempt);
+      signal.throwIfAborted();
+      if (!isDone || stream.isChange) return !isDone;
+      stream.rebase(overwritten);
+      void this.#follow(stream, attempt.succeeded);
+      return false;
+    } finally {
+      // Without an answer, the open stream may have either the old queries or the new ones.
+      if (!isDone && keys === this.#keys) this.#keys = undefined;
+      replica.stopTracking(overwritten);
+      signal.removeEventListener('abort', stream.close);
+      if (stream !== this.#stream) stream.close();
+    }
+  }
+
+  /** Reads the first message of the answer. Returns false if the request has to be made anew. */
+  async #start(stream: SyncStream, wanted: readonly Subscribed[], { heard }: Attempt): Promise<boolean> {
+    const base = this.#isRewound ? undefined : this.#parts.replica.state;
+    if (!(await this.#open(stream, wanted, base))) return false;
+    for (; stream.state === undefined && !stream.isChange; heard()) await stream.read();
+    this.#sendsResume = true;
+    if (stream.state !== undefined && isOlder(stream.state.position, base?.position)) throw serverIsBehind();
+    return true;
+  }
+
+  #fits(wanted: readonly Subscribed[]): boolean {
+    const keys = this.#keys;
+    return this.#knowsTabs() && wanted.length === keys?.size && wanted.every(({ key }) => keys.has(key));
+  }
+
+  /** True if there is a stream, and it reports on all tabs. A server of memoir 0.3 does so only for named ones. */
+  #knowsTabs(): boolean {
+    const state = this.#stream?.state;
+    if (state === undefined) return false;
+    return state.stream !== undefined || this.#clients().every((client) => client in state.applied);
+  }
+
+  /** The tabs on which a stream has to report. If there are too many, the later ones have not been sent yet. */
+  #clients(): readonly string[] {
+    const { queue, storage } = this.#parts;
+    const others = storage ? [ANY_CLIENT, ...queue.all.map(({ client }) => client)] : [];
+    return [...new Set([queue.client, ...others])].slice(0, CLIENTS_MAX);
+  }
+
+  /** Returns false if the server cannot read the request, and the next one will be smaller. */
+  async #open(stream: SyncStream, wanted: readonly Subscribed[], base: ServerState | undefined): Promise<boolean> {
+    const resume = this.#sendsResume && base !== undefined ? resumeFrom(base) : undefined;
+    const id = this.#stream?.state?.stream;
+    const revision = ++this.#revision;
+    if (id !== undefined) this.#stream!.expect(revision, wanted);
+    const request: SyncRequest = {
+      subscriptions: wanted.map(({ data }) => data),
+      ...(resume && { resume }),
+      ...(id !== undefined && { replaces: { stream: id, revision } }),
+      clients: this.#clients(),
+    };
+    try {
+      await stream.open(request, wanted);
+      return true;
+    } catch (error) {
+      if (!(error instanceof ServerError) || !isUnreadable(error.problem)) throw error;
+      const { limit } = error.problem;
+      const countMax = limit?.name === 'subscriptionsPerConnection' ? limit.value : undefined;
+      if (countMax === undefined && resume !== undefined) this.#sendsResume = false;
+      else if (!this.#parts.subscriptions.shed(error, countMax)) throw error;
+      return false;
+    }
+  }
+
+  /** Replaces the open stream, and shows the updates of the new one until it ends. */
+  async #follow(stream: SyncStream, succeeded: () => void): Promise<void> {
+    this.#closeStream();
+    this.#stream = stream;
+    try {
+      this.#show(stream, succeeded);
+      this.#pollUnlessPermitted();
+      while (stream === this.#stream) {
+        await stream.read();
+        if (stream === this.#stream) this.#show(stream);
+      }
+    } catch (error) {
+      if (stream !== this.#stream) return;
+      this.#closeStream();
+      this.loop.fail(error);
+    }
+  }
+
+  /** Shows what has arrived, unless the stream has yet to catch up with the one before it. */
+  #show(stream: SyncStream, succeeded?: () => void): void {
+    const { replica, subscriptions, storage, onChange, onError } = this.#parts;
+    const isRewound = this.#isRewound;
+    const update = !isRewound && isOlder(stream.state!.position, replica.state?.position) ? undefined : stream.take();
+    if (update === undefined) return;
+    try {
+      replica.advance(update.state, update.rows, update.isWhole);
+    } catch (error) {
+      onError(error);
+      throw rowsDoNotFit();
+    }
+    this.#isRewound = false;
+    storage?.saveState(update.isWhole ? undefined : update.rows, isRewound);
+    succeeded?.();
+    for (const [key, problem] of update.failures) {
+      this.#keys?.delete(key);
+      subscriptions.fail(key, new ServerError(problem));
+    }
+    // A subscriber may have stopped the client.
+    if (stream === this.#stream) onChange((this.#isOnline = true));
+  }
+
+  #pollUnlessPermitted(): void {
+    if (this.#permit.isHeld || this.#stream === undefined) return;
+    this.#closeStream();
+    clearTimeout(this.#pollTimer);
+    this.#pollTimer = setTimeout(() => this.loop.wake(), this.#permit.pollMs);
+  }
+
+  #closeStream(): void {
+    this.#stream?.close();
+    this.#stream = undefined;
+  }
+}

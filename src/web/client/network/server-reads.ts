@@ -1,0 +1,64 @@
+import type { Position } from '../../../entries/core.js';
+import { platform } from '../../../entries/internal.js';
+import type { Query, QueryPage } from '../../../entries/query.js';
+import type { HistoryRequest, HistoryResponse } from '../../protocol/history.js';
+import { readWire, toWire } from '../../protocol/wire-values.js';
+import type { ClientDefinitions } from './client-definitions.js';
+import type { ServerQueryOptions } from '../client-types.js';
+import { isOlder } from '../local/server-state.js';
+import { serverIsBehind } from './transport.js';
+
+/** The waits before a request is repeated that a lagging process has answered, in ms. */
+const WAITS_MS = [50, 150, 400, 1400];
+
+interface QueryResponse {
+  /** A stub in a test may lack it. */
+  readonly position?: Position;
+  readonly result: unknown;
+  readonly next?: string;
+  readonly versions?: object;
+}
+
+/** The requests that read once. None of them returns an older state than the client has seen. */
+export class ServerReads {
+  readonly #definitions: ClientDefinitions;
+  #newest: Position | undefined;
+
+  constructor(definitions: ClientDefinitions) {
+    this.#definitions = definitions;
+  }
+
+  /** Call with each position of the present that the server reports. */
+  see(position: Position, isRewound = false): void {
+    if (isRewound || !isOlder(position, this.#newest)) this.#newest = position;
+  }
+
+  async page({ data }: Query, { at, signal }: ServerQueryOptions): Promise<QueryPage<unknown>> {
+    const body = { query: data, at: toWire(at) };
+    const { result, next, versions } = await (at === undefined
+      ? this.#readPresent<QueryResponse>('query', body, signal)
+      : this.#read<QueryResponse>('query', body, signal));
+    if (versions === undefined) this.#definitions.checkResult(data, result);
+    return next === undefined ? { rows: result } : { rows: result, next };
+  }
+
+  history(request: HistoryRequest, signal: AbortSignal): Promise<HistoryResponse> {
+    return this.#readPresent('history', { ...request, key: toWire(request.key) }, signal);
+  }
+
+  async #readPresent<A extends { position?: Position }>(path: string, body: object, signal?: AbortSignal): Promise<A> {
+    const seen = this.#newest;
+    for (let tries = 0; ; tries++) {
+      const answer = await this.#read<A>(path, body, signal);
+      if (answer.position === undefined) return answer;
+      this.see(answer.position);
+      if (!isOlder(answer.position, seen)) return answer;
+      if (tries === WAITS_MS.length) throw serverIsBehind();
+      await platform.wait(WAITS_MS[tries]!, signal);
+    }
+  }
+
+  async #read<A>(path: string, body: object, signal: AbortSignal | undefined): Promise<A> {
+    return readWire(await (await this.#definitions.post(path, body, signal)).json()) as A;
+  }
+}

@@ -1,0 +1,117 @@
+import type { Tables } from '../../../entries/core.js';
+import { recognizeAcrossCopies } from '../../../entries/internal.js';
+import type { Problem } from '../../protocol/problem.js';
+import { STORE_HEADER } from '../../protocol/store-header.js';
+import { readWire } from '../../protocol/wire-values.js';
+import type { ClientStatus, ConnectOptions } from '../client-types.js';
+
+/**
+ * The error for a request that the server has refused. `problem` has the HTTP status, the error code and the details.
+ *
+ * @example
+ * ```ts
+ * import { ServerError } from 'memoir/client';
+ *
+ * const error = new ServerError({ title: 'Forbidden', status: 403, code: 'OptionInvalid', detail: 'no such table' });
+ * console.log(error.problem.status, error.message); // 403 no such table
+ * ```
+ */
+export class ServerError extends Error {
+  static {
+    recognizeAcrossCopies(this, 'ServerError');
+  }
+
+  override readonly name = 'ServerError';
+
+  constructor(readonly problem: Problem) {
+    super(problem.detail ?? `${problem.title}: ${problem.code}`);
+  }
+}
+
+/** True if a request can never pass as it is. The 400 of a proxy does not say that: it may be about a cookie. */
+export function isUnreadable({ status, reason }: Problem): boolean {
+  return status === 413 || reason === 'RequestInvalid';
+}
+
+/** What the user has to do about a problem. */
+export function needOf(problem: Problem | undefined): ClientStatus['needs'] {
+  const reason = problem?.reason;
+  if (problem?.status === 401 || reason === 'UserChanged' || reason === 'StoreChanged') return 'login';
+  return reason === 'ClientTooOld' || reason === 'CommandUnknown' || reason === 'DefinitionsDiffer'
+    ? 'reload'
+    : undefined;
+}
+
+/** A page's module with a relative `url` also runs in server-side rendering, where `fetch` cannot resolve it. */
+export function isRelativeOnServer({ url, fetch: send }: ConnectOptions<Tables, unknown>): boolean {
+  return send === undefined && !('location' in globalThis) && !/^[a-z][\w+.-]*:/i.test(String(url));
+}
+
+export const URL_INVALID: Problem = {
+  title: 'Bad Request',
+  status: 400,
+  code: 'OptionInvalid',
+  path: 'url',
+  detail: 'the url of the client is invalid here: a relative one works only in a browser',
+};
+
+/** Node's `fetch` fails with the error of `new URL` as its cause. */
+function explainFailure(error: unknown): never {
+  const { code } = ((error as Error | undefined)?.cause ?? error ?? {}) as { readonly code?: unknown };
+  throw code === 'ERR_INVALID_URL' ? new ServerError(URL_INVALID) : error;
+}
+
+/** The error for an answer that is of an older state than the client has seen. */
+export function serverIsBehind(): ServerError {
+  const detail = 'the server has yet to reach the state that this client has seen';
+  return new ServerError({ title: 'Service Unavailable', status: 503, code: 'OffsetInFuture', detail });
+}
+
+/** Sends JSON to a route of the server. @throws (rejects) `ServerError` unless the status is 200 */
+export type Post = (path: string, body: object, signal: AbortSignal | undefined) => Promise<Response>;
+
+/** Servers with earlier versions of memoir refuse these members of some requests, which also work without them. */
+const OPTIONAL_MEMBERS = ['definitions', 'replaces', 'user'];
+
+/** @param onError gets the errors of the function `headers` */
+export function poster(options: ConnectOptions<Tables, unknown>, onError: (error: unknown) => void): Post {
+  const { url, headers, fetch: send, user, store } = options;
+  const named: Record<string, string> = store === undefined ? {} : { [STORE_HEADER]: encodeURIComponent(store) };
+  const base = String(url).replace(/\/*$/, '/');
+  async function currentHeaders(): Promise<object | undefined> {
+    try {
+      return typeof headers === 'function' ? await headers() : headers;
+    } catch (error) {
+      onError(error);
+      throw error;
+    }
+  }
+  const post: Post = async (path, body, signal) => {
+    const given = await currentHeaders();
+    const init = {
+      method: 'POST',
+      headers: { ...given, ...named, 'content-type': 'application/json' },
+      body: JSON.stringify(body),
+      signal: signal ?? null,
+    };
+    const response = await Promise.resolve((send ?? fetch)(base + path, init)).catch(explainFailure);
+    if (response.status === 200) return response;
+    const problem = await problemIn(response);
+    const { [problem.path ?? '']: refused, ...rest } = body as Readonly<Record<string, unknown>>;
+    // Only for this request: the next one may reach another server.
+    if (problem.status === 400 && refused !== undefined && OPTIONAL_MEMBERS.includes(problem.path!))
+      return post(path, rest, signal);
+    throw new ServerError(problem);
+  };
+  // A cookie is shared, so somebody else may be logged in by now.
+  return (path, body, signal) => post(path, { ...body, user: user.id }, signal);
+}
+
+/** A proxy can answer in the server's place, with a page. */
+async function problemIn(response: Response): Promise<Problem> {
+  const { status, statusText, headers } = response;
+  const text = await response.text();
+  if (headers.get('content-type')?.startsWith('application/problem+json') === true)
+    return readWire(JSON.parse(text)) as Problem;
+  return { title: statusText, status, code: 'LogRefused', detail: `the answer has the status ${status}` };
+}

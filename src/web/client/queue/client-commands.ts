@@ -1,0 +1,67 @@
+import { MemoirError, type Tables } from '../../../entries/core.js';
+import type { Commands } from '../../../entries/commands.js';
+import { equalPlain } from '../../../entries/internal.js';
+import { callInfo, type User } from '../../../features/sessions/caller.js';
+import { inputReader, type ReadInput } from '../../protocol/command-input.js';
+import { digestOfInput } from '../../protocol/definitions.js';
+import { REDO, UNDO } from '../../protocol/undo.js';
+import { readWire, toWire } from '../../protocol/wire-values.js';
+import { idOfCommand, type QueuedCommand } from './command-queue.js';
+import { withDefaults } from './input-defaults.js';
+import { NeedsServer } from '../local/local-transaction.js';
+
+type Definition = Commands<Tables>[string] & { readonly read: ReadInput; readonly version: number };
+
+export function isUndo(name: string): boolean {
+  return name === UNDO || name === REDO;
+}
+
+/** The definitions of a client's commands. */
+export class ClientCommands {
+  readonly #definitions: ReadonlyMap<string, Definition>;
+  readonly #user: User;
+  /** The commands whose input was the same at two readings. */
+  readonly #stable = new WeakSet<QueuedCommand>();
+
+  constructor(commands: Commands<Tables>, user: User) {
+    const define = (command: Commands<Tables>[string]): Definition => {
+      return { ...command, read: inputReader(command), version: command.options.version ?? 1 };
+    };
+    this.#definitions = new Map(Object.entries(commands).map(([name, command]) => [name, define(command)]));
+    this.#user = user;
+  }
+
+  /** Undefined if the client has no such command. */
+  versionOf(name: string): number | undefined {
+    return this.#definitions.get(name)?.version;
+  }
+
+  /** For the `definitions` of a request. Undefined if the client has no such command. */
+  digestOf(name: string): string | undefined {
+    const definition = this.#definitions.get(name);
+    return definition && digestOfInput(definition);
+  }
+
+  /** Checks a call. @throws `OptionInvalid`, `RowInvalid`, `UnknownField` */
+  prepare(name: string, given: unknown): Pick<QueuedCommand, 'name' | 'version' | 'input'> {
+    if (isUndo(name)) return { name, version: 1, input: null };
+    const definition = this.#definitions.get(name);
+    if (definition === undefined) throw new MemoirError('OptionInvalid', `there is no command ${JSON.stringify(name)}`);
+    const input = withDefaults(given, definition.read);
+    const wire: unknown = input === undefined ? undefined : JSON.parse(JSON.stringify(toWire(input)));
+    return { name, version: definition.version, input: wire };
+  }
+
+  /** Runs the handler of a command as the server will. */
+  run(command: QueuedCommand, tx: object): unknown {
+    if (isUndo(command.name)) throw new NeedsServer('only the server knows what is undone');
+    const definition = this.#definitions.get(command.name);
+    if (definition?.version !== command.version) throw new NeedsServer('another release has made it');
+    const read = (): unknown => definition.read(readWire(command.input));
+    const input = read();
+    if (!this.#stable.has(command) && !equalPlain(input, read()))
+      throw new NeedsServer('its schema gives another input each time');
+    this.#stable.add(command);
+    return definition.handler(tx as never, input as never, callInfo(this.#user, idOfCommand(command), command.at));
+  }
+}

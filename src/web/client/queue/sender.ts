@@ -1,0 +1,183 @@
+// Sends the queue of commands, one request at a time.
+//
+// Invariants:
+// - The storage knows that a command may have run, and has given it its place, before it is sent.
+// - A command is given up only if the server cannot read it, and no reload of the page would change that.
+
+import type { Position } from '../../../entries/core.js';
+import type { CommandsRequest, CommandsResponse, Refusal } from '../../protocol/commands.js';
+import { readWire } from '../../protocol/wire-values.js';
+import { isUndo, type ClientCommands } from './client-commands.js';
+import { describe, type CommandQueue, type QueuedCommand } from './command-queue.js';
+import { RetryLoop, type Attempt } from '../network/retry-loop.js';
+import type { ClientStorage } from '../storage/storage.js';
+import { isUnreadable, needOf, ServerError, type Post } from '../network/transport.js';
+
+/** The most commands that a server takes in one request by default. */
+const REQUEST_COMMANDS_MAX = 256;
+
+/** How long another open tab has to send its commands itself, in ms. */
+const HEAD_START_MS = 1000;
+
+/** How long a command that is too new for both the server and this release waits for a deploy, in ms. */
+const DEPLOY_MS = 600_000;
+
+export interface SenderParts {
+  readonly queue: CommandQueue;
+  readonly commands: ClientCommands;
+  readonly storage: ClientStorage | undefined;
+  readonly post: Post;
+  /** That of the state which the client shows. */
+  readonly position: () => Position | undefined;
+  /** Called with the outcomes' newest position, and true if that shows that the server has lost batches. */
+  readonly onAnswer: (position: Position | undefined, isRewound: boolean) => void;
+  readonly onProblem: () => void;
+}
+
+export class Sender {
+  readonly loop: RetryLoop;
+  readonly #parts: SenderParts;
+  #requestCommandsMax = REQUEST_COMMANDS_MAX;
+  #timer: ReturnType<typeof setTimeout> | undefined;
+
+  constructor(parts: SenderParts) {
+    this.#parts = parts;
+    this.loop = new RetryLoop((attempt) => this.#send(attempt), parts.onProblem);
+  }
+
+  /** Call when the commands of other tabs have changed. */
+  sendForOthers(): void {
+    const { queue, storage } = this.#parts;
+    const others = queue.unanswered.filter((command) => !queue.isOwn(command));
+    if (others.some(({ client }) => storage?.isOpenTab(client) !== true)) this.loop.wake();
+    else if (others.length > 0) this.#timer ??= setTimeout(this.#wake, HEAD_START_MS);
+    else this.#cancelTimer();
+  }
+
+  stop(): void {
+    this.#cancelTimer();
+    this.loop.stop();
+  }
+
+  readonly #wake = (): void => {
+    this.#cancelTimer();
+    this.loop.wake();
+  };
+
+  #cancelTimer(): void {
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+  }
+
+  /** Sends the next commands. Returns false if there are none. */
+  async #send({ signal, succeeded }: Attempt): Promise<boolean> {
+    const { queue, storage } = this.#parts;
+    await storage?.opened;
+    signal.throwIfAborted();
+    const marked = new Set(this.#next());
+    if (marked.size === 0) return false;
+    for (const command of marked) this.#markAsSent(command);
+    await storage?.syncQueue();
+    signal.throwIfAborted();
+    // The storage may have put commands of other tabs before them.
+    const commands = leading(this.#next(), (command) => marked.has(command));
+    if (commands.length === 0) return true;
+    try {
+      const before = this.#parts.position();
+      const { outcomes } = await this.#post(commands, signal);
+      signal.throwIfAborted();
+      queue.answer(commands, outcomes);
+      this.#requestCommandsMax = Math.min(REQUEST_COMMANDS_MAX, this.#requestCommandsMax + 1);
+      const { position, repeated } = outcomes.at(-1)!;
+      succeeded();
+      this.#parts.onAnswer(
+        position,
+        !repeated && position.lineage === before?.lineage && position.offset <= before.offset,
+      );
+    } catch (error) {
+      if (signal.aborted || !(error instanceof ServerError) || !this.#avoid(error, commands)) throw error;
+      succeeded();
+      this.#parts.onAnswer(undefined, false);
+    }
+    void storage?.syncQueue();
+    return true;
+  }
+
+  /** The first commands without an outcome, as far as one request can have them. */
+  #next(): readonly QueuedCommand[] {
+    const due = this.#parts.queue.unanswered;
+    return leading(
+      due.slice(0, this.#requestCommandsMax),
+      ({ client, sequence }, i) => client === due[0]!.client && sequence === due[0]!.sequence + i,
+    );
+  }
+
+  #markAsSent(command: QueuedCommand): void {
+    if (command.sentAt !== undefined) return;
+    command.sentAt = Date.now();
+    command.sentAfter = this.#parts.position();
+  }
+
+  async #post(commands: readonly QueuedCommand[], signal: AbortSignal): Promise<CommandsResponse> {
+    const { queue, post } = this.#parts;
+    const first = commands[0]!;
+    // A tab that is open beside this one may be of a newer release. If its input does not fit, it has to wait.
+    const isComparable = queue.isOwn(first) || queue.inherited.has(first);
+    const digestOf = (name: string): string =>
+      (isComparable ? this.#parts.commands.digestOf(name) : undefined) ?? 'unknown';
+    const definitions = Object.fromEntries(
+      [...new Set(commands.map(({ name }) => name))].map((name) => [name, digestOf(name)]),
+    );
+    const send = async (confirmed: number): Promise<CommandsResponse> => {
+      const request: CommandsRequest = {
+        client: first.client,
+        confirmed,
+        definitions,
+        commands: commands.map(({ sequence, name, version, input, sentAt }) => {
+          return { sequence, name, version, input, age: Math.max(0, Date.now() - sentAt!) };
+        }),
+      };
+      return readWire(await (await post('commands', request, signal)).json()) as CommandsResponse;
+    };
+    try {
+      return await send(queue.isOwn(first) ? first.sequence - 1 : 0);
+    } catch (error) {
+      if (!(error instanceof ServerError) || error.problem.reason !== 'OutOfOrder') throw error;
+      // The server has forgotten the earlier commands, or one of them was given up.
+      return send(first.sequence - 1);
+    }
+  }
+
+  /** Makes the next request another one. Returns false if the same may pass later, as after a login or a reload. */
+  #avoid({ problem, message }: ServerError, commands: readonly QueuedCommand[]): boolean {
+    const { queue } = this.#parts;
+    const { code, reason, path = '' } = problem;
+    const halve = (refusal: Refusal): true => {
+      this.#requestCommandsMax = Math.ceil(commands.length / 2);
+      if (commands.length === 1) queue.giveUp(commands[0]!, refusal);
+      return true;
+    };
+    if (isUnreadable(problem)) return halve({ code, message });
+    const command = commands[Number(path.split('.')[1])];
+    if (command === undefined || (needOf(problem) !== 'reload' && reason !== 'ClientTooNew')) return false;
+    // The commands before it can run, in a smaller request.
+    if (command !== commands[0]) return halve({ code, message });
+    return this.#isObsolete(command, reason) && halve({ code, message, data: describe(command) });
+  }
+
+  /** True for a command that neither the server nor this page has, although the page was loaded after it was made. */
+  #isObsolete(command: QueuedCommand, reason: string | undefined): boolean {
+    const { queue, commands } = this.#parts;
+    const version = commands.versionOf(command.name);
+    // A server of memoir 0.3 has no undo.
+    if (!queue.inherited.has(command)) return isUndo(command.name);
+    if (reason === 'ClientTooNew') return (version ?? 0) < command.version && Date.now() - command.sentAt! > DEPLOY_MS;
+    return version === undefined || (reason === 'ClientTooOld' && version > command.version);
+  }
+}
+
+/** The items before the first one that fails a test. */
+function leading<A>(items: readonly A[], test: (item: A, i: number) => boolean): readonly A[] {
+  const end = items.findIndex((item, i) => !test(item, i));
+  return end < 0 ? items : items.slice(0, end);
+}

@@ -1,0 +1,188 @@
+// The commands of all tabs of a user, in the object store `commands`.
+//
+// Invariants:
+// - A command is first written by a transaction that reads nothing, which does not need its page to go on running.
+//   The next transaction of any tab that finds it without a number gives it the highest one. That number is its place.
+// - A record only gains facts: that it was sent, and then one outcome. No tab writes a record that has been removed.
+// - An accepted command stays until the stored rows include it, so that a page without a network still shows it.
+// - A refused command stays until its tab has the outcome, or has closed. In that case, the tab that removes it
+//   reports it.
+// - Tabs of memoir 0.3 may read and write the same records. They take over those of any tab that holds no lock, and
+//   store their own without numbers.
+
+import { answerTo, type IndexedDb, type ObjectStore } from '../../../platform/browser/indexed-db.js';
+import { groupBy } from '../../../platform/collections/maps.js';
+import type { CommandQueue, QueuedCommand } from '../queue/command-queue.js';
+import type { StoredCommand, StoredContent } from './stored-content.js';
+
+/** What a tab knows when it brings the stored commands up to date. */
+export interface QueueFacts {
+  readonly isOpenTab: (client: string) => boolean;
+  /** True if a page that starts from the stored rows does not need this accepted command. */
+  readonly isInStoredRows: (command: QueuedCommand) => boolean;
+}
+
+export interface QueueChanges {
+  readonly hasWritten: boolean;
+  /** The refused commands of closed tabs that this tab has removed. */
+  readonly refused: readonly QueuedCommand[];
+}
+
+export class SharedQueue {
+  readonly #database: IndexedDb<StoredContent>;
+  readonly #queue: CommandQueue;
+  /** This tab's versions of the stored commands, by key. They are the objects of its queue, until they end there. */
+  readonly #known = new Map<string, QueuedCommand>();
+  /** This tab's commands whose first write has failed. */
+  readonly #unwritten = new Set<QueuedCommand>();
+  #added: Promise<unknown> = Promise.resolve();
+
+  constructor(database: IndexedDb<StoredContent>, queue: CommandQueue) {
+    this.#database = database;
+    this.#queue = queue;
+  }
+
+  /** True if there are commands of other tabs. */
+  get hasOthers(): boolean {
+    return [...this.#known.values()].some((command) => !this.#queue.isOwn(command));
+  }
+
+  /** True if there are commands that have ended in this tab. */
+  get hasEnded(): boolean {
+    return [...this.#known.values()].some((command) => this.#queue.hasEnded(command));
+  }
+
+  get hasUnwritten(): boolean {
+    return this.#unwritten.size > 0;
+  }
+
+  /** Writes new commands of this tab. */
+  add(commands: readonly QueuedCommand[]): void {
+    for (const command of commands) this.#known.set(keyOf(command), command);
+    const write = (store: ObjectStore<StoredCommand>): void => {
+      for (const command of commands) store.put({ ...command, order: Infinity }, keyOf(command));
+    };
+    const written = this.#database.transact('readwrite', (stores) => write(stores.commands), ['commands']);
+    const failed = (): void => commands.forEach((command) => this.#unwritten.add(command));
+    this.#added = Promise.all([this.#added, written.catch(failed)]);
+  }
+
+  /** Gives the queue what another transaction has read. */
+  restore(records: readonly StoredCommand[]): void {
+    this.#receive(inOrder(records, this.#queue.client), new Map());
+    this.#queue.inherited = new WeakSet(this.#queue.all.filter((command) => !this.#queue.isOwn(command)));
+  }
+
+  /** Tells the queue that no command is stored any more. Those of other tabs end. */
+  receiveNone(): void {
+    this.#receive([], new Map(this.#known));
+    this.#queue.settle((command) => !this.#queue.isOwn(command));
+  }
+
+  /** Writes what this tab has learnt, and gives its queue what the others have written. Calls must not overlap. */
+  async sync(facts: QueueFacts): Promise<QueueChanges> {
+    const known = new Map(this.#known);
+    await this.#added;
+    const unwritten = [...this.#unwritten].filter((command) => known.has(keyOf(command)));
+    const { kept, ...changes } = await this.#database.transact(
+      'readwrite',
+      async ({ commands }) => {
+        for (const command of unwritten) commands.put({ ...command, order: Infinity }, keyOf(command));
+        const records = await answerTo(commands.getAll());
+        return this.#update(commands, inOrder(records, this.#queue.client), facts);
+      },
+      ['commands'],
+    );
+    for (const command of unwritten) this.#unwritten.delete(command);
+    this.#receive(kept, known);
+    return changes;
+  }
+
+  #update(store: ObjectStore<StoredCommand>, records: readonly StoredCommand[], facts: QueueFacts) {
+    const kept: StoredCommand[] = [];
+    const refused: StoredCommand[] = [];
+    let hasWritten = false;
+    for (const stored of records) {
+      const key = keyOf(stored);
+      const own = this.#known.get(key);
+      // A tab of memoir 0.3 has written one of this tab's commands again, after it had been answered and removed.
+      if (own === undefined && this.#queue.isOwn(stored)) {
+        store.delete(key);
+        continue;
+      }
+      const record = numbered(own === undefined ? stored : withFactsOf(own, stored), kept.at(-1)?.order ?? 0);
+      const isOrphan = record.refusal !== undefined && !this.#queue.isOwn(record) && !facts.isOpenTab(record.client);
+      const hasEnded = own !== undefined && this.#queue.hasEnded(own);
+      const isDone =
+        record.refusal === undefined ? record.acceptedAt && facts.isInStoredRows(record) : this.#queue.isOwn(record);
+      if (isOrphan) refused.push(record);
+      if (isOrphan || (hasEnded && isDone)) store.delete(key);
+      else {
+        kept.push(record);
+        if (record === stored) continue;
+        store.put(record, key);
+      }
+      hasWritten = true;
+    }
+    return { kept, refused, hasWritten };
+  }
+
+  /** @param expected the commands that were stored before the records were read */
+  #receive(records: readonly StoredCommand[], expected: Map<string, QueuedCommand>): void {
+    // A tab of memoir 0.3 can write a record again that has been removed, and that the queue still has.
+    const queued = new Map(this.#queue.all.map((command) => [keyOf(command), command]));
+    const commands = records.map(({ order: _order, ...record }) => {
+      const key = keyOf(record);
+      const command = this.#known.get(key) ?? queued.get(key) ?? record;
+      this.#known.set(key, command);
+      expected.delete(key);
+      const { sentAt, sentAfter, acceptedAt, refusal } = withFactsOf(record, command);
+      return Object.assign(command, { sentAt, sentAfter }, this.#queue.isOwn(command) ? {} : { acceptedAt, refusal });
+    });
+    for (const key of expected.keys()) this.#known.delete(key);
+    this.#queue.arrange(commands, [...expected.values()]);
+  }
+}
+
+function keyOf({ client, sequence }: QueuedCommand): string {
+  return `${client}:${String(sequence).padStart(16, '0')}`;
+}
+
+/** A command with the facts that only another version of it has. It is the same object if there are none. */
+function withFactsOf<C extends QueuedCommand>(
+  { sentAt, sentAfter, acceptedAt, refusal }: QueuedCommand,
+  command: C,
+): C {
+  const sent = command.sentAt === undefined && sentAt !== undefined ? { ...command, sentAt, sentAfter } : command;
+  const gainsOutcome = (command.acceptedAt ?? command.refusal) === undefined && (acceptedAt ?? refusal) !== undefined;
+  return gainsOutcome ? { ...sent, acceptedAt, refusal } : sent;
+}
+
+function numbered(record: StoredCommand, previous: number): StoredCommand {
+  const { order = Infinity } = record;
+  return order > previous && order < Infinity ? record : { ...record, order: previous + 1 };
+}
+
+/**
+ * Sorts records by their numbers. Among those without one, a tab's own come last: it runs, so the others were left by
+ * tabs that have stopped before. Only the times tell the places of the commands of memoir 0.3.
+ */
+function inOrder(records: readonly StoredCommand[], ownClient: string): readonly StoredCommand[] {
+  const byTime = records.toSorted((a, b) => a.at - b.at);
+  const rankOf = ({ order, client }: StoredCommand): number =>
+    Math.min(order!, Number.MAX_SAFE_INTEGER - (client === ownClient ? 0 : 1));
+  const numberedOnes = byTime.filter(({ order }) => order !== undefined).sort((a, b) => rankOf(a) - rankOf(b));
+  const others = byTime.filter(({ order }) => order === undefined).reverse();
+  const merged: StoredCommand[] = [];
+  for (const record of numberedOnes) {
+    while (others.length > 0 && (others.at(-1)!.at < record.at || record.order === Infinity))
+      merged.push(others.pop()!);
+    merged.push(record);
+  }
+  // Whatever the clock has done, the commands of one tab keep their sequence.
+  const newestFirst = groupBy(
+    records.toSorted((a, b) => b.sequence - a.sequence),
+    ({ client }) => client,
+  );
+  return [...merged, ...others.reverse()].map(({ client }) => newestFirst.get(client)!.pop()!);
+}

@@ -1,0 +1,253 @@
+// Keeps the rows and commands of one user in IndexedDB, for all tabs.
+//
+// Invariants:
+// - No data depends on a lock, a clock or a message. A tab's lock only tells that it is open, and a message only tells
+//   the others to read the commands again.
+// - Nothing waits for the database longer than two seconds. Its writes still happen, in order, if it answers later.
+// - The name, the version and the object stores are those of memoir 0.3, whose tabs may be open at the same time.
+
+import { MemoirError } from '../../../entries/core.js';
+import { answerTo, IndexedDb, type ObjectStores } from '../../../platform/browser/indexed-db.js';
+import { messageOf } from '../../../platform/error-message.js';
+import { settlesWithin } from '../../../platform/async/settles-within.js';
+import { rejectionOf, type CommandQueue, type QueuedCommand } from '../queue/command-queue.js';
+import { idOfRow, type ServerRows } from '../local/local-store.js';
+import { RepeatedJob } from './repeated-job.js';
+import { includes, type ServerState } from '../local/server-state.js';
+import { SharedQueue } from './shared-queue.js';
+import { STATE, type StoredContent } from './stored-content.js';
+import { StoredRows, type RowSource } from './stored-rows.js';
+import { heldLocks, LockHolder } from '../browser/web-locks.js';
+
+export interface StorageParts {
+  readonly queue: CommandQueue;
+  readonly source: RowSource;
+  /** Receives the stored state, after the queue has got the stored commands. */
+  readonly restore: (state: ServerState, rows: ServerRows) => void;
+  /** Called whenever the queue was compared with the stored commands. */
+  readonly onCommands: () => void;
+  readonly onError: (error: unknown) => void;
+}
+
+const NAMES = ['state', 'rows', 'commands'] as const;
+
+const WAIT_MS = 2000;
+
+/** A tab can close without a message. While others have commands, they are read this often, in ms. */
+const POLL_MS = 5000;
+
+export class ClientStorage {
+  /** Resolves when the stored rows and commands were read, or the database has not answered in time. */
+  readonly opened: Promise<void>;
+  readonly #name: string;
+  readonly #parts: StorageParts;
+  readonly #opening: Promise<void>;
+  readonly #lock = new LockHolder();
+  readonly #queueJob = new RepeatedJob(() => this.#syncQueue());
+  readonly #rowsJob = new RepeatedJob(() => this.#writeRows());
+  #database: IndexedDb<StoredContent> | undefined;
+  #channel: InstanceType<typeof BroadcastChannel> | undefined;
+  #shared: SharedQueue | undefined;
+  /** Undefined before the start, and after rows could not be written. */
+  #rows: StoredRows | undefined;
+  readonly #added: QueuedCommand[] = [];
+  #heldLocks: ReadonlySet<string> = new Set();
+  #pollTimer: ReturnType<typeof setTimeout> | undefined;
+  #isFailing = false;
+  #isStalled = false;
+  #isClosed = false;
+
+  constructor(name: string | readonly [storage: string, store: string], user: string, parts: StorageParts) {
+    this.#name = `memoir.client.${JSON.stringify([name, user])}`;
+    this.#parts = parts;
+    this.#opening = this.#open().catch((error: unknown) => {
+      this.#stop();
+      parts.onError(error);
+    });
+    this.opened = this.#waitFor(this.#opening);
+  }
+
+  isOpenTab(client: string): boolean {
+    return this.#heldLocks.has(`${this.#name}.${client}`);
+  }
+
+  /** Stores a new command of this tab, together with the others of the same turn. */
+  add(command: QueuedCommand): void {
+    if (this.#isClosed || this.#added.push(command) > 1) return;
+    queueMicrotask(() => {
+      this.#writeAdded();
+      void this.syncQueue();
+    });
+  }
+
+  /** Resolves after a comparison of the queue with the stored commands that has begun after this call. */
+  syncQueue(): Promise<void> {
+    return this.#waitFor(this.#queueJob.run());
+  }
+
+  /** Call after each update. @param changed undefined if all rows were replaced */
+  saveState(changed: ServerRows | undefined, isRewound: boolean): void {
+    this.#rows?.note(changed, isRewound, this.#parts.queue.client);
+    void this.#rowsJob.run();
+  }
+
+  /** Call when the page is shown: at first, after it was hidden, or after it was in the back/forward cache. */
+  show(): void {
+    this.#rows?.markAsInUse();
+    void this.#rowsJob.run();
+    void this.syncQueue();
+  }
+
+  /** Says whether this tab counts as open. If it does not, other tabs report the refusals of its commands. */
+  async setOpen(isOpen: boolean): Promise<void> {
+    if (isOpen) await this.#lock.take([`${this.#name}.${this.#parts.queue.client}`]);
+    else this.#lock.release();
+  }
+
+  async close(): Promise<void> {
+    await settlesWithin(WAIT_MS, this.#flush());
+    this.#stop();
+  }
+
+  /**
+   * Deletes the database. It asks for that at once, so the page need not go on running.
+   *
+   * @throws (rejects) `LogRefused` if the data are not gone in time
+   */
+  async forget(): Promise<void> {
+    // A tab can delay the deletion for long. If the database were only emptied, the other tabs would fill it again.
+    const clear = (stores: ObjectStores<StoredContent>) => NAMES.map((name) => stores[name].clear());
+    const cleared = this.#database?.transact('readwrite', clear);
+    this.#stop();
+    const deleted = IndexedDb.delete(this.#name);
+    const gone = Promise.any([cleared ?? deleted, deleted]);
+    if (await settlesWithin(WAIT_MS, Promise.allSettled([gone, deleted]))) return deleted;
+    if (!(await settlesWithin(0, gone)))
+      throw new MemoirError('LogRefused', 'IndexedDB is busy, so the data are not deleted yet: call close again');
+  }
+
+  #stop(): void {
+    this.#isClosed = true;
+    clearTimeout(this.#pollTimer);
+    this.#rows?.stopWaiting();
+    this.#database?.close();
+    this.#lock.release();
+    this.#announce();
+    this.#channel?.close();
+    this.#channel = undefined;
+  }
+
+  async #open(): Promise<void> {
+    const { queue, source, restore } = this.#parts;
+    const opening = IndexedDb.open<StoredContent>(this.#name, NAMES);
+    const [database] = await Promise.all([opening, this.setOpen(true)]);
+    if (this.#isClosed) return database.close();
+    this.#database = database;
+    this.#channel = new BroadcastChannel(this.#name);
+    this.#channel.addEventListener('message', () => void this.syncQueue());
+    const shared = (this.#shared = new SharedQueue(database, queue));
+    const reading = database.transact('readonly', ({ state, rows, commands }) =>
+      Promise.all([answerTo(state.get(STATE)), answerTo(rows.getAll()), answerTo(commands.getAll())]),
+    );
+    this.#writeAdded();
+    void this.#queueJob.run();
+    const [state, rows, commands] = await reading;
+    if (!database.isOpen) return;
+    shared.restore(commands);
+    // Without a token, the server replaces the rows.
+    const usable = state?.isChecked ? state : state && { ...state, token: '' };
+    if (usable !== undefined) restore(usable, new Map(rows.map((row) => [idOfRow(row), row])));
+    this.#rows = new StoredRows(database, `${this.#name}.${STATE}`, source, () => void this.#rowsJob.run());
+    this.#rows.restore(usable);
+    this.#parts.onCommands();
+  }
+
+  #writeAdded(): void {
+    if (this.#shared === undefined || this.#added.length === 0 || this.#isClosed) return;
+    this.#shared.add(this.#added.splice(0));
+    this.#announce();
+  }
+
+  async #syncQueue(): Promise<void> {
+    await this.#opening;
+    this.#heldLocks = await heldLocks();
+    const shared = this.#shared;
+    if (shared === undefined || this.#isClosed) return;
+    const facts = { isOpenTab: (client: string) => this.isOpenTab(client), isInStoredRows: this.#isInStoredRows };
+    try {
+      const { hasWritten, refused } = await shared.sync(facts).catch(async (error: unknown) => {
+        await this.#makeRoom(error);
+        return shared.sync(facts);
+      });
+      if (hasWritten) this.#announce();
+      for (const command of refused) this.#parts.onError(rejectionOf(command));
+      this.#isFailing = false;
+    } catch (error) {
+      // After a logout in another tab, this matters only if the user goes on in this one.
+      const matters = this.#database!.isOpen || shared.hasUnwritten;
+      if (matters && !this.#isFailing) this.#warn(messageOf(error));
+      this.#isFailing = matters;
+    }
+    // The commands of other tabs are gone with the database.
+    if (!this.#database!.isOpen) shared.receiveNone();
+    clearTimeout(this.#pollTimer);
+    if (shared.hasOthers) this.#pollTimer = setTimeout(() => void this.syncQueue(), POLL_MS);
+    this.#parts.onCommands();
+  }
+
+  readonly #isInStoredRows = (command: QueuedCommand): boolean => {
+    const stored = this.#rows?.stored;
+    if (stored === undefined || includes(stored, command) === true) return true;
+    // A restore of the server has taken the command back.
+    const { lineage } = stored.position;
+    return lineage !== command.acceptedAt?.lineage && lineage === this.#parts.source.state?.position.lineage;
+  };
+
+  async #writeRows(): Promise<void> {
+    await this.#opening;
+    if (this.#database?.isOpen !== true) return;
+    await this.#rows?.write().catch((error: unknown) => this.#makeRoom(error).catch(() => this.#report(error)));
+    if (this.#shared?.hasEnded === true) void this.syncQueue();
+  }
+
+  /** If the quota is used up, drops the rows: unlike commands, they can be fetched again. @throws any other error */
+  async #makeRoom(error: unknown): Promise<void> {
+    const rows = this.#rows;
+    if (rows === undefined || ((error as Error).cause as Error | undefined)?.name !== 'QuotaExceededError') throw error;
+    this.#report(error);
+    this.#rows = undefined;
+    await rows.clear();
+  }
+
+  #report(error: unknown): void {
+    // A logout in another tab has deleted the database.
+    if (this.#database?.isOpen === true) this.#parts.onError(error);
+  }
+
+  async #flush(): Promise<void> {
+    await this.#opening;
+    this.#writeAdded();
+    this.#rows?.stopWaiting();
+    await this.#rowsJob.run();
+    await this.#queueJob.run();
+  }
+
+  /** A tab of memoir 0.3 takes the message for the name of a tab whose commands it may have to take over. */
+  #announce(): void {
+    // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a channel has no such parameter
+    this.#channel?.postMessage(this.#parts.queue.client);
+  }
+
+  async #waitFor(work: Promise<void>): Promise<void> {
+    // With a single timer, a tab that was frozen would find the time over.
+    for (let i = 0; i < 4; i++) if (this.#isStalled || (await settlesWithin(WAIT_MS / 4, work))) return;
+    if (this.#isStalled) return;
+    this.#isStalled = true;
+    void work.then(() => (this.#isStalled = false));
+    this.#warn('IndexedDB has not answered for two seconds');
+  }
+
+  #warn(cause: string): void {
+    this.#parts.onError(new MemoirError('LogRefused', `a reload may lose the client's waiting commands: ${cause}`));
+  }
+}

@@ -1,0 +1,205 @@
+import type { Observable, Subscription } from 'rxjs';
+
+import { equalPlain, selectionOf, type Selection } from '../../entries/internal.js';
+import type { Query } from '../../entries/query.js';
+import { GuardedObservable } from '../../log/streams/guarded-observable.js';
+import type { Synced } from './client-types.js';
+import { LiveValue } from './live-value.js';
+import type { LocalStore } from './local/local-store.js';
+import type { ServerState, Subscribed } from './local/server-state.js';
+
+interface Entry extends Subscribed {
+  users: number;
+  /** Set while it has no users. */
+  timer?: ReturnType<typeof setTimeout> | undefined;
+  /** Absent for a query that only the storage has named. */
+  live?: LiveResult;
+}
+
+interface LiveResult {
+  readonly query: Query;
+  readonly results: LiveValue<Synced<unknown>>;
+  /** The result on the local rows. */
+  value: unknown;
+  hasLoaded?: boolean;
+  local?: Subscription;
+  /** What `peek` has returned last. */
+  peeked?: Synced<unknown>;
+}
+
+export interface SubscriptionsParts {
+  readonly lingerMs: number;
+  /** Makes a query of its data. @throws if it is invalid */
+  readonly parse: (data: unknown) => Query;
+  /** Called when a query is added or removed. */
+  readonly onChange: () => void;
+  readonly onError: (error: unknown) => void;
+}
+
+/** The queries that a client syncs, and their results. */
+export class Subscriptions {
+  readonly #entries = new Map<string, Entry>();
+  readonly #parts: SubscriptionsParts;
+  /** By the data of their queries. */
+  readonly #selections = new WeakMap<object, Selection | undefined>();
+  #local: LocalStore;
+  #state: ServerState | undefined;
+  /** The positions of the queries in the state, by key. */
+  #indexes: ReadonlyMap<string, number> = new Map();
+  /** The local store's head when the results were published last. */
+  #head = 0;
+  #isClosed = false;
+
+  constructor(local: LocalStore, parts: SubscriptionsParts) {
+    this.#local = local;
+    this.#parts = parts;
+  }
+
+  /** In the order of their keys, so that a server sees the same list from equal clients. */
+  get all(): readonly Subscribed[] {
+    return Array.from(this.#entries.values(), ({ key, data, live }) => ({ key, data: live?.query.data ?? data })).sort(
+      (a, b) => (a.key < b.key ? -1 : 1),
+    );
+  }
+
+  /** Undefined for a stored query that needs relations which only the program knows. */
+  selectionOf({ key, data }: Subscribed): Selection | undefined {
+    if (!this.#selections.has(data)) this.#selections.set(data, this.#read(key, data));
+    return this.#selections.get(data);
+  }
+
+  observe(query: Query): Observable<Synced<unknown>> {
+    return new GuardedObservable(this.#parts.onError, (sink) => {
+      if (this.#isClosed) return sink.complete();
+      const entry = this.#entries.get(query.key) ?? this.#entryFor(query);
+      const live = entry.live ?? this.#start(entry, query);
+      entry.users++;
+      clearTimeout(entry.timer);
+      const unsubscribe = live.results.subscribe(sink.mapped(copyOf));
+      return () => {
+        unsubscribe();
+        if (--entry.users === 0) this.#linger(entry);
+      };
+    });
+  }
+
+  /** For a live query, it returns the same object until the result changes, or the caller changes its list. */
+  peek(query: Query): Synced<unknown> {
+    const live = this.#entries.get(query.key)?.live;
+    if (live === undefined) return copyOf(this.#resultOf(query, () => this.#local.store.read(query)));
+    const result = live.results.value;
+    return equalPlain(live.peeked, result) ? live.peeked! : (live.peeked = copyOf(result));
+  }
+
+  /** Keeps the rows from the storage until the program has had the time to ask for them. */
+  keep(stored: readonly Subscribed[]): void {
+    for (const one of stored) if (!this.#entries.has(one.key)) this.#linger(this.#entryFor(one));
+  }
+
+  fail(key: string, error: unknown): void {
+    const entry = this.#entries.get(key);
+    if (entry === undefined) return;
+    this.#remove(entry);
+    entry.live?.results.end((observer) => observer.error(error));
+  }
+
+  /**
+   * Call if the server cannot take all queries at once. Those without subscribers end. If there are none, the newest
+   * ones past a limit on their number fail, or else the largest one. Returns false if there is none to end.
+   */
+  shed(error: unknown, countMax: number | undefined): boolean {
+    const entries = [...this.#entries.values()];
+    const unused = entries.filter(({ users }) => users === 0);
+    const largest = entries.toSorted((a, b) => b.key.length - a.key.length).slice(0, 1);
+    const excess = countMax === undefined ? largest : entries.slice(countMax);
+    for (const { key } of unused.length > 0 ? unused : excess) this.fail(key, error);
+    return unused.length + excess.length > 0;
+  }
+
+  /** Emits the results that have changed. Call it when rows, commands and state fit together. */
+  publish(local: LocalStore, state: ServerState | undefined): void {
+    const isNewStore = local !== this.#local;
+    if (!isNewStore && state === this.#state && local.store.head === this.#head) return;
+    if (state?.subscriptions !== this.#state?.subscriptions)
+      this.#indexes = new Map(state?.subscriptions.map(({ key }, i) => [key, i]));
+    this.#local = local;
+    this.#state = state;
+    this.#head = local.store.head;
+    const lives = [...this.#entries.values()].flatMap(({ live }) => live ?? []);
+    if (isNewStore) for (const live of lives) this.#follow(live);
+    for (const live of lives) {
+      if (this.#entries.get(live.query.key)?.live !== live) continue;
+      const last = live.results.value;
+      // An update that was on its way can drop the rows of a query that has just got a new subscriber.
+      live.hasLoaded ||= !last.isLoading;
+      const isDropped = live.hasLoaded && !this.#indexes.has(live.query.key);
+      const next = this.#resultOf(live.query, () => (isDropped ? last.value : live.value));
+      const value = equalPlain(last.value, next.value) ? last.value : next.value;
+      if (value !== last.value || next.isLoading !== last.isLoading) live.results.next({ ...next, value });
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const entry of this.#entries.values()) {
+      this.#remove(entry);
+      entry.live?.results.end();
+    }
+  }
+
+  #resultOf(query: Query, local: () => unknown): Synced<unknown> {
+    const index = this.#indexes.get(query.key) ?? -1;
+    const served = this.#state?.served[index];
+    if (served === 'result') return { value: this.#state!.results[index], isLoading: false };
+    const selection = served === 'rows' ? this.selectionOf(this.#state!.subscriptions[index]!) : undefined;
+    return selection ? this.#local.resultOf(selection, local()) : { value: local(), isLoading: served !== 'rows' };
+  }
+
+  #read(key: string, data: unknown): Selection | undefined {
+    try {
+      return selectionOf(this.#entries.get(key)?.live?.query ?? this.#parts.parse(data));
+    } catch {
+      return undefined;
+    }
+  }
+
+  #start(entry: Entry, query: Query): LiveResult {
+    const results = new LiveValue<Synced<unknown>>({ value: undefined, isLoading: true });
+    const live: LiveResult = (entry.live = { query, results, value: undefined });
+    this.#follow(live);
+    if (this.#entries.has(query.key)) results.next(this.#resultOf(query, () => live.value));
+    return live;
+  }
+
+  #follow(live: LiveResult): void {
+    live.local?.unsubscribe();
+    live.local = this.#local.store.live(live.query).subscribe({
+      next: (value) => (live.value = value),
+      error: (error: unknown) => this.fail(live.query.key, error),
+    });
+  }
+
+  #entryFor({ key, data }: Subscribed): Entry {
+    const entry = { key, data, users: 0 };
+    this.#entries.set(key, entry);
+    this.#parts.onChange();
+    return entry;
+  }
+
+  #linger(entry: Entry): void {
+    if (this.#entries.get(entry.key) !== entry) return;
+    entry.timer = setTimeout(() => this.#remove(entry), this.#parts.lingerMs);
+  }
+
+  #remove(entry: Entry): void {
+    clearTimeout(entry.timer);
+    entry.live?.local?.unsubscribe();
+    this.#entries.delete(entry.key);
+    this.#parts.onChange();
+  }
+}
+
+/** As with a store, each subscriber may change its list. The rows in it are shared, and read-only. */
+function copyOf({ value, isLoading }: Synced<unknown>): Synced<unknown> {
+  return { value: Array.isArray(value) ? value.slice() : value, isLoading };
+}

@@ -1,0 +1,338 @@
+import type { Observable } from 'rxjs';
+
+import { detached } from '../../entries/internal.js';
+import { MemoirError, type Position, type Tables } from '../../entries/core.js';
+import type { Commands } from '../../entries/commands.js';
+import { queryOn, type Query } from '../../entries/query.js';
+import type { UntypedQueryBuilder } from '../../entries/internal.js';
+import { GuardedObservable } from '../../log/streams/guarded-observable.js';
+import { REDO, UNDO } from '../protocol/undo.js';
+import { ClientCommands } from './queue/client-commands.js';
+import { ClientDefinitions } from './network/client-definitions.js';
+import type { ClientStatus, ConnectOptions, ServerQueryOptions, Synced, SyncedHistory } from './client-types.js';
+import { CommandQueue, describe } from './queue/command-queue.js';
+import { liveHistory } from './network/live-history.js';
+import { LiveValue } from './live-value.js';
+import type { ServerRows } from './local/local-store.js';
+import { isHidden, listenToPage } from './browser/page.js';
+import { Receiver } from './network/receiver.js';
+import { ClientReplica } from './local/replica.js';
+import { Sender } from './queue/sender.js';
+import { ServerReads } from './network/server-reads.js';
+import type { ServerState } from './local/server-state.js';
+import { ClientStorage } from './storage/storage.js';
+import { Subscriptions } from './subscriptions.js';
+import { isRelativeOnServer, needOf, poster, ServerError, URL_INVALID } from './network/transport.js';
+
+type AnyOptions = ConnectOptions<Tables, Readonly<Record<string, object>>>;
+
+/** Implements `Client`: it connects the parts, and tells subscribers when they fit together. */
+export class SyncedClient {
+  readonly #tables: Tables;
+  readonly #onError: (error: unknown) => void;
+  readonly #definitions: ClientDefinitions;
+  readonly #commands: ClientCommands;
+  readonly #queue = new CommandQueue();
+  readonly #replica: ClientReplica;
+  readonly #subscriptions: Subscriptions;
+  readonly #storage: ClientStorage | undefined;
+  readonly #receiver: Receiver;
+  readonly #sender: Sender;
+  readonly #reads: ServerReads;
+  readonly #statuses: LiveValue<ClientStatus>;
+  readonly #stopListening: () => void;
+  #queryBuilder: UntypedQueryBuilder | undefined;
+  #connection: ClientStatus['connection'] = 'connecting';
+  #isPaused = false;
+  #isPublishing = false;
+  #isPublishDue = false;
+  #closed: Promise<void> | undefined;
+
+  constructor(options: AnyOptions) {
+    const { url, tables, user, lingerMs = 5000, mode = 'development' } = options;
+    this.#tables = tables;
+    const onError = (this.#onError = (error: unknown): void => void detached(() => report(error, options.onError)));
+    const post = poster(options, onError);
+    const queue = this.#queue;
+    const commands = (this.#commands = new ClientCommands((options.commands ?? {}) as Commands<Tables>, user));
+    const replica = (this.#replica = new ClientReplica({
+      options: { tables, mode, onError },
+      queue,
+      commands,
+      selectionOf: (query) => this.#subscriptions.selectionOf(query),
+    }));
+    const definitions = (this.#definitions = new ClientDefinitions(tables, post));
+    const subscriptions = (this.#subscriptions = new Subscriptions(replica.local, {
+      lingerMs,
+      parse: (data) => this.#query.parse(data, { valuesMax: Infinity, charactersMax: Infinity }),
+      onChange: () => this.#receiver.loop.wake(),
+      onError,
+    }));
+    const storage = (this.#storage = detached(() => this.#openStorage(options)));
+    const onChange = (isOnline: boolean): void => this.#onReceived(isOnline);
+    this.#receiver = new Receiver({
+      url,
+      tables,
+      definitions,
+      subscriptions,
+      replica,
+      queue,
+      storage,
+      onChange,
+      onError,
+    });
+    this.#sender = new Sender({
+      queue,
+      commands,
+      storage,
+      post,
+      position: () => replica.state?.position,
+      onAnswer: (position, isRewound) => this.#onAnswer(position, isRewound),
+      onProblem: () => {
+        // Nobody would learn otherwise why a command waits for ever.
+        if (this.#sender.loop.problem === URL_INVALID) onError(new ServerError(URL_INVALID));
+        this.#publish();
+      },
+    });
+    this.#reads = new ServerReads(definitions);
+    // Server-side rendering has to know this before the first request has failed.
+    if (isRelativeOnServer(options)) this.#receiver.loop.problem = URL_INVALID;
+    this.#statuses = new LiveValue(this.#currentStatus());
+    this.#stopListening = this.#listenToPage();
+    this.reconnect();
+  }
+
+  live(query: Query<unknown, never>): Observable<Synced<unknown>> {
+    return this.#subscriptions.observe(checkQuery(query));
+  }
+
+  peek(query: Query<unknown, never>): Synced<unknown> {
+    return this.#subscriptions.peek(checkQuery(query));
+  }
+
+  async query(query: Query<unknown, never>, options: ServerQueryOptions & { page?: boolean } = {}): Promise<unknown> {
+    const page = await this.#reads.page(checkQuery(query), options);
+    return options.page === true ? page : page.rows;
+  }
+
+  history(table: string, given: unknown, options: { limit?: number } = {}): Observable<SyncedHistory<unknown>> {
+    const key = Array.isArray(given) ? (given as unknown[]) : [given];
+    const fields = Object.hasOwn(this.#tables, table) ? this.#tables[table]!.primaryKey : [];
+    const row = this.#query(table, { where: Object.fromEntries(fields.map((field, i) => [field, key[i]])) }) as Query;
+    if (key.length !== fields.length)
+      throw new MemoirError('KeyInvalid', `the key of ${table} must have the values of ${fields.join(', ')}`, {
+        table,
+      });
+    const replica = this.#replica;
+    return liveHistory({
+      row: this.live(row),
+      statuses: this.statusChanges(),
+      version: () => [replica.local.serverRow({ table, key }), this.peek(row).isLoading],
+      epoch: () => [replica.wholeStates, replica.state!.lastErasure],
+      read: (signal) => this.#reads.history({ table, key, limit: options.limit }, signal),
+      onError: this.#onError,
+    });
+  }
+
+  run(name: string, input: unknown): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      if (this.#closed !== undefined) throw closedError();
+      const command = this.#queue.add({ ...this.#commands.prepare(name, input), at: Date.now() }, { resolve, reject });
+      this.#storage?.add(command);
+      detached(() => this.#replica.showNew(command));
+      this.#sender.loop.wake();
+      this.#publish();
+    });
+  }
+
+  undo(): Promise<unknown> {
+    return this.run(UNDO, null);
+  }
+
+  redo(): Promise<unknown> {
+    return this.run(REDO, null);
+  }
+
+  get status(): ClientStatus {
+    return this.#statuses.value;
+  }
+
+  statusChanges(): Observable<ClientStatus> {
+    return new GuardedObservable(this.#onError, (sink) => this.#statuses.subscribe(sink));
+  }
+
+  disconnect(): void {
+    this.#isPaused = true;
+    this.#receiver.stop();
+    this.#sender.stop();
+    this.#setConnection(this.#closed === undefined ? 'offline' : 'closed');
+  }
+
+  reconnect(): void {
+    if (this.#closed !== undefined) return;
+    this.#isPaused = false;
+    this.#receiver.restart();
+    this.#sender.loop.restart();
+    this.#setConnection('connecting');
+  }
+
+  close({ forget = false } = {}): Promise<void> {
+    const closed = this.#closed;
+    // A logout is often followed at once by a navigation, so it does not wait for an earlier call.
+    const closing = forget ? this.#storage?.forget() : (closed ?? this.#storage?.close());
+    this.#closed = Promise.resolve(closing);
+    if (closed !== undefined) return this.#closed;
+    this.#stopListening();
+    this.disconnect();
+    this.#subscriptions.close();
+    this.#queue.close(closedError());
+    return this.#closed;
+  }
+
+  [Symbol.dispose](): void {
+    this.close().catch(this.#onError);
+  }
+
+  get #query(): UntypedQueryBuilder {
+    return (this.#queryBuilder ??= queryOn(this.#tables) as UntypedQueryBuilder);
+  }
+
+  #openStorage(options: AnyOptions): ClientStorage | undefined {
+    const { storage: name, user, store } = options;
+    if (name === undefined || (isRelativeOnServer(options) && !('indexedDB' in globalThis))) return undefined;
+    return new ClientStorage(store === undefined ? name : [name, store], String(user.id), {
+      queue: this.#queue,
+      source: this.#replica,
+      restore: (state, rows) => this.#restore(state, rows),
+      onCommands: () => {
+        if (this.#closed !== undefined) return;
+        this.#sender.sendForOthers();
+        this.#onCommandsChanged();
+      },
+      onError: this.#onError,
+    });
+  }
+
+  #listenToPage(): () => void {
+    let isCached = false;
+    const resume = (): void => void (this.#isPaused || this.reconnect());
+    return listenToPage({
+      online: resume,
+      pagehide: () => {
+        isCached = true;
+        this.#receiver.stop();
+        void this.#storage?.setOpen(false);
+      },
+      pageshow: () => {
+        if (!isCached) return;
+        isCached = false;
+        void this.#storage?.setOpen(true);
+        this.#storage?.show();
+        resume();
+      },
+      visibilitychange: () => {
+        this.#receiver.loop.wake();
+        if (isHidden()) return;
+        this.#storage?.show();
+        this.#receiver.loop.hurry();
+      },
+    });
+  }
+
+  #restore(state: ServerState, rows: ServerRows): void {
+    // The server may have been faster.
+    if (this.#closed !== undefined || this.#replica.state !== undefined) return;
+    try {
+      this.#definitions.checkStored(state, rows);
+      this.#replica.advance(state, rows, true);
+    } catch {
+      // A release with other tables or indexes has stored the rows.
+      return;
+    }
+    this.#reads.see(state.position);
+    this.#subscriptions.keep(state.subscriptions.filter((_, i) => state.served[i] !== 'failed'));
+  }
+
+  #onReceived(isOnline: boolean): void {
+    if (isOnline) this.#reads.see(this.#replica.state!.position);
+    if (isOnline && this.#connection !== 'online') this.#sender.loop.hurry();
+    this.#setConnection(isOnline ? 'online' : 'offline');
+  }
+
+  #onAnswer(position: Position | undefined, isRewound: boolean): void {
+    if (position !== undefined) this.#reads.see(position, isRewound);
+    if (isRewound) this.#receiver.restart(true);
+    this.#onCommandsChanged();
+  }
+
+  #onCommandsChanged(): void {
+    this.#replica.showCommands();
+    this.#receiver.noteCommands();
+    this.#publish();
+  }
+
+  #setConnection(connection: ClientStatus['connection']): void {
+    this.#connection = connection;
+    this.#publish();
+  }
+
+  /** Tells the subscribers. What they do in response is published after all have been told. */
+  #publish(): void {
+    this.#isPublishDue = true;
+    if (this.#isPublishing) return;
+    this.#isPublishing = true;
+    try {
+      while (this.#isPublishDue) {
+        this.#isPublishDue = false;
+        this.#subscriptions.publish(this.#replica.local, this.#replica.state);
+        const status = this.#currentStatus();
+        // No further state arrives before the reload.
+        if (status.needs === 'reload') this.#queue.resolveAccepted();
+        this.#statuses.next(status);
+      }
+    } finally {
+      this.#isPublishing = false;
+    }
+    if (this.#connection === 'closed') this.#statuses.end();
+  }
+
+  #currentStatus(): ClientStatus {
+    const queue = this.#queue;
+    const replica = this.#replica;
+    const problem = this.#sender.loop.problem ?? this.#receiver.loop.problem;
+    const commands = queue.all.slice();
+    let waiting: ClientStatus['waiting'] | undefined;
+    return {
+      connection: this.#connection,
+      position: replica.state?.position,
+      // It is made on demand, since thousands of commands may wait.
+      get waiting() {
+        return (waiting ??= Object.freeze(
+          commands
+            .filter((command) => queue.isUnanswered(command))
+            .map((command) => describe(command, replica.needsServer(command))),
+        ));
+      },
+      problem,
+      needs: needOf(problem),
+    };
+  }
+}
+
+/** An error of `onError` itself must not end the work that has called it. */
+async function report(error: unknown, onError: (error: unknown) => unknown = console.error): Promise<void> {
+  try {
+    await onError(error);
+  } catch (thrown) {
+    console.error(thrown);
+  }
+}
+
+function checkQuery(query: Query<unknown, never>): Query {
+  if (typeof query === 'function' && 'page' in query) return query as Query;
+  throw new MemoirError('OptionInvalid', 'a client needs a query of memoir/query, with the values of its parameters');
+}
+
+function closedError(): MemoirError {
+  return new MemoirError('StoreClosed', 'the client is closed');
+}

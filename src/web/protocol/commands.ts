@@ -1,0 +1,69 @@
+import type { Position } from '../../log/position.js';
+import type { ProblemReason } from './problem.js';
+
+/** A command in a request. It has a `sequence` if the request has a `client`, and otherwise an `id`. */
+export interface WireCommand {
+  /** An idempotency key that the caller chooses: a retry with the same id gets the stored outcome. */
+  readonly id?: string;
+  /** The number of the command in its client's queue. Numbers start at 1 and have no gaps. */
+  readonly sequence?: number;
+  readonly name: string;
+  /** The version of the input; 1 by default. */
+  readonly version?: number;
+  /** The input as the caller wrote it, before any schema has validated or transformed it. */
+  readonly input: unknown;
+  /**
+   * The time since the command was first sent, in ms. The server refuses a command that is older than its `retention`.
+   */
+  readonly age?: number;
+}
+
+/** The body of `POST commands`. */
+export interface CommandsRequest {
+  /** The random id of one queue of commands. */
+  readonly client?: string;
+  /**
+   * The highest `sequence` whose outcome the client no longer needs. The server deletes the outcomes up to this number,
+   * and never runs those commands again.
+   */
+  readonly confirmed?: number;
+  /** The id of the user who issued the commands. If a different user is logged in, none of the commands runs. */
+  readonly user?: string | number;
+  /** For each command name, a digest of the client's input definition, which the server compares with its own. */
+  readonly definitions?: Readonly<Record<string, string>>;
+  readonly commands: readonly WireCommand[];
+}
+
+/** Why a command was rejected. A rejected command has no effect on your tables. */
+export interface Refusal {
+  /** The code of a `Rejection` or a `MemoirError`, or `CommandFailed`. */
+  readonly code: string;
+  /** The data of a `Rejection`. */
+  readonly data?: unknown;
+  /** The `userMessage` of a `Rejection`: a text of up to 1,000 characters to show to the user. */
+  readonly userMessage?: string;
+  /** Why the server did not run the handler. `reason`, `message` and `path` are absent if the handler ran. */
+  readonly reason?: ProblemReason;
+  readonly message?: string;
+  /** The invalid field, for example `input.title`. */
+  readonly path?: string;
+}
+
+/** Replaces the stored digest of an erased input, from which a short value could be guessed. It matches any input. */
+export const ERASED_DIGEST = -1;
+
+/** The outcome of one command: `accepted`, with the value that its handler returned, or `rejected`. */
+export type CommandOutcome = (
+  | { readonly status: 'accepted'; readonly value?: unknown }
+  | ({ readonly status: 'rejected' } & Refusal)
+) & {
+  /** A log position that includes the command: that of its own batch, or a later position if `repeated` is true. */
+  readonly position: Position;
+  /** True if this is the stored outcome of an earlier request. */
+  readonly repeated?: true;
+};
+
+/** The answer to `POST commands`: an outcome for each command, in order. */
+export interface CommandsResponse {
+  readonly outcomes: readonly CommandOutcome[];
+}

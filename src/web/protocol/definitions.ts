@@ -1,0 +1,61 @@
+// A client says which definitions it has, in the member `definitions` of each request. At first it sends only digests.
+// The server answers `DefinitionsNeeded` for tables whose digests differ from its own, and the client describes those.
+
+import { toHex } from '../../codecs/bytes/hex.js';
+import { sha256 } from '../../codecs/bytes/sha256.js';
+import type { Table } from '../../codecs/definitions/table-types.js';
+import { definitionOf, type TableDefinition } from '../../codecs/definitions/table.js';
+import { shapeOf } from '../../codecs/shapes/shape-from-codec.js';
+import type { Codec } from '../../codecs/values/codec.js';
+
+/** What a store knows about earlier releases of a table. */
+export type TableHistory = ReturnType<NonNullable<TableDefinition['history']>>;
+
+/** A client's definition of one table, as sent in the `definitions` of a request. */
+export interface WireTable {
+  readonly digest: string;
+  /** The former names of the table that the client knows. */
+  readonly aliases?: readonly string[] | undefined;
+  /** The version of the table that a server first reported to this client. */
+  readonly version?: number | undefined;
+  /** The JSON of the primary key, the references and the shape of the rows. */
+  readonly description?: string | undefined;
+}
+
+/** The parts of a table's definition on which rows and queries depend. */
+export type Described = Pick<TableDefinition, 'primaryKey' | 'shape'> & {
+  readonly references: readonly { readonly name: string; readonly fields: readonly string[] }[];
+};
+
+/** The properties that count, in a fixed order. Defaults are left out: they are values, and may be hidden. */
+const PROPERTIES = 'primaryKey references kind name fields shape optional item items branches values bigint'.split(' ');
+
+/** 96 bits of SHA-256. */
+export function digestOfText(text: string): string {
+  return toHex(sha256(new TextEncoder().encode(text))).slice(0, 24);
+}
+
+export function digestOfTable({ primaryKey, references, shape }: Described): string {
+  return digestOfText(JSON.stringify({ primaryKey, references, shape }, PROPERTIES));
+}
+
+/** All that a client can say about a table before a server has answered. */
+export function describeTable(name: string, table: Table): WireTable {
+  const definition = definitionOf(name, table);
+  const { primaryKey, references, shape, aliases } = definition;
+  return {
+    digest: digestOfTable(definition),
+    aliases: aliases.length === 0 ? undefined : aliases,
+    description: JSON.stringify({ primaryKey, references, shape }, [...PROPERTIES, 'aliases', 'nested']),
+  };
+}
+
+/** Stands for the fields and types of a command's input. */
+export function digestOfInput({ codec }: { readonly codec: Codec }): string {
+  try {
+    return digestOfText(JSON.stringify(shapeOf(codec), PROPERTIES));
+  } catch {
+    // Outside a state machine, an input need not have a shape.
+    return '';
+  }
+}

@@ -1,0 +1,67 @@
+import type { Synced } from '../../entries/client.js';
+import type { LiveSource } from './live-source.js';
+
+/** Returns a value equal to `next`, with as many objects of `last` as it can. */
+export type Reuse = (last: unknown, next: unknown) => unknown;
+
+/**
+ * The result of a query, as `useSyncExternalStore` needs it: the same object until it changes. It holds nothing in the
+ * source until `subscribe`, so React may drop a render.
+ */
+export class ResultSnapshots<R extends Synced<unknown>> {
+  /** True from the first loaded result on. A client's query can load again later, when it needs further rows. */
+  hasLoaded = false;
+  readonly #source: LiveSource<R>;
+  readonly #reuse: Reuse;
+  #result: R | undefined;
+  /** The stamp of the source when the result was read; undefined if it was emitted. */
+  #readAt: unknown;
+  #failure: { readonly error: unknown } | undefined;
+  #isSubscribed = false;
+
+  constructor(source: LiveSource<R>, reuse: Reuse) {
+    this.#source = source;
+    this.#reuse = reuse;
+  }
+
+  /** React asks again before it commits a concurrent render, to notice a write in between. @throws the query's error */
+  readonly get = (): R => {
+    if (this.#failure !== undefined) throw this.#failure.error;
+    if (this.#result === undefined || (!this.#isSubscribed && !this.#isUpToDate()))
+      this.#set(this.#source.peek(), this.#source.stamp());
+    return this.#result!;
+  };
+
+  readonly subscribe = (onChange: () => void): (() => void) => {
+    const subscription = this.#source.live().subscribe({
+      next: (result) => {
+        // A store's first emission usually repeats what was rendered, and a function's result cannot be compared.
+        if (!this.#isSubscribed && !this.#source.isSynced && this.#isUpToDate()) return;
+        this.#set(result, undefined);
+        onChange();
+      },
+      error: (error: unknown) => {
+        this.#failure = { error };
+        onChange();
+      },
+    });
+    this.#isSubscribed = true;
+    return () => {
+      this.#isSubscribed = false;
+      subscription.unsubscribe();
+    };
+  };
+
+  #isUpToDate(): boolean {
+    return this.#readAt === this.#source.stamp();
+  }
+
+  #set(given: R, readAt: unknown): void {
+    const last = this.#result;
+    const next = last === undefined ? given : { ...given, value: this.#reuse(last.value, given.value) };
+    const names = Object.keys(next) as (keyof R)[];
+    if (last === undefined || names.some((name) => !Object.is(next[name], last[name]))) this.#result = next;
+    this.hasLoaded ||= !next.isLoading;
+    this.#readAt = readAt;
+  }
+}

@@ -1,0 +1,55 @@
+import type { Synced } from '../../entries/client.js';
+import type { Query } from '../../entries/query.js';
+import { liveSource, skippedSource } from './live-source.js';
+import { useResult, type UseLiveOptions } from './use-result.js';
+
+const SKIPPED: Synced<undefined> = { value: undefined, isLoading: false };
+
+/**
+ * Subscribes to a query on a client or a local store. Returns `{ value, isLoading }`, and re-renders the component when
+ * the result changes. Unchanged rows keep their identity. A query of `memoir/query` may be recreated on each render.
+ * If the query is undefined, the hook subscribes to nothing: `value` is undefined, and `isLoading` is false.
+ *
+ * @throws the error of the query, for an error boundary
+ *
+ * @example
+ * ```ts
+ * import * as t from 'io-ts';
+ * import { createStore, table } from 'memoir/core';
+ * import { queryOn } from 'memoir/query';
+ * import { useLive } from 'memoir/react';
+ *
+ * const tables = { tasks: table(t.strict({ id: t.string, queue: t.string }), { primaryKey: 'id' }) };
+ * const [store, query] = [createStore({ tables }), queryOn(tables)];
+ *
+ * function Queue({ queue }: { queue: string }) {
+ *   const { value: tasks } = useLive(store, query('tasks', { where: { queue } }));
+ *   return tasks.map(({ id }) => id).join(', ');
+ * }
+ * ```
+ */
+export function useLive<V, A>(
+  client: { peek(query: Query<never, V>): unknown },
+  query: Query<A, NoInfer<V>>,
+  options?: UseLiveOptions<NoInfer<A>>,
+): Synced<A>;
+export function useLive<V, A>(
+  store: { readonly head: number; read(query: (view: V) => never): unknown },
+  query: (view: NoInfer<V>) => A,
+  options?: UseLiveOptions<NoInfer<A>>,
+): Synced<A>;
+export function useLive<V, A>(
+  client: { peek(query: Query<never, V>): unknown },
+  query: Query<A, NoInfer<V>> | undefined,
+  options?: UseLiveOptions<NoInfer<A>>,
+): Synced<A | undefined>;
+export function useLive<V, A>(
+  store: { readonly head: number; read(query: (view: V) => never): unknown },
+  query: ((view: NoInfer<V>) => A) | undefined,
+  options?: UseLiveOptions<NoInfer<A>>,
+): Synced<A | undefined>;
+export function useLive(from: object, query: unknown, options: UseLiveOptions<unknown> = {}): Synced<unknown> {
+  const key = (query as Partial<Query> | undefined)?.key ?? query;
+  const createSource = () => (query === undefined ? skippedSource(SKIPPED) : liveSource(from, query as Query));
+  return useResult(from, key, createSource, query === undefined ? {} : options);
+}

@@ -1,0 +1,66 @@
+import { useEffect, useMemo, useSyncExternalStore } from 'react';
+
+import type { Synced } from '../../entries/client.js';
+import { untilConnected, type LiveSource } from './live-source.js';
+import { ResultSnapshots } from './result-snapshots.js';
+import { rowReuser } from './reuse-rows.js';
+import { handOver, leaveToBrowser, suspendOn } from './suspended-queries.js';
+import { retryCheckOf, useKeyCheck } from './unstable-keys.js';
+
+/** Options of `useLive` and `useGrowingList`. */
+export interface UseLiveOptions<A> {
+  /** Suspends the component until the query has loaded, unless there is an `initial` value. Default: false. */
+  readonly suspend?: boolean;
+  /** The value to return during server-side rendering, during hydration, and until the query has loaded. */
+  readonly initial?: A | undefined;
+}
+
+/**
+ * Renders the results of a source.
+ *
+ * @param key a text for a query of `memoir/query`, or else the function. The source is replaced when it changes.
+ * @param whileLoading the members that a result has on the server, beside `value` and `isLoading`
+ */
+export function useResult<R extends Synced<unknown>>(
+  from: object,
+  key: unknown,
+  createSource: () => LiveSource<R>,
+  { suspend = false, initial }: UseLiveOptions<unknown>,
+  whileLoading?: Partial<R>,
+): R {
+  useKeyCheck(from, key);
+  const source = useMemo(
+    () => (initial === undefined ? createSource() : untilConnected(createSource(), from)),
+    [from, key],
+  );
+  // A function may return anything, such as a graph with cycles, which a copy of some objects would break.
+  const snapshots = useMemo(
+    () => new ResultSnapshots(source, typeof key === 'string' ? rowReuser() : (_, next) => next),
+    [source],
+  );
+  // This is rendered on the server, and again during hydration, when a client may already have rows.
+  const getOnServer = useMemo(() => {
+    if (initial === undefined && (suspend || !source.isSynced)) return snapshots.get;
+    let placeholder: R | undefined;
+    return () => (placeholder ??= { ...placeholderOf(snapshots.get(), source.isSynced, initial), ...whileLoading });
+  }, [snapshots, suspend, initial]);
+  const result = useSyncExternalStore(snapshots.subscribe, snapshots.get, getOnServer);
+  // Effects run in order, so the component has subscribed by now.
+  useEffect(() => handOver(from, key), [from, key]);
+
+  if (!result.isLoading || snapshots.hasLoaded) {
+    if (suspend) retryCheckOf(from)?.rendered(key);
+    return result;
+  }
+  if (initial !== undefined) return { ...result, value: initial };
+  if (!suspend) return result;
+  if (source.isIdle()) throw leaveToBrowser();
+  const thrown = suspendOn(from, key, createSource);
+  retryCheckOf(from)?.suspended(key, thrown);
+  throw thrown;
+}
+
+function placeholderOf<R extends Synced<unknown>>(result: R, isLoading: boolean, initial: unknown): R {
+  const withoutRows = Array.isArray(result.value) ? [] : result.value;
+  return { ...result, value: initial === undefined ? withoutRows : initial, isLoading };
+}

@@ -1,0 +1,174 @@
+// Finds out what has happened to rows between a past state and the present one, for the rules of one request.
+//
+// There are two sources, which give the same answers. The history of one key is cheap for a few rows of a long log. A
+// scan of the batches is cheap for many rows, and is the only way to find deleted rows by other fields than their key.
+// Histories are read until they have taken as long as a scan would, so the cost is about that of the better choice.
+
+import { idBytes, idOfAll, platform, type Steps } from '../../../entries/internal.js';
+import { BatchReader } from '../reads/batch-reader.js';
+import type { ReadParts } from '../reads/read-parts.js';
+import { RowVersions } from '../reads/row-versions.js';
+import type { RequestContext } from '../request-context.js';
+import type { Charge } from '../resources/memory-account.js';
+import { erasureIn, type Erasure } from './past-erasures.js';
+import { TableNeeds, TableTimeline } from './table-timeline.js';
+
+/** The estimated time that a scan takes for a batch, in ms. */
+const SCAN_MS = 0.004;
+
+/** A scan of so few batches is cheaper than any history. */
+const SCAN_MIN = 16;
+
+/** The memory of a `Reading` without its entries. */
+const READING_BYTES = 1000;
+
+/** What has been found in the batches after `after`, up to `last`. */
+interface Reading<A> {
+  after: number;
+  last: number;
+  readonly found: A;
+}
+
+interface Scanned {
+  readonly tables: ReadonlyMap<string, TableTimeline>;
+  readonly erasures: Erasure[];
+}
+
+export class LaterChanges {
+  readonly #parts: ReadParts;
+  readonly #context: RequestContext;
+  readonly #charge: Charge;
+  readonly #needs = new Map<string, TableNeeds>();
+  /** By the id of a table and a key. */
+  readonly #histories = new Map<unknown, Reading<TableTimeline>>();
+  /** The time that histories have taken, less that of the scans which they have justified. */
+  #historiesMs = 0;
+  #scan: Reading<Scanned> | undefined;
+  #head = 0;
+  /** The head when the oldest of the present readings began. */
+  #firstHead = Infinity;
+  /** The readings are valid while this stays the same. */
+  #validity = '';
+
+  constructor(parts: ReadParts, context: RequestContext) {
+    this.#parts = parts;
+    this.#context = context;
+    this.#charge = context.charge();
+  }
+
+  /** Add to the result, and then call `update`. */
+  needsOf(table: string): TableNeeds {
+    const needs = this.#needs.get(table) ?? new TableNeeds(this.#parts.policy.allTables.get(table)!);
+    this.#needs.set(table, needs);
+    return needs;
+  }
+
+  /** Sets the offset of the present state. Forgets what an erasure, a restore or further needs have outdated. */
+  update(head: number): void {
+    const { store, reader } = this.#parts;
+    const needs = Array.from(this.#needs.values(), ({ size }) => size);
+    const validity = [store.lastErasure, reader.states.restores, ...needs].join();
+    if (validity !== this.#validity) this.#forget();
+    this.#validity = validity;
+    this.#head = head;
+  }
+
+  /** Call when no state before an offset will be asked for, so that a stream does not keep all that it has passed. */
+  advance(offset: number): void {
+    if (offset >= this.#firstHead) this.#forget();
+  }
+
+  /** A timeline that has all changes of one key after an offset. */
+  *ofKey(table: string, key: readonly unknown[], after: number): Steps<TableTimeline> {
+    const unscanned = this.#scan === undefined ? this.#head - after : this.#scan.after - after;
+    const scanMs = Math.max(0, unscanned - SCAN_MIN) * SCAN_MS;
+    if (scanMs <= this.#historiesMs) {
+      this.#historiesMs -= scanMs;
+      return (yield* this.ofAll(after)).tables.get(table)!;
+    }
+    const id = idOfAll([table, ...key]);
+    let reading = this.#histories.get(id);
+    if (reading === undefined) {
+      this.#charge.add(READING_BYTES + idBytes(id));
+      this.#histories.set(id, (reading = this.#begin(after, new TableTimeline(this.#needs.get(table)!))));
+    }
+    const { found } = reading;
+    yield* this.#extend(reading, after, (from, to) => this.#readHistory(found, table, key, { from, to }));
+    return found;
+  }
+
+  /** All changes after an offset. */
+  *ofAll(after: number): Steps<Scanned> {
+    this.#scan ??= this.#begin(after, {
+      tables: new Map(Array.from(this.#needs, ([table, needs]) => [table, new TableTimeline(needs)])),
+      erasures: [],
+    });
+    const { found } = this.#scan;
+    yield* this.#extend(this.#scan, after, (from, to) => this.#readBatches(found, from, to));
+    return found;
+  }
+
+  [Symbol.dispose](): void {
+    this.#charge.release();
+  }
+
+  #begin<A>(after: number, found: A): Reading<A> {
+    this.#firstHead = Math.min(this.#firstHead, this.#head);
+    return { after, last: after, found };
+  }
+
+  *#extend(reading: Reading<unknown>, after: number, read: (from: number, to: number) => Steps<void>): Steps<void> {
+    try {
+      if (after < reading.after) yield* read(after + 1, reading.after);
+      if (reading.last < this.#head) yield* read(reading.last + 1, this.#head);
+    } catch (error) {
+      // Some of the changes have been added, and would be added again.
+      this.#forget();
+      throw error;
+    }
+    reading.after = Math.min(reading.after, after);
+    reading.last = this.#head;
+  }
+
+  *#readHistory(timeline: TableTimeline, table: string, parts: readonly unknown[], range: Range): Steps<void> {
+    const { policy, scheduler } = this.#parts;
+    const start = platform.elapsed();
+    const key = policy.allTables.get(table)!.bare ? parts[0] : parts;
+    using versions = new RowVersions(this.#parts, this.#context, { table, key, ...range });
+    for (let changes; (changes = yield* versions.older()) !== undefined;) {
+      for (const change of changes) {
+        if (scheduler.isDue()) yield;
+        this.#charge.add(timeline.add(change, key, change));
+      }
+    }
+    this.#historiesMs += platform.elapsed() - start;
+  }
+
+  *#readBatches({ tables, erasures }: Scanned, from: number, to: number): Steps<void> {
+    using batches = new BatchReader(this.#parts, this.#context);
+    for (let next = from; next <= to;) {
+      for (const batch of yield* batches.group(next, to)) {
+        next = batch.offset + 1;
+        erasures.push(...erasureIn(batch, this.#parts.policy, this.#needs));
+        for (const change of batch.changes) {
+          if (this.#parts.scheduler.isDue()) yield;
+          const bytes = tables.get(change.table)?.add(batch, change.key, change) ?? 0;
+          if (bytes > 0) this.#charge.add(bytes);
+        }
+      }
+    }
+  }
+
+  #forget(): void {
+    this.#histories.clear();
+    this.#historiesMs = 0;
+    this.#scan = undefined;
+    this.#firstHead = Infinity;
+    this.#charge.resize(0);
+  }
+}
+
+interface Range {
+  readonly from: number;
+  readonly to: number;
+}

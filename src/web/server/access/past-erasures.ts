@@ -1,0 +1,51 @@
+import type { AnyBatch } from '../../../entries/internal.js';
+import { erasesOf } from '../reads/erasure-batches.js';
+import { historyOf } from '../releases/served-definitions.js';
+import type { Policy, ServedTable } from './policy.js';
+import type { TableNeeds } from './table-timeline.js';
+
+/** An erasure that may have removed rows from the history of some tables, or changed what rules read of them. */
+export interface Erasure {
+  readonly offset: number;
+  /** False if only fields were erased. */
+  readonly isOfRow: boolean;
+  /** The table of the erased row, if that is certain. */
+  readonly target: string | undefined;
+  readonly tables: readonly string[];
+}
+
+/** The erasure that has made a batch, if any. The batch has the names of its own release, and the result today's. */
+export function erasureIn(batch: AnyBatch, { allTables }: Policy, needs: ReadonlyMap<string, TableNeeds>): Erasure[] {
+  const erases = erasesOf(batch);
+  if (erases === undefined) return rebuildIn(batch, allTables);
+  const { table, fields, others = {} } = erases;
+  const targets = tablesNamed(table, allTables);
+  const changed = targets.filter(
+    (name) => fields === undefined || mayRead(allTables.get(name)!, needs.get(name), fields),
+  );
+  // Among the others are the tables of projections, which are folded again.
+  const tables = [...changed, ...Object.keys(others).flatMap((name) => tablesNamed(name, allTables))];
+  const target = targets.length === 1 ? targets[0] : undefined;
+  return [{ offset: batch.offset, isOfRow: fields === undefined, target, tables }];
+}
+
+/** A projection is rebuilt if its earlier rows are missing or out of date, which counts like an erasure of them. */
+function rebuildIn({ offset, sequences = {} }: AnyBatch, all: Policy['allTables']): Erasure[] {
+  if (!Object.keys(sequences).some((name) => name.startsWith('memoir.projection.'))) return [];
+  const tables = [...all].flatMap(([name, { isDerived }]) => (isDerived === true ? name : []));
+  return [{ offset, isOfRow: false, target: undefined, tables }];
+}
+
+/** The tables that have or had a name. One that a newer release has given may be that of any table. */
+function tablesNamed(name: string, tables: Policy['allTables']): string[] {
+  const found = [...tables].filter(([own, table]) => own === name || historyOf(table).formerNames.includes(name));
+  return (found.length > 0 ? found : [...tables]).map(([own]) => own);
+}
+
+/** False only if rules read none of the fields, and those are still what they were. */
+function mayRead(table: ServedTable, needs: TableNeeds | undefined, erased: readonly string[]): boolean {
+  const { version, formerNamesOf } = historyOf(table);
+  const present = table.shape.kind === 'record' ? table.shape.fields.map(({ name }) => name) : [];
+  const read = [...(needs?.fields ?? [])].flatMap((field) => [field, ...formerNamesOf([field])]);
+  return version > 1 || erased.some((field) => read.includes(field) || !present.includes(field));
+}

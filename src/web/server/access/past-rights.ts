@@ -1,0 +1,134 @@
+// Decides which past versions of rows a user may see. A version is visible if it meets the user's present rule, and so
+// does the last version of the same row: the present one, or the one that was deleted. `past-rule.ts` says how related
+// rows count.
+//
+// Invariants:
+// - No delete makes a version visible, and no insert of a key that another row has had.
+// - In the present state, the visible rows are those that meet the rule.
+
+import type { Tables, View } from '../../../entries/index.js';
+import { compileTest, equalPlain, retried, Run } from '../../../entries/internal.js';
+import type { Condition, RunMeter, Steps } from '../../../entries/internal.js';
+import type { ReadParts } from '../reads/read-parts.js';
+import type { RequestContext } from '../request-context.js';
+import { LaterChanges } from './later-changes.js';
+import { ownParts, PastRuleCompiler, type PastTest } from './past-rule.js';
+import type { Row } from './policy.js';
+import { without, type Rights } from './rights.js';
+import { SuspendingTests } from './suspending-tests.js';
+import type { Versions } from './table-timeline.js';
+
+/** A change as a user sees it. A row that becomes visible is inserted, and one that becomes hidden is deleted. */
+export interface VisibleChange extends Versions {
+  readonly kind: 'insert' | 'update' | 'delete';
+}
+
+interface Rule {
+  /** With the related rows of the present state. */
+  readonly plain: ReturnType<typeof compileTest>;
+  /** Undefined if the rule allows all rows. */
+  readonly past: PastTest | undefined;
+}
+
+export class PastRights {
+  readonly #rights: Rights;
+  readonly #later: LaterChanges;
+  readonly #compiler: PastRuleCompiler;
+  readonly #rules = new Map<string, Rule>();
+  readonly #tests = new SuspendingTests();
+  #run: Run | undefined;
+
+  constructor(parts: ReadParts, context: RequestContext, rights: Rights) {
+    this.#rights = rights;
+    this.#later = new LaterChanges(parts, context);
+    this.#compiler = new PastRuleCompiler(parts, this.#later);
+  }
+
+  /** Sets the present state. Call it, and then the other methods, within the work of `StateReader.present`. */
+  judgeBy(present: View<Tables>, meter: RunMeter): void {
+    this.#run = new Run(present, meter);
+    this.#later.update(present.offset);
+  }
+
+  /** The rule of a table for a query of a past state. Its parts that read no other row are there for the planner. */
+  ruleOf(table: string, offset: number): Condition {
+    this.#rule(table);
+    const test = this.#tests.create((row) => this.#isVisible(table, row, offset));
+    return { kind: 'and', of: [...ownParts(this.#rights.of(table).where), { kind: 'custom', test }] };
+  }
+
+  /** A change of the batch at an offset. Undefined if the user sees no difference. */
+  *changeOf(table: string, { before, after }: Versions, offset: number): Steps<VisibleChange | undefined> {
+    // An erasure leaves such changes in its own batch.
+    if (equalPlain(before, after)) return undefined;
+    return visibleChange(this.#rights.of(table).hidden, {
+      before: before !== undefined && (yield* this.#isVisible(table, before, offset - 1)) ? before : undefined,
+      after: after !== undefined && (yield* this.#isVisible(table, after, offset)) ? after : undefined,
+    });
+  }
+
+  /** True if the row no longer meets the rule after the change. Subscribers need its key to drop it. */
+  *hasLeft(table: string, { before, after }: Versions, offset: number): Steps<boolean> {
+    if (before === undefined || !(yield* this.#meets(table, before, offset - 1))) return false;
+    return after === undefined || !(yield* this.#meets(table, after, offset));
+  }
+
+  /** Drops what is not needed for the batches after an offset. Call `judgeBy` before the next use. */
+  advance(offset: number): void {
+    this.#later.advance(offset);
+    this.#run = undefined;
+  }
+
+  [Symbol.dispose](): void {
+    this.#tests.end();
+    this.#later[Symbol.dispose]();
+  }
+
+  get #present(): View<Tables> {
+    return this.#run!.view as View<Tables>;
+  }
+
+  *#isVisible(table: string, version: Row, offset: number): Steps<boolean> {
+    if (this.#rule(table).past === undefined) return true;
+    if (!(yield* this.#meets(table, version, offset))) return false;
+    const key = this.#rights.keyOf(table, version);
+    const { bare } = this.#rights.policy.tables.get(table)!;
+    const now = this.#present[table]!.get(bare ? key[0] : key) as Row | undefined;
+    if (now === version || offset === this.#present.offset) return true;
+    const deleted = (yield* this.#later.ofKey(table, key, offset)).of(key).deleteAfter(offset);
+    if (deleted !== undefined) return yield* this.#meets(table, deleted.row, deleted.offset - 1);
+    // A row that is gone without a delete has lost its last version, as in the gap of a projection.
+    return now !== undefined && (yield* this.#meets(table, now, this.#present.offset));
+  }
+
+  /** @param offset that of a state with this version */
+  *#meets(table: string, version: Row, offset: number): Steps<boolean> {
+    const { plain, past } = this.#rule(table);
+    const run = this.#run!;
+    // This spares reading the log for what the user cannot see anyway.
+    if (!(yield* retried(() => plain(version, run)))) return false;
+    if (past === undefined || offset === this.#present.offset) return true;
+    return yield* past(version, { run, offset, isPresentRow: false });
+  }
+
+  #rule(table: string): Rule {
+    const known = this.#rules.get(table);
+    if (known !== undefined) return known;
+    const { where } = this.#rights.of(table);
+    const allowsAll = where.kind === 'and' && where.of.length === 0;
+    const past = allowsAll ? undefined : this.#compiler.compile(table, where);
+    const rule = { plain: compileTest(where), past };
+    this.#rules.set(table, rule);
+    this.#later.update(this.#present.offset);
+    return rule;
+  }
+}
+
+/** A change between the versions that a user may see, without hidden fields. Undefined if nothing else differs. */
+export function visibleChange(hidden: readonly string[], versions: Versions): VisibleChange | undefined {
+  const before = versions.before && without(versions.before, hidden);
+  const after = versions.after && without(versions.after, hidden);
+  if (before === undefined) return after && { kind: 'insert', before, after };
+  if (after === undefined) return { kind: 'delete', before, after };
+  return equalPlain(before, after) ? undefined : { kind: 'update', before, after };
+}

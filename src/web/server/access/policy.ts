@@ -1,0 +1,206 @@
+import { MemoirError } from '../../../entries/index.js';
+import type { Codec, DomainEvent, EventSchemas, Tables, View } from '../../../entries/index.js';
+import type { User } from '../../../features/sessions/caller.js';
+import type { Described } from '../../protocol/definitions.js';
+import {
+  queryOnView,
+  RECORDING,
+  selectionOf,
+  type Condition,
+  type UntypedQueryBuilder,
+} from '../../../entries/internal.js';
+import type { Query } from '../../../entries/query.js';
+import { ProblemError } from '../http/problems.js';
+import { invalidOption } from '../limits.js';
+import type { AnyServeOptions } from '../options.js';
+import type { ServerParts } from '../route.js';
+import type { TableHistory } from '../../protocol/definitions.js';
+
+/** A method of views. */
+const DEFINITION_OF = Symbol.for('memoir.definitionOf');
+
+export type Row = Readonly<Record<string, unknown>>;
+
+/** A table that has a rule. */
+export interface ServedTable extends Described {
+  readonly codec: Codec;
+  readonly aliases: readonly string[];
+  readonly history?: () => TableHistory;
+  readonly isDerived?: boolean;
+  /** The field that says when a row expires. */
+  readonly expires: string | undefined;
+  /** `to` returns the table that is referred to, and is undefined for the table itself. */
+  readonly references: readonly (Described['references'][number] & {
+    readonly to: (() => unknown) | undefined;
+    readonly onDelete: string;
+  })[];
+  /** True if the store takes its key as a single value. */
+  readonly bare: boolean;
+  readonly indexes: readonly { readonly unique: boolean; readonly named: readonly string[] }[];
+}
+
+/** The rule of a table, for one user. */
+export interface Grant {
+  readonly where: Condition;
+  readonly hidden: readonly string[];
+  /** Equal for equal grants. */
+  readonly key: string;
+}
+
+export interface StatedRelation {
+  readonly table: string;
+  readonly on: Readonly<Record<string, string>>;
+}
+
+type Relations = Readonly<Record<string, Readonly<Record<string, StatedRelation>>>>;
+
+/** The access options of a handler, checked against its store. */
+export class Policy {
+  readonly tables = new Map<string, ServedTable>();
+  /** Also the tables without a rule, which rules may read. */
+  readonly allTables: ReadonlyMap<string, ServedTable>;
+  readonly servedRelations: Relations;
+  readonly #options: AnyServeOptions;
+  readonly #eventRules: ReadonlyMap<string, unknown>;
+  /** On all tables, for rules. */
+  readonly #all: UntypedQueryBuilder;
+  /** On the tables with rules, so that not even an error names the others. */
+  readonly #served: UntypedQueryBuilder;
+
+  /**
+   * @param like the policy of a store with the same definitions and options, whose compiled parts this one shares
+   * @throws `DefinitionInvalid`
+   */
+  constructor(store: ServerParts['store'], options: AnyServeOptions, like?: Policy) {
+    const { access = {}, events = {}, relations = {} } = options;
+    this.#options = options;
+    if (like !== undefined) {
+      this.#eventRules = like.#eventRules;
+      this.#all = like.#all;
+      this.#served = like.#served;
+      this.servedRelations = like.servedRelations;
+      // The tables of each store have their own history of names and versions.
+      this.allTables = store.read(
+        (view) => new Map(Array.from(like.allTables.keys(), (name) => [name, tableOf(view, name)])),
+      );
+      for (const name of like.tables.keys()) this.tables.set(name, this.allTables.get(name)!);
+      return;
+    }
+    this.#eventRules = new Map(Object.entries(events));
+    for (const [type, rule] of this.#eventRules)
+      if (!['function', 'boolean'].includes(typeof rule))
+        throw invalidOption(`events.${type}`, 'must be true, false or a function');
+    const names = Object.keys(store.stats().tables).filter((name) => !name.startsWith('memoir.'));
+    using view = store.asOf(store.head);
+    for (const [name, rule] of Object.entries(access)) {
+      if (!names.includes(name)) throw invalidOption(`access.${name}`, `is not a table: use ${names.join(', ')}`);
+      checkRule(`access.${name}`, rule);
+      this.tables.set(name, tableOf(view, name));
+    }
+    this.allTables = new Map(names.map((name) => [name, tableOf(view, name)]));
+    // The readers of the view itself throw for a projection that is not built yet.
+    const readers = Object.fromEntries(names.map((name) => [name, readerWith(tableOf(view, name))]));
+    this.#all = queryOnView(readers, names, relations);
+    this.servedRelations = this.#between(relations as Relations);
+    this.#served = queryOnView(readers, [...this.tables.keys()], this.servedRelations);
+    // What is the same for all users can be checked now.
+    for (const [name, rule] of Object.entries(access))
+      this.#compile(name, isFunction(rule!.read) || rule!.read, isFunction(rule!.hide) ? [] : (rule!.hide ?? []));
+  }
+
+  get eventTypes(): readonly string[] {
+    return [...this.#eventRules.keys()];
+  }
+
+  /** Checks a query of a client. Its errors name nothing but the query and the served tables, so they are passed on. */
+  parse(data: unknown, builder = this.#served): Query {
+    try {
+      return builder.parse(data);
+    } catch (error) {
+      if (!(error instanceof MemoirError)) throw error;
+      const { code, message: detail } = error;
+      const { reason, path = 'query' } = error as { readonly reason?: string; readonly path?: string };
+      if (reason === 'QueryTooLarge') throw new ProblemError(413, { code, reason: 'LimitExceeded', detail, path });
+      throw new ProblemError(400, { code, reason: 'RequestInvalid', detail, path });
+    }
+  }
+
+  /** @throws `DefinitionInvalid` if the rule throws, or returns something else than it should */
+  grant(table: string, user: User): Grant {
+    const { read, hide = [] } = this.#options.access![table]!;
+    return blaming(`access.${table}`, () => this.#compile(table, valueFor(read, user), valueFor(hide, user)));
+  }
+
+  mayRead(user: User, event: DomainEvent<EventSchemas>, view: View<Tables>): boolean {
+    const rule = this.#eventRules.get(event.type);
+    return blaming(`events.${event.type}`, () => (isFunction(rule) ? rule(user, event, view) : rule) === true);
+  }
+
+  /** `erases` has the values that replicas must erase, so it is never among them. */
+  metaNames(user: User): readonly string[] {
+    const { meta = [] } = this.#options;
+    return blaming('meta', () =>
+      (valueFor(meta, user) as readonly string[]).filter((name) => name !== 'erases' && name !== RECORDING),
+    );
+  }
+
+  #compile(table: string, read: unknown, hide: unknown): Grant {
+    return blaming(`access.${table}`, () => {
+      if (read === undefined || hide === undefined) throw new Error('a function has returned undefined');
+      const where = read === true ? {} : read === false ? { $or: [] } : read;
+      // As `select`, the hidden fields are checked too: a misspelled one would hide nothing.
+      const query = this.#all(table, { where, select: hide });
+      const selection = selectionOf(query);
+      if (selection === undefined) throw new Error('a rule cannot have parameters');
+      const hidden = selection.select!;
+      if (this.tables.get(table)!.primaryKey.some((field) => hidden.includes(field)))
+        throw new Error('a field of the primary key cannot be hidden');
+      return { where: selection.where, hidden, key: query.key };
+    });
+  }
+
+  /** The relations whose two tables are both served. */
+  #between(relations: Relations): Relations {
+    const served = Object.entries(relations).filter(([table]) => this.tables.has(table));
+    return Object.fromEntries(
+      served.map(([name, own]) => [
+        name,
+        Object.fromEntries(Object.entries(own).filter(([, { table }]) => this.tables.has(table))),
+      ]),
+    );
+  }
+}
+
+function checkRule(path: string, rule: unknown): void {
+  const names = Object.keys(rule ?? {});
+  if ((rule as Row | undefined)?.['read'] === undefined || names.some((name) => name !== 'read' && name !== 'hide'))
+    throw invalidOption(path, 'must be { read } or { read, hide }');
+}
+
+export function tableOf(view: View<Tables>, name: string): ServedTable {
+  return (view as unknown as { [DEFINITION_OF](table: string): ServedTable })[DEFINITION_OF](name);
+}
+
+/** Of the reader of a table, `queryOnView` needs no more than this. */
+export function readerWith(definition: object): object {
+  return { scan: true, statistics: { definition } };
+}
+
+function isFunction(value: unknown): value is (...args: readonly unknown[]) => unknown {
+  return typeof value === 'function';
+}
+
+function valueFor(option: unknown, user: User): unknown {
+  return isFunction(option) ? option(user) : option;
+}
+
+/** Turns any error into one of the server's definition, so that the operator gets it and the client does not. */
+function blaming<A>(path: string, work: () => A): A {
+  try {
+    return work();
+  } catch (cause) {
+    if (cause instanceof MemoirError && cause.code === 'DefinitionInvalid') throw cause;
+    const problem = cause instanceof Error ? cause.message : String(cause);
+    throw Object.assign(invalidOption(path, `has failed: ${problem}`), { cause });
+  }
+}

@@ -1,0 +1,127 @@
+import { equalPlain, idBytes, idOfAll, sizeOf, type AnyBatch } from '../../../entries/internal.js';
+import { addInOrder, indexAfter, KeyTimeline, type Removal } from './key-timeline.js';
+import type { Row, ServedTable } from './policy.js';
+
+/** What the rules of a user need to know about a table. */
+export class TableNeeds {
+  /** The fields that they read. */
+  readonly fields = new Set<string>();
+  /** The fields by which they link its rows. Without any, only deletes matter. */
+  readonly linked = new Set<string>();
+  /** The lists of fields by which they look for removed rows, by their JSON. */
+  readonly lookups = new Map<string, readonly string[]>();
+  /** The fields of the unique keys among those. A row that gives up such a key counts as removed, too. */
+  readonly naming = new Set<string>();
+  /** The fields that become null when the row that they refer to is deleted. */
+  readonly unlinkable: readonly string[];
+  /** The field that says when a row expires. */
+  readonly expires: string | undefined;
+
+  constructor({ references, expires }: ServedTable) {
+    this.expires = expires;
+    this.unlinkable = references.flatMap(({ fields, onDelete }) => (onDelete === 'setNull' ? fields : []));
+  }
+
+  /** Grows with each addition. */
+  get size(): number {
+    return this.fields.size + this.linked.size + this.lookups.size + this.naming.size;
+  }
+}
+
+export interface Versions {
+  readonly before: Row | undefined;
+  readonly after: Row | undefined;
+}
+
+/** The memory of an entry without its row and its id. */
+const ENTRY_BYTES = 500;
+
+const UNCHANGED = new KeyTimeline();
+
+/** The inserts, deletes and changes of links that have been found in a table. Each change must be added only once. */
+export class TableTimeline {
+  readonly #needs: TableNeeds;
+  readonly #keys = new Map<unknown, KeyTimeline>();
+  /** By the name of a lookup, and the id of its values. */
+  readonly #removals = new Map<string, Map<unknown, Removal[]>>();
+
+  constructor(needs: TableNeeds) {
+    this.#needs = needs;
+    for (const name of needs.lookups.keys()) this.#removals.set(name, new Map());
+  }
+
+  /** Returns the memory that this takes, in bytes. */
+  add({ offset, at }: Pick<AnyBatch, 'offset' | 'at'>, key: unknown, versions: Versions): number {
+    const { before, after } = versions;
+    const { expires } = this.#needs;
+    // A transaction first deletes expired rows. If it then uses one of their keys, its batch has an update.
+    const isReplaced = expires !== undefined && after !== undefined && Number(before?.[expires] ?? Infinity) <= at;
+    const bytes = isReplaced
+      ? this.#add(offset, key, { before, after: undefined }) + this.#add(offset, key, { before: undefined, after })
+      : this.#add(offset, key, versions);
+    return bytes && bytes + idBytes(idOfAll([key].flat()));
+  }
+
+  #add(offset: number, key: unknown, { before, after }: Versions): number {
+    const { linked, unlinkable, lookups, naming } = this.#needs;
+    if (before === undefined) {
+      if (linked.size === 0) return 0;
+      this.#timelineFor(key).addInsert(offset);
+      return ENTRY_BYTES;
+    }
+    if (after === undefined) {
+      const removal = this.#addRemoval(offset, before);
+      this.#timelineFor(key).addDelete(removal);
+      return ENTRY_BYTES + (1 + lookups.size) * sizeOf(removal);
+    }
+    const changed = [...linked].filter((field) => !equalPlain(before[field], after[field]));
+    if (changed.length > 0) this.#timelineFor(key).addUpdate(offset, changed);
+    // The row has hidden others through the reference or the key that it loses, so this version stays.
+    const isUnlinked = lookups.size > 0 && unlinkable.some((field) => !isNull(before[field]) && isNull(after[field]));
+    if (isUnlinked || changed.some((field) => naming.has(field)))
+      return ENTRY_BYTES + (1 + lookups.size) * sizeOf(this.#addRemoval(offset, before));
+    return changed.length > 0 ? ENTRY_BYTES : 0;
+  }
+
+  of(key: readonly unknown[]): KeyTimeline {
+    return this.#keys.get(idOfAll(key)) ?? UNCHANGED;
+  }
+
+  /** The last versions of the rows with some values that were deleted, or lost a link, after an offset. */
+  *removedAfter(offset: number, fields: readonly string[], values: readonly unknown[]): Iterable<Row> {
+    const removals = this.#removals.get(JSON.stringify(fields))!.get(idOfAll(values)) ?? [];
+    for (let index = indexAfter(removals, offset); index < removals.length; index++) yield removals[index]!.row;
+  }
+
+  #timelineFor(key: unknown): KeyTimeline {
+    const id = idOfAll([key].flat());
+    const timeline = this.#keys.get(id) ?? new KeyTimeline();
+    this.#keys.set(id, timeline);
+    return timeline;
+  }
+
+  #addRemoval(offset: number, version: Row): Removal {
+    const { fields, lookups } = this.#needs;
+    const row = Object.fromEntries(Object.entries(version).filter(([field]) => fields.has(field)));
+    const removal = { offset, row };
+    for (const [name, lookup] of lookups) {
+      const values = linkValues(row, lookup);
+      if (values === undefined) continue;
+      const byValues = this.#removals.get(name)!;
+      const removals = byValues.get(idOfAll(values)) ?? [];
+      byValues.set(idOfAll(values), removals);
+      addInOrder(removals, removal);
+    }
+    return removal;
+  }
+}
+
+/** The values of some fields; undefined if one of them links to nothing. */
+export function linkValues(row: Row, fields: readonly string[]): unknown[] | undefined {
+  const values = fields.map((field) => row[field]);
+  return values.some((value) => isNull(value) || Number.isNaN(value)) ? undefined : values;
+}
+
+function isNull(value: unknown): boolean {
+  return value === null || value === undefined;
+}

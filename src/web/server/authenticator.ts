@@ -1,0 +1,104 @@
+import { equalPlain, startTimer } from '../../entries/internal.js';
+import type { User } from '../../features/sessions/caller.js';
+import { host } from './host.js';
+import type { Incoming } from './http/exchange.js';
+import { closedError, timedOut } from './http/problems.js';
+import { invalidOption } from './limits.js';
+import { checkLogin, loginEnded, type Authenticate, type CheckedLogin } from './login.js';
+import type { AnyServeOptions } from './options.js';
+import type { RequestContext } from './request-context.js';
+import type { ServerParts } from './route.js';
+import { startBackgroundTimer } from './timer.js';
+
+const REAUTHENTICATE_MS = 60_000;
+
+/** Calls the program's `authenticate`: for each request, and again while a stream is open. */
+export class Authenticator {
+  readonly #authenticate: Authenticate;
+  readonly #intervalMs: number;
+  readonly #parts: ServerParts;
+  /** Each rejects a call that has yet to return. */
+  readonly #pending = new Set<(error: unknown) => void>();
+
+  /** @throws `DefinitionInvalid` */
+  constructor({ authenticate, reauthenticateMs = REAUTHENTICATE_MS }: AnyServeOptions, parts: ServerParts) {
+    if (typeof reauthenticateMs !== 'number' || !(reauthenticateMs >= 1))
+      throw invalidOption('reauthenticateMs', `must be a number from 1, or Infinity, got ${String(reauthenticateMs)}`);
+    this.#authenticate = authenticate;
+    this.#intervalMs = reauthenticateMs;
+    this.#parts = parts;
+    parts.closed.addEventListener('abort', () => {
+      for (const fail of this.#pending) fail(closedError());
+    });
+  }
+
+  /** @throws (rejects) a `ProblemError`, or what `authenticate` throws */
+  async loginOf({ head, source }: Incoming): Promise<CheckedLogin> {
+    const authenticate = this.#authenticate;
+    const found = authenticate(head, source);
+    return checkLogin(isPromiseLike(found) ? await this.withinLimit('authenticate', found) : found);
+  }
+
+  /**
+   * Authenticates a stream at intervals, and ends it unless the same user is found. Each stream has its own promise, so
+   * `authenticate` runs in the `AsyncLocalStorage` of its request, where a framework may keep the cookies.
+   */
+  watch(context: RequestContext): void {
+    if (this.#intervalMs === Infinity || context.isAborted) return;
+    const user = snapshotOf(context.user);
+    const check = async (): Promise<void> => {
+      const login = await this.loginOf(context.incoming);
+      if (context.isAborted) return;
+      if (login.user.id !== context.user.id || !equalPlain(snapshotOf(login.user), user))
+        throw loginEnded('the user of the login has changed: connect again');
+      if (login.store !== context.storeName) throw loginEnded('the store of the login has changed: connect again');
+      context.expireAt(login.expires);
+      schedule();
+    };
+    let cancel: () => void;
+    const schedule = (): void => {
+      const due = new Promise<void>((resolve) => (cancel = startBackgroundTimer(spread(this.#intervalMs), resolve)));
+      due.then(check).catch((error: unknown) => context.abort(error));
+    };
+    schedule();
+    context.onAbort(() => cancel());
+  }
+
+  /** Waits for the result of the function in an option, for at most `msPerAuthentication`. */
+  async withinLimit<A>(option: string, found: PromiseLike<A>): Promise<A> {
+    const { limits, onError } = this.#parts;
+    let fail!: (error: unknown) => void;
+    const failure = new Promise<never>((_, reject) => (fail = reject));
+    const cancelTimer = startTimer(limits.msPerAuthentication, () => {
+      onError(new Error(`${option} has not returned within ${limits.msPerAuthentication} ms`));
+      fail(timedOut(503, limits, 'msPerAuthentication'));
+    });
+    this.#pending.add(fail);
+    try {
+      return await Promise.race([found, failure]);
+    } finally {
+      cancelTimer();
+      this.#pending.delete(fail);
+    }
+  }
+}
+
+export function isPromiseLike<A>(found: A | PromiseLike<A>): found is PromiseLike<A> {
+  return typeof (found as Partial<PromiseLike<A>> | undefined)?.then === 'function';
+}
+
+/** A random time in the second half of the interval, so that streams which open together are checked apart. */
+function spread(intervalMs: number): number {
+  const [high, low] = host.randomBytes(2);
+  return Math.ceil(intervalMs * (1 - (256 * high! + low!) / 2 ** 17));
+}
+
+/** A copy, because a program may change the object that it returns each time. */
+function snapshotOf(user: User): User {
+  try {
+    return structuredClone(user);
+  } catch {
+    // It has a function, which is compared by identity.
+    return user;
+  }
+}

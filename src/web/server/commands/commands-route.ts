@@ -1,0 +1,140 @@
+import type { AnyCommand } from '../../../commands/command-types.js';
+import { createRecorders, platform } from '../../../entries/internal.js';
+import { ENCODE_CALL, type ReplicatedFsm } from '../../../fsm/replicated-fsm.js';
+import { SESSIONS } from '../../../features/sessions/session-table-names.js';
+import { tableOf } from '../access/policy.js';
+import type { Reply } from '../http/exchange.js';
+import { invalidOption, withDefaults } from '../limits.js';
+import type { AnyServeOptions, CommandRetention } from '../options.js';
+import type { RequestContext } from '../request-context.js';
+import type { Route, ServerParts } from '../route.js';
+import { CommandAnswer } from './command-answer.js';
+import { CommandRequest } from './command-request.js';
+import { CommandTurns } from './command-turns.js';
+import { createJobs, type JobSettings } from './create-jobs.js';
+import { describeCommands } from './describe-commands.js';
+import type { Executor } from './executor.js';
+import { machineExecutor } from './machine-executor.js';
+import { measure } from './measure.js';
+import { askWriter } from './other-writer.js';
+import { OutcomeBound } from './outcome-bound.js';
+import { readRequest } from './read-request.js';
+import { runJobs } from './run-jobs.js';
+import { ServedCommand } from './served-command.js';
+import { StoreExecutor, type WritableStore } from './store-executor.js';
+import { undoCommands } from './undo-commands.js';
+import { UndoExecutor } from './undo-executor.js';
+
+const DAY_MS = 86_400_000;
+const RETENTION: CommandRetention = { sessionMs: 30 * DAY_MS, idMs: DAY_MS };
+
+/** Inputs of up to this size are not charged: a charge takes longer than a small command. */
+const UNCHARGED_BYTES = 2 ** 16;
+
+export interface CommandsRoute extends Route {
+  /** Handles the same commands for another store with the same definitions. */
+  handlerFor(parts: ServerParts): Route['handle'];
+}
+
+/** What does not depend on the store. */
+interface SharedParts {
+  readonly settings: JobSettings;
+  readonly turns: CommandTurns;
+  readonly forward: AnyServeOptions['forward'];
+}
+
+/** `POST commands`. @throws `DefinitionInvalid` */
+export function commandsRoute(served: object, parts: ServerParts, options: AnyServeOptions): CommandsRoute {
+  const { store, limits, onError } = parts;
+  const definitions = Object.entries(options.commands as Readonly<Record<string, AnyCommand>>);
+  const own = definitions.map(([name, definition]) => new ServedCommand(name, definition));
+  const executor = executorOf(served, own, options, onError);
+  if (executor !== undefined && !store.read((view) => SESSIONS in view))
+    throw invalidOption(
+      'commands',
+      'need tables for their outcomes: add ...sessionTables() to the tables of the store',
+    );
+  const all = [...undoCommands(), ...own];
+  const settings: JobSettings = {
+    commands: new Map(all.map((command) => [command.name, command])),
+    retention: withDefaults('retention', options.retention ?? {}, RETENTION, Number.isSafeInteger),
+    // The entries of a state machine are its commands.
+    recorders: ENCODE_CALL in served ? undefined : recordersOf(all, options, parts),
+    trace: options.trace,
+    onError,
+  };
+  const shared = { settings, turns: new CommandTurns(), forward: options.forward };
+  const hasUndo = !(ENCODE_CALL in served) && own.some(({ undo }) => undo !== undefined);
+  const describe: Route['describe'] = (schemas) =>
+    describeCommands(hasUndo ? settings.commands.values() : own, limits, schemas);
+  return {
+    method: 'POST',
+    path: 'commands',
+    handle: handlerOf(served, parts, executor, shared),
+    describe,
+    handlerFor: (other) => handlerOf(other.store, other, executorOf(other.store, own, options, other.onError), shared),
+  };
+}
+
+function handlerOf(
+  served: object,
+  parts: ServerParts,
+  executor: Executor | undefined,
+  { settings, turns, forward }: SharedParts,
+): Route['handle'] {
+  const { limits, users } = parts;
+  const runner = executor && { executor, bound: new OutcomeBound(parts, settings.retention.idMs, executor.now) };
+  return async (context: RequestContext): Promise<Reply> => {
+    const json = await context.json();
+    const body = readRequest(json, limits);
+    context.checkUser(body.user);
+    users.charge(context.userId, 'commandsPerSecond', body.commands.length);
+    if (runner === undefined || ('role' in served && served.role === 'reader'))
+      return askWriter(served, forward, parts, context, json);
+    const sizes = body.commands.map(({ input }) => measure(input));
+    // Each input is held twice: as it was sent, and as its schema has returned it.
+    const bytes = 2 * sizes.reduce((sum, size) => sum + size.bytes, 0);
+    using charge = bytes > UNCHARGED_BYTES ? context.charge() : undefined;
+    charge?.add(bytes);
+    const request = new CommandRequest(context, turns, parts.closed);
+    const answer = new CommandAnswer(context, body);
+    await request.run(runJobs(createJobs(body, sizes, request, settings), runner, answer));
+    return answer.toReply();
+  };
+}
+
+function recordersOf(
+  commands: readonly ServedCommand[],
+  { record = false }: AnyServeOptions,
+  { store, onError }: ServerParts,
+): JobSettings['recorders'] {
+  if (record === false) return undefined;
+  const described = commands.map(({ name, version, definition: { codec, options }, stack }) => {
+    return { ...options, name, version, codec, isBuiltIn: stack !== undefined };
+  });
+  const definitionOf = (table: string) => store.read((view) => tableOf(view, table));
+  return createRecorders(described, record, { definitionOf, onError });
+}
+
+/** Undefined if what is served can never write. */
+function executorOf(
+  served: object,
+  commands: readonly ServedCommand[],
+  { propose }: AnyServeOptions,
+  onError: ServerParts['onError'],
+): Executor | undefined {
+  if (ENCODE_CALL in served)
+    return (
+      propose && { execute: machineExecutor(served as ReplicatedFsm, propose, onError), now: () => platform.clock() }
+    );
+  if (propose !== undefined) throw invalidOption('propose', 'needs a state machine: pass the result of createFsm');
+  if (!('transact' in served)) return undefined;
+  const store = served as WritableStore;
+  const executor = new StoreExecutor(store, onError);
+  const undoExecutor = UndoExecutor.of(served, commands, executor);
+  return {
+    execute: (job) => (undoExecutor && job.command.stack ? undoExecutor.execute(job) : executor.execute(job)),
+    now: () => executor.now(),
+    sync: store.sync?.bind(store),
+  };
+}

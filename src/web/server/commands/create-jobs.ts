@@ -1,0 +1,123 @@
+import { expiredRefusal, idOfCall, refusalOf, type Call } from '../../../commands/run-once.js';
+import { MemoirError } from '../../../entries/index.js';
+import { platform, type CommandRecorder, type Steps } from '../../../entries/internal.js';
+import type { Refusal, WireCommand } from '../../protocol/commands.js';
+import { digestOf, fromWire } from '../../protocol/wire-values.js';
+import { definitionsDiffer } from '../http/problems.js';
+import type { Limits } from '../limits.js';
+import type { AnyServeOptions, CommandRetention } from '../options.js';
+import type { CommandRequest } from './command-request.js';
+import type { Job } from './executor.js';
+import type { Size } from './measure.js';
+import { commandPath, type CheckedRequest } from './read-request.js';
+import { findCommand, type ServedCommand } from './served-command.js';
+import { traceOf } from './trace-context.js';
+
+/** The check of a smaller input is slow only by accident, as during a garbage collection. */
+const MANY_VALUES = 1000;
+
+export interface JobSettings {
+  readonly commands: ReadonlyMap<string, ServedCommand>;
+  readonly retention: CommandRetention;
+  readonly recorders: ReadonlyMap<string, CommandRecorder> | undefined;
+  readonly trace: AnyServeOptions['trace'];
+  readonly onError: (error: unknown) => void;
+}
+
+/**
+ * Reads the commands of a request. One that cannot run gets a refusal, and keeps its place in the queue.
+ *
+ * @param sizes those of their inputs
+ * @throws `ProblemError` if an input does not fit because the client defines it differently; nothing runs then
+ */
+export function* createJobs(
+  body: CheckedRequest,
+  sizes: readonly Size[],
+  request: CommandRequest,
+  settings: JobSettings,
+): Steps<readonly Job[]> {
+  const { client, confirmed = 0 } = body;
+  const { user, limits } = request.context;
+  const retentionMs = client === undefined ? settings.retention.idMs : settings.retention.sessionMs;
+  const trace = traceOf(request.context.incoming, settings.trace, settings.onError);
+  const jobs: Job[] = [];
+  for (const [i, wire] of body.commands.entries()) {
+    request.context.check();
+    const command = findCommand(settings.commands, wire, body.isSingle ? '' : commandPath(i));
+    const { values, bytes } = sizes[i]!;
+    const unread = refusalUnread(wire, values, retentionMs, limits);
+    const start = values > MANY_VALUES ? platform.elapsed() : undefined;
+    const { input, refusal } =
+      unread === undefined ? readInput(command, wire, settings) : { input: undefined, refusal: unread };
+    const digest = body.digests?.get(wire.name) ?? command.digest;
+    const isInputInvalid = unread === undefined && refusal?.path !== undefined;
+    if (isInputInvalid && start !== undefined) request.noteInvalid(platform.elapsed() - start);
+    if (isInputInvalid && digest !== command.digest)
+      throw definitionsDiffer(`the input of ${wire.name}`, `${commandPath(i)}.input`);
+    const after = body.commands[i - 1]?.id;
+    const call: Call =
+      client === undefined
+        ? { user, retentionMs, refusal, trace, id: wire.id!, digest: digestOfCall(command, wire), after }
+        : { user, retentionMs, refusal, trace, client, sequence: wire.sequence!, confirmed };
+    const record = settings.recorders?.get(command.name)?.record(idOfCall(call), user, input);
+    jobs.push({ command, input, inputBytes: bytes, call, record, request });
+    yield;
+  }
+  return jobs;
+}
+
+/** The digest is stored. Even its 16 bits would give away a short secret, such as a PIN. */
+function digestOfCall({ hasSecrets }: ServedCommand, { name, input = null }: WireCommand): number {
+  return digestOf([name, hasSecrets ? null : input]);
+}
+
+/** Why the input of a command is not read, if so. A schema cannot pause, and may report several issues per value. */
+function refusalUnread(wire: WireCommand, values: number, retentionMs: number, limits: Limits): Refusal | undefined {
+  if ((wire.age ?? 0) >= retentionMs) return expiredRefusal(`it was first sent more than ${retentionMs} ms ago`);
+  if (values <= limits.valuesPerInput) return undefined;
+  const message = `input has ${values} values: the limit valuesPerInput of ${limits.valuesPerInput} is exceeded`;
+  return { code: 'BatchTooLarge', reason: 'LimitExceeded', message, path: 'input' };
+}
+
+function readInput(
+  command: ServedCommand,
+  { version = 1, input }: WireCommand,
+  { onError }: JobSettings,
+): { readonly input: unknown; readonly refusal: Refusal | undefined } {
+  try {
+    return {
+      input: input === undefined ? readMissing(command, version) : command.read(version, fromWire(input)),
+      refusal: undefined,
+    };
+  } catch (error) {
+    if (error instanceof MemoirError) return { input: undefined, refusal: invalidInput(error, command) };
+    const refusal = refusalOf(error);
+    if (refusal.code === 'CommandFailed') onError(error);
+    return { input: undefined, refusal };
+  }
+}
+
+/** A missing input is null. If the schema refuses that, it may have a default. */
+function readMissing(command: ServedCommand, version: number): unknown {
+  try {
+    return command.read(version, null);
+  } catch (error) {
+    try {
+      return command.read(version, undefined);
+    } catch {
+      throw error;
+    }
+  }
+}
+
+const TEXT_MAX = 1000;
+
+/** The error is about the caller's own data, so all of it can go out. But it is stored, and may quote a value. */
+function invalidInput({ code, message, path = '' }: MemoirError, command: ServedCommand): Refusal {
+  const hidesValues = command.hasSecrets || command.hasPersonalFields;
+  const shorten = (text: string): string => text.slice(0, TEXT_MAX).toWellFormed();
+  // Deeper parts of the path can be the names in a secret map.
+  const field = hidesValues ? path.split(/[.[]/)[0] : path;
+  const place = field === '' ? 'input' : shorten(`input.${field}`);
+  return { code, message: hidesValues ? `${place} is invalid` : shorten(message), path: place };
+}

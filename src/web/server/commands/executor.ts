@@ -1,0 +1,48 @@
+import type { Call, CallResult } from '../../../commands/run-once.js';
+import type { Meta, Position, Tables, Transaction } from '../../../entries/index.js';
+import type { StoredRecording } from '../../../entries/internal.js';
+import type { CommandRequest } from './command-request.js';
+import type { ServedCommand } from './served-command.js';
+
+/** A command that is ready to run. */
+export interface Job {
+  readonly command: ServedCommand;
+  /** Checked, and of the current version; undefined if the call has a refusal. */
+  readonly input: unknown;
+  /** The estimated size of the input. */
+  readonly inputBytes: number;
+  readonly call: Call;
+  /** Undefined if the server does not record. */
+  readonly record: StoredRecording | undefined;
+  readonly request: CommandRequest;
+}
+
+/** What a job does in its transaction. */
+export interface Work {
+  readonly run: (tx: Transaction<Tables>) => unknown;
+  /** Added to the `meta` of its batch, depending on the outcome. */
+  readonly acceptedMeta?: Meta;
+  readonly rejectedMeta?: Meta;
+  /** Replaces an error of the transaction before it becomes the outcome. */
+  readonly explain?: (error: unknown) => unknown;
+}
+
+export interface Executed {
+  readonly result: CallResult;
+  readonly position: Position;
+}
+
+/**
+ * Runs a job with `runOnce`, and resolves when its outcome is stored. Jobs are started without waiting for the earlier
+ * ones, so that they share a write to the disk or the network. One that overtakes another is `early`.
+ */
+export type Execute = (job: Job) => Promise<Executed>;
+
+/** Runs commands on a store or a state machine. */
+export interface Executor {
+  readonly execute: Execute;
+  /** The time that the next transaction gets, which decides what has expired. */
+  readonly now: () => number;
+  /** Catches up with the writes of other processes. Only stores on a shared log have it. */
+  readonly sync?: (() => Promise<void>) | undefined;
+}

@@ -1,0 +1,56 @@
+import { refusalOf } from '../../../commands/run-once.js';
+import { ENCODE_CALL, type ReplicatedFsm } from '../../../fsm/replicated-fsm.js';
+import { SETTINGS } from '../../../fsm/setup.js';
+import type { Answer } from '../../../fsm/types.js';
+import { MemoirError } from '../../../entries/index.js';
+import { ProblemError } from '../http/problems.js';
+import type { Propose } from '../options.js';
+import type { Execute, Job } from './executor.js';
+import { undoUnavailable } from './undo-commands.js';
+
+/** Runs each command as an entry of a state machine, which records the outcome on every node. */
+export function machineExecutor(fsm: ReplicatedFsm, propose: Propose, onError: (error: unknown) => void): Execute {
+  return async (job) => {
+    const { command } = job;
+    const data = encode(() => entryOf(fsm, job));
+    let answer: Answer<unknown>;
+    try {
+      answer = await propose(data);
+    } catch (error) {
+      onError(error);
+      throw unknownOutcome();
+    }
+    if (answer.status === 'skipped') onError(new MemoirError('EntryInvalid', answer.message, { offset: answer.index }));
+    if (answer.status === 'repeated' || answer.status === 'skipped' || answer.call === undefined)
+      throw unknownOutcome();
+    const { kind, refusal } = answer.call;
+    if (answer.status === 'rejected' && answer.code === 'CommandFailed' && kind === 'new')
+      onError(new Error(`the command ${command.name} of entry ${answer.index} has failed: ${answer.message}`));
+    const value = answer.status === 'accepted' ? answer.value : undefined;
+    return { result: { kind, value, refusal }, position: { lineage: fsm.store.lineage, offset: answer.offset } };
+  };
+}
+
+/**
+ * A machine refuses undo and redo, because its nodes keep different amounts of history. The refusal needs an entry, so
+ * that the queue goes on. That entry names a command which nodes of every release have: they halt at an unknown one.
+ */
+function entryOf(fsm: ReplicatedFsm, { command, input, call }: Job): Uint8Array {
+  if (command.stack === undefined) return fsm[ENCODE_CALL](command.name, input, call);
+  return fsm[ENCODE_CALL](SETTINGS, undefined, { ...call, refusal: call.refusal ?? refusalOf(undoUnavailable()) });
+}
+
+/** The input was checked before, so a failure is not the caller's fault. */
+function encode(encodeCall: () => Uint8Array): Uint8Array {
+  try {
+    return encodeCall();
+  } catch (cause) {
+    const message = 'a command cannot be encoded: the user must be plain data, and the machine must have the command';
+    throw new MemoirError('DefinitionInvalid', message, { cause });
+  }
+}
+
+function unknownOutcome(): ProblemError {
+  const detail = 'the replicated log has not confirmed the commands: send them again';
+  return new ProblemError(503, { code: 'OutcomeUnknown', detail, retryAfter: 1 });
+}

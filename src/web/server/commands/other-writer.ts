@@ -1,0 +1,95 @@
+import type { SharedStore, Tables } from '../../../entries/index.js';
+import { onAbort, startTimer } from '../../../entries/internal.js';
+import { foreignAnswerError, problemIn, RETURNED_HEADERS } from '../forwarding/forwarded-answer.js';
+import { ADDRESSING_HEADERS } from '../forwarding/original-heads.js';
+import { host } from '../host.js';
+import type { Reply } from '../http/exchange.js';
+import { ProblemError } from '../http/problems.js';
+import type { Forward } from '../options.js';
+import type { RequestContext } from '../request-context.js';
+import type { ServerParts } from '../route.js';
+
+/** Marks a request that was passed on, so that two processes which take each other for the writer do not loop. */
+const FORWARDED = 'memoir-forwarded';
+
+/** The time limit for a writer that hangs, in ms. The client then sends its commands again, and they run once. */
+const ANSWER_MS = 10_000;
+
+/**
+ * Headers of one connection (RFC 9110, section 7.6.1), of the body's encoding, and of the check of origins. The writer
+ * is called by its own host, because a proxy before it may route by that.
+ */
+const NOT_FORWARDED = [
+  /^(connection|keep-alive|proxy-.*|te|trailer|transfer-encoding|upgrade|expect)$/,
+  /^(content-.*|accept-encoding)$/,
+  ADDRESSING_HEADERS,
+];
+
+/** Passes a request on to the process that writes, which authenticates it again, or names that process. */
+export async function askWriter(
+  served: object,
+  forward: Forward | undefined,
+  { originalHeads, forwardFailures }: ServerParts,
+  context: RequestContext,
+  json: unknown,
+): Promise<Reply> {
+  const address = 'writer' in served ? addressOf(served as SharedStore<Tables>) : undefined;
+  const base = context.incoming.header(FORWARDED) === undefined ? forward?.(address) : undefined;
+  if (base === undefined) throw 'writer' in served || forward !== undefined ? notWriter(address) : readOnly();
+  const url = new URL('commands', String(base).replace(/\/?$/, '/'));
+  // Reports leave out the query string, from which `authenticate` may read a login.
+  const destination = url.origin + url.pathname;
+  const { target, head } = context.incoming;
+  if (target.includes('?')) url.search = target.slice(target.indexOf('?'));
+  const kept = [...head.headers].filter(([name]) => !NOT_FORWARDED.some((pattern) => pattern.test(name)));
+  const added = { ...originalHeads.headersFor(head), 'content-type': 'application/json', [FORWARDED]: '1' };
+  const call = new AbortController();
+  const stopListening = onAbort(context.signal, () => call.abort());
+  const cancelTimer = startTimer(ANSWER_MS, () => call.abort(new Error(`no answer within ${ANSWER_MS} ms`)));
+  try {
+    context.check();
+    const headers = { ...Object.fromEntries(kept), ...added };
+    const reply = await post(url, { headers, body: JSON.stringify(json), signal: call.signal });
+    const problem = problemIn(reply);
+    if (problem?.reason === 'NotWriter' || problem?.reason === 'ReadOnly')
+      forwardFailures.add(destination, new Error(`that process does not write: ${problem.reason}`));
+    return reply;
+  } catch (error) {
+    if (!context.isAborted) forwardFailures.add(destination, error);
+    const detail = 'the process that writes has not answered: send the commands again';
+    throw new ProblemError(503, { code: 'OutcomeUnknown', detail, retryAfter: 1 });
+  } finally {
+    stopListening();
+    cancelTimer();
+  }
+}
+
+/** @throws (rejects) unless a handler answers, or something before it refuses this request, as with 401 or 413 */
+async function post(url: URL, init: RequestInit): Promise<Reply> {
+  const response = await host.fetch(url, { ...init, method: 'POST', redirect: 'error' });
+  const { status } = response;
+  const headers = Object.fromEntries([...response.headers].filter(([name]) => RETURNED_HEADERS.includes(name)));
+  const body = await response.text();
+  const isJson = /^application\/(problem\+)?json/.test(headers['content-type'] ?? '');
+  const isRefusal = status >= 400 && status < 500 && status !== 404 && status !== 405;
+  if (!isJson && !isRefusal) throw foreignAnswerError(status);
+  return { status, headers, body };
+}
+
+function addressOf(store: SharedStore<Tables>): string | undefined {
+  let address: string | undefined;
+  store
+    .writer()
+    .subscribe((writer) => (address = writer.address))
+    .unsubscribe();
+  return address;
+}
+
+function notWriter(writer: string | undefined): ProblemError {
+  const details = { code: 'LogRefused', reason: 'NotWriter', detail: 'another process accepts commands' } as const;
+  return new ProblemError(503, { ...details, retryAfter: 1, ...(writer !== undefined && { writer }) });
+}
+
+function readOnly(): ProblemError {
+  return new ProblemError(403, { code: 'LogRefused', reason: 'ReadOnly', detail: 'this server accepts no commands' });
+}

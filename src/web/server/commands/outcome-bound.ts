@@ -1,0 +1,148 @@
+// Decides whether a user has room for the outcome of another command.
+//
+// Invariants:
+// - Outcomes are replicated state, so none is evicted, and no transaction or entry checks the bound. A command is
+//   refused before it starts, and nothing of it is stored. A repetition is never refused.
+// - A user has room below `outcomeBytesPerUser`, and while holding less than the store has free. So those who hold most
+//   are refused first, and leave room for the others. Switches share their buffers by this rule, a dynamic threshold.
+// - The size of an outcome is unknown until its command has run, so a command in flight counts with a guess. A guess
+//   only makes later commands wait: refusals depend on stored rows alone.
+// - Only a command deletes confirmed outcomes, and on a state machine expired ones. So a user without room may run one
+//   that deletes some, if that leaves less than the user held on first running out of room.
+
+import { FORGET_MAX, type Call } from '../../../commands/run-once.js';
+import type { SessionTables } from '../../../commands/session-tables.js';
+import type { View } from '../../../entries/index.js';
+import { COMMAND_IDS, OUTCOMES, SESSIONS } from '../../../features/sessions/session-table-names.js';
+import type { ServerParts } from '../route.js';
+import type { Job } from './executor.js';
+import { OutcomeCounter } from './outcome-counter.js';
+import { bytesOfRow, type OutcomeTally } from './outcome-tally.js';
+
+/** The guess for an outcome, in addition to the size of the input. */
+const IN_FLIGHT_BYTES = 2 ** 14;
+
+/** In a full store, a user may still hold this part of an equal share. */
+const SMALL_SHARE = 1 / 16;
+
+/** The longest wait in seconds, if something else than expiry can make room. */
+const RECHECK_SECONDS = 60;
+
+/** Why a command is refused. */
+export interface NoRoom {
+  readonly limit: 'outcomeBytesPerUser' | 'outcomeBytesPerStore';
+  /** In seconds. */
+  readonly retryAfter: number;
+}
+
+/** A promise says when to ask again. */
+export type Admission = 'new' | 'repeated' | NoRoom | Promise<unknown>;
+
+interface InFlight {
+  bytes: number;
+  /** They resolve when their commands have ended, oldest first. */
+  readonly ends: Set<Promise<void>>;
+}
+
+export class OutcomeBound {
+  readonly #parts: ServerParts;
+  readonly #counter: OutcomeCounter;
+  readonly #now: () => number;
+  readonly #inFlight = new Map<string, InFlight>();
+  #inFlightBytes = 0;
+
+  /** @param now the time that the next transaction gets */
+  constructor(parts: ServerParts, idMs: number, now: () => number) {
+    this.#parts = parts;
+    this.#counter = new OutcomeCounter(parts, idMs);
+    this.#now = now;
+  }
+
+  /** With `new`, start the command at once, and pass it to `track`. A repetition can be `new` if there is room. */
+  admit(call: Call): Admission {
+    const tally = this.#counter.current();
+    if (tally instanceof Promise) return tally;
+    const user = String(call.user.id);
+    const holding = tally.users.get(user);
+    const flying = this.#inFlight.get(user);
+    const held = (holding?.bytes ?? 0) + (flying?.bytes ?? 0);
+    const total = tally.total.bytes + (flying === undefined ? 0 : this.#inFlightBytes);
+    if (held < this.#allowance(tally, total)) {
+      if (holding !== undefined) holding.fullAt = undefined;
+      return 'new';
+    }
+    if (this.isRepeated(call)) return 'repeated';
+    return flying?.ends.values().next().value ?? this.#admitWithoutRoom(call, tally);
+  }
+
+  /** Counts a command until it has ended. */
+  track({ call, inputBytes }: Job, running: Promise<unknown>): void {
+    const user = String(call.user.id);
+    const flying = this.#inFlight.get(user) ?? { bytes: 0, ends: new Set() };
+    const bytes = IN_FLIGHT_BYTES + inputBytes;
+    const release = (): void => {
+      this.#inFlightBytes -= bytes;
+      flying.bytes -= bytes;
+      flying.ends.delete(end);
+      if (flying.ends.size === 0) this.#inFlight.delete(user);
+    };
+    const end = running.then(release, release);
+    this.#inFlightBytes += bytes;
+    flying.bytes += bytes;
+    flying.ends.add(end);
+    this.#inFlight.set(user, flying);
+  }
+
+  /** True if `runOnce` answers the call without storing anything. */
+  isRepeated(call: Call): boolean {
+    const user = String(call.user.id);
+    const isLive = (row: { readonly expires: number } | undefined) => row !== undefined && row.expires > this.#now();
+    if (!('client' in call)) return isLive(this.#view[COMMAND_IDS].get([user, call.id]));
+    const session = this.#view[SESSIONS].get([user, call.client]);
+    return call.sequence <= call.confirmed || (call.sequence <= (session?.sequence ?? 0) && isLive(session));
+  }
+
+  get #view(): View<SessionTables> {
+    const { states } = this.#parts.reader;
+    return states.viewAt(states.head) as unknown as View<SessionTables>;
+  }
+
+  /** A user has room while holding less than this, if the store holds `total`. */
+  #allowance({ users }: OutcomeTally, total: number): number {
+    const { outcomeBytesPerUser, outcomeBytesPerStore } = this.#parts.limits;
+    // A large outcome or a lowered limit can take the store past its bound. This share ends at twice the bound.
+    const small = (SMALL_SHARE * (2 * outcomeBytesPerStore - total)) / Math.max(1, users.size);
+    return Math.min(outcomeBytesPerUser, Math.max(outcomeBytesPerStore - total, small));
+  }
+
+  #admitWithoutRoom(call: Call, tally: OutcomeTally): 'new' | NoRoom {
+    const now = this.#now();
+    const holding = tally.users.get(String(call.user.id));
+    const held = holding?.bytes ?? 0;
+    const allowance = this.#allowance(tally, tally.total.bytes - tally.total.expiredAt(now));
+    if (held < allowance) return 'new';
+    if (holding === undefined) return { limit: 'outcomeBytesPerStore', retryAfter: RECHECK_SECONDS };
+    holding.fullAt ??= held;
+    const freed = holding.expiredAt(now) + this.#confirmedBytes(call);
+    if (freed > 0 && held - freed < Math.max(holding.fullAt, allowance)) return 'new';
+
+    const isOwnLimit = held >= this.#parts.limits.outcomeBytesPerUser;
+    const seconds = Math.max(1, Math.ceil((holding.timeToFree(held - allowance) - now) / 1000));
+    // A client sleeps for all of this time, although another tab can confirm outcomes, and other users can leave.
+    const retryAfter = isOwnLimit && !('client' in call) ? seconds : Math.min(seconds, RECHECK_SECONDS);
+    return { limit: isOwnLimit ? 'outcomeBytesPerUser' : 'outcomeBytesPerStore', retryAfter };
+  }
+
+  /** The size of the outcomes that `runOnce` deletes for the call. */
+  #confirmedBytes(call: Call): number {
+    if (!('client' in call)) return 0;
+    const { client, confirmed } = call;
+    const user = String(call.user.id);
+    const view = this.#view;
+    if (confirmed <= (view[SESSIONS].get([user, client])?.confirmed ?? Infinity)) return 0;
+    let bytes = 0;
+    for (const row of view[OUTCOMES].scan({ gte: [user, client], lte: [user, client, confirmed], limit: FORGET_MAX }))
+      bytes += bytesOfRow(row);
+    return bytes;
+  }
+}

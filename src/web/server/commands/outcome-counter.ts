@@ -1,0 +1,53 @@
+import type { SessionTables } from '../../../commands/session-tables.js';
+import type { View } from '../../../entries/index.js';
+import type { Steps } from '../../../entries/internal.js';
+import type { StateListener } from '../resources/store-states.js';
+import type { ServerParts } from '../route.js';
+import { OutcomeTally } from './outcome-tally.js';
+
+/** Times of expiry are kept to this part of the retention of ids. */
+const EXPIRY_STEPS = 256;
+
+/**
+ * Keeps a tally of the session tables. It reads them before the first command, and again after an erasure or a restore,
+ * whose changes are in no batch. In between, it follows the batches, whichever process has written them.
+ */
+export class OutcomeCounter {
+  readonly #parts: ServerParts;
+  readonly #stepMs: number;
+  readonly #listener: StateListener = { deliver: (batch) => this.#tally?.addBatch(batch), reset: () => undefined };
+  #tally: OutcomeTally | undefined;
+  /** Set if the tally is complete. */
+  #countedAt: (Pick<ServerParts['store'], 'lastErasure'> & { readonly restores: number }) | undefined;
+  #counting: Promise<void> | undefined;
+
+  constructor(parts: ServerParts, idMs: number) {
+    this.#parts = parts;
+    this.#stepMs = Math.ceil(idMs / EXPIRY_STEPS);
+    parts.closed.addEventListener('abort', () => {
+      if (this.#tally !== undefined) parts.reader.states.listeners.delete(this.#listener);
+    });
+  }
+
+  /** The tally of the present state. If reading it takes several steps, a promise that says when to ask again. */
+  current(): OutcomeTally | Promise<void> {
+    const { store, reader, scheduler, memory, closed } = this.#parts;
+    if (this.#counting !== undefined) return this.#counting;
+    const counted = this.#countedAt;
+    if (counted?.restores === reader.states.restores && counted.lastErasure === store.lastErasure) return this.#tally!;
+    this.#countedAt = undefined;
+    reader.states.listeners.add(this.#listener);
+    const nobody = { signal: closed, charge: () => memory.charge() };
+    const steps = reader.present(nobody, (view) => this.#count(view as unknown as View<SessionTables>));
+    if (steps.next().done === true) return this.#tally!;
+    this.#counting = scheduler.run(this, steps).finally(() => (this.#counting = undefined));
+    return this.#counting;
+  }
+
+  *#count(view: View<SessionTables>): Steps<void> {
+    const { store, reader } = this.#parts;
+    this.#tally = new OutcomeTally(view.offset, this.#stepMs);
+    yield* this.#tally.addState(view);
+    this.#countedAt = { restores: reader.states.restores, lastErasure: store.lastErasure };
+  }
+}

@@ -1,0 +1,109 @@
+// Runs the commands of one request.
+//
+// Invariants:
+// - They start in order, without waiting for each other's outcomes, so that they share a sync or a round of consensus.
+// - One that has to load events delays the next until it has run with them.
+// - Each starts in a turn of its user, and only if its outcome has room or it is a repetition.
+// - After one has been refused, only repetitions start: no command overtakes the refused one.
+
+import { settled, type Steps } from '../../../entries/internal.js';
+import type { CommandOutcome } from '../../protocol/commands.js';
+import { ProblemError } from '../http/problems.js';
+import type { CommandAnswer } from './command-answer.js';
+import type { Executed, Executor, Job } from './executor.js';
+import type { Admission, NoRoom, OutcomeBound } from './outcome-bound.js';
+
+export interface JobRunner {
+  readonly executor: Executor;
+  readonly bound: OutcomeBound;
+}
+
+interface Group {
+  readonly started: readonly Promise<Executed>[];
+  /** Of the job after them, if that was refused. */
+  readonly refusal?: NoRoom;
+}
+
+/** Reads all jobs, runs them, and adds their outcomes to the answer. If the store fails, some of them may have run. */
+export function* runJobs(reading: Steps<readonly Job[]>, runner: JobRunner, answer: CommandAnswer): Steps<void> {
+  const jobs = yield* reading;
+  const { executor, bound } = runner;
+  let refused: NoRoom | undefined;
+  const admit = ({ call }: Job): Admission => {
+    if (refused === undefined) return bound.admit(call);
+    return bound.isRepeated(call) ? 'repeated' : refused;
+  };
+  while (answer.count < jobs.length) {
+    const { request } = jobs[0]!;
+    const { started, refusal } = yield* startGroup(jobs, answer.count, admit, runner);
+    if (started.length > 0) {
+      const all = yield* settled(Promise.all(started));
+      // A job is early if the one before it has failed only at its commit, or was overtaken on the way to the log.
+      const early = all.findIndex(({ result }) => result.kind === 'early');
+      if (early === 0) throw outOfOrder();
+      for (const executed of early < 0 ? all : all.slice(0, early)) {
+        answer.add(outcomeOf(executed));
+        yield;
+      }
+    } else if (executor.sync !== undefined && !request.hasSynced) {
+      // Another process may have run the command.
+      yield executor.sync();
+      request.hasSynced = true;
+    } else {
+      refused = refusal!;
+      answer.refuse(refused);
+      yield;
+    }
+  }
+}
+
+/** Starts the jobs that can run together. An undo or redo is alone, because it reads the log before its transaction. */
+function* startGroup(
+  jobs: readonly Job[],
+  first: number,
+  admit: (job: Job) => Admission,
+  runner: JobRunner,
+): Steps<Group> {
+  const started: Promise<Executed>[] = [];
+  while (first + started.length < jobs.length) {
+    const job = started.length === 0 ? withoutPredecessor(jobs[first]!) : jobs[first + started.length]!;
+    if (started.length > 0 && (isUndo(jobs[first]!) || isUndo(job))) break;
+    job.request.context.check();
+    const admission = admit(job);
+    if (admission instanceof Promise) yield admission;
+    else if (typeof admission !== 'string') return { started, refusal: admission };
+    else {
+      started.push(start(job, admission, runner));
+      yield job.request.barrier;
+    }
+  }
+  return { started };
+}
+
+function start(job: Job, admission: 'new' | 'repeated', { executor, bound }: JobRunner): Promise<Executed> {
+  const running = executor.execute(job);
+  // It may fail while later jobs wait for their turn, before anything awaits it.
+  running.catch(() => undefined);
+  job.request.context.onCommand?.(running);
+  if (admission === 'new') bound.track(job, running);
+  return running;
+}
+
+function isUndo({ command }: Job): boolean {
+  return command.stack !== undefined;
+}
+
+function withoutPredecessor(job: Job): Job {
+  return 'after' in job.call ? { ...job, call: { ...job.call, after: undefined } } : job;
+}
+
+function outcomeOf({ result: { kind, value, refusal }, position }: Executed): CommandOutcome {
+  const outcome: CommandOutcome =
+    refusal === undefined ? { status: 'accepted', position, value } : { status: 'rejected', position, ...refusal };
+  return kind === 'repeated' ? { ...outcome, repeated: true } : outcome;
+}
+
+function outOfOrder(): ProblemError {
+  const detail = 'an earlier command of this client is missing: send all commands after `confirmed`, in order';
+  return new ProblemError(409, { code: 'Conflict', reason: 'OutOfOrder', detail, path: 'commands.0.sequence' });
+}

@@ -1,0 +1,101 @@
+import type { AnyCommand, AnyUndoOptions, CommandRecordingOptions } from '../../../commands/command-types.js';
+import { inputReader, type ReadInput } from '../../protocol/command-input.js';
+import type { WireCommand } from '../../protocol/commands.js';
+import { digestOfInput } from '../../protocol/definitions.js';
+import { pathOf } from '../http/json-body.js';
+import { ProblemError } from '../http/problems.js';
+import { invalidOption } from '../limits.js';
+
+/** A command with the readers for the versions of its input. */
+export class ServedCommand {
+  readonly version: number;
+  /** The versions before this one have no upcasts. */
+  readonly oldest: number;
+  /** Of the input of the current version. */
+  readonly digest: string;
+  /** Undefined if the command cannot be undone. */
+  readonly undo: AnyUndoOptions | undefined;
+  /** True if it has the option `omit`. Its stored outcome must then say nothing about its input. */
+  readonly hasSecrets: boolean;
+  /** True if it declares personal fields. No erasure can tell whom an invalid input is about. */
+  readonly hasPersonalFields: boolean;
+  readonly #readers = new Map<number, ReadInput>();
+
+  /**
+   * @param stack only for `memoir.undo` and `memoir.redo`: the stack from which the command takes a step
+   * @throws `DefinitionInvalid`
+   */
+  constructor(
+    readonly name: string,
+    readonly definition: AnyCommand,
+    readonly stack?: 'undo' | 'redo',
+  ) {
+    if (typeof (definition as Partial<AnyCommand> | undefined)?.handler !== 'function')
+      throw invalidOption(`commands.${name}`, 'must be defined with commandOn of memoir/commands');
+    const { version = 1, upcasts = {} } = definition.options;
+    if (!Number.isSafeInteger(version) || version < 1)
+      throw invalidOption(`commands.${name}.version`, `must be a whole number from 1, got ${version}`);
+    this.version = version;
+    this.undo = undoOptionsOf(name, definition);
+    const { omit = [], personal = [] } = definition.options as CommandRecordingOptions<unknown>;
+    this.hasSecrets = !Array.isArray(omit) || omit.length > 0;
+    this.hasPersonalFields = !Array.isArray(personal) || personal.length > 0;
+    this.digest = digestOfInput(definition);
+    this.#readers.set(version, inputReader(definition));
+    // An upcast returns what a handler gets, so the schema does not run on it.
+    const check = inputReader({ codec: definition.codec });
+    let convert: ReadInput = check;
+    let oldest = version;
+    for (let upcast = upcasts[oldest - 1]; upcast !== undefined; upcast = upcasts[oldest - 1]) {
+      const read = inputReader(upcast);
+      const rest = convert;
+      const { to } = upcast;
+      const fromHere: ReadInput = (input) => rest(to(input as never));
+      this.#readers.set(--oldest, (input) => fromHere(read(input)));
+      convert = fromHere;
+    }
+    this.oldest = oldest;
+    const unused = Object.keys(upcasts).find((from) => !(Number(from) >= oldest && Number(from) < version));
+    if (unused !== undefined)
+      throw invalidOption(`commands.${name}.upcasts.${unused}`, `does not lead to the version ${version}`);
+  }
+
+  /** Checks an input, and converts it to the current version. @param version from `oldest` to the current one */
+  read(version: number, input: unknown): unknown {
+    return this.#readers.get(version)!(input);
+  }
+}
+
+function undoOptionsOf(name: string, { options }: AnyCommand): AnyUndoOptions | undefined {
+  const { canUndo, compensate } = options as Partial<AnyUndoOptions>;
+  if (canUndo === undefined && compensate === undefined) return undefined;
+  if (typeof canUndo !== 'function')
+    throw invalidOption(`commands.${name}.canUndo`, 'must be a function that returns true if the user may undo');
+  if (!['function', 'undefined'].includes(typeof compensate))
+    throw invalidOption(`commands.${name}.compensate`, 'must be a function');
+  return { canUndo, compensate };
+}
+
+/** Refuses the whole request if the server cannot read a command, so that its client keeps all of them. */
+export function findCommand(
+  commands: ReadonlyMap<string, ServedCommand>,
+  { name, version = 1 }: WireCommand,
+  path: string,
+): ServedCommand {
+  const command = commands.get(name);
+  if (command === undefined) {
+    const own = [...commands.values()].filter(({ stack }) => stack === undefined);
+    const detail = `there is no such command: the commands are ${own.map((one) => one.name).join(', ')}`;
+    const details = { code: 'SchemaIncompatible', reason: 'CommandUnknown', detail } as const;
+    throw new ProblemError(409, { ...details, path: pathOf(path, 'name') });
+  }
+  if (version >= command.oldest && version <= command.version) return command;
+  const isOld = version < command.oldest;
+  const advice = isOld ? 'update the client, or reload its page' : 'send it again when the server has been updated';
+  throw new ProblemError(409, {
+    code: 'SchemaIncompatible',
+    reason: isOld ? 'ClientTooOld' : 'ClientTooNew',
+    detail: `the server reads versions ${command.oldest} to ${command.version} of ${name}, not ${version}: ${advice}`,
+    path: pathOf(path, 'version'),
+  });
+}

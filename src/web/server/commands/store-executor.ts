@@ -1,0 +1,134 @@
+import { Rejection } from '../../../commands/rejection.js';
+import { infoOfCall, metaOfCall, refusalAfter, runOnce, type CallResult } from '../../../commands/run-once.js';
+import { MemoirError } from '../../../entries/index.js';
+import type { ErrorCode, Meta, Tables, Transaction } from '../../../entries/index.js';
+import { cloneData, RECORDING, runOf, smallerRecording } from '../../../entries/internal.js';
+import { ProblemError } from '../http/problems.js';
+import { EventLoader } from './event-loader.js';
+import type { Executed, Job, Work } from './executor.js';
+
+interface Committed {
+  readonly offset: number;
+  readonly result: CallResult;
+}
+
+export interface WritableStore {
+  readonly lineage: string;
+  /** Only stores on a shared log have it. */
+  sync?(): Promise<void>;
+  with(body: (tx: Transaction<Tables>) => number): { readonly result: number };
+  transact(body: (tx: Transaction<Tables>) => CallResult, options: { meta: Meta }): Committed | Promise<Committed>;
+}
+
+/** These say nothing about a command. Its outcome stays open, and the client sends it again. */
+const STORE_FAILURES: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
+  'Aborted',
+  'Defect',
+  'HistoryFull',
+  'LogRefused',
+  'OutcomeUnknown',
+  'PendingFull',
+  'ProjectionStale',
+  'StoreClosed',
+]);
+
+/** A command can meet these in normal use, so they are not reported to the operator. */
+const REFUSED_WRITES: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['Conflict', 'RowNotFound', 'UniqueViolation']);
+
+/** Runs each command as a transaction of a store. */
+export class StoreExecutor {
+  readonly #store: WritableStore;
+  readonly #onError: (error: unknown) => void;
+  readonly #loader: EventLoader;
+
+  constructor(store: WritableStore, onError: (error: unknown) => void) {
+    this.#store = store;
+    this.#onError = onError;
+    this.#loader = new EventLoader(store, onError);
+  }
+
+  /** A store does not show its `clock`, so this asks a dry run. */
+  now(): number {
+    return this.#store.with((tx) => tx.at).result;
+  }
+
+  /** @param work by default, the handler of the command */
+  execute(job: Job, work = handlerWork(job)): Promise<Executed> {
+    return this.#loader.execute(job.request, work, (withEvents) => this.#commit(job, withEvents));
+  }
+
+  /** @param record that of the job, or less if the log had no room for that */
+  async #commit(job: Job, work: Work, { record }: Pick<Job, 'record'> = job): Promise<Executed> {
+    const { call, request } = job;
+    const { hasSynced } = request;
+    const progress: { tx?: Transaction<Tables>; thrown?: { readonly error: unknown } } = {};
+    const body = (tx: Transaction<Tables>): CallResult => {
+      progress.tx = tx;
+      try {
+        return runOnce(tx, call, () => work.run(tx));
+      } catch (error) {
+        progress.thrown = { error };
+        throw error;
+      }
+    };
+    try {
+      const pending = this.#store.transact(body, { meta: metaOfJob(job, work, record) });
+      if (progress.thrown === undefined) {
+        const { offset, result } = await pending;
+        return { result, position: { lineage: this.#store.lineage, offset } };
+      }
+      // A durable store rejects only after its next sync. Recording the refusal now lets the next command share that.
+      (pending as Promise<unknown>).catch(() => undefined);
+      throw progress.thrown.error;
+    } catch (thrown) {
+      if (record !== undefined && progress.thrown === undefined && mayBeDueToMeta(thrown))
+        return await this.#commit(job, work, { record: smallerRecording(record) });
+      if (progress.tx === undefined || (thrown instanceof MemoirError && STORE_FAILURES.has(thrown.code))) throw thrown;
+      if (this.#store.sync !== undefined && !hasSynced && call.refusal === undefined) {
+        // A transaction that throws is not compared with the log, so it may have missed another process's writes.
+        await this.#store.sync();
+        request.hasSynced = true;
+        request.context.check();
+        return await this.#commit(job, work);
+      }
+      const error = work.explain?.(thrown) ?? thrown;
+      if (!(error instanceof Rejection) && !isRefusedWrite(error)) this.#onError(error);
+      if (error instanceof MemoirError && error.reason === 'ReleaseTooOld') throw needsNewerRelease();
+      const refusal = refusalAfter(call, error);
+      if (refusal === undefined) throw outcomeNotStored();
+      const refused = job.record && { ...job.record, run: job.record.run ?? runOf(progress.tx) };
+      return await this.#commit({ ...job, call: { ...call, refusal }, record: refused }, work);
+    }
+  }
+}
+
+function metaOfJob({ command, call }: Job, work: Work, record: Job['record']): Meta {
+  const meta: Record<string, unknown> = metaOfCall(command.name, call);
+  if (record !== undefined) meta[RECORDING] = record;
+  return Object.assign(meta, call.refusal === undefined ? work.acceptedMeta : work.rejectedMeta);
+}
+
+function mayBeDueToMeta(error: unknown): boolean {
+  return error instanceof MemoirError && (error.code === 'BatchTooLarge' || error.code === 'MetaInvalid');
+}
+
+function handlerWork({ command, input, call, record }: Job): Work {
+  // A handler can run again after it has changed its input. Each run must get what is recorded.
+  const inputOfRun = () => (record === undefined ? input : cloneData(input));
+  return { run: (tx) => command.definition.handler(tx, inputOfRun() as never, infoOfCall(call, tx.at)) };
+}
+
+/** The outcome stays open, and the client sends the command again. */
+function needsNewerRelease(): ProblemError {
+  const detail = 'only a newer release of the server can run this command: send it again later';
+  return new ProblemError(503, { code: 'SchemaIncompatible', detail });
+}
+
+export function isRefusedWrite(error: unknown): boolean {
+  return error instanceof MemoirError && (REFUSED_WRITES.has(error.code) || error.reason === 'ReferenceViolation');
+}
+
+function outcomeNotStored(): ProblemError {
+  const detail = 'the outcome of a command cannot be stored, for example because the store has reached its limits';
+  return new ProblemError(503, { code: 'LogRefused', detail });
+}

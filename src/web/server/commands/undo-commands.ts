@@ -1,0 +1,24 @@
+import * as t from 'io-ts';
+
+import type { AnyCommand } from '../../../commands/command-types.js';
+import { Rejection } from '../../../commands/rejection.js';
+import { REDO, UNDO } from '../../protocol/undo.js';
+import { ServedCommand } from './served-command.js';
+
+export function undoUnavailable(): Rejection {
+  return new Rejection('UndoUnavailable', 'no command has canUndo, or what is served has no undo');
+}
+
+/** Its handler runs only where no `UndoExecutor` takes the command. */
+const REFUSING: AnyCommand = {
+  codec: t.null,
+  handler: () => {
+    throw undoUnavailable();
+  },
+  options: {},
+};
+
+/** Every server knows them, even if it can undo nothing: an unknown command would block its client's queue. */
+export function undoCommands(): readonly ServedCommand[] {
+  return [new ServedCommand(UNDO, REFUSING, 'undo'), new ServedCommand(REDO, REFUSING, 'redo')];
+}

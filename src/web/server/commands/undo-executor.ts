@@ -1,0 +1,140 @@
+// Runs `memoir.undo` and `memoir.redo` on a store.
+//
+// 1. They run through `runOnce` like any command, so each takes at most one step from its stack.
+// 2. `canUndo` runs first, in the same transaction, so a user without the right learns nothing about the rows.
+// 3. A rejection drops its step, so that the next undo reaches the step below.
+// 4. A conflict tells the caller only the name of the caller's own command.
+// 5. Reading the log is a job of the scheduler, so a user has one such read at a time, and users take turns.
+
+import type { AnyUndoOptions, UndoneCommand } from '../../../commands/command-types.js';
+import { Rejection } from '../../../commands/rejection.js';
+import { MemoirError } from '../../../entries/index.js';
+import type { Tables, Transaction } from '../../../entries/index.js';
+import {
+  settled,
+  type CommandNames,
+  type CommandStacks,
+  type StackTop,
+  type Steps,
+  type UndoStep,
+} from '../../../entries/internal.js';
+import { UNDO, type UndoResult } from '../../protocol/undo.js';
+import type { Executed, Job, Work } from './executor.js';
+import type { ServedCommand } from './served-command.js';
+import { isRefusedWrite, type StoreExecutor } from './store-executor.js';
+
+/** A method of stores that have `undo`. */
+const COMMAND_STACKS = Symbol.for('memoir.commandStacks');
+
+interface UndoableStore {
+  [COMMAND_STACKS](names: CommandNames): CommandStacks;
+}
+
+interface Started {
+  readonly executed: Promise<Executed>;
+}
+
+/** After this many transactions that found the stack changed, the answer is 503, and the client sends it again. */
+const ATTEMPTS_MAX = 8;
+
+export class UndoExecutor {
+  readonly #stacks: CommandStacks;
+  readonly #options: ReadonlyMap<string, AnyUndoOptions>;
+  readonly #executor: StoreExecutor;
+
+  /** Undefined if there can never be anything to undo. */
+  static of(store: object, commands: Iterable<ServedCommand>, executor: StoreExecutor): UndoExecutor | undefined {
+    const options = new Map<string, AnyUndoOptions>();
+    for (const { name, undo } of commands) if (undo !== undefined) options.set(name, undo);
+    if (options.size === 0 || !(COMMAND_STACKS in store)) return undefined;
+    const stacks = (store as UndoableStore)[COMMAND_STACKS]({ undoable: new Set(options.keys()), undo: UNDO });
+    return new UndoExecutor(stacks, options, executor);
+  }
+
+  private constructor(stacks: CommandStacks, options: ReadonlyMap<string, AnyUndoOptions>, executor: StoreExecutor) {
+    this.#stacks = stacks;
+    this.#options = options;
+    this.#executor = executor;
+  }
+
+  /** @param job one whose command has a `stack` */
+  async execute(job: Job): Promise<Executed> {
+    if (job.call.refusal !== undefined) return this.#executor.execute(job);
+    for (let attempt = 1; ; attempt++) {
+      try {
+        const { executed } = await this.#start(job);
+        return await executed;
+      } catch (error) {
+        if (attempt === ATTEMPTS_MAX || !(error instanceof MemoirError && error.code === 'Aborted')) throw error;
+      }
+    }
+  }
+
+  /** Starts the transaction before the user's next undo reads the stack, but does not wait for its commit. */
+  #start(job: Job): Promise<Started> {
+    const { context } = job.request;
+    let begin!: (work: Work) => void;
+    // A callback that is added here runs in the async context of the request, which the scheduler does not have.
+    const started = new Promise<Work>((resolve) => (begin = resolve)).then((work) => {
+      context.check();
+      const executed = this.#executor.execute(job, work);
+      // If the request is aborted from here on, nothing awaits it.
+      executed.catch(() => undefined);
+      return { executed };
+    });
+    return context.run(this.#takeTurn(job, begin, started));
+  }
+
+  *#takeTurn(job: Job, begin: (work: Work) => void, started: Promise<Started>): Steps<Started> {
+    const read = this.#stacks.top(String(job.call.user.id), job.command.stack!);
+    begin(yield* settled(read.then((top) => this.#workOf(job, top), failingWork)));
+    return yield* settled(started);
+  }
+
+  #workOf(job: Job, top: StackTop): Work {
+    const { step } = top;
+    const run = (tx: Transaction<Tables>): UndoResult => {
+      top.confirm();
+      return step === undefined ? null : this.#undo(tx, job, step);
+    };
+    if (step === undefined) return { run };
+    const { command, undoneMeta, skippedMeta } = step;
+    return { run, acceptedMeta: undoneMeta, rejectedMeta: skippedMeta, explain: (error) => explain(error, command) };
+  }
+
+  #undo(tx: Transaction<Tables>, { command: { stack }, call: { user } }: Job, step: UndoStep): UndoResult {
+    const { command } = step;
+    const { canUndo, compensate } = this.#options.get(command)!;
+    const withKind = (undone: object) => ({ ...undone, kind: stack }) as UndoneCommand<Tables>;
+    step.undo(tx, {
+      check(undone) {
+        if (canUndo(tx, user, withKind(undone)) === true) return;
+        throw new Rejection('UndoNotAllowed', `canUndo of ${command} has not returned true`, { command });
+      },
+      compensate: compensate && ((undone) => checkSynchronous(compensate(tx, user, withKind(undone)))),
+    });
+    return { command };
+  }
+}
+
+/** If the log cannot be read, the executor decides as for an error of a handler whether that is the outcome. */
+function failingWork(error: unknown): Work {
+  const run = (): never => {
+    throw error;
+  };
+  return { run, explain };
+}
+
+function checkSynchronous(result: unknown): void {
+  if (!(result instanceof Promise)) return;
+  // The rest of it fails, because its transaction has ended by then.
+  result.catch(() => undefined);
+  throw new MemoirError('AsyncBody', 'compensate must be synchronous, but returned a promise');
+}
+
+function explain(error: unknown, command?: string): unknown {
+  if (isRefusedWrite(error)) return new Rejection('Conflict', 'later writes are in the way', command && { command });
+  // A command waits for a newer release. After a rollback none comes, and an undo is not worth a blocked queue.
+  if (error instanceof MemoirError && error.reason === 'ReleaseTooOld') return new Rejection(error.code, error.message);
+  return error;
+}

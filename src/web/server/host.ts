@@ -1,0 +1,29 @@
+import { platform } from '../../entries/internal.js';
+
+/** Taken once, so that the fake timers of a test do not stop the server. Jest may have installed its own before. */
+const immediate = typeof setImmediate === 'function' && !('clock' in setImmediate) ? setImmediate : undefined;
+
+/** What a server takes from its runtime besides the clocks and timers of `platform`. */
+export const host = {
+  /** Lets the event loop handle input and output. */
+  pause(): Promise<void> {
+    if (immediate === undefined && typeof MessageChannel === 'function') return platform.pause();
+    return new Promise((resolve) => (immediate === undefined ? setTimeout(resolve, 0) : immediate(resolve)));
+  },
+  /** The most that the JavaScript heap can hold, in bytes; undefined in a runtime without `node:v8`. */
+  heapLimit(): number | undefined {
+    const { process } = globalThis as { readonly process?: Partial<NodeJS.Process> };
+    try {
+      return process?.getBuiltinModule?.('node:v8').getHeapStatistics().heap_size_limit || undefined;
+    } catch {
+      return undefined;
+    }
+  },
+  isBun: (): boolean => 'Bun' in globalThis,
+  randomBytes: (length: number): Uint8Array => crypto.getRandomValues(new Uint8Array(length)),
+  fetch: (url: URL, init: RequestInit): Promise<Response> => fetch(url, init),
+  /** Unlike `fetch`, these can pass on the header Host. Every runtime that can open many stores has them. */
+  http: (protocol: string) =>
+    protocol === 'https:' ? process.getBuiltinModule('node:https') : process.getBuiltinModule('node:http'),
+  logError: (error: unknown): void => console.error(error),
+};

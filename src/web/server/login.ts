@@ -1,0 +1,73 @@
+import { MemoirError } from '../../entries/index.js';
+import { platform } from '../../entries/internal.js';
+import type { User } from '../../features/sessions/caller.js';
+import type { RequestHead } from './http/exchange.js';
+import { ProblemError } from './http/problems.js';
+
+/** The result of `authenticate`: the user who sent a request. */
+export interface Login<U extends User = User> {
+  readonly user: U;
+  /** When the login expires, as a Date or in ms since 1970. The server ends its requests then. Default: never. */
+  readonly expires?: Date | number | undefined;
+}
+
+/**
+ * Finds the user of a request, for example by its cookie or bearer token; undefined or null if there is none. While a
+ * stream is open, it is called again with the same arguments: see `reauthenticateMs`.
+ *
+ * @param source the second argument of the handler; with `nodeHandler`, the request of Node or Express
+ */
+export type Authenticate<U extends User = User> = (
+  request: RequestHead,
+  source: unknown,
+) => Login<U> | undefined | null | PromiseLike<Login<U> | undefined | null>;
+
+/** Selects requests by their user, or by what `authenticate` has read, such as a cookie. */
+export type LoginSelector = (user: User, request: RequestHead, store: string | undefined) => boolean;
+
+export interface CheckedLogin {
+  readonly user: User;
+  /** `Infinity` if it never expires. */
+  readonly expires: number;
+  /** With many stores: the result of `storeOf`. */
+  readonly store?: string;
+  /** What limits count by, if that is not the id of the user. */
+  readonly userKey?: string | undefined;
+}
+
+/** RFC 9110 requires a challenge with 401. Browsers show no dialog for this one. */
+const CHALLENGE = { 'www-authenticate': 'Bearer' };
+
+export function checkLogin(login: Login | undefined | null): CheckedLogin {
+  if (login === undefined || login === null) {
+    const details = { code: 'TokenInvalid', reason: 'Unauthenticated', detail: 'log in first' } as const;
+    throw new ProblemError(401, details, CHALLENGE);
+  }
+  const id: unknown = (login as Partial<Login>).user?.id;
+  if (typeof id === 'string' ? id === '' || !id.isWellFormed() : !Number.isFinite(id))
+    throw invalidLogin('{ user } with a string or a number as user.id, or undefined');
+  const expires = Number(login.expires ?? Infinity);
+  if (Number.isNaN(expires)) throw invalidLogin('a Date or milliseconds since 1970 as expires');
+  if (expires <= platform.clock()) throw loginExpired();
+  return { user: login.user, expires };
+}
+
+export function loginExpired(): ProblemError {
+  return loginEnded('the login has expired: log in again');
+}
+
+/** `memoir/client` answers this by connecting again at once, and needs a login only if that is refused, too. */
+export function loginEnded(detail: string): ProblemError {
+  return new ProblemError(401, { code: 'TokenInvalid', reason: 'LoginExpired', detail }, CHALLENGE);
+}
+
+/** Reads the argument of `disconnect`. @throws `OptionInvalid` */
+export function selectorOf(who: unknown): LoginSelector {
+  if (typeof who === 'function') return who as LoginSelector;
+  if (typeof who === 'string' || typeof who === 'number') return ({ id }) => String(id) === String(who);
+  throw new MemoirError('OptionInvalid', `disconnect needs the id of a user or a function, got ${typeof who}`);
+}
+
+function invalidLogin(expected: string): MemoirError {
+  return new MemoirError('DefinitionInvalid', `authenticate must return ${expected}`, { path: 'authenticate' });
+}

@@ -1,0 +1,126 @@
+import type { Commands } from '../../commands/command-types.js';
+import type { Answer } from '../../fsm/types.js';
+import type { EventSchemas, NoEvents, PersonalFields, Tables } from '../../entries/index.js';
+import type { TraceContext, User } from '../../features/sessions/caller.js';
+import type { AccessOptions } from './access/access-options.js';
+import type { RequestHead } from './http/exchange.js';
+import type { ServerLimits } from './limits.js';
+import type { Authenticate } from './login.js';
+
+/** How long a store remembers which commands have run, in milliseconds. */
+export interface CommandRetention {
+  /** How long the queue of a client is remembered after its newest command, in ms. Default: 30 days. */
+  readonly sessionMs: number;
+  /** How long the outcome of a command that was sent with an `id` is remembered, in ms. Default: 24 hours. */
+  readonly idMs: number;
+}
+
+/**
+ * Appends an entry to the replicated log, and returns the complete answer that the state machine's `apply` gave for the
+ * entry. The server calls this function concurrently, without waiting for earlier calls.
+ */
+export type Propose = (data: Uint8Array) => Answer<unknown> | PromiseLike<Answer<unknown>>;
+
+/**
+ * Returns the URL of the server to forward commands to, or undefined if no server accepts commands at the moment.
+ *
+ * @param address the `address` of the writer of a shared log, if that is known
+ */
+export type Forward = (address: string | undefined) => string | URL | undefined;
+
+/** The option `record` of `serve`. */
+export interface RecordingOptions<U extends User = User> {
+  /** The fields of the user to record beside `id`. For a replay, name all that handlers read. Default: none. */
+  readonly user?: readonly (keyof U & string)[];
+  /** Declares which of those fields are personal, and whose they are, for `erase`. */
+  readonly personal?: PersonalFields<U> | readonly PersonalFields<U>[];
+  /** A record whose estimated size is larger loses its input and the user's fields. Default: 256 KiB. */
+  readonly bytesMax?: number;
+}
+
+/**
+ * If `authenticate` has a parameter without a type, TypeScript checks `record` twice: first with `User` for `U`, then
+ * with the inferred user. This lets any fields pass the first check.
+ */
+type BeforeInference<U> = [User, keyof U] extends [U, keyof User]
+  ? { readonly user?: readonly string[]; readonly personal?: object; readonly bytesMax?: number }
+  : never;
+
+/** Options of `serve`. */
+export interface ServeOptions<
+  S extends Tables,
+  E extends EventSchemas = NoEvents,
+  U extends User = User,
+  X = unknown,
+> extends AccessOptions<S, E, U, X> {
+  /** Identifies the user of a request. If it finds no user, the response is 401. */
+  readonly authenticate: Authenticate<U>;
+  /**
+   * The longest time between two calls of `authenticate` for an open stream, in ms. The stream ends if the call finds
+   * no user, finds one that differs in any field, or fails. `Infinity` turns these calls off. Default: 60,000.
+   */
+  readonly reauthenticateMs?: number;
+  /** The commands that clients can run, by name, defined with `commandOn`. The store must have the `sessionTables`. */
+  readonly commands?: Commands<S, E>;
+  /** Only for a state machine: appends a command to its replicated log. Without it, the machine is served read-only. */
+  readonly propose?: Propose;
+  /** Tells a process that cannot write where to forward commands. Cookies and other headers are forwarded too. */
+  readonly forward?: Forward;
+  /**
+   * Records a W3C `traceparent` and `tracestate` in the `meta` of each command, whose handler gets them as `trace`.
+   * `true` takes the headers of the request. A function returns the values instead, for example those of the active
+   * span. Invalid values are ignored. Default: false.
+   */
+  readonly trace?: boolean | ((request: RequestHead) => Partial<TraceContext> | undefined);
+  /**
+   * Records each command in its batch, with its input and user, so that it can be replayed. Clients never see the
+   * records. A state machine records nothing, because its entries are its commands. Default: false.
+   */
+  readonly record?: boolean | RecordingOptions<NoInfer<U>> | BeforeInference<NoInfer<U>>;
+  /** Members to add to the generated `openapi.json`, such as `info`, `security` and `components.securitySchemes`. */
+  readonly openApi?: Readonly<Record<string, unknown>>;
+  /**
+   * The key that signs the tokens with which clients resume syncing, and the URLs of forwarded requests: at least 32
+   * random characters, the same in all processes. Default: a random key, so a client downloads all its data again when
+   * it reaches another process or the server has restarted.
+   */
+  readonly secret?: string | undefined;
+  /** Limits on requests, queries and connections. Those that you omit keep their defaults. */
+  readonly limits?: Partial<ServerLimits>;
+  /** How long the store remembers which commands have run, so that a retry does not run them again. */
+  readonly retention?: Partial<CommandRetention>;
+  /** Other origins whose pages may send requests with cookies (CORS), such as `['https://app.example.org']`. */
+  readonly origins?: readonly string[];
+  /** The path at which the handler is mounted, such as `/api`. Omit it if the framework strips it, as Express does. */
+  readonly prefix?: string;
+  /**
+   * Called with unexpected errors, whose details are not sent to the client: those behind a response with status 500,
+   * and those that a command handler or `propose` throws. It is not called for a `Rejection`, or for a write that fails
+   * with `Conflict`, `RowNotFound`, `UniqueViolation` or a violated reference. With a state machine, no `MemoirError`
+   * of a handler is reported. Default: `console.error`.
+   */
+  readonly onError?: (error: unknown) => void;
+}
+
+export type AnyServeOptions = ServeOptions<Tables, EventSchemas>;
+
+export const OPTION_NAMES: readonly string[] = [
+  'authenticate',
+  'reauthenticateMs',
+  'commands',
+  'propose',
+  'forward',
+  'trace',
+  'record',
+  'openApi',
+  'access',
+  'relations',
+  'events',
+  'meta',
+  'secret',
+  'limits',
+  'retention',
+  'origins',
+  'prefix',
+  'onError',
+];

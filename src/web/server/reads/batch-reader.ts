@@ -1,0 +1,99 @@
+// Reads batches for the jobs of one request, from memory, a folder or a shared log.
+//
+// Invariants:
+// - It reads only batches that exist, so a job never holds its user's queue while it waits for a write.
+// - The store reads and decodes a small group of batches at a time, while the job waits. So each user causes one such
+//   read at a time.
+// - It returns no erased values: a job of `StateReader` begins again when an erasure commits, and then waits
+//   here until the values are gone.
+// - It prevents no compaction and no write. What it holds is charged.
+
+import { platform, settled, sizeOf, type AnyBatch, type Steps } from '../../../entries/internal.js';
+import { closedError } from '../http/problems.js';
+import type { RequestContext } from '../request-context.js';
+import type { Charge } from '../resources/memory-account.js';
+import type { ServerParts } from '../route.js';
+
+/** A group ends when it has this many batches, changes and events, or has taken this long to read. */
+const GROUP_ITEMS = 512;
+const GROUP_MS = 1;
+
+/** What a follower of a log outside the process reads ahead. */
+const READ_AHEAD_BYTES = 2 ** 20;
+
+/** The memory of a change without its rows. */
+export const CHANGE_BYTES = 100;
+
+export class BatchReader {
+  readonly #parts: ServerParts;
+  readonly #lineage: string;
+  readonly #charge: Charge;
+  #follower: AsyncIterator<AnyBatch> | undefined;
+  /** The offset of the follower's next batch. */
+  #next = 0;
+  /** The store's `lastErasure` when the follower began. */
+  #lastErasure = 0;
+
+  constructor(parts: ServerParts, context: RequestContext, lineage = parts.store.lineage) {
+    this.#parts = parts;
+    this.#lineage = lineage;
+    this.#charge = context.charge();
+  }
+
+  /** The batches from an offset on: at least one, and none after `last`. They are charged until the next call. */
+  *group(first: number, last: number): Steps<readonly AnyBatch[]> {
+    const { store, reader, scheduler } = this.#parts;
+    if (first !== this.#next || store.lastErasure !== this.#lastErasure) this.#stopFollowing();
+    this.#lastErasure = store.lastErasure;
+    yield* reader.awaitErasure();
+    const from = { lineage: this.#lineage, offset: first };
+    this.#follower ??= store.follow({ from, label: 'memoir/server' }) as AsyncIterator<AnyBatch>;
+    this.#next = first;
+    const isInMemory = reader.states.viewAt(first - 1) !== undefined;
+    const batches = yield* settled(this.#read(this.#follower, last));
+    let bytes = isInMemory ? 0 : READ_AHEAD_BYTES;
+    for (const { changes, events } of batches) {
+      for (const item of [changes, events].flat()) {
+        if (scheduler.isDue()) yield;
+        // The rows of a state in memory are the store's own.
+        bytes += isInMemory && 'table' in item ? CHANGE_BYTES : sizeOf(item);
+      }
+    }
+    this.#charge.resize(bytes);
+    return batches;
+  }
+
+  /** Call when the job no longer holds the last group. */
+  releaseGroup(): void {
+    const hasReadAhead = this.#follower !== undefined && this.#charge.bytes >= READ_AHEAD_BYTES;
+    this.#charge.resize(hasReadAhead ? READ_AHEAD_BYTES : 0);
+  }
+
+  /** Drops what has been read ahead. The reader can still be used. */
+  rest(): void {
+    this.#stopFollowing();
+    this.#charge.resize(0);
+  }
+
+  [Symbol.dispose](): void {
+    this.#stopFollowing();
+    this.#charge.release();
+  }
+
+  async #read(follower: AsyncIterator<AnyBatch>, last: number): Promise<AnyBatch[]> {
+    const end = platform.elapsed() + GROUP_MS;
+    const batches: AnyBatch[] = [];
+    for (let items = 0; ;) {
+      const next = await follower.next();
+      if (next.done === true) throw closedError();
+      batches.push(next.value);
+      items += 1 + next.value.changes.length + next.value.events.length;
+      if (++this.#next > last || items >= GROUP_ITEMS || platform.elapsed() >= end) return batches;
+    }
+  }
+
+  #stopFollowing(): void {
+    void this.#follower?.return?.();
+    this.#follower = undefined;
+  }
+}

@@ -1,0 +1,179 @@
+import type { Tables, View } from '../../../entries/index.js';
+import { compileTest, retried, Run, sizeOf } from '../../../entries/internal.js';
+import type { AnyBatch, RunMeter, Steps } from '../../../entries/internal.js';
+import { toWire } from '../../protocol/wire-values.js';
+import { PastRights, visibleChange } from '../access/past-rights.js';
+import type { Row } from '../access/policy.js';
+import { Rights } from '../access/rights.js';
+import type { Versions } from '../access/table-timeline.js';
+import type { RequestContext } from '../request-context.js';
+import type { Charge } from '../resources/memory-account.js';
+import type { Output } from '../resources/output.js';
+import { erasesOf } from './erasure-batches.js';
+import type { BatchWriter } from './follow-log.js';
+import { untimedMeter } from './log-reads.js';
+import type { ReadParts } from './read-parts.js';
+import type { StreamFormat } from './stream-formats.js';
+import { visibleMeta } from './visible-meta.js';
+
+/** What a stream has been asked for. */
+export interface Selected {
+  /** Of tables, or of types of events. */
+  readonly names: ReadonlySet<string>;
+  readonly lineage: string;
+  readonly format: StreamFormat;
+  readonly metaNames: readonly string[];
+}
+
+interface ErasedRow {
+  readonly table: string;
+  readonly key: readonly unknown[];
+  readonly kind: 'update' | 'delete';
+}
+
+/** Writes the events that a user may see. */
+export function eventWriter(
+  { policy, scheduler }: ReadParts,
+  { user }: RequestContext,
+  selected: Selected,
+): BatchWriter {
+  return {
+    *write(batch, output, present) {
+      const message = new BatchMessage(output, selected, batch, 'events');
+      for (const event of batch.events) {
+        if (scheduler.isDue()) yield;
+        const { type, data, stream, position } = event;
+        if (selected.names.has(type) && policy.mayRead(user, event, present))
+          message.add({ type, data, stream, position });
+      }
+      message.end();
+    },
+  };
+}
+
+/** Writes the changes that a user may see, and marks erasures. */
+export class ChangeWriter implements BatchWriter {
+  readonly #parts: ReadParts;
+  readonly #context: RequestContext;
+  readonly #selected: Selected;
+  readonly #rights: Rights;
+  readonly #past: PastRights;
+  /** The rows of the erasures that the stream has noted and not yet passed, by offset. */
+  readonly #erased = new Map<number, { readonly rows: readonly ErasedRow[]; readonly charge: Charge }>();
+
+  constructor(parts: ReadParts, context: RequestContext, selected: Selected) {
+    this.#parts = parts;
+    this.#context = context;
+    this.#selected = selected;
+    this.#rights = new Rights(parts.policy, context.user);
+    this.#past = new PastRights(parts, context, this.#rights);
+  }
+
+  beginGroup(present: View<Tables>, meter: RunMeter): void {
+    this.#past.judgeBy(present, meter);
+  }
+
+  endGroup(last: number): void {
+    this.#past.advance(last);
+    for (const [offset, { charge }] of this.#erased) {
+      if (offset > last) break;
+      charge.release();
+      this.#erased.delete(offset);
+    }
+  }
+
+  *write(batch: AnyBatch, output: Output): Steps<void> {
+    const { offset } = batch;
+    const erased = erasesOf(batch) && (this.#erased.get(offset)?.rows ?? []);
+    const message = new BatchMessage(output, this.#selected, batch, 'changes', erased);
+    for (const change of batch.changes) {
+      if (this.#parts.scheduler.isDue()) yield;
+      const { table } = change;
+      if (!this.#selected.names.has(table)) continue;
+      const visible = yield* this.#past.changeOf(table, change, offset);
+      if (visible !== undefined || (yield* this.#past.hasLeft(table, change, offset)))
+        message.add({ table, key: this.#keyOf(table, change), ...(visible ?? { kind: 'delete' }) });
+    }
+    message.end();
+  }
+
+  /** Only now does the batch have the erased rows, and is the state before it in memory. Just the keys are kept. */
+  async noteErasure(batch: AnyBatch): Promise<void> {
+    const { states } = this.#parts.reader;
+    const before = states.viewAt(batch.offset - 1);
+    if (before === undefined) return;
+    const pin = states.pin(before.offset);
+    await this.#context.run(this.#findErased(batch, before)).finally(() => pin.release());
+  }
+
+  *#findErased({ offset, changes }: AnyBatch, state: View<Tables>): Steps<void> {
+    using runCharge = this.#context.charge();
+    const run = new Run(state, untimedMeter(this.#parts, runCharge));
+    const tests = new Map<string, ReturnType<typeof compileTest>>();
+    const rows: ErasedRow[] = [];
+    const charge = this.#context.charge();
+    for (const change of changes) {
+      if (run.meter.isDue()) yield;
+      const { table, before, after } = change;
+      if (before === undefined || !this.#selected.names.has(table)) continue;
+      const { where, hidden } = this.#rights.of(table);
+      const test = tests.get(table) ?? compileTest(where);
+      tests.set(table, test);
+      if (!(yield* retried(() => test(before, run))) || visibleChange(hidden, change) === undefined) continue;
+      rows.push({
+        table,
+        key: this.#keyOf(table, change),
+        kind: after === undefined ? 'delete' : 'update',
+      });
+      charge.add(sizeOf(rows.at(-1)));
+    }
+    this.#erased.set(offset, { rows, charge });
+  }
+
+  #keyOf(table: string, { before, after }: Versions): unknown[] {
+    return this.#rights.keyOf(table, (after ?? before) as Row);
+  }
+}
+
+/** Writes the message of a batch item by item. Without items, it is written only for an erasure. */
+class BatchMessage {
+  /** What follows the list of items; undefined until the message has begun. */
+  #tail: string | undefined;
+
+  constructor(
+    readonly output: Output,
+    readonly selected: Selected,
+    readonly batch: AnyBatch,
+    readonly listName: 'changes' | 'events',
+    readonly erased?: readonly ErasedRow[],
+  ) {}
+
+  add(item: object): void {
+    if (this.#tail === undefined) this.#begin(true);
+    else this.output.write(',');
+    this.output.write(JSON.stringify(toWire(item)));
+  }
+
+  end(): void {
+    if (this.#tail === undefined && this.erased !== undefined) this.#begin(this.erased.length > 0);
+    if (this.#tail !== undefined) this.output.write(this.#tail);
+  }
+
+  #begin(showsMeta: boolean): void {
+    const { lineage, format, metaNames } = this.selected;
+    const { offset, at } = this.batch;
+    const meta = showsMeta ? visibleMeta(this.batch.meta, metaNames) : undefined;
+    const message = {
+      type: 'batch',
+      position: { lineage, offset },
+      at,
+      meta,
+      erased: this.erased,
+      [this.listName]: [],
+    };
+    const text = format.write(message);
+    const listEnd = text.lastIndexOf(']');
+    this.output.write(text.slice(0, listEnd));
+    this.#tail = text.slice(listEnd);
+  }
+}

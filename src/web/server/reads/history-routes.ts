@@ -1,0 +1,141 @@
+import type { Position } from '../../../entries/index.js';
+import type { HistoryResponse } from '../../protocol/history.js';
+import type { ServedTable } from '../access/policy.js';
+import type { Reply } from '../http/exchange.js';
+import { fieldsOf } from '../http/json-body.js';
+import { badRequest, ProblemError } from '../http/problems.js';
+import { refTo, type Schemas } from '../openapi/json-schema.js';
+import { ClientTables } from '../releases/client-tables.js';
+import type { RequestContext } from '../request-context.js';
+import type { JsonObject, Route } from '../route.js';
+import { positionParameter, readPosition, readValue } from './parameters.js';
+import type { ReadParts } from './read-parts.js';
+import {
+  BATCH_MEMBERS,
+  changeMembers,
+  DEFINITIONS,
+  jsonOf,
+  listOf,
+  objectOf,
+  tableNameSchema,
+  TEXT,
+  VERSIONS,
+} from './schemas.js';
+import { VisibleHistory, type AskedRow } from './visible-history.js';
+
+/** `GET tables/{table}/history` and `POST history`: the changes of one row. A hidden row has none. */
+export function historyRoutes(parts: ReadParts): readonly Route[] {
+  return [
+    {
+      method: 'GET',
+      path: 'tables/{table}/history',
+      handle: (context) => answerGet(parts, context),
+      describe: (schemas) => describeGet(parts, schemas),
+    },
+    {
+      method: 'POST',
+      path: 'history',
+      handle: (context) => answerPost(parts, context),
+      describe: (schemas) => describePost(parts, schemas),
+    },
+  ];
+}
+
+async function answerGet(parts: ReadParts, context: RequestContext): Promise<Reply> {
+  const { params, query } = context;
+  const name = params['table']!;
+  const table = parts.policy.tables.get(name);
+  if (table === undefined)
+    throw new ProblemError(404, { code: 'OptionInvalid', reason: 'NotFound', detail: `there is no table ${name}` });
+  const [from, to] = ['from', 'to'].map((bound) => readPosition(query.get(bound), bound));
+  const key = readKey(parseKey(query.get('key')), table);
+  return await new VisibleHistory(parts, context, { table: name, key, from, to }).reply();
+}
+
+async function answerPost(parts: ReadParts, context: RequestContext): Promise<Reply> {
+  const body = fieldsOf(await context.json(), '', ['table', 'key', 'limit', 'user', 'definitions']);
+  context.checkUser(body.user);
+  const limit = readLimit(body.limit);
+  const client = ClientTables.read(body.definitions, parts);
+  const members = (position: Position, hasMore: boolean) =>
+    ({ position, hasMore, versions: client?.versions }) satisfies Omit<HistoryResponse, 'changes'>;
+  return await new VisibleHistory(parts, context, { ...readRow(body, client, parts), limit, members }).reply();
+}
+
+function readRow(
+  { table: asked, key }: { readonly table?: unknown; readonly key?: unknown },
+  client: ClientTables | undefined,
+  { policy }: ReadParts,
+): AskedRow {
+  if (typeof asked !== 'string') throw badRequest('table', 'must be the name of a table');
+  const translation = client?.find(asked);
+  const table = client === undefined ? asked : translation?.served.name;
+  if (table === undefined || !policy.tables.has(table)) throw badRequest('table', 'is not a table that is served');
+  return { table, key: readKey(key, policy.tables.get(table)!), translation };
+}
+
+function readLimit(json: unknown): number | undefined {
+  if (json === undefined || (Number.isSafeInteger(json) && (json as number) >= 1)) return json as number | undefined;
+  throw badRequest('limit', 'must be a whole number from 1');
+}
+
+/** A text that is not JSON stands for itself. */
+function parseKey(text: string | null): unknown {
+  try {
+    return text === null ? undefined : JSON.parse(text);
+  } catch {
+    return text;
+  }
+}
+
+function readKey(json: unknown, { primaryKey, bare }: ServedTable): unknown {
+  if (json === undefined) throw badRequest('key', 'is missing');
+  const key = [readValue(json, 'key')].flat();
+  if (key.length !== primaryKey.length) throw badRequest('key', `must have the values of ${primaryKey.join(', ')}`);
+  return bare ? key[0] : key;
+}
+
+function describeGet(parts: ReadParts, schemas: Schemas): JsonObject {
+  const key = 'The primary key as JSON: 17, "a" or ["a",17]. A text that is not JSON stands for itself.';
+  const answer = objectOf({ changes: changesSchema(parts, schemas) });
+  return {
+    operationId: 'getHistory',
+    summary: 'The changes of a row, oldest first.',
+    parameters: [
+      { name: 'table', in: 'path', required: true, schema: tableNameSchema(parts.policy) },
+      { name: 'key', in: 'query', required: true, description: key, schema: TEXT },
+      positionParameter('from', 'The first batch.'),
+      positionParameter('to', 'The last batch.'),
+    ],
+    responses: { 200: { description: 'The changes that the user may see.', content: jsonOf(answer) } },
+  };
+}
+
+function describePost(parts: ReadParts, schemas: Schemas): JsonObject {
+  const request = {
+    table: tableNameSchema(parts.policy),
+    key: { description: 'The primary key: 17, "a" or ["a",17].' },
+    limit: { type: 'integer', minimum: 1, description: 'Only this number of the newest changes.' },
+    user: { type: ['string', 'number'], description: 'The id of the user who must be logged in.' },
+    definitions: DEFINITIONS,
+  };
+  const members = {
+    position: refTo('Position'),
+    changes: changesSchema(parts, schemas),
+    hasMore: { type: 'boolean', description: 'True if the limit has left out older changes.' },
+    versions: VERSIONS,
+  };
+  const answer = objectOf(members, ['position', 'changes', 'hasMore']);
+  return {
+    operationId: 'readHistory',
+    summary: 'The newest changes of a row, oldest first.',
+    requestBody: { required: true, content: jsonOf(objectOf(request, ['table', 'key'])) },
+    responses: {
+      200: { description: 'The changes that the user may see, up to a position.', content: jsonOf(answer) },
+    },
+  };
+}
+
+function changesSchema({ policy }: ReadParts, schemas: Schemas): JsonObject {
+  return listOf(objectOf({ ...BATCH_MEMBERS, ...changeMembers(policy, schemas) }, ['position', 'at', 'kind']));
+}

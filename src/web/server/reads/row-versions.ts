@@ -1,0 +1,167 @@
+import { MemoirError, type RowChange } from '../../../entries/index.js';
+import { idOfAll, platform, settled, sizeOf, startTimer, type Steps } from '../../../entries/internal.js';
+import type { Row } from '../access/policy.js';
+import type { RequestContext } from '../request-context.js';
+import type { Charge } from '../resources/memory-account.js';
+import type { ServerParts } from '../route.js';
+import { BatchReader, CHANGE_BYTES } from './batch-reader.js';
+
+export type StoredChange = Omit<RowChange<Row>, 'id'>;
+
+/** The changes of one row in a range of batches. */
+export interface RowRange {
+  readonly table: string;
+  /** As the store takes it. */
+  readonly key: unknown;
+  /** Undefined for the oldest batch that is retained. */
+  readonly from: number | undefined;
+  readonly to: number;
+}
+
+/** The lengths of windows, in batches, and the most that one differs from the last. */
+const WINDOW_MIN = 2 ** 10;
+const WINDOW_MAX = 2 ** 18;
+const GROWTH = 8;
+
+/** A window gets the length at which it is likely to take this much memory or time, whichever is less. */
+const WINDOW_BYTES = 2 ** 20;
+const WINDOW_MS = 80;
+
+/** A call of `historyAsync` is aborted after this time, which bounds what it decodes. */
+const LOOKUP_MS = 200;
+
+/**
+ * Each call of `historyAsync` visits all versions of the row in memory, without a pause. A row has too many for that if
+ * this number of samples change it, which are batches at a distance that is prime so that few patterns escape them.
+ */
+const BUSY_SAMPLES = 16;
+const SAMPLE_DISTANCE = 1021;
+
+/**
+ * Reads the changes of a row backwards, in windows of bounded size. `historyAsync` finds the few changes of a row in a
+ * long log quickly, but returns them all at once. So the batches of a row with many changes are scanned instead.
+ */
+export class RowVersions {
+  readonly #parts: ServerParts;
+  readonly #context: RequestContext;
+  readonly #range: RowRange;
+  readonly #charge: Charge;
+  /** The last batch of the next window. */
+  #last: number;
+  #length = WINDOW_MIN;
+  #isBusy: boolean | undefined;
+
+  constructor(parts: ServerParts, context: RequestContext, range: RowRange) {
+    this.#parts = parts;
+    this.#context = context;
+    this.#range = range;
+    this.#charge = context.charge();
+    this.#last = range.to;
+  }
+
+  /** The changes in the next older window, oldest first; undefined at the end. They are charged until the next call. */
+  *older(): Steps<readonly StoredChange[] | undefined> {
+    for (;;) {
+      this.#charge.resize(0);
+      const first = Math.max(this.#range.from ?? this.#parts.store.retainedFrom, this.#last + 1 - this.#length);
+      if (first > this.#last) return undefined;
+      const start = platform.elapsed();
+      const changes = yield* this.#tryWindow(first);
+      if (changes === undefined) continue;
+      this.#last = first - 1;
+      const ms = Math.max(1, platform.elapsed() - start);
+      this.#scaleWindow(Math.min(GROWTH, WINDOW_BYTES / this.#charge.bytes, WINDOW_MS / ms));
+      return changes;
+    }
+  }
+
+  [Symbol.dispose](): void {
+    this.#charge.release();
+  }
+
+  #scaleWindow(factor: number): void {
+    this.#length = Math.min(Math.max(Math.round(this.#length * factor), WINDOW_MIN), WINDOW_MAX);
+  }
+
+  /** Undefined if another window must be tried. */
+  *#tryWindow(first: number): Steps<readonly StoredChange[] | undefined> {
+    try {
+      if ((this.#isBusy ??= yield* this.#hasManyVersions())) return yield* this.#scan(first);
+      const changes = yield* this.#lookUp(first);
+      if (changes !== undefined || this.#length === WINDOW_MIN) return changes ?? (yield* this.#scan(first));
+      this.#scaleWindow(1 / GROWTH);
+      return undefined;
+    } catch (error) {
+      if (this.#range.from === undefined && isOvertaken(error, this.#parts, first)) return undefined;
+      throw error;
+    }
+  }
+
+  *#hasManyVersions(): Steps<boolean> {
+    const { reader, scheduler } = this.#parts;
+    const { table, key } = this.#range;
+    let changed = 0;
+    for (let offset = reader.states.head; offset > 0 && changed < BUSY_SAMPLES; offset -= SAMPLE_DISTANCE) {
+      if (scheduler.isDue()) yield;
+      const before = reader.states.viewAt(offset - 1);
+      if (before === undefined) break;
+      if (before[table]!.get(key) !== reader.states.viewAt(offset)![table]!.get(key)) changed++;
+    }
+    return changed === BUSY_SAMPLES;
+  }
+
+  /** Undefined if it takes too long. */
+  *#lookUp(first: number): Steps<readonly StoredChange[] | undefined> {
+    const { store, reader, scheduler } = this.#parts;
+    const { table, key } = this.#range;
+    const controller = new AbortController();
+    const cancelTimer = startTimer(LOOKUP_MS, () => controller.abort());
+    const reading = store.historyAsync(table, key, { from: first, to: this.#last, signal: controller.signal });
+    const inTime = reading.finally(cancelTimer).catch((error: unknown) => {
+      if (!controller.signal.aborted) throw error;
+    });
+    const changes = (yield* settled(inTime)) as readonly StoredChange[] | undefined;
+    const isInMemory = reader.states.viewAt(first - 1) !== undefined;
+    for (const change of changes ?? []) {
+      if (scheduler.isDue()) yield;
+      this.#hold(change, isInMemory);
+    }
+    return changes;
+  }
+
+  *#scan(first: number): Steps<readonly StoredChange[]> {
+    const { reader, scheduler } = this.#parts;
+    const id = idOfKey(this.#range.key);
+    const isInMemory = reader.states.viewAt(first - 1) !== undefined;
+    const found: StoredChange[] = [];
+    using batches = new BatchReader(this.#parts, this.#context);
+    for (let next = first; next <= this.#last;) {
+      for (const { offset, at, meta, changes } of yield* batches.group(next, this.#last)) {
+        next = offset + 1;
+        for (const { table, key, kind, before, after } of changes) {
+          if (scheduler.isDue()) yield;
+          if (table !== this.#range.table || idOfKey(key) !== id) continue;
+          const change = { offset, at, meta, kind, before, after } as StoredChange;
+          this.#hold(change, isInMemory);
+          found.push(change);
+        }
+      }
+    }
+    return found;
+  }
+
+  /** The rows of a state in memory are the store's own. */
+  #hold(change: StoredChange, isInMemory: boolean): void {
+    this.#charge.add(CHANGE_BYTES + sizeOf(isInMemory ? change.meta : change));
+  }
+}
+
+/** Equal for equal keys, whether they are single values or lists. */
+export function idOfKey(key: unknown): unknown {
+  return idOfAll([key].flat());
+}
+
+/** True if a read has failed because retention has removed the batch at an offset meanwhile. */
+export function isOvertaken(error: unknown, { store }: ServerParts, offset: number): boolean {
+  return error instanceof MemoirError && error.code === 'OffsetCompacted' && offset < store.retainedFrom;
+}

@@ -1,0 +1,136 @@
+import type { Position, Tables, View } from '../../../entries/index.js';
+import { equalPlain, type Steps } from '../../../entries/internal.js';
+import type { HistoryChange } from '../../protocol/history.js';
+import { toWire } from '../../protocol/wire-values.js';
+import { PastRights, type VisibleChange } from '../access/past-rights.js';
+import type { Row } from '../access/policy.js';
+import { Rights } from '../access/rights.js';
+import type { Reply } from '../http/exchange.js';
+import { outputReply } from '../http/output-reply.js';
+import { limitExceeded } from '../http/problems.js';
+import type { TableTranslation } from '../releases/table-translation.js';
+import type { RequestContext } from '../request-context.js';
+import type { Charge } from '../resources/memory-account.js';
+import { Output } from '../resources/output.js';
+import { checkedOffset, stateBefore, untimedMeter } from './log-reads.js';
+import { positionOf, type ReadParts } from './read-parts.js';
+import { isOvertaken, RowVersions, type StoredChange } from './row-versions.js';
+import { visibleMeta } from './visible-meta.js';
+
+/** The row whose history is read. */
+export interface AskedRow {
+  /** The server's name of a table that has a rule. */
+  readonly table: string;
+  /** As the store takes it. */
+  readonly key: unknown;
+  /** Undefined if the client has not sent its definitions. */
+  readonly translation?: TableTranslation | undefined;
+}
+
+export interface HistoryRequest extends AskedRow {
+  readonly from?: number | Position | undefined;
+  readonly to?: number | Position | undefined;
+  /** Only this number of the newest changes. */
+  readonly limit?: number | undefined;
+  /** Returns the members of the answer besides `changes`. */
+  readonly members?: (position: Position, hasMore: boolean) => object;
+}
+
+/** The history of a row, as the user of one request may see it. */
+export class VisibleHistory {
+  readonly #parts: ReadParts;
+  readonly #context: RequestContext;
+  readonly #request: HistoryRequest;
+  readonly #rights: Rights;
+  readonly #metaNames: readonly string[];
+  /** For the changes that have been found, and then for the answer. */
+  readonly #charge: Charge;
+
+  constructor(parts: ReadParts, context: RequestContext, request: HistoryRequest) {
+    this.#parts = parts;
+    this.#context = context;
+    this.#request = request;
+    this.#rights = new Rights(parts.policy, context.user);
+    this.#metaNames = parts.policy.metaNames(context.user);
+    this.#charge = context.charge();
+  }
+
+  async reply(): Promise<Reply> {
+    const context = this.#context;
+    return outputReply(await context.run(this.#parts.reader.present(context, (present) => this.#answer(present))));
+  }
+
+  *#answer(present: View<Tables>): Steps<Output> {
+    const { limit = Infinity, members } = this.#request;
+    this.#charge.resize(0);
+    using charge = this.#context.charge();
+    using past = new PastRights(this.#parts, this.#context, this.#rights);
+    const texts: string[] = [];
+    past.judgeBy(present, untimedMeter(this.#parts, charge));
+    const hasMore = yield* this.#findNewest(texts, limit, past, positionOf(present));
+    const output = new Output(this.#charge);
+    const frame = JSON.stringify({ ...members?.(positionOf(present), hasMore), changes: [] });
+    output.write(frame.slice(0, -']}'.length));
+    for (let text = texts.pop(); text !== undefined; text = texts.pop()) {
+      if (this.#parts.scheduler.isDue()) yield;
+      this.#charge.add(-text.length);
+      output.write(texts.length > 0 ? `${text},` : text);
+    }
+    output.write(']}');
+    return output;
+  }
+
+  /** Adds the JSON of the visible changes to a list, newest first. True if the limit leaves out older ones. */
+  *#findNewest(texts: string[], limit: number, past: PastRights, { lineage, offset }: Position): Steps<boolean> {
+    const { store, scheduler, limits } = this.#parts;
+    const { table, key, from, to = offset } = this.#request;
+    using versions = new RowVersions(this.#parts, this.#context, {
+      table,
+      key,
+      from: from === undefined ? undefined : checkedOffset(store, stateBefore(from), 'from') + 1,
+      to: Math.min(checkedOffset(store, to, 'to'), offset),
+    });
+    for (let window; (window = yield* versions.older()) !== undefined;) {
+      for (const [stored, visible] of (yield* this.#visibleIn(window, past)).reverse()) {
+        if (scheduler.isDue()) yield;
+        const change = this.#present(stored, visible, lineage);
+        if (change === undefined) continue;
+        if (texts.length === limit) return true;
+        const text = JSON.stringify(toWire(change));
+        if (texts.push(text) > limits.rowsPerQuery) throw limitExceeded(limits, 'rowsPerQuery');
+        this.#charge.add(text.length);
+      }
+    }
+    return false;
+  }
+
+  /** Oldest first, so that the rules read the later batches once for the whole window. */
+  *#visibleIn(window: readonly StoredChange[], past: PastRights): Steps<(readonly [StoredChange, VisibleChange])[]> {
+    const { table, from } = this.#request;
+    const found: (readonly [StoredChange, VisibleChange])[] = [];
+    for (const stored of window) {
+      if (this.#parts.scheduler.isDue()) yield;
+      try {
+        const visible = yield* past.changeOf(table, stored, stored.offset);
+        if (visible !== undefined) found.push([stored, visible]);
+      } catch (error) {
+        if (from !== undefined || !isOvertaken(error, this.#parts, stored.offset)) throw error;
+        // The history now begins after this change.
+        found.length = 0;
+      }
+    }
+    return found;
+  }
+
+  /** Undefined if only fields that the client lacks have changed. */
+  #present({ offset, at, meta }: StoredChange, visible: VisibleChange, lineage: string): HistoryChange | undefined {
+    const { translation } = this.#request;
+    const mayLack = (field: string): boolean => translation!.hidden(this.#rights).includes(field);
+    const translate = (row: Row | undefined): Row | undefined => row && (translation?.translate(row, mayLack) ?? row);
+    const before = translate(visible.before);
+    const after = translate(visible.after);
+    if (translation?.isSame === false && equalPlain(before, after)) return undefined;
+    const { kind } = visible;
+    return { position: { lineage, offset }, at, meta: visibleMeta(meta, this.#metaNames), kind, before, after };
+  }
+}

@@ -1,0 +1,74 @@
+import { MemoirError } from '../../../entries/index.js';
+import { queryOnView, type UntypedQueryBuilder } from '../../../entries/internal.js';
+import { readerWith, type Policy, type StatedRelation } from '../access/policy.js';
+import { definitionsDiffer, ProblemError } from '../http/problems.js';
+import type { TableTranslation } from './table-translation.js';
+
+/** Checks queries in the names of a client. It has only the relations that the server has, too. */
+export interface ClientCatalog {
+  readonly builder: UntypedQueryBuilder;
+  /** A reference of the client that the server lacks, if there is one. */
+  readonly lostRelation: string | undefined;
+}
+
+/** @param tables by the client's name */
+export function clientCatalog(tables: ReadonlyMap<string, TableTranslation>, policy: Policy): ClientCatalog {
+  const byServerName = new Map(Array.from(tables.values(), (table) => [table.served.name, table]));
+  let lostRelation: string | undefined;
+  const readers = Array.from(tables.values(), (table) => {
+    const references = table.definition.references.flatMap(({ name, fields }) => {
+      const found = findReference(table, name, fields);
+      if (found === undefined) lostRelation = `${table.name}.${name}`;
+      const target = found?.target === undefined ? undefined : byServerName.get(found.target);
+      return target === undefined ? [] : [{ name, fields, to: () => target.definition }];
+    });
+    return [table.name, readerWith({ ...table.definition, references })] as const;
+  });
+  const relations = Object.entries(policy.servedRelations).flatMap(([name, own]) => {
+    const table = byServerName.get(name);
+    return table === undefined ? [] : [[table.name, statedRelations(table, own, byServerName)] as const];
+  });
+  try {
+    const builder = queryOnView(Object.fromEntries(readers), [...tables.keys()], Object.fromEntries(relations));
+    return { builder, lostRelation };
+  } catch (error) {
+    // With the client's types, the fields of a stated relation are no keys.
+    throw error instanceof MemoirError ? definitionsDiffer('a relation') : error;
+  }
+}
+
+/** References have no aliases, so their fields tell which are the same. */
+function findReference(table: TableTranslation, name: string, fields: readonly string[]) {
+  const found = table.served.references.filter((one) => unlessAmbiguous(() => table.areSameFields(fields, one.fields)));
+  // The name of the opposite relation is made from this one, which needs a first letter.
+  return found.length === 1 && name !== '' ? found[0] : found.find((one) => one.name === name);
+}
+
+/** Those whose tables and fields the client has. */
+function statedRelations(
+  table: TableTranslation,
+  relations: Readonly<Record<string, StatedRelation>>,
+  byServerName: ReadonlyMap<string, TableTranslation>,
+): object {
+  const translated = Object.entries(relations).flatMap(([name, relation]) => {
+    const target = byServerName.get(relation.table);
+    if (target === undefined) return [];
+    const pairs = Object.entries(relation.on).map(([from, key]) => [
+      unlessAmbiguous(() => table.values.clientNameOf(from)),
+      unlessAmbiguous(() => target.values.clientNameOf(key)),
+    ]);
+    if (pairs.flat().includes(undefined)) return [];
+    return [[name, { ...relation, table: target.name, on: Object.fromEntries(pairs) as object }] as const];
+  });
+  return Object.fromEntries(translated);
+}
+
+/** A table with ambiguous fields must stop only the queries that read it. */
+function unlessAmbiguous<A>(find: () => A): A | undefined {
+  try {
+    return find();
+  } catch (error) {
+    if (error instanceof ProblemError) return undefined;
+    throw error;
+  }
+}

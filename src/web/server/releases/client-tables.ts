@@ -1,0 +1,100 @@
+import type { WireTable } from '../../protocol/definitions.js';
+import { matchNames, type Matched } from '../../protocol/match-names.js';
+import type { Query } from '../../../entries/query.js';
+import type { Policy } from '../access/policy.js';
+import { definitionsDiffer, ProblemError } from '../http/problems.js';
+import type { ReadParts } from '../reads/read-parts.js';
+import { clientCatalog, type ClientCatalog } from './client-catalog.js';
+import { readTables } from './read-definitions.js';
+import type { ServedDefinitions } from './served-definitions.js';
+import { TableTranslation } from './table-translation.js';
+
+/** The tables of the client that has made a request, matched with those of the server. */
+export class ClientTables {
+  /** The server's version of each table that the client has named, and that is served. */
+  readonly versions: Readonly<Record<string, number>>;
+  /** By the client's name. */
+  readonly #tables = new Map<string, TableTranslation>();
+  /** Names that are ambiguous, or that a server has served to this client before and this one lacks. */
+  readonly #lost: ReadonlySet<string>;
+  readonly #policy: Policy;
+  #catalog: ClientCatalog | undefined;
+
+  /** Undefined for a client that says nothing. @throws `ProblemError` */
+  static read(json: unknown, { definitions, policy }: ReadParts): ClientTables | undefined {
+    return json === undefined ? undefined : new ClientTables(readTables(json), definitions, policy);
+  }
+
+  private constructor(given: ReadonlyMap<string, WireTable>, served: ServedDefinitions, policy: Policy) {
+    const { serverNames, ambiguous } = matchTables(given, served);
+    const matches = Array.from(serverNames, ([name, ofServer]) => ({
+      name,
+      wire: given.get(name)!,
+      own: served.get(ofServer)!,
+    }));
+    const needed = matches.filter(({ wire, own }) => wire.digest !== own.digest && wire.description === undefined);
+    if (needed.length > 0) throw definitionsNeeded(needed.map(({ name }) => name));
+    for (const { name, wire, own } of matches) this.#tables.set(name, new TableTranslation(name, wire, own));
+    this.versions = Object.fromEntries(matches.map(({ name, own }) => [name, own.history.version]));
+    // A query may also read tables that the client has not named.
+    const matched = new Set(serverNames.values());
+    for (const [name, own] of served)
+      if (!matched.has(name) && !given.has(name))
+        this.#tables.set(name, new TableTranslation(name, { digest: own.digest }, own));
+    const gone = [...given].filter(([name, { version }]) => version !== undefined && !serverNames.has(name));
+    this.#lost = new Set([...ambiguous, ...gone.map(([name]) => name)]);
+    this.#policy = policy;
+  }
+
+  /** True if the client has the server's definitions. */
+  get areSame(): boolean {
+    return this.#lost.size === 0 && [...this.#tables.values()].every(({ isSame }) => isSame);
+  }
+
+  /** Checks a query against the client's definitions. @throws `ProblemError` */
+  parse(data: unknown): Query {
+    const from = (data as { readonly from?: unknown } | null | undefined)?.from;
+    if (typeof from === 'string' && this.#lost.has(from)) throw definitionsDiffer(from);
+    const { builder, lostRelation } = (this.#catalog ??= clientCatalog(this.#tables, this.#policy));
+    try {
+      return this.#policy.parse(data, builder);
+    } catch (error) {
+      // The client has checked its query, so it probably follows a relation that is gone.
+      const [lost] = lostRelation === undefined ? this.#lost : [lostRelation];
+      const isInvalid = error instanceof ProblemError && error.problem.reason === 'RequestInvalid';
+      throw isInvalid && lost !== undefined ? definitionsDiffer(lost) : error;
+    }
+  }
+
+  /** The table that a request names; undefined if it is not served. @throws `ProblemError` if it does not fit */
+  find(name: string): TableTranslation | undefined {
+    if (this.#lost.has(name)) throw definitionsDiffer(name);
+    const table = this.#tables.get(name);
+    table?.check();
+    return table;
+  }
+
+  /** @param name the client's name of a table in a query that `parse` has returned */
+  get(name: string): TableTranslation {
+    return this.#tables.get(name)!;
+  }
+}
+
+/** A table with the same name and digest is the same, even if another table once had that name. */
+function matchTables(given: ReadonlyMap<string, WireTable>, served: ServedDefinitions): Matched {
+  const client = new Map(Array.from(given, ([name, { aliases = [] }]) => [name, aliases]));
+  const server = new Map(Array.from(served, ([name, { history }]) => [name, history.formerNames]));
+  const same = [...given.keys()].filter((name) => given.get(name)!.digest === served.get(name)?.digest);
+  for (const name of same) {
+    client.delete(name);
+    server.delete(name);
+  }
+  const matched = matchNames(client, server);
+  for (const name of same) matched.serverNames.set(name, name);
+  return matched;
+}
+
+function definitionsNeeded(tables: readonly string[]): ProblemError {
+  const detail = 'the tables in data differ from those of the server: repeat the request with their descriptions';
+  return new ProblemError(409, { code: 'SchemaIncompatible', reason: 'DefinitionsNeeded', detail, data: tables });
+}

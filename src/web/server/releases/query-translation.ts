@@ -1,0 +1,129 @@
+import type { ValueTranslation } from '../../protocol/value-translation.js';
+import { renameCursor } from '../../../query/language/cursor.js';
+import type { Column, Condition, Included, Link, Selection, Source } from '../../../entries/internal.js';
+import type { Row } from '../access/policy.js';
+import type { Rights } from '../access/rights.js';
+import type { ClientTables } from './client-tables.js';
+import type { TableTranslation } from './table-translation.js';
+
+type Path = Column['path'];
+
+/** Translates a query to the names of the server, and its result back. The access rules apply in between. */
+export class QueryTranslation {
+  /** In the server's names. */
+  readonly selection: Selection;
+  readonly #asked: Selection;
+  readonly #tables: ClientTables;
+
+  /** @throws `ProblemError` if the query needs something that the server lacks */
+  constructor(asked: Selection, tables: ClientTables) {
+    this.#asked = asked;
+    this.#tables = tables;
+    this.selection = this.#translateSelection(asked);
+  }
+
+  /** Translates the rows of a part of the client's query, without their hidden fields and related rows. */
+  rowTranslator(asked: Selection, rights: Rights): (row: Row) => Row {
+    if (asked.group !== undefined) return this.#groupChecker(asked);
+    const { select } = asked;
+    const table = this.#tables.get(asked.table);
+    const hidden = table.hidden(rights);
+    const mayLack = (field: string): boolean => (select ? !select.includes(field) : hidden.includes(field));
+    return (row) => table.translate(row, mayLack);
+  }
+
+  translateCursor(cursor: string): string {
+    return renameCursor(cursor, this.selection.order, this.#asked.order);
+  }
+
+  #translateSelection<S extends Selection>(asked: S): S {
+    const table = this.#tables.get(asked.table);
+    const { group, order, select } = asked;
+    const column = (one: Column): Column => this.#translateColumn(table, one).column;
+    return {
+      ...this.#translateSource(asked),
+      select: select && fieldNames(table, select),
+      // The order of groups, and `having`, use the names that the query gives.
+      order: group === undefined ? order.map((term) => ({ ...term, path: sortable(table, term.path).path })) : order,
+      group: group && {
+        keys: group.keys.map((key) => ({ ...key, column: column(key.column) })),
+        measures: group.measures.map((one) => (one.column ? { ...one, column: column(one.column) } : one)),
+        having: group.having,
+      },
+      with: asked.with.map((one, i): Included => {
+        return { ...this.#translateSelection(one), from: fieldNames(table, one.from), name: includedName(i) };
+      }),
+    };
+  }
+
+  #translateSource<S extends Source>(source: S): S {
+    const table = this.#tables.get(source.table);
+    const where = this.#translateCondition(table, table.values, source.where);
+    return { ...source, table: table.served.name, key: fieldNames(table, source.key), where };
+  }
+
+  #translateLink<L extends Link>(parent: TableTranslation, link: L): L {
+    return { ...this.#translateSource(link), from: fieldNames(parent, link.from) };
+  }
+
+  /** @param values those at which the paths of the condition begin */
+  #translateCondition(table: TableTranslation, values: ValueTranslation, where: Condition): Condition {
+    switch (where.kind) {
+      case 'and':
+      case 'or':
+        return { ...where, of: where.of.map((inner) => this.#translateCondition(table, values, inner)) };
+      case 'not':
+        return { ...where, of: this.#translateCondition(table, values, where.of) };
+      case 'has':
+        return { ...where, link: this.#translateLink(table, where.link) };
+      case 'some': {
+        const { path, values: lists } = values.follow(where.path);
+        return { ...where, path, where: this.#translateCondition(table, lists.element(), where.where) };
+      }
+      case 'custom':
+        return where;
+      default:
+        return { ...where, path: values.follow(where.path).path };
+    }
+  }
+
+  #translateColumn(from: TableTranslation, { via, path }: Column) {
+    let table = from;
+    const links = via.map((link) => {
+      const translated = this.#translateLink(table, link);
+      table = this.#tables.get(link.table);
+      const order = link.order?.map((term) => ({ ...term, path: table.values.follow(term.path).path }));
+      return { ...translated, ...(order && { order }) };
+    });
+    const found = sortable(table, path);
+    return { column: { via: links, path: found.path }, values: found.values };
+  }
+
+  /** Groups have the client's names already, but can have values that it lacks. */
+  #groupChecker({ table, group }: Selection): (row: Row) => Row {
+    const extremes = group!.measures.filter(({ kind }) => kind === 'min' || kind === 'max');
+    const checks = [...group!.keys, ...extremes].map(({ name, column }) => {
+      return { name, values: this.#translateColumn(this.#tables.get(table), column!).values };
+    });
+    return (row) => {
+      for (const { name, values } of checks) if (row[name] !== null) values.translate(row[name]);
+      return row;
+    };
+  }
+}
+
+/** The client's name for related rows may be that of another field on the server. */
+function includedName(index: number): string {
+  return `\0${index}`;
+}
+
+function fieldNames({ values }: TableTranslation, names: readonly string[]): readonly string[] {
+  return names.map((name) => values.follow([name]).path[0]!);
+}
+
+/** Follows a path by which a query orders, groups or measures. */
+function sortable({ values }: TableTranslation, path: Path): ReturnType<ValueTranslation['follow']> {
+  const found = values.follow(path);
+  found.values.checkTypes();
+  return found;
+}

@@ -1,0 +1,81 @@
+import { platform, type Condition, type RunMeter, type Steps } from '../../../entries/internal.js';
+import { limitExceeded } from '../http/problems.js';
+import type { Limits } from '../limits.js';
+import type { Charge } from './memory-account.js';
+import type { Scheduler } from './scheduler.js';
+
+/** Memory is charged in amounts of at least this many bytes. */
+const CHARGED_BYTES = 2 ** 16;
+
+/** So few items are sorted without a pause. */
+const SORTED_AT_ONCE = 32;
+
+/** Counts a row towards `workPerQuery`, and always holds. Its run must have a `QueryMeter` to count anything. */
+export const COUNT_ROW: Condition = {
+  kind: 'custom',
+  test(_, run) {
+    const { meter } = run as { readonly meter: RunMeter };
+    if (meter instanceof QueryMeter) meter.countRow();
+    return true;
+  },
+};
+
+/** Pauses one run of a query when its time slice is over, and ends it if it takes too much time, work or memory. */
+export class QueryMeter implements RunMeter {
+  /** How often the run has asked `isDue`: a measure of its cost. */
+  steps = 0;
+  readonly #scheduler: Scheduler;
+  readonly #limits: Limits;
+  readonly #charge: Charge;
+  #rows = 0;
+  #uncharged = 0;
+  /** The time of its slices up to `#countedUntil`, in ms. */
+  #ms = 0;
+  #countedUntil = platform.elapsed();
+
+  /** @param charge grows by what the run allocates; the caller releases that */
+  constructor({ scheduler, limits }: { readonly scheduler: Scheduler; readonly limits: Limits }, charge: Charge) {
+    this.#scheduler = scheduler;
+    this.#limits = limits;
+    this.#charge = charge;
+  }
+
+  isDue(): boolean {
+    this.steps++;
+    if (!this.#scheduler.isDue()) return false;
+    const now = platform.elapsed();
+    this.#ms += now - Math.max(this.#countedUntil, this.#scheduler.sliceStart);
+    this.#countedUntil = now;
+    if (this.#ms > this.#limits.msPerQuery) throw limitExceeded(this.#limits, 'msPerQuery');
+    return true;
+  }
+
+  allocate(bytes: number): void {
+    this.#uncharged += bytes;
+    if (this.#uncharged < CHARGED_BYTES) return;
+    this.#charge.add(this.#uncharged);
+    this.#uncharged = 0;
+  }
+
+  countRow(): void {
+    if (++this.#rows > this.#limits.workPerQuery) throw limitExceeded(this.#limits, 'workPerQuery');
+  }
+
+  /** A merge sort, which is stable like the built-in one. */
+  *sort<A>(items: A[], compare: (a: A, b: A) => number): Steps<A[]> {
+    if (this.isDue()) yield;
+    if (items.length <= SORTED_AT_ONCE) return items.sort(compare);
+    const middle = items.length >>> 1;
+    const left = yield* this.sort(items.slice(0, middle), compare);
+    const right = yield* this.sort(items.slice(middle), compare);
+    if (compare(left.at(-1)!, right[0]!) <= 0) return left.concat(right);
+    let l = 0;
+    let r = 0;
+    while (l < left.length || r < right.length) {
+      if (this.isDue()) yield;
+      const takesLeft = r === right.length || (l < left.length && compare(left[l]!, right[r]!) <= 0);
+      items[l + r] = takesLeft ? left[l++]! : right[r++]!;
+    }
+    return items;
+  }
+}

@@ -1,0 +1,173 @@
+import { MemoirError, type Position, type Tables, type View } from '../../../entries/index.js';
+import { detached, onAbort, settled, type Steps } from '../../../entries/internal.js';
+import { host } from '../host.js';
+import type { Charge } from './memory-account.js';
+import { StoreStates, type ServedStore } from './store-states.js';
+
+/** What a row takes in a rebuilt state, with its index entries. */
+const REBUILT_ROW_BYTES = 250;
+
+/** The request that a job works for. */
+export interface Requester {
+  readonly signal: AbortSignal;
+  charge(): Charge;
+}
+
+type Point = number | Date | Position;
+
+type Work<A> = (view: View<Tables>) => Steps<A>;
+
+/** Ends work on a state that must not be shown any more. */
+class Outdated extends Error {}
+
+/** Lends states of the store to the jobs of requests, and charges their users for what that keeps in memory. */
+export class StateReader {
+  readonly #store: ServedStore;
+  #states: StoreStates | undefined;
+  /** Resolves when the last job that has asked for a rebuilt state is done with it. */
+  #lastRebuild = detached(() => Promise.resolve());
+  /** The number of jobs that have asked for one and are not done. */
+  #rebuilds = 0;
+  /** The offset of the newest erasure that is known to have ended. */
+  #endedErasure = 0;
+
+  constructor(store: ServedStore) {
+    this.#store = store;
+  }
+
+  get states(): StoreStates {
+    return (this.#states ??= StoreStates.of(this.#store));
+  }
+
+  /** Runs work on the present state. After an erasure or a restore, it begins again. */
+  present<A>(request: Requester, work: Work<A>): Steps<A> {
+    return this.#repeated((check) => this.#inMemory(request, this.states.head, check, work));
+  }
+
+  /** The same for a past state. @throws the errors of `asOf` */
+  past<A>(request: Requester, point: Point, work: Work<A>): Steps<A> {
+    return this.#repeated((check) => this.#past(request, point, check, work));
+  }
+
+  /**
+   * An erasure commits its batch before it removes the values from the past. This waits for that through
+   * `historyAsync`, which does so even if it then reads nothing.
+   */
+  *awaitErasure(): Steps<void> {
+    const { lastErasure } = this.#store;
+    if (lastErasure === this.#endedErasure) return;
+    yield this.#store.historyAsync('', [], { signal: AbortSignal.abort() }).catch(() => undefined);
+    this.#endedErasure = lastErasure;
+  }
+
+  /** True if `past` would wait for the rebuild of another state. */
+  wouldWaitFor(position: Position): boolean {
+    return this.#rebuilds > 0 && !this.#isInMemory(position);
+  }
+
+  #isInMemory(point: Point): point is number | Position {
+    if (point instanceof Date) return false;
+    const store = this.#store;
+    const { lineage, offset } = typeof point === 'number' ? { lineage: store.lineage, offset: point } : point;
+    const isRetained = lineage === store.lineage && offset >= store.floor - 1 && offset <= store.head;
+    return isRetained && this.states.viewAt(offset) !== undefined;
+  }
+
+  *#repeated<A>(attempt: (check: () => void) => Steps<A>): Steps<A> {
+    for (;;) {
+      const { lastErasure } = this.#store;
+      const { restores } = this.states;
+      try {
+        return yield* attempt(() => {
+          if (this.#store.lastErasure !== lastErasure || this.states.restores !== restores) throw new Outdated();
+        });
+      } catch (error) {
+        if (!(error instanceof Outdated || isIndexDropped(error))) throw error;
+        yield;
+      }
+    }
+  }
+
+  *#past<A>(request: Requester, point: Point, check: () => void, work: Work<A>): Steps<A> {
+    yield* this.awaitErasure();
+    check();
+    if (!this.#isInMemory(point)) return yield* this.#rebuilt(request, point, check, work);
+    return yield* this.#inMemory(request, typeof point === 'number' ? point : point.offset, check, work);
+  }
+
+  *#inMemory<A>(request: Requester, offset: number, check: () => void, work: Work<A>): Steps<A> {
+    using charge = request.charge();
+    const pin = this.states.pin(offset);
+    try {
+      return yield* checked(work(this.states.viewAt(offset)!), () => {
+        request.signal.throwIfAborted();
+        check();
+        charge.resize(pin.bytes());
+      });
+    } finally {
+      pin.release();
+    }
+  }
+
+  /** One state is rebuilt at a time. A user waits here with one job at most, so users take turns. */
+  *#rebuilt<A>(request: Requester, point: Point, check: () => void, work: Work<A>): Steps<A> {
+    const previous = this.#lastRebuild;
+    let done!: () => void;
+    this.#lastRebuild = new Promise((resolve) => (done = resolve));
+    const ended = new AbortController();
+    const stopListening = onAbort(request.signal, () => ended.abort());
+    this.#rebuilds++;
+    try {
+      yield previous;
+      request.signal.throwIfAborted();
+      using charge = request.charge();
+      const opening = this.#store.asOfAsync(point, { label: 'memoir/server', signal: ended.signal });
+      // A state that the store has at hand, such as that of a recent date, comes without a turn of the event loop.
+      const isAtHand = (yield Promise.race([opening, host.pause()])) !== undefined;
+      if (!isAtHand) charge.resize(this.#rebuiltBytes());
+      using view = yield* settled(opening);
+      check();
+      const { offset } = view;
+      if (!this.#isInMemory(offset)) {
+        charge.resize(this.#rebuiltBytes());
+        return yield* checked(work(view), check);
+      }
+      view.close();
+      charge.release();
+      done();
+      return yield* this.#inMemory(request, offset, check, work);
+    } finally {
+      this.#rebuilds--;
+      stopListening();
+      ended.abort();
+      done();
+    }
+  }
+
+  /** The past is taken to have as many rows as the present. */
+  #rebuiltBytes(): number {
+    return REBUILT_ROW_BYTES * Object.values(this.#store.stats().tables).reduce((sum, { rows }) => sum + rows, 0);
+  }
+}
+
+/** True if a plan has lost its index while the work paused. Another plan does without it. */
+export function isIndexDropped(error: unknown): boolean {
+  return error instanceof MemoirError && error.code === 'IndexDropped';
+}
+
+/** The same steps, with a check after each pause. What the check throws is thrown in the steps. */
+function* checked<A>(steps: Steps<A>, check: () => void): Steps<A> {
+  let step = steps.next();
+  while (step.done !== true) {
+    let value: unknown;
+    try {
+      value = yield step.value;
+      check();
+    } catch (error) {
+      step = steps.throw(error);
+      continue;
+    }
+    step = steps.next(value);
+  }
+  return step.value;
+}

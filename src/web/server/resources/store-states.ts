@@ -1,0 +1,81 @@
+import type { Observable } from 'rxjs';
+
+import { MemoirError, type EventSchemas, type ReadableStore, type Tables, type View } from '../../../entries/index.js';
+import { MAINTAINER, type Maintainer, type MaintainerHost } from '../../../entries/internal.js';
+
+export type ServedStore = ReadableStore<Tables, EventSchemas>;
+
+export type StateListener = Omit<Maintainer, 'subscribe'>;
+
+/** Keeps a state and the later ones in memory. Unlike a view, it never makes the store refuse a write. */
+export type StatePin = ReturnType<MaintainerHost['pin']>;
+
+const LABEL = 'memoir/server';
+
+/**
+ * Gives the server the states and batches of a store as they are stored. It is a `Maintainer` of live queries that
+ * maintains nothing within a commit.
+ */
+export class StoreStates implements Maintainer {
+  /** They are called within each commit, so they must only take note of it. */
+  readonly listeners = new Set<StateListener>();
+  /** How often the store has been restored. */
+  restores = 0;
+  readonly #host: MaintainerHost;
+
+  static of(store: ServedStore): StoreStates {
+    let found: StoreStates | undefined;
+    StoreStates.observe(store)
+      .subscribe((states) => (found = states))
+      .unsubscribe();
+    return found!;
+  }
+
+  /** Emits the states of a store at once, and completes when the store closes. */
+  static observe(store: ServedStore): Observable<StoreStates> {
+    return store.live(QUERY, { label: LABEL });
+  }
+
+  constructor(host: MaintainerHost) {
+    this.#host = host;
+  }
+
+  get head(): number {
+    return this.#host.log.head;
+  }
+
+  /** A view that is valid while its state is pinned. Undefined if the state is not in memory or has erased values. */
+  viewAt(offset: number): View<Tables> | undefined {
+    return this.#host.viewAt(offset) as View<Tables> | undefined;
+  }
+
+  pin(offset: number): StatePin {
+    return this.#host.pin(offset, LABEL);
+  }
+
+  /** Counts a run or an update of a live query, for the `stats` of the store. */
+  countRun(): void {
+    this.#host.countRun();
+  }
+
+  readonly subscribe: Maintainer['subscribe'] = (_, sink) => {
+    sink.next({ offset: this.head, value: this });
+    return () => undefined;
+  };
+
+  readonly deliver: Maintainer['deliver'] = (batch) => {
+    for (const listener of this.listeners) listener.deliver(batch);
+  };
+
+  reset(): void {
+    this.restores++;
+    for (const listener of this.listeners) listener.reset();
+  }
+}
+
+const QUERY = Object.assign(
+  (): StoreStates => {
+    throw new MemoirError('DefinitionInvalid', 'a served store must pass the query of live on as it is');
+  },
+  { [MAINTAINER]: StoreStates },
+);

@@ -1,0 +1,194 @@
+import type { EventSchemas, NoEvents, ReadableStore, Tables } from '../../entries/index.js';
+import type { User } from '../../features/sessions/caller.js';
+import { HOSTING, type Hosting } from '../../tenants/hosting.js';
+import type { Stores } from '../../tenants/stores-types.js';
+import { Authenticator } from './authenticator.js';
+import { ForwardFailures } from './forwarding/forward-failures.js';
+import { OriginalHeads } from './forwarding/original-heads.js';
+import { host } from './host.js';
+import type { RequestHead } from './http/exchange.js';
+import { respondToFetch } from './http/fetch-transport.js';
+import { Origins } from './http/origins.js';
+import { RESPOND, type Respond } from './http/outgoing.js';
+import { invalidOption, resolveLimits } from './limits.js';
+import { selectorOf } from './login.js';
+import { OpenRequests } from './open-requests.js';
+import { OPTION_NAMES, type AnyServeOptions, type ServeOptions } from './options.js';
+import { MemoryAccount } from './resources/memory-account.js';
+import { Scheduler } from './resources/scheduler.js';
+import { StateReader } from './resources/state-reader.js';
+import { Responder, type Routing } from './responder.js';
+import type { ServerParts } from './route.js';
+import { Router } from './router.js';
+import { createRoutes } from './routes.js';
+import { checkStoresOptions, STORES_OPTION_NAMES, type ServeStoresOptions } from './tenants/stores-options.js';
+import { storesRouting } from './tenants/stores-routing.js';
+import { UserLimits } from './user-limits.js';
+
+/** Answers HTTP requests for a store. */
+export interface ServerHandler {
+  /**
+   * Answers a request. The promise never rejects: errors become error responses.
+   * @param source passed on to `authenticate`, for example the request object of your framework
+   */
+  (request: Request, source?: unknown): Promise<Response>;
+  /**
+   * Ends all streams, and answers waiting and later requests with 503. A command that has begun runs to its
+   * end, and finished answers can still be read. The store stays open.
+   */
+  close(): void;
+}
+
+/** The result of `serve`: a `ServerHandler` that can also end the requests of a user. */
+export interface StoreHandler<U extends User = User> extends ServerHandler {
+  /**
+   * Ends the streams and running requests of a user in this process, with the status 401. Call it after a logout or a
+   * change of rights. Clients then connect again, and `authenticate` decides what they may do.
+   *
+   * @param who the id of a user, or a function that selects requests, for example by the cookie of one session. With
+   *   many stores, an id applies to all of them, and the function also gets the name of the store.
+   * @throws `OptionInvalid` if `who` is neither
+   *
+   * @example
+   * ```ts
+   * import type { StoreHandler } from 'memoir/server';
+   *
+   * export function afterLogout(handler: StoreHandler, token: string) {
+   *   handler.disconnect((_user, { headers }) => headers.get('authorization') === `Bearer ${token}`);
+   * }
+   * ```
+   */
+  disconnect(who: string | number | ((user: U, request: RequestHead, store: string | undefined) => boolean)): void;
+}
+
+/**
+ * Makes many stores available over HTTP. `storeOf` chooses the store of each request, which is forwarded if another
+ * process owns that store.
+ *
+ * @param stores the result of `openStores`
+ * @throws `DefinitionInvalid` if an option is invalid, or if the stores lack the `sessionTables` that `commands` need
+ *
+ * @example
+ * ```ts
+ * import type { DurableStore, Tables } from 'memoir';
+ * import { serve, type Authenticate } from 'memoir/server';
+ * import type { Stores } from 'memoir/stores';
+ *
+ * type Member = { id: string; team: string };
+ * export const serveTeams = (teams: Stores<DurableStore<Tables>>, authenticate: Authenticate<Member>) =>
+ *   serve(teams, { authenticate, storeOf: (_request, user) => user.team });
+ * ```
+ */
+export function serve<S extends Tables, E extends EventSchemas = NoEvents, U extends User = User, const X = unknown>(
+  stores: Stores<ReadableStore<S, E>>,
+  options: ServeStoresOptions<NoInfer<S>, NoInfer<E>, U, X>,
+): StoreHandler<U>;
+/**
+ * Makes a store available over HTTP. The returned handler works in any runtime or framework that uses the standard
+ * `Request` and `Response`; for node:http and Express, pass it to `nodeHandler` of `memoir/server/node`.
+ *
+ * @param served any store, a replica, or a state machine
+ * @throws `DefinitionInvalid` if an option is invalid, or if the store lacks the `sessionTables` that `commands` need
+ *
+ * @example
+ * ```ts
+ * import * as t from 'io-ts';
+ * import { createStore, table } from 'memoir';
+ * import { commandOn } from 'memoir/commands';
+ * import { serve, sessionTables } from 'memoir/server';
+ *
+ * const tables = { notes: table(t.strict({ id: t.string, by: t.string }), { primaryKey: 'id' }) };
+ * const command = commandOn(tables).forUser<{ id: string }>();
+ * const add = command(t.string, (tx, id, { user }) => void tx.notes.insert({ id, by: user.id }));
+ * const store = createStore({ tables: { ...tables, ...sessionTables() } });
+ * const handler = serve(store, { commands: { add }, authenticate: () => ({ user: { id: 'ada' } }) });
+ *
+ * const body = JSON.stringify({ id: 'first', name: 'add', input: 'n1' });
+ * const headers = { 'content-type': 'application/json' };
+ * const response = await handler(new Request('http://localhost/commands', { method: 'POST', headers, body }));
+ * console.log(response.status, store.now().notes.get('n1')); // 200 { id: 'n1', by: 'ada' }
+ * ```
+ */
+export function serve<S extends Tables, E extends EventSchemas = NoEvents, U extends User = User, const X = unknown>(
+  served: ReadableStore<S, E> | { readonly store: ReadableStore<S, E> },
+  options: ServeOptions<NoInfer<S>, NoInfer<E>, U, X>,
+): StoreHandler<U>;
+export function serve(served: object, options: unknown): StoreHandler {
+  const hosting = (served as { readonly [HOSTING]?: Hosting } | undefined)?.[HOSTING];
+  if (hosting === undefined) return serveRoutes(served, options, createRoutes);
+  const given = checkStoresOptions(checkOptions(options, STORES_OPTION_NAMES));
+  using blank = hosting.createBlank();
+  return createHandler(blank, given, (parts) => storesRouting(hosting, parts, given));
+}
+
+/** Implements `serve`, for any routes. */
+export function serveRoutes(served: object, options: unknown, routesOf: typeof createRoutes): StoreHandler {
+  const given = checkOptions(options, OPTION_NAMES);
+  return createHandler(served, given, (parts) => ({
+    authenticator: new Authenticator(given, parts),
+    router: new Router(routesOf(served, parts, given), given.prefix),
+  }));
+}
+
+function createHandler(
+  served: object,
+  given: AnyServeOptions,
+  routingOf: (parts: ServerParts) => Routing,
+): StoreHandler {
+  const { onError: report = host.logError } = given;
+  const onError = (error: unknown): void => void reportError(report, error);
+  const closing = new AbortController();
+  const limits = resolveLimits(given.limits);
+  const store = storeOf(served);
+  const parts: ServerParts = {
+    store,
+    limits,
+    users: new UserLimits(limits),
+    scheduler: new Scheduler(),
+    memory: new MemoryAccount(limits),
+    reader: new StateReader(store),
+    originalHeads: new OriginalHeads(given.secret),
+    forwardFailures: new ForwardFailures(onError),
+    onError,
+    closed: closing.signal,
+  };
+  const requests = new OpenRequests(parts.closed);
+  const routing = routingOf(parts);
+  const responder = new Responder({ ...parts, ...routing, origins: new Origins(given.origins), requests });
+  const respond: Respond = (incoming) => responder.respond(parts.originalHeads.restore(incoming));
+  const handler = (request: Request, source?: unknown) => respondToFetch(respond, request, source);
+  return Object.assign(handler, {
+    close: () => closing.abort(),
+    disconnect: (who: unknown) => requests.disconnect(selectorOf(who)),
+    [RESPOND]: { handler, respond, hasRoute: (target: string) => routing.router.match(target) !== undefined },
+  });
+}
+
+async function reportError(onError: (error: unknown) => unknown, error: unknown): Promise<void> {
+  try {
+    await onError(error);
+  } catch {
+    // An error of `onError` itself can be reported nowhere.
+  }
+}
+
+function checkOptions(options: unknown, names: readonly string[]): AnyServeOptions {
+  const given = (options ?? {}) as Partial<AnyServeOptions>;
+  if (typeof given.authenticate !== 'function')
+    throw invalidOption('authenticate', 'must be a function that finds the user of a request');
+  const unknown = Object.keys(given).find((name) => !names.includes(name));
+  if (unknown !== undefined) throw invalidOption(unknown, `is not an option of serve: use ${names.join(', ')}`);
+  for (const name of ['propose', 'forward', 'onError'] as const)
+    if (!['function', 'undefined'].includes(typeof given[name])) throw invalidOption(name, 'must be a function');
+  if (!['function', 'boolean', 'undefined'].includes(typeof given.trace))
+    throw invalidOption('trace', 'must be true, false or a function');
+  return given as AnyServeOptions;
+}
+
+function storeOf(served: unknown): ServerParts['store'] {
+  const isStore = (value: unknown): value is ServerParts['store'] =>
+    typeof (value as Partial<ServerParts['store']> | undefined)?.asOf === 'function';
+  const store = isStore(served) ? served : (served as { readonly store?: unknown } | undefined)?.store;
+  if (isStore(store)) return store;
+  throw invalidOption('store', 'must be a store, a replica or a state machine: await openStore before you call serve');
+}

@@ -1,0 +1,174 @@
+// Tells subscriptions what has changed. Within a commit, it only keeps the batch. A job then routes the changes of all
+// batches since the last step, moves the timeline on, and reports the subscriptions that have to be brought there.
+//
+// Invariants:
+// - A step takes effect at once, when all its changes are routed. Until then, `newest` is the state before it.
+// - The job lines up after those that the last step has caused, so these have a turn before they can fall behind.
+// - The timeline keeps the states that lagging subscriptions need. The memory for that is charged to a user of the one
+//   that lags most. If it is refused, the subscriptions in that state forget their results, and are read again.
+
+import { each, Router, Run, type AnyBatch, type Steps } from '../../../entries/internal.js';
+import type { Charge } from '../resources/memory-account.js';
+import type { StateListener } from '../resources/store-states.js';
+import type { ServerParts } from '../route.js';
+import type { Subscription, SubscriptionFeed } from './subscription.js';
+import { Timeline, type State, type Step } from './timeline.js';
+
+/** The timeline may hold this many bytes more than are charged. */
+const UNCHARGED_BYTES = 2 ** 20;
+
+/** Pays for the history that no subscription needs: the batches that wait for a step. No user has this id. */
+const NOBODY = '';
+
+export interface FeedListener {
+  /** Called when `newest` has moved on by a step. */
+  onStep(step: Step, hasErased: boolean): void;
+  /** Called when `newest` has moved on without a step. No result is valid any more. */
+  onGap(): void;
+  /** Called when a subscription has forgotten its result. */
+  onLost(subscription: Subscription): void;
+  /** Called without a reason if the store was restored. */
+  onEnd(reason?: unknown): void;
+}
+
+export class Feed implements SubscriptionFeed, StateListener {
+  readonly router = new Router();
+  readonly concerned = new Set<Subscription>();
+  readonly lagging = new Set<Subscription>();
+  isRouting = false;
+  readonly #parts: ServerParts;
+  readonly #listener: FeedListener;
+  #timeline: Timeline;
+  /** Resolves after the next step. Set until that begins. */
+  #nextStep: Promise<void> | undefined;
+  #history: Charge | undefined;
+  #isClosed = false;
+
+  constructor(parts: ServerParts, listener: FeedListener) {
+    this.#parts = parts;
+    this.#listener = listener;
+    this.#timeline = new Timeline(parts);
+    parts.reader.states.listeners.add(this);
+  }
+
+  get newest(): State {
+    return this.#timeline.newest;
+  }
+
+  /** Waits until `newest` has all that the store has now. */
+  *catchUp(): Steps<void> {
+    if (!this.#timeline.isCurrent) yield this.#schedule();
+  }
+
+  /** Call when subscriptions may need fewer states. */
+  trimSoon(): void {
+    void this.#schedule();
+  }
+
+  deliver(batch: AnyBatch): void {
+    // An erasure that has overtaken the delivery may have changed this batch too.
+    if (this.#parts.reader.states.viewAt(batch.offset - 1) === undefined) return this.#startOver();
+    this.#timeline.add(batch);
+    void this.#schedule();
+    // Writes may leave no turn to the job, as in an import.
+    if (this.#timeline.bytes > (this.#history?.bytes ?? 0) + UNCHARGED_BYTES) this.#trim();
+  }
+
+  reset(): void {
+    this.#listener.onEnd();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#parts.reader.states.listeners.delete(this);
+    this.#timeline.close();
+    this.#history?.release();
+  }
+
+  #startOver(): void {
+    this.#timeline.close();
+    this.#history?.release();
+    this.#history = undefined;
+    this.#timeline = new Timeline(this.#parts);
+    this.#listener.onGap();
+  }
+
+  #schedule(): Promise<void> {
+    this.#nextStep ??= this.#parts.scheduler
+      .run(this, this.#step())
+      .catch((error: unknown) => this.#listener.onEnd(error));
+    return this.#nextStep;
+  }
+
+  *#step(): Steps<void> {
+    this.#nextStep = undefined;
+    const timeline = this.#timeline;
+    const isAbandoned = (): boolean => this.#isClosed || timeline !== this.#timeline;
+    if (isAbandoned()) return;
+    if (timeline.isCurrent) return this.#trim();
+    this.isRouting = true;
+    const routing = this.#route(timeline);
+    let routed = routing.next();
+    for (; routed.done !== true; routed = routing.next()) {
+      yield;
+      if (isAbandoned()) break;
+    }
+    this.isRouting = false;
+    if (routed.done === true) this.#append(routed.value);
+  }
+
+  *#route(timeline: Timeline): Steps<Step> {
+    const step = yield* timeline.stepToHead();
+    const runs = { before: new Run(timeline.newest.view), after: new Run(step.to.view) };
+    for (const [table, changes] of step.changes)
+      yield* each(this.#parts.scheduler, changes, (change) => this.router.route(table, change, runs));
+    return step;
+  }
+
+  #append(step: Step): void {
+    const hasErased = step.to.moment.lastErasure !== this.newest.moment.lastErasure;
+    for (const subscription of this.concerned) subscription.fallBehind();
+    this.concerned.clear();
+    this.#timeline.append(step);
+    this.#listener.onStep(step, hasErased);
+    this.#trim();
+  }
+
+  /** Releases the states that no subscription needs, and charges for the others. */
+  #trim(): void {
+    while (!this.#isClosed) {
+      const slowest = this.#slowest();
+      const oldest = slowest?.oldest ?? this.newest;
+      this.#timeline.keepFrom(oldest);
+      if (this.#charge(oldest === this.newest ? undefined : slowest)) return;
+      if (oldest === this.newest) return this.#startOver();
+      for (const subscription of [...this.lagging].filter((one) => one.oldest === oldest)) {
+        subscription.forget();
+        this.#listener.onLost(subscription);
+      }
+    }
+  }
+
+  /** Returns false if the memory is refused. If that happens later, the next job trims. */
+  #charge(slowest: Subscription | undefined): boolean {
+    const { bytes } = this.#timeline;
+    this.#history?.release();
+    this.#history = undefined;
+    if (bytes < UNCHARGED_BYTES) return true;
+    const userId = slowest?.charge.holders[0]?.userId ?? NOBODY;
+    this.#history = this.#parts.memory.charge().share({ userId, abort: () => this.trimSoon() });
+    try {
+      this.#history.add(bytes);
+      return true;
+    } catch {
+      return false;
+    }
+  }
+
+  #slowest(): Subscription | undefined {
+    let slowest: Subscription | undefined;
+    for (const one of this.lagging)
+      if (one.oldest!.changeCount < (slowest?.oldest!.changeCount ?? Infinity)) slowest = one;
+    return slowest;
+  }
+}

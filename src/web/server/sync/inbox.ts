@@ -1,0 +1,94 @@
+import {
+  each,
+  equalPlain,
+  type Filter,
+  type Route,
+  type Router,
+  type ChangedRow,
+  type Steps,
+  type Watcher,
+} from '../../../entries/internal.js';
+import type { UserQuery } from '../access/user-query.js';
+import type { Scheduler } from '../resources/scheduler.js';
+import { changesBetween, netChanges, type State } from './timeline.js';
+
+/** A subscription that gets more changes in one step finds them itself, in the turns of its own users. */
+const ROUTED_MAX = 1000;
+
+interface Entry {
+  readonly table: string;
+  /** What the shared router calls. */
+  readonly take: Watcher;
+}
+
+/**
+ * Stands between a live result and the router that all users share. It keeps the changes that are routed to the result
+ * until it is the result's turn, and can do without the router for steps that it has missed.
+ */
+export class Inbox implements Pick<Router, 'add'> {
+  readonly #router: Router | undefined;
+  readonly #query: UserQuery;
+  readonly #accepts: () => boolean;
+  readonly #entries = new Map<Watcher, Entry>();
+  /** Undefined if there were too many. */
+  #routed: (readonly [Watcher, ChangedRow])[] | undefined = [];
+
+  /** @param accepts is called for each routed change, and returns false if the result does not follow the router now */
+  constructor(router: Router | undefined, query: UserQuery, accepts: () => boolean) {
+    this.#router = router;
+    this.#query = query;
+    this.#accepts = accepts;
+  }
+
+  add(table: string, route: Route, watcher: Watcher): () => void {
+    let entry = this.#entries.get(watcher);
+    if (entry === undefined) this.#entries.set(watcher, (entry = { table, take: (one) => this.#take(watcher, one) }));
+    const filters = route.filter((filter) => this.#isCheap(filter));
+    return this.#router?.add(table, filters, entry.take) ?? doNothing;
+  }
+
+  /** Gives the result the changes that were routed. Returns false if some were dropped. */
+  deliverRouted(): boolean {
+    const routed = this.#routed;
+    this.#routed = [];
+    for (const [watcher, change] of routed ?? []) watcher(change);
+    return routed !== undefined;
+  }
+
+  /** The number of changes that `deliverAll` would handle. */
+  countAll(from: State, to: State): number {
+    const lists = [...this.#entries.values()].flatMap(({ table }) => changesBetween(from, to, table));
+    return lists.reduce((sum, { length }) => sum + length, 0);
+  }
+
+  /** Gives the result all changes of its tables. It tests each of them anyway. */
+  *deliverAll(scheduler: Scheduler, from: State, to: State): Steps<void> {
+    this.#routed = [];
+    for (const [watcher, { table }] of this.#entries) {
+      const lists = changesBetween(from, to, table);
+      yield* each(scheduler, lists.length === 1 ? lists[0]! : yield* netChanges(scheduler, lists), watcher);
+    }
+  }
+
+  #take(watcher: Watcher, change: ChangedRow): void {
+    const routed = this.#routed;
+    if (routed === undefined || !this.#accepts()) return;
+    const last = routed.at(-1);
+    if (last?.[0] === watcher && last[1] === change) return;
+    if (routed.push([watcher, change]) > ROUTED_MAX) this.#routed = undefined;
+  }
+
+  /**
+   * The router reads related rows for a filter on them, in nobody's turn. It may follow any relation for the access
+   * rules, but for the conditions of users only those that lead to one row.
+   */
+  #isCheap({ field }: Filter): boolean {
+    const { tables } = this.#query.rights.policy;
+    const isLookup = field.via.every(({ table, key }) => equalPlain(tables.get(table)?.primaryKey, key));
+    return isLookup || this.#query.isOfRule(field.path);
+  }
+}
+
+function doNothing(): void {
+  // Without a router, there is no route to remove.
+}

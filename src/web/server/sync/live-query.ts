@@ -1,0 +1,155 @@
+import { each, equalPlain, LiveResult, Run, type Selection, type Steps } from '../../../entries/internal.js';
+import type { Problem } from '../../protocol/problem.js';
+import { countReads } from '../access/restrict.js';
+import type { UserQuery } from '../access/user-query.js';
+import { ResultWriter } from '../reads/result-writer.js';
+import type { Charge } from '../resources/memory-account.js';
+import { Output } from '../resources/output.js';
+import { QueryMeter } from '../resources/query-meter.js';
+import type { ServerParts } from '../route.js';
+import type { Inbox } from './inbox.js';
+import type { RowEncoder } from './row-encoder.js';
+import { isServedAsRows, rowSelection } from './row-selection.js';
+import { checkTextBytes, RowSet, type RowsVersion } from './row-set.js';
+import type { State } from './timeline.js';
+
+/** The memory of a compiled read of a table, and what each character of the query adds to it, in bytes. */
+const READ_BYTES = 12_000;
+const CHARACTER_BYTES = 30;
+
+/** Up to this many changes are always applied. Beyond it, reading the result again may cost less. */
+const FEW_CHANGES = 256;
+
+/** What clients get of a subscription in one state. It never changes, and has exactly one of its members. */
+export interface Version {
+  readonly rows?: RowsVersion;
+  /** The JSON of the result. */
+  readonly result?: readonly Uint8Array[];
+  readonly problem?: Problem;
+}
+
+export interface LiveQueryParts extends ServerParts {
+  readonly encoder: RowEncoder;
+}
+
+/** The result of a user's query, as the engine maintains it and as clients get it. Discard it if a call throws. */
+export class LiveQuery {
+  readonly #parts: LiveQueryParts;
+  readonly #query: UserQuery;
+  readonly #charge: Charge;
+  readonly #inbox: Inbox;
+  readonly #compiledBytes: number;
+  readonly #result: LiveResult;
+  /** Undefined if it is served as a result. */
+  readonly #rows: RowSet | undefined;
+  #version: Version = {};
+  /** The values of the result that the version was made of. */
+  #values: readonly unknown[] | undefined;
+  /** The steps that it took to read the result. */
+  #readCost = 0;
+
+  constructor(query: UserQuery, parts: LiveQueryParts, charge: Charge, inbox: Inbox) {
+    const asRows = isServedAsRows(query.selection);
+    const selection: Selection = asRows ? rowSelection(query.selection, query.rights.policy) : query.selection;
+    this.#parts = parts;
+    this.#query = query;
+    this.#charge = charge;
+    this.#inbox = inbox;
+    this.#result = new LiveResult(undefined, query.guarded({ selection }), 0);
+    this.#compiledBytes =
+      countReads(this.#result.selection) * (READ_BYTES + CHARACTER_BYTES * query.length) +
+      CHARACTER_BYTES * query.key.length;
+    this.#rows = asRows ? new RowSet(selection, query, parts, charge) : undefined;
+  }
+
+  /** Undefined if it is served as a result, or has not been read yet. */
+  get rowSet(): RowSet | undefined {
+    return this.#version.rows && this.#rows;
+  }
+
+  *read({ view, moment }: State): Steps<Version> {
+    const meter = new QueryMeter(this.#parts, this.#charge);
+    this.#charge.add(this.#compiledBytes);
+    this.#parts.reader.states.countRun();
+    yield* this.#result.start(
+      { router: this.#inbox, development: false, schedule },
+      new Run(view, meter),
+      moment.offset,
+    );
+    this.#readCost = meter.steps;
+    return yield* this.#encode();
+  }
+
+  /**
+   * Applies the changes between two states. Returns undefined if that costs more than a new read.
+   *
+   * @param isRouted true if they are those of one step, which the inbox has got from the router
+   */
+  *update(from: State, to: State, isRouted: boolean): Steps<Version | undefined> {
+    if (!isRouted || !this.#inbox.deliverRouted()) {
+      if (this.#inbox.countAll(from, to) > Math.max(FEW_CHANGES, this.#readCost)) return undefined;
+      yield* this.#inbox.deliverAll(this.#parts.scheduler, from, to);
+    }
+    const meter = new QueryMeter(this.#parts, this.#charge);
+    this.#parts.reader.states.countRun();
+    yield* this.#result.update({ before: new Run(from.view, meter), after: new Run(to.view, meter) }, to.moment.offset);
+    return yield* this.#encode();
+  }
+
+  stop(): void {
+    this.#result.stop();
+  }
+
+  *#encode(): Steps<Version> {
+    const { values } = this.#result;
+    if (values !== this.#values) {
+      this.#values = values;
+      this.#version = this.#rows === undefined ? yield* this.#encodeResult(values) : yield* this.#encodeRows(values);
+    }
+    const encoded = this.#rows?.bytes ?? bytesOf(this.#version.result!);
+    this.#charge.resize(roundUp(this.#compiledBytes + this.#result.bytes + encoded));
+    return this.#version;
+  }
+
+  *#encodeRows(values: readonly unknown[]): Steps<Version> {
+    const rows = yield* this.#rows!.replace(values);
+    return rows === this.#version.rows ? this.#version : { rows };
+  }
+
+  /** A change of hidden fields gives other values, but the same text and so the same version. */
+  *#encodeResult(values: readonly unknown[]): Steps<Version> {
+    const output = new Output(this.#charge);
+    yield* new ResultWriter(this.#parts, output).write(this.#query.resultPart(), this.#result.resultOf(values));
+    output.flush();
+    // It is held here, and again by each message.
+    checkTextBytes(2 * bytesOf(output.chunks), this.#parts.limits);
+    const old = this.#version.result;
+    let isSame = old?.length === output.chunks.length;
+    yield* each(
+      this.#parts.scheduler,
+      output.chunks.entries(),
+      ([i, chunk]) => (isSame &&= equalPlain(chunk, old![i])),
+    );
+    return isSame ? this.#version : { result: output.chunks };
+  }
+}
+
+function bytesOf(chunks: readonly Uint8Array[]): number {
+  return chunks.reduce((sum, { length }) => sum + length, 0);
+}
+
+/** The size of a whole version in a message. */
+export function textBytesOf({ rows, result = [] }: Version): number {
+  return rows?.textBytes ?? bytesOf(result);
+}
+
+/** The inbox passes on only the changes that the result is to apply next. */
+function schedule(): boolean {
+  return true;
+}
+
+/** To four significant bits, because each change of a charge costs time for each of its users. */
+function roundUp(bytes: number): number {
+  const unit = 2 ** (Math.floor(Math.log2(bytes)) - 3);
+  return Math.ceil(bytes / unit) * unit;
+}

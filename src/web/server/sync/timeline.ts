@@ -1,0 +1,134 @@
+// The states of the store that subscriptions are brought to. A commit only adds its batch to a list. A job of the hub
+// later makes one step of all batches in the list, which leads to the next state.
+//
+// Invariants:
+// - A state is readable from its creation until `keepFrom` gets a later one.
+// - A step has one change for each row that it has written: from the row in its first state to that in its last.
+
+import type { Position, Tables, View } from '../../../entries/index.js';
+import { each, idOfAll, type AnyBatch, type AnyChange, type Steps } from '../../../entries/internal.js';
+import type { ServerParts } from '../route.js';
+import type { Scheduler } from '../resources/scheduler.js';
+import type { StatePin } from '../resources/store-states.js';
+
+/** The memory of a change without its rows, in bytes. */
+const CHANGE_BYTES = 200;
+
+/** What a message says about its state. */
+export interface Moment extends Position {
+  readonly lastErasure: number;
+}
+
+export interface State {
+  readonly moment: Moment;
+  readonly view: View<Tables>;
+  /** The number of changes in all steps up to here. */
+  readonly changeCount: number;
+  next?: Step;
+}
+
+export interface Step {
+  /** By table. */
+  readonly changes: ReadonlyMap<string, readonly AnyChange[]>;
+  readonly to: State;
+}
+
+export class Timeline {
+  /** The state that all subscriptions are at, unless they lag. */
+  newest: State;
+  readonly #parts: ServerParts;
+  /** The batches after the last step. */
+  #batches: AnyBatch[] = [];
+  #changeCount = 0;
+  #oldest: State;
+  #pin: StatePin;
+
+  constructor(parts: ServerParts) {
+    this.#parts = parts;
+    this.newest = this.#oldest = this.#head();
+    this.#pin = parts.reader.states.pin(this.newest.moment.offset);
+  }
+
+  /** False while the store has a batch or an erasure that `newest` lacks. */
+  get isCurrent(): boolean {
+    const { store, reader } = this.#parts;
+    const { offset, lastErasure } = this.newest.moment;
+    return offset === reader.states.head && lastErasure === store.lastErasure;
+  }
+
+  /** The memory that is held for the states from the oldest one on. */
+  get bytes(): number {
+    return this.#pin.bytes() + CHANGE_BYTES * (this.#changeCount - this.#oldest.changeCount);
+  }
+
+  add(batch: AnyBatch): void {
+    this.#batches.push(batch);
+    this.#changeCount += batch.changes.length + 1;
+  }
+
+  /** The step from `newest` to the head of the store. It is not linked yet. */
+  *stepToHead(): Steps<Step> {
+    const to = this.#head();
+    const batches = this.#batches;
+    const { scheduler } = this.#parts;
+    this.#batches = [];
+    const changes = new Map<string, AnyChange[]>();
+    for (const batch of batches) {
+      if (scheduler.isDue()) yield;
+      yield* each(scheduler, batch.changes, (change) => {
+        if (changes.get(change.table)?.push(change) === undefined) changes.set(change.table, [change]);
+      });
+    }
+    if (batches.length > 1) for (const [table, all] of changes) changes.set(table, yield* netChanges(scheduler, [all]));
+    return { changes, to };
+  }
+
+  append(step: Step): void {
+    this.newest.next = step;
+    this.newest = step.to;
+  }
+
+  keepFrom(state: State): void {
+    if (state === this.#oldest) return;
+    const old = this.#pin;
+    this.#oldest = state;
+    this.#pin = this.#parts.reader.states.pin(state.moment.offset);
+    old.release();
+  }
+
+  close(): void {
+    this.#pin.release();
+  }
+
+  #head(): State {
+    const { store, reader } = this.#parts;
+    const offset = reader.states.head;
+    const moment = { lineage: store.lineage, offset, lastErasure: store.lastErasure };
+    return { moment, view: reader.states.viewAt(offset)!, changeCount: this.#changeCount };
+  }
+}
+
+/** The changes of a table in each step between two states. */
+export function changesBetween(from: State, to: State, table: string): (readonly AnyChange[])[] {
+  const lists: (readonly AnyChange[])[] = [];
+  for (let state = from; state !== to; state = state.next!.to) {
+    const changes = state.next!.changes.get(table);
+    if (changes !== undefined) lists.push(changes);
+  }
+  return lists;
+}
+
+/** One change for each row. @param lists of one table, in order */
+export function* netChanges(scheduler: Scheduler, lists: readonly (readonly AnyChange[])[]): Steps<AnyChange[]> {
+  const byKey = new Map<unknown, AnyChange>();
+  for (const changes of lists) {
+    yield* each(scheduler, changes, (change) => {
+      const id = idOfAll([change.key].flat());
+      const first = byKey.get(id);
+      if (first === undefined) byKey.set(id, change);
+      else if (first.before === undefined && change.after === undefined) byKey.delete(id);
+      else byKey.set(id, { ...change, before: first.before });
+    });
+  }
+  return [...byKey.values()];
+}

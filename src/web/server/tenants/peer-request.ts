@@ -1,0 +1,63 @@
+// A request as it is passed on. It keeps its host, path and credentials, so the receiver can run `authenticate` and
+// `storeOf` itself. The two headers below grant nothing: one prevents further forwarding, the other can only refuse.
+
+import type { Forwarding } from '../../../tenants/catalog.js';
+import type { OriginalHeads } from '../forwarding/original-heads.js';
+import type { Incoming } from '../http/exchange.js';
+import { badRequest } from '../http/problems.js';
+import type { RequestContext } from '../request-context.js';
+import type { StorePrefix } from './store-prefix.js';
+
+/** How often the request has been forwarded. An answer has it to show that it comes from a handler. */
+export const HOPS = 'memoir-hops';
+
+/** The store that the sender has found, percent-encoded. */
+export const FORWARDED_STORE = 'memoir-forwarded-store';
+
+/** Headers of one connection (RFC 9110, section 7.6.1), and of the transfer of bodies. */
+const NOT_FORWARDED =
+  /^(connection|keep-alive|proxy-.*|te|trailer|upgrade|expect|content-length|(accept|content|transfer)-encoding)$/;
+
+export interface PeerRequest {
+  readonly method: string;
+  readonly path: string;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: Uint8Array | string | undefined;
+}
+
+export function answerHeaders(incoming: Incoming): Readonly<Record<string, string>> | undefined {
+  return incoming.header(HOPS) === undefined ? undefined : { [HOPS]: '0' };
+}
+
+export function forwardingOf(incoming: Incoming): Forwarding {
+  const hops = incoming.header(HOPS);
+  if (hops === undefined) return 'anywhere';
+  return hops === '1' ? 'owner' : 'never';
+}
+
+/** @throws (rejects) `ProblemError` */
+export async function peerRequest(
+  context: RequestContext,
+  address: URL,
+  prefix: StorePrefix,
+  originalHeads: OriginalHeads,
+): Promise<PeerRequest> {
+  const { incoming, received, storeName } = context;
+  const [, authority, wholePath] = /^\w+:\/\/([^/]*)(.*)$/s.exec(incoming.head.url) ?? [];
+  const host = incoming.header('host') ?? authority ?? '';
+  // The URL is built from the host, which must not add to the path.
+  if (wholePath === undefined || !/^[^/\\?#\s]+$/.test(host)) throw badRequest('the request', 'has an invalid host');
+  // Headers that Connection lists stay: a client could otherwise remove those that a proxy has added.
+  const headers = Object.fromEntries([...incoming.head.headers].filter(([name]) => !NOT_FORWARDED.test(name)));
+  Object.assign(headers, originalHeads.headersFor(incoming.head));
+  headers['host'] = host;
+  headers[HOPS] = incoming.header(HOPS) === undefined ? '1' : '2';
+  headers[FORWARDED_STORE] = encodeURIComponent(storeName!);
+  const path = address.pathname === '/' ? wholePath : prefix.mountOf(address.pathname) + incoming.target;
+  // For HEAD, this process drops the body of the answer.
+  if (received === undefined) return { method: 'GET', path, headers, body: undefined };
+  // Unless a framework has inflated the body, this refuses it as the owner would.
+  if (incoming.header('content-encoding') !== undefined) await context.json();
+  if (!('parsed' in received.content)) return { method: 'POST', path, headers, body: received.content };
+  return { method: 'POST', path, headers, body: JSON.stringify(await context.json()) };
+}

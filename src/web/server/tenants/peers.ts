@@ -1,0 +1,84 @@
+import type { Hosting } from '../../../tenants/hosting.js';
+import { foreignAnswerError, problemIn } from '../forwarding/forwarded-answer.js';
+import type { Reply } from '../http/exchange.js';
+import { ProblemError } from '../http/problems.js';
+import { PeerCall } from './peer-call.js';
+import type { RequestContext } from '../request-context.js';
+import type { ServerParts } from '../route.js';
+import { startBackgroundTimer } from '../timer.js';
+import { MoveWatch } from './move-watch.js';
+import { readAnswer, relayStream, streamFormatOf } from './peer-reply.js';
+import { forwardingOf, HOPS, peerRequest } from './peer-request.js';
+import type { StorePrefix } from './store-prefix.js';
+
+/** After a failure, an address gets no requests for this long, in ms. */
+const AVOID_MS = 1000;
+
+/** When the handler closes, an answer that is under way has this long to arrive, in ms. */
+const CLOSING_MS = 5000;
+
+/** Forwards requests to other processes, and avoids those that cannot be reached. */
+export class Peers {
+  readonly #parts: ServerParts;
+  readonly #prefix: StorePrefix;
+  readonly #moves: MoveWatch;
+
+  constructor(hosting: Hosting, parts: ServerParts, prefix: StorePrefix) {
+    this.#parts = parts;
+    this.#prefix = prefix;
+    this.#moves = new MoveWatch(hosting);
+  }
+
+  hasFailedLately(address: string): boolean {
+    return this.#parts.forwardFailures.msSince(address) < Infinity;
+  }
+
+  /** Undefined if the request must be tried again. It may have run. */
+  async forward(address: string, context: RequestContext): Promise<Reply | undefined> {
+    const { forwardFailures, originalHeads } = this.#parts;
+    if (forwardFailures.msSince(address) < AVOID_MS) return undefined;
+    let call: PeerCall | undefined;
+    try {
+      const url = new URL(address);
+      const request = await peerRequest(context, url, this.#prefix, originalHeads);
+      context.check();
+      call = new PeerCall(url, request);
+      const reply = await this.#receive(address, call, context);
+      call = undefined;
+      return reply === undefined || problemIn(reply)?.code === 'StoreClosed' ? undefined : reply;
+    } catch (error) {
+      context.check();
+      if (error instanceof ProblemError) throw error;
+      if (call === undefined || !(call.isCancelled || call.hasReusedConnection)) forwardFailures.add(address, error);
+      return undefined;
+    }
+  }
+
+  async #receive(address: string, call: PeerCall, context: RequestContext): Promise<Reply | undefined> {
+    const forwarding = forwardingOf(context.incoming);
+    const stopWatching = this.#moves.add(address, { name: context.storeName!, forwarding, onMove: call.cancel });
+    const stopListening = context.onAbort(() => {
+      // The answer may be the outcome of a command.
+      if (this.#parts.closed.aborted) startBackgroundTimer(CLOSING_MS, call.cancel);
+      else call.cancel();
+    });
+    let isStream = false;
+    try {
+      const response = await call.response;
+      if (!(HOPS in response.headers)) {
+        response.destroy();
+        this.#parts.forwardFailures.add(address, foreignAnswerError(response.statusCode!));
+        return undefined;
+      }
+      const format = streamFormatOf(response);
+      if (format === undefined) return await readAnswer(response, context);
+      isStream = true;
+      context.onAbort(call.cancel);
+      context.onAbort(stopWatching);
+      return relayStream(response, format);
+    } finally {
+      stopListening();
+      if (!isStream) stopWatching();
+    }
+  }
+}

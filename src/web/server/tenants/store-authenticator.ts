@@ -1,0 +1,65 @@
+import type { User } from '../../../features/sessions/caller.js';
+import { STORE_HEADER } from '../../protocol/store-header.js';
+import { Authenticator, isPromiseLike } from '../authenticator.js';
+import type { Incoming } from '../http/exchange.js';
+import type { CheckedLogin } from '../login.js';
+import type { ServerParts } from '../route.js';
+import { FORWARDED_STORE } from './peer-request.js';
+import type { StorePrefix } from './store-prefix.js';
+import { badNameError, noStoreError, otherStoreError } from './store-problems.js';
+import type { AnyStoresOptions, StoreRequest } from './stores-options.js';
+
+/** Finds the store of a request together with its user. Only `storeOf` chooses it: other names can only refuse it. */
+export class StoreAuthenticator extends Authenticator {
+  readonly #options: AnyStoresOptions;
+  readonly #prefix: StorePrefix;
+
+  constructor(options: AnyStoresOptions, parts: ServerParts, prefix: StorePrefix) {
+    super(options, parts);
+    this.#options = options;
+    this.#prefix = prefix;
+  }
+
+  override async loginOf(incoming: Incoming): Promise<CheckedLogin> {
+    const { storeOf, userIds } = this.#options;
+    const { user, expires } = await super.loginOf(incoming);
+    const inPath = decodeName(this.#prefix.storeIn(incoming.target));
+    const inHeader = decodeName(incoming.header(STORE_HEADER));
+    const found = storeOf(requestOf(incoming, inPath ?? inHeader), user);
+    const store: unknown = isPromiseLike(found) ? await this.withinLimit('storeOf', found) : found;
+    if (store === undefined || store === null) throw noStoreError();
+    if (typeof store !== 'string') throw badNameError(`storeOf must return a text, got ${typeof store}`);
+    const named = [inPath, inHeader, decodeName(incoming.header(FORWARDED_STORE))];
+    if (named.some((name) => name !== undefined && name !== store)) throw otherStoreError();
+    const userKey = userIds === 'perStore' ? JSON.stringify([store, String(user.id)]) : undefined;
+    return { user, expires, store, userKey };
+  }
+
+  async mayCreate(name: string, user: User): Promise<boolean> {
+    const { createStore } = this.#options;
+    const found = typeof createStore === 'function' ? createStore(name, user) : createStore;
+    return (isPromiseLike(found) ? await this.withinLimit('createStore', found) : found) === true;
+  }
+}
+
+/** With node:http, the URL and the headers are built only if they are read. */
+function requestOf({ head }: Incoming, store: string | undefined): StoreRequest {
+  return {
+    store,
+    method: head.method,
+    get url() {
+      return head.url;
+    },
+    get headers() {
+      return head.headers;
+    },
+  };
+}
+
+function decodeName(text: string | undefined): string | undefined {
+  try {
+    return text === undefined ? undefined : decodeURIComponent(text);
+  } catch {
+    throw badNameError('the name of the store has an invalid percent-encoding');
+  }
+}

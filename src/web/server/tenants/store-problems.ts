@@ -1,0 +1,44 @@
+import { MemoirError } from '../../../entries/index.js';
+import { ProblemError, problemOf } from '../http/problems.js';
+
+// None of these has the reason `RequestInvalid`, for which a client would give up its waiting commands.
+
+export function noStoreError(): ProblemError {
+  const detail = 'the user has no store for this request';
+  return new ProblemError(403, { code: 'OptionInvalid', reason: 'Forbidden', detail, path: 'store' });
+}
+
+export function otherStoreError(): ProblemError {
+  const detail = 'the request names another store than the one that the user has now';
+  return new ProblemError(409, { code: 'Conflict', reason: 'StoreChanged', detail, path: 'store' });
+}
+
+export function badNameError(detail: string): ProblemError {
+  return new ProblemError(400, { code: 'OptionInvalid', reason: 'StoreNameInvalid', detail, path: 'store' });
+}
+
+/** Ends a stream. It has no `retryAfter`, so that the client resumes at once. */
+export function movedError(): ProblemError {
+  return new ProblemError(503, { code: 'Aborted', detail: 'the store has moved or closed: resume the stream' });
+}
+
+export function isStoreMissing(error: unknown): boolean {
+  return error instanceof MemoirError && error.reason === 'StoreNotFound';
+}
+
+/** What the caller is told about an error of `reach`. Except for the name, none is the caller's fault. */
+export function reachError(name: string, cause: unknown): ProblemError {
+  if (isStoreMissing(cause)) {
+    const missing = `there is no store ${name}`;
+    return new ProblemError(404, { code: 'OptionInvalid', reason: 'StoreNotFound', detail: missing, path: 'store' });
+  }
+  const { code, status } = problemOf(cause);
+  if (code === 'OptionInvalid' && (cause as { readonly path?: string }).path === 'name')
+    return badNameError((cause as Error).message);
+  const detail = code === 'StoreClosed' ? 'the process is stopping' : `the store ${name} cannot be opened`;
+  const details = { code, detail };
+  const isTooOld = cause instanceof MemoirError && cause.reason === 'ReleaseTooOld';
+  if (isTooOld) return new ProblemError(503, { ...details, reason: 'ReleaseTooOld', retryAfter: 1 });
+  if (status === 503 || code === 'LogLocked') return new ProblemError(503, { ...details, retryAfter: 1 });
+  return Object.assign(new ProblemError(500, details), { cause });
+}

@@ -1,0 +1,45 @@
+import { STORE_HEADER } from '../../protocol/store-header.js';
+import type { Hosting } from '../../../tenants/hosting.js';
+import { openApiRoute } from '../openapi/openapi-route.js';
+import type { Routing } from '../responder.js';
+import type { JsonObject, Route, ServerParts } from '../route.js';
+import { Router } from '../router.js';
+import { answerHeaders } from './peer-request.js';
+import { Peers } from './peers.js';
+import { StoreAuthenticator } from './store-authenticator.js';
+import { StoreDispatcher } from './store-dispatcher.js';
+import { StorePrefix } from './store-prefix.js';
+import { StoreRoutes } from './store-routes.js';
+import type { AnyStoresOptions } from './stores-options.js';
+
+const STORE_PARAMETER = {
+  name: STORE_HEADER,
+  in: 'header',
+  description: 'The name of the store, percent-encoded. The request is refused if it would reach another one.',
+  schema: { type: 'string' },
+};
+
+/** Puts together a handler for many stores. @param parts those of a blank store @throws `DefinitionInvalid` */
+export function storesRouting(hosting: Hosting, parts: ServerParts, options: AnyStoresOptions): Routing {
+  const prefix = new StorePrefix(options.prefix);
+  const authenticator = new StoreAuthenticator(options, parts, prefix);
+  const local = new StoreRoutes(parts, options);
+  const dispatcher = new StoreDispatcher({ hosting, authenticator, local, peers: new Peers(hosting, parts, prefix) });
+  const routes = local.templates.map((template): Route => ({
+    method: template.method,
+    path: template.path,
+    handle: (context) => dispatcher.handle(template, context),
+    describe: (schemas) => withStoreParameter(template.describe(schemas)),
+  }));
+  const router = new Router([...routes, openApiRoute(routes, options.openApi)], options.prefix);
+  local.follow(hosting);
+  return {
+    authenticator,
+    headersFor: answerHeaders,
+    router: { match: (target) => router.match(prefix.generalize(target)), notFound: () => router.notFound() },
+  };
+}
+
+function withStoreParameter({ parameters = [], ...operation }: JsonObject): JsonObject {
+  return { ...operation, parameters: [...(parameters as readonly unknown[]), STORE_PARAMETER] };
+}

@@ -1,0 +1,257 @@
+import * as t from 'io-ts';
+import { createStore, describeSchema, table } from 'memoir';
+import { inspector, serveInspector, type SqlRunner } from 'memoir/inspector';
+import { chromium, type Browser, type Page } from 'playwright';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+
+import { parseSchema } from '../../../../cli/src/data/schema.js';
+import { prepare } from '../../../../cli/src/sql/prepare.js';
+import { createInspectedStore, HOSTILE, serve, serveStore, tables } from '../../../support/stores/inspected-store.js';
+
+let browser: Browser;
+
+beforeAll(async () => {
+  browser = await chromium.launch({
+    executablePath: process.env['CHROMIUM'] ?? '/usr/bin/chromium',
+    args: ['--disable-gpu', '--disable-quic', '--disable-background-networking', '--disable-component-update'],
+  });
+}, 120_000);
+
+afterAll(async () => browser.close());
+
+/** Opens the page of a store. The test fails if the page reports an error, such as a refused script. */
+async function open(options: Parameters<typeof serveStore>[0] = {}, width = 1200) {
+  const { store, url } = await serveStore(options);
+  return { page: await visit(url, width), store };
+}
+
+async function visit(url: string, width = 1200): Promise<Page> {
+  const page = await browser.newPage({ viewport: { width, height: 700 }, timezoneId: 'Europe/Paris' });
+  const problems: string[] = [];
+  page.on('pageerror', (error) => problems.push(String(error)));
+  page.on('console', (message) => message.type() === 'error' && problems.push(message.text()));
+  onTestFinished(async () => {
+    await page.close();
+    expect(problems).toEqual([]);
+  });
+  await page.goto(url);
+  await page.locator('tbody tr').first().waitFor();
+  return page;
+}
+
+const rowOf = (page: Page, id: string) => page.locator('tbody tr').filter({ has: page.getByText(id, { exact: true }) });
+
+/** Waits until a text is there. */
+async function see(page: Page, text: string | RegExp): Promise<void> {
+  await page.getByText(text).first().waitFor({ timeout: 10_000 });
+}
+
+describe('the page', () => {
+  it('shows text that users stored as text', async () => {
+    const { page } = await open();
+    expect(await rowOf(page, 't0003').textContent()).toContain(HOSTILE);
+    expect(await page.locator('img').count()).toBe(0);
+    expect(await rowOf(page, 't0004').textContent()).toContain('gpj.\\u202etxt');
+    expect(await page.title()).toBe('memoir');
+    expect(page.url()).not.toContain('token');
+  });
+
+  it('aligns the name of a column like its values: right for numbers', async () => {
+    const Line = t.strict({ id: t.string, price: t.union([t.number, t.null]), count: t.bigint });
+    const store = createStore({ tables: { lines: table(Line, { primaryKey: 'id' }) } });
+    store.transact((tx) => tx.lines.insert({ id: 'a', price: null, count: 1n }));
+    store.transact((tx) => tx.lines.insert({ id: 'b', price: 2.5, count: 2n }));
+    await using served = await serveInspector(inspector(store));
+    const page = await visit(served.url);
+    const alignments = () =>
+      page.evaluate<string[][]>(
+        `[...document.querySelector('table').rows].map((row) =>
+           [...row.cells].map((cell) => getComputedStyle(cell).textAlign))`,
+      );
+    expect(await alignments()).toEqual(Array.from({ length: 3 }, () => ['left', 'right', 'right']));
+    await page.getByText('Activity').click();
+    await see(page, 'Subscribers');
+    const [names, values] = await alignments();
+    expect([names, names!.includes('right')]).toEqual([values, true]);
+    await page.goto('about:blank');
+  });
+
+  it('shows tables and the open row at the moment of the slider, and what has changed', async () => {
+    const { page } = await open();
+    const doneInPanel = (hasText: string) => page.getByRole('definition').nth(3).filter({ hasText });
+    await rowOf(page, 't0001').click();
+    await see(page, 'History');
+    const box = (await page.getByRole('slider').boundingBox())!;
+    await page.mouse.move(box.x + box.width - 8, box.y + box.height / 2);
+    await page.mouse.down();
+    await page.mouse.move(box.x + 8 + (box.width - 16) / 3, box.y + box.height / 2, { steps: 8 });
+    await page.mouse.up();
+    await see(page, '1 to 100 of 250 rows');
+    await page.locator('.position', { hasText: '#1 of 3' }).waitFor();
+    await doneInPanel('false').waitFor();
+    await rowOf(page, 't0002').waitFor();
+    await page.waitForTimeout(500); // the next move is another gesture
+    await page.keyboard.press('ArrowRight');
+    await page.locator('td.changed', { hasText: 'true' }).waitFor();
+    expect(await page.locator('td.changed').count()).toBe(1);
+    await doneInPanel('true').waitFor();
+  });
+
+  it('filters, sorts, and finds the first moment of a state', async () => {
+    const { page } = await open();
+    await page.keyboard.press('/');
+    await page.keyboard.type('done = true');
+    await page.keyboard.press('Enter');
+    await see(page, '1 of 249 rows');
+    await page.getByRole('button', { name: 'First moment' }).click();
+    await see(page, '#2');
+    await page.getByLabel('Filter').fill('');
+    await page.keyboard.press('Enter');
+    await page.getByRole('button', { name: 'title' }).click();
+    await page.getByRole('button', { name: 'title ↑' }).click();
+    await page.getByRole('button', { name: 'title ↓' }).waitFor();
+    await page.locator('tbody tr').nth(1).filter({ hasText: 'Task 99' }).waitFor();
+  });
+
+  it('follows new batches, and undoes one with a click', async () => {
+    const { page, store } = await open({ allowUndo: true });
+    store.transact((tx) => tx.tasks.update('t0000', { title: 'Changed' }), { meta: { actor: 'carl' } });
+    await rowOf(page, 'Changed').waitFor();
+    await page.getByRole('button', { name: 'Open batch' }).click();
+    await page.getByRole('button', { name: 'Undo' }).click();
+    await see(page, 'Undone by batch 5');
+    await rowOf(page, 'Task 0').waitFor();
+    expect(store.now().tasks.get('t0000')?.title).toBe('Task 0');
+  });
+
+  it('shows a store that keeps no history, and one that is restored', async () => {
+    const { page, store } = await open();
+    const bytes = await createInspectedStore(7).snapshot().toBytes();
+    await store.restore(bytes);
+    store.transact((tx) => tx.tasks.delete('t0000'));
+    await see(page, 'The store has been restored.');
+    await see(page, '1 to 5 of 5 rows');
+    store.compact(store.head + 1);
+    store.transact((tx) => tx.tasks.delete('t0001'));
+    await see(page, '1 to 4 of 4 rows');
+  });
+
+  it('has the log, the activity and long values', async () => {
+    const { page } = await open();
+    await page.getByRole('button', { name: 'Log' }).click();
+    await page.getByLabel('Actor').fill('bob');
+    await page.keyboard.press('Enter');
+    await page.waitForFunction("document.querySelectorAll('.batches li').length === 1");
+    await page.getByRole('button', { name: 'Activity' }).click();
+    await see(page, 'Tables and indexes');
+    await page.getByRole('button', { name: 'tasks' }).click();
+    await rowOf(page, 't0005').click();
+    await page.getByRole('button', { name: 'Show all' }).click();
+    expect((await page.getByRole('dialog').locator('pre').textContent())!.length).toBe(5000);
+    await page.keyboard.press('Escape');
+    await page.keyboard.press('Escape');
+    await page.getByRole('complementary').waitFor({ state: 'detached' });
+  });
+
+  it('can be used with the keyboard alone', async () => {
+    const { page } = await open();
+    await page.locator('tbody tr').first().focus();
+    await page.keyboard.press('ArrowDown');
+    await page.keyboard.press('Enter');
+    await see(page, 'History');
+    await page.keyboard.press('Home');
+    await see(page, 'The table is empty at this moment.');
+    await page.keyboard.press(' ');
+    await see(page, '1 to 100 of 249 rows');
+    await page.keyboard.press('ArrowLeft');
+    await see(page, '1 to 100 of 250 rows');
+    await page.keyboard.press('End');
+    await see(page, '1 to 100 of 249 rows');
+    await page.keyboard.press('?');
+    await page.getByRole('dialog').waitFor();
+  });
+
+  it('fits in a narrow window', async () => {
+    const { page } = await open({}, 400);
+    for (const name of ['Log', 'Activity', 'tasks']) {
+      await page.getByRole('button', { name }).click();
+      expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(400);
+    }
+    await rowOf(page, 't0001').click();
+    await see(page, 'History');
+    expect((await page.getByRole('complementary').boundingBox())!.width).toBe(400);
+  });
+
+  it('has room for long names, and counts the columns that have none', async () => {
+    const fields = Object.fromEntries(Array.from({ length: 60 }, (_, i) => [`field${i}`, t.string]));
+    const store = createStore({ tables: { wide: table(t.strict({ id: t.string, ...fields }), { primaryKey: 'id' }) } });
+    const row = Object.fromEntries(Object.keys(fields).map((name) => [name, name]));
+    store.transact((tx) => tx.wide.insert({ id: 'k'.repeat(5000), ...row }), { meta: { actor: 'a'.repeat(500) } });
+    const page = await visit((await serve(inspector(store))).url);
+    await see(page, 'and 21 more columns');
+    await page.locator('tbody tr').click();
+    await see(page, 'field59');
+    await page.getByRole('button', { name: 'Open batch' }).click({ timeout: 5000 });
+    await see(page, 'Batch #1');
+  });
+
+  it('tells the user to open the new address when the program has been started again', async () => {
+    const handler = inspector(createInspectedStore());
+    const first = await serveInspector(handler);
+    const page = await browser.newPage();
+    onTestFinished(() => page.close());
+    await page.goto(first.url);
+    await page.locator('tbody tr').first().waitFor();
+    await first.close();
+    await using _second = await serveInspector(handler, { port: Number(new URL(first.url).port) });
+    await see(page, 'Open the whole URL');
+  });
+});
+
+describe('the SQL tab', () => {
+  const sql: SqlRunner = async (text, view) => {
+    const prepared = await prepare(text, parseSchema(describeSchema({ tables })).tables);
+    return { columns: prepared.columns.map(({ name }) => name), rows: prepared.rows(view) };
+  };
+
+  async function run(page: Page, text: string): Promise<void> {
+    await page.getByRole('button', { name: 'SQL' }).click();
+    await page.getByLabel('Statement').fill(text);
+    await page.keyboard.press('Control+Enter');
+  }
+
+  it('follows the slider and the program, and keeps its statement in the address', async () => {
+    const { page, store } = await open({ sql });
+    await run(page, 'select count(*) as n from tasks');
+    await rowOf(page, '249').waitFor();
+    await page.keyboard.type(' where');
+    await page.getByRole('slider').press('ArrowLeft');
+    await rowOf(page, '250').waitFor();
+    expect(await page.getByLabel('Statement').inputValue()).toBe('select count(*) as n from tasks where');
+    await page.keyboard.press('End');
+    store.transact((tx) => tx.tasks.delete('t0009'));
+    await rowOf(page, '248').waitFor();
+    await page.reload();
+    await rowOf(page, '248').waitFor();
+  });
+
+  it('shows values, names and refusals as text, and only the first rows', async () => {
+    const { page } = await open({ sql });
+    await run(page, 'select title as "<img src=x>" from tasks');
+    await see(page, 'The first 200 rows');
+    expect(await page.locator('th').textContent()).toBe('<img src=x>');
+    await rowOf(page, HOSTILE).waitFor();
+    expect(await page.locator('img').count()).toBe(0);
+    await run(page, 'select "<img src=x>" from tasks');
+    await see(page, 'line 1, column 8: there is no column <img src=x>');
+    expect(await page.locator('img, tbody').count()).toBe(0);
+    await run(page, `select '${'é'.repeat(3000)}'`);
+    await see(page, 'too long for this page');
+  });
+
+  it('says what to do where there is no parser', async () => {
+    const { page } = await open();
+    await page.getByRole('button', { name: 'SQL' }).click();
+    await see(page, 'Run "memoir studio ./data"');
+  });
+});

@@ -1,0 +1,109 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+
+import { createStore, openStore } from '../../../../src/entries/index.js';
+import { fileLog } from '../../../../src/entries/log-file.js';
+import { postgresLog } from '../../../../src/entries/log-postgres.js';
+import { PostgresServer } from '../../../support/databases/postgres-server.js';
+import { ALL, bank } from '../../../support/mirror/bank.js';
+import { expectEqual, pay, storeWith } from '../../../support/mirror/bank-stores.js';
+import { mirrorSite } from '../../../support/mirror/mirror-site.js';
+
+let server: PostgresServer;
+let dir: string;
+beforeAll(async () => {
+  server = await PostgresServer.start();
+  dir = await mkdtemp(join(tmpdir(), 'memoir-mirror-'));
+}, 60_000);
+afterAll(() => Promise.all([server.stop(), rm(dir, { recursive: true })]));
+
+describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s, as the log drops batches', (kind) => {
+  const newSite = () => mirrorSite(kind === 'PostgreSQL' ? { url: server.url } : { dir });
+
+  it('deletes the events that the log drops, without a new batch or a comparison', async () => {
+    const site = newSite();
+    const store = storeWith('ada', 'bob', 'cy');
+    const copy = site.start(store, ALL);
+    await copy.sync();
+    await site.sql('update "Paid" set cents = 9');
+    store.compact(3);
+    await copy.sync();
+    expect(await site.sql('select _offset, cents from "Paid"')).toEqual(['3|9']);
+  });
+
+  it('copies events again that the log has again after it reopens', async () => {
+    const site = newSite();
+    const open = () => openStore({ ...bank, log: fileLog({ dir: join(dir, `again-${kind}`) }) });
+    const before = await open();
+    for (const id of ['ada', 'bob']) await before.transact(pay(id));
+    before.compact(2);
+    await site.once(before, ALL);
+    await before.close();
+    await using store = await open();
+    await site.once(store, ALL);
+    expect(await site.sql('select _offset from "Paid"')).toEqual(['1', '2']);
+  });
+
+  it('notices a missed restore of other rows with the same lineage, offset and time', async () => {
+    const site = newSite();
+    const options = { ...bank, lineage: 'same', clock: () => 1 };
+    const store = createStore(options);
+    for (const id of ['ada', 'bob']) {
+      const other = createStore(options);
+      other.transact(pay(id));
+      await store.restore(await other.snapshot().toBytes());
+      await site.once(store, ALL);
+      expect(await site.sql('select id from users')).toEqual([id]);
+    }
+  });
+
+  it.each(['running', 'stopped', 'without events'])('lets another process trim the log: %s', async (mode) => {
+    const site = newSite();
+    const name = `trim${crypto.randomUUID().slice(0, 8)}`;
+    const open = () =>
+      openStore({
+        ...bank,
+        retain: { batches: 2 },
+        log: postgresLog({ connectionString: server.url, name, writers: 'many' }),
+      });
+    await using one = await open();
+    await using two = await open();
+    const chosen = mode === 'without events' ? { tables: ALL.tables } : ALL;
+    await two.transact(pay('ada'));
+    const copy = site.start(two, chosen);
+    await copy.sync();
+    if (mode !== 'running') await copy.close();
+    for (let i = 0; i < 6; i++) {
+      await one.transact(pay('bob', i));
+      await two.sync();
+      if (mode === 'running') await copy.sync();
+      if (i > 3) await one.saveSnapshot();
+    }
+    await expect.poll(() => one.retainedFrom).toBe(6);
+    await (mode === 'running' ? copy.sync() : site.once(two, chosen));
+    expect(await site.sql('select cents from users')).toEqual(['1', '5']);
+    if (chosen === ALL) await expectEqual(site, one);
+    expect(site.errors).toEqual([]);
+  });
+});
+
+describe('a mirror', () => {
+  it.each([
+    [{}, false],
+    [{ keep: { batches: 5 }, retain: 'all' }, false],
+    [{ keep: { batches: 5 } }, true],
+    [{ retain: { ageMs: 5 } }, true],
+  ] as const)('of a log with %o needs `expireEvents`: %s', async (limits, isNeeded) => {
+    const site = mirrorSite({ dir });
+    const name = `limit${crypto.randomUUID().slice(0, 8)}`;
+    for (const log of [fileLog({ dir: join(dir, name) }), postgresLog({ connectionString: server.url, name })]) {
+      await using store = await openStore({ ...bank, ...limits, log });
+      await site.once(store, { tables: ['users'], expireEvents: false });
+      const outcome = await site.once(store, { ...ALL, expireEvents: false }).then(() => 'synced', String);
+      expect(outcome).toMatch(isNeeded ? /limits its history/ : /^synced$/);
+    }
+  });
+});

@@ -1,0 +1,92 @@
+import { describe, expect, it } from 'vitest';
+
+import {
+  createCounters,
+  simulateCounters,
+  type Counters,
+  type SimulationOptions,
+} from '../../../../support/state-machines/counter-cluster.js';
+import { randomSeed } from '../../../../support/random/random-seed.js';
+
+/** The number of random seeds. */
+const SEEDS = Number(process.env['MEMOIR_SEEDS'] ?? 5);
+
+/** A machine of which one method is replaced. */
+function withMethod<K extends keyof Counters>(machine: Counters, name: K, method: Counters[K]): Counters {
+  return new Proxy(machine, {
+    get(target, key) {
+      if (key === name) return method;
+      const own: unknown = Reflect.get(target, key, target);
+      return typeof own === 'function' ? (own.bind(target) as unknown) : own;
+    },
+  });
+}
+
+describe('a simulated cluster', () => {
+  it(
+    'keeps the guarantees of Raft and gives linearizable answers despite faults',
+    async () => {
+      console.info(`random seeds from ${randomSeed}; to repeat: MEMOIR_SEED=${randomSeed} npm run test:structures`);
+      let [answered, restores] = [0, 0];
+      const create = () => {
+        const machine = createCounters();
+        const restore: Counters['restore'] = (source) => {
+          restores++;
+          return machine.restore(source);
+        };
+        return withMethod(machine, 'restore', restore);
+      };
+      for (let seed = 1; seed <= 5; seed++) answered += await simulateCounters(seed, { create });
+      for (let seed = randomSeed; seed < randomSeed + SEEDS; seed++) answered += await simulateCounters(seed);
+      expect(answered / (5 + SEEDS)).toBeGreaterThan(50);
+      expect(restores).toBeGreaterThan(20);
+    },
+    60_000 + SEEDS * 5000,
+  );
+
+  it.each([1, 5])('can have %i nodes', { timeout: 60_000 }, async (nodes) => {
+    expect(await simulateCounters(3, { nodes })).toBeGreaterThan(0);
+  });
+});
+
+describe('the simulation', () => {
+  /** The error of the first of `count` seeds that finds a violation. */
+  async function findViolation(options: SimulationOptions, count: number): Promise<string> {
+    for (let seed = 7; seed < 7 + count; seed++) {
+      const message = await simulateCounters(seed, options).then(
+        () => undefined,
+        (error: Error) => error.message,
+      );
+      if (message !== undefined) return message;
+    }
+    return `no violation within ${count} seeds`;
+  }
+
+  /** Adds 1 to every tenth result, counted outside the store, so that a restored machine differs. */
+  function hiddenCounter(): () => number {
+    let count = 0;
+    return () => Number(++count % 10 === 0);
+  }
+
+  /** Applies single entries correctly, but groups of entries in reverse order. */
+  function withReversedBatches(): Counters {
+    const machine = createCounters();
+    return withMethod(machine, 'applyBatch', (entries) => machine.applyBatch(entries.toReversed()).toReversed());
+  }
+
+  it.each([
+    ['nodes that forget their votes', { broken: 'forgets its vote' }, 30, /are both leaders in term .*seed/],
+    ['leaders that commit alone', { broken: 'commits alone' }, 5, /a different entry .*seed/],
+    ['answers before a sync', { broken: 'answers before it has synced' }, 10, /a different entry .*seed/],
+    ['reads from nodes that are not the leader', { staleReads: true }, 3, /^seed \d+: no order explains/],
+    ['random results', { create: () => createCounters(() => (Math.random() < 0.1 ? 1 : 0)) }, 5, /another node .*seed/],
+    ['entries applied in another order', { create: withReversedBatches }, 3, /another node .*seed/],
+    ['state outside the store', { create: () => createCounters(hiddenCounter()) }, 5, /other node.*seed/],
+  ] as readonly (readonly [string, SimulationOptions, number, RegExp])[])(
+    'detects %s',
+    { timeout: 60_000 },
+    async (_, options, seeds, message) => {
+      expect(await findViolation(options, seeds)).toMatch(message);
+    },
+  );
+});

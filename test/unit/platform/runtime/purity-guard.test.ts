@@ -1,0 +1,298 @@
+import * as fc from 'fast-check';
+import * as t from 'io-ts';
+import { afterEach, describe, expect, it, vi } from 'vitest';
+
+import { createStore, decider, projection, purely, table } from '../../../../src/entries/index.js';
+import { commandOn } from '../../../../src/entries/commands.js';
+import { createFsm } from '../../../../src/entries/fsm.js';
+import { specificationOf } from '../../../../src/entries/testing.js';
+
+const impureError = (used: string) =>
+  expect.objectContaining({ code: 'ImpureFold', message: expect.stringContaining(used) as string });
+
+/** All properties of globals that the guard replaces. */
+function guardedProperties(): unknown[] {
+  const globals = ['Date', 'setTimeout', 'setInterval', 'setImmediate', 'queueMicrotask', 'fetch'];
+  return [
+    ...globals.map((name) => Object.getOwnPropertyDescriptor(globalThis, name)),
+    Object.getOwnPropertyDescriptor(Date.prototype, 'constructor'),
+    ...['performance', 'crypto', 'Math'].map((name) =>
+      Object.getOwnPropertyDescriptors(Reflect.get(globalThis, name) as object),
+    ),
+    Object.getOwnPropertyDescriptor(AbortSignal, 'timeout'),
+    ...['nextTick', 'hrtime', 'uptime'].map((name) =>
+      Object.getOwnPropertyDescriptor((globalThis as { process?: object }).process ?? {}, name),
+    ),
+    Object.getOwnPropertyDescriptor(Intl.DateTimeFormat.prototype, 'formatToParts'),
+    ...[performance, crypto].map((one) => Object.getOwnPropertyDescriptors(Object.getPrototypeOf(one) as object)),
+  ];
+}
+
+// The first call replaces some getters permanently.
+purely('it', () => undefined);
+const before = guardedProperties();
+afterEach(() => expect(guardedProperties()).toEqual(before));
+
+const isNode = 'process' in globalThis && typeof process.hrtime === 'function';
+const NODE_ONLY: readonly (readonly [string, () => unknown])[] = [
+  ['process.nextTick', () => process.nextTick(() => {})],
+  ['process.hrtime', () => process.hrtime()],
+  ['process.hrtime.bigint', () => process.hrtime.bigint()],
+  ['process.uptime', () => process.uptime()],
+];
+const dayFormat = new Intl.DateTimeFormat('en', { timeZone: 'UTC' });
+
+const IMPURE: readonly (readonly [string, () => unknown])[] = [
+  ['Date.now', () => Date.now()],
+  ['new Date()', () => new Date()],
+  ['Date()', () => Date()],
+  ['new Date()', () => new (class Later extends Date {})()],
+  ['performance.now', () => performance.now()],
+  ['Math.random', () => Math.random()],
+  ['crypto.randomUUID', () => crypto.randomUUID()],
+  ['crypto.getRandomValues', () => crypto.getRandomValues(new Uint8Array(1))],
+  ['setTimeout', () => setTimeout(() => {}, 0)],
+  ['setInterval', () => setInterval(() => {}, 1)],
+  ['setImmediate', () => setImmediate(() => {})],
+  ['queueMicrotask', () => queueMicrotask(() => {})],
+  ['fetch', () => void fetch('http://localhost')],
+  ['AbortSignal.timeout', () => AbortSignal.timeout(1)],
+  ['format() of Intl.DateTimeFormat', () => new Intl.DateTimeFormat('en').format()],
+  ['format() of Intl.DateTimeFormat', () => dayFormat.format()],
+  ['formatToParts() of Intl.DateTimeFormat', () => dayFormat.formatToParts()],
+  ['performance.timeOrigin', () => performance.timeOrigin],
+  ...(isNode ? NODE_ONLY : []),
+  ['a promise', async () => Promise.resolve(1)],
+];
+
+describe('purely', () => {
+  it.each(IMPURE)('throws if the function uses %s', (used, use) => {
+    expect(() => purely('it', use)).toThrow(impureError(`it ${used === 'a promise' ? 'returned' : 'used'} ${used}`));
+  });
+
+  it.each(IMPURE.slice(0, -1))('throws even if the function catches the error for %s', (used, use) => {
+    const catching = () => {
+      try {
+        void use();
+      } catch {
+        return 0;
+      }
+      return 1;
+    };
+    expect(() => purely('it', catching)).toThrow(impureError(used));
+    expect(() => purely('outer', () => ignoreErrors(() => purely('inner', catching)))).toThrow(
+      impureError('inner used'),
+    );
+  });
+
+  it('allows dates from given values, and rethrows errors', () => {
+    const times = purely('it', () => {
+      const at = new Date(5);
+      class Day extends Date {}
+      expect(at.constructor).toBe(Date);
+      expect(at instanceof Date && new Day(1) instanceof Date).toBe(true);
+      return [at.getTime(), new Date('1970-01-02').getTime(), Date.UTC(1970, 0, 3), Date.parse('1970-01-04'), at];
+    });
+    expect(times).toEqual([5, 864e5, 2 * 864e5, 3 * 864e5, new Date(5)]);
+    expect((times[4] as Date).constructor).toBe(Date);
+    const error = new Error('my error');
+    expect(() => purely('it', () => raise(error))).toThrow(error);
+  });
+
+  it('returns the real functions to code that saves them for later', () => {
+    const { now, random, later } = purely('it', () => ({ now: Date.now, random: Math.random, later: Date }));
+    expect(now()).toBeGreaterThan(1e12);
+    expect(random()).toBeLessThan(1);
+    expect(new later().getTime()).toBeGreaterThan(1e12);
+    expect(() => purely('it', () => now())).toThrow(impureError('Date.now'));
+  });
+
+  it('allows to format given dates, and to write to the console', () => {
+    const formatted = purely('it', () => [
+      dayFormat.format(0),
+      dayFormat.format(new Date(0)),
+      dayFormat.formatToParts(0)[0]!.value,
+    ]);
+    expect(formatted).toEqual(['1/1/1970', '1/1/1970', '1']);
+    expect(dayFormat.format()).toBe(dayFormat.format(Date.now()));
+    expect(dayFormat.format).toBe(dayFormat.format);
+    expect(performance.timeOrigin).toBeGreaterThan(1e12);
+    if (!isNode) return;
+    const written: string[] = [];
+    purely('it', () => process.stderr.write('', () => written.push('it')));
+  });
+
+  it('works with fake timers', () => {
+    vi.useFakeTimers({ now: 7 });
+    expect(purely('it', () => new Date(3).getTime())).toBe(3);
+    expect(() => purely('it', () => Date.now())).toThrow(impureError('Date.now'));
+    expect(Date.now()).toBe(7);
+    vi.useRealTimers();
+    const { random } = Math;
+    const half = () => 0.5;
+    expect(purely('it', () => (Math.random = half)())).toBe(0.5);
+    expect(Math.random).toBe(half);
+    Math.random = random;
+  });
+
+  it('restores the globals after nested calls and errors', () => {
+    interface Nest {
+      readonly throws: boolean;
+      readonly uses: boolean;
+      readonly inner: readonly Nest[];
+    }
+    const nested = (depth: number): fc.Arbitrary<Nest> =>
+      fc.record({
+        throws: fc.boolean(),
+        uses: fc.boolean(),
+        inner: depth === 0 ? fc.constant([]) : fc.array(nested(depth - 1), { maxLength: 2 }),
+      });
+    const run = ({ throws, uses, inner }: Nest): void => {
+      purely('it', () => {
+        for (const one of inner) ignoreErrors(() => run(one));
+        if (uses) ignoreErrors(() => Math.random());
+        if (throws) throw new Error('my error');
+      });
+    };
+    const isImpure = ({ uses, inner }: Nest): boolean => uses || inner.some(isImpure);
+    fc.assert(
+      fc.property(nested(3), (one) => {
+        const expected = isImpure(one) ? 'Math.random' : one.throws ? 'my error' : undefined;
+        if (expected === undefined) run(one);
+        else expect(() => run(one)).toThrow(expected);
+        expect(guardedProperties()).toEqual(before);
+      }),
+      { numRuns: 50 },
+    );
+  });
+});
+
+const orders = table(t.strict({ id: t.string }), { primaryKey: 'id' });
+const seen = table(t.strict({ id: t.string, at: t.number }), { primaryKey: 'id' });
+
+/** A store with a projection that saves the result of `at` for each order. */
+function storeWith(at: () => number, options: object = {}) {
+  return createStore({
+    tables: { orders },
+    ...options,
+    projections: [
+      projection({
+        name: 'seen',
+        sources: { orders },
+        tables: { seen },
+        on: { changes: { orders: (tx, { after }) => void tx.seen.put({ id: after!.id, at: at() }) } },
+      }),
+    ],
+  });
+}
+
+describe('a store with projections', () => {
+  it('rolls back a transaction whose fold reads the clock, but not in production', () => {
+    const store = storeWith(() => Date.now());
+    const insert = () => store.transact((tx) => tx.orders.insert({ id: 'o1' }));
+    expect(insert).toThrow(expect.objectContaining({ code: 'ImpureFold', projection: 'seen', offset: 1 }) as Error);
+    expect(insert).toThrow('a fold of seen used Date.now');
+    expect([store.head, store.now().orders.size]).toEqual([0, 0]);
+    expect(
+      storeWith(() => Date.now(), { mode: 'production' }).transact((tx) => tx.orders.insert({ id: 'o1' })).offset,
+    ).toBe(1);
+  });
+
+  it('allows transactions and subscribers to read the clock', () => {
+    const store = storeWith(() => 1);
+    const times: number[] = [];
+    store.live((db) => db.seen.size).subscribe(() => times.push(Date.now()));
+    store.transact((tx) => tx.orders.insert({ id: String(Date.now()) }));
+    expect(times).toHaveLength(2);
+  });
+
+  it('repeats every nth fold, and rolls back if the results differ', () => {
+    let calls = 0;
+    const store = storeWith(() => (calls += 1), { checkPurity: { every: 2 } });
+    store.transact((tx) => tx.orders.insert({ id: 'o1' }));
+    const second = () => store.transact((tx) => tx.orders.insert({ id: 'o2' }));
+    expect(second).toThrow(expect.objectContaining({ code: 'ImpureFold', table: 'seen', offset: 2 }) as Error);
+    expect([store.head, store.now().seen.size]).toEqual([1, 1]);
+    expect(() => store.check()).toThrow(expect.objectContaining({ reason: 'ProjectionDiffers' }) as Error);
+
+    const pure = storeWith(() => 5, { checkPurity: { every: 1 }, batchChangesMax: 2 });
+    pure.transact((tx) => tx.orders.insert({ id: 'o1' }));
+    expect(pure.now().seen.get('o1')).toEqual({ id: 'o1', at: 5 });
+    pure.check();
+    expect(() => storeWith(() => 1, { checkPurity: { every: 0 } })).toThrow('checkPurity');
+    expect(() => storeWith(() => 1, { checkPurity: null })).toThrow('checkPurity');
+  });
+});
+
+describe('specificationOf', () => {
+  it('throws if the decider uses the clock or random numbers', () => {
+    type Fact = { type: 'At'; data: number };
+    const at = (use: () => number, evolve: () => number = () => 0) =>
+      specificationOf(
+        decider({
+          initialState: () => 0,
+          evolve: (state: number, { data }: Fact) => state + data + evolve(),
+          decide: (type: 'At'): Fact => ({ type, data: use() }),
+        }),
+      )([]).when('At');
+    expect(() => at(() => Date.now()).then([])).toThrow(impureError('decide used Date.now'));
+    const random = at(
+      () => 1,
+      () => Math.random(),
+    );
+    expect(() => random.thenState(0)).toThrow(impureError('evolve used Math.random'));
+  });
+});
+
+/** A machine with one command that returns `answer(input)`. */
+function machineWith(answer: (input: { ids: string[] }) => unknown, options: object = {}) {
+  const command = commandOn({ orders });
+  const fsm = createFsm({
+    tables: { orders },
+    ...options,
+    commands: {
+      put: command(t.strict({ ids: t.array(t.string) }), (tx, input) => {
+        tx.orders.put({ id: input.ids[0] ?? '' });
+        return answer(input) as string;
+      }),
+    },
+  });
+  const apply = (index: number) => fsm.apply({ index, term: 1, data: fsm.encode('put', { ids: ['a'] }, { at: 0 }) });
+  return { fsm, apply };
+}
+
+describe('a state machine', () => {
+  it('halts at an impure command without applying it, but not in production', () => {
+    const { fsm, apply } = machineWith(() => Math.random());
+    expect(() => apply(1)).toThrow(impureError('put, entry 1, used Math.random'));
+    expect([fsm.appliedIndex, fsm.store.head]).toEqual([0, 0]);
+    expect(() => apply(2)).toThrow(impureError('entry 1'));
+    expect(machineWith(() => Math.random(), { mode: 'production' }).apply(1).status).toBe('accepted');
+  });
+
+  it('repeats every nth command, and halts if the results differ', () => {
+    let calls = 0;
+    const stateful = machineWith(() => (calls += 1), { checkPurity: { every: 3 } });
+    expect([stateful.apply(1), stateful.apply(2)].map(({ status }) => status)).toEqual(['accepted', 'accepted']);
+    expect(() => stateful.apply(3)).toThrow(impureError('gave two different results'));
+    expect(stateful.fsm.appliedIndex).toBe(2);
+
+    // Each run gets its own copy of the input.
+    const mutating = machineWith(({ ids }) => ids.pop(), { checkPurity: { every: 1 }, mode: 'production' });
+    expect(mutating.apply(1)).toMatchObject({ status: 'accepted', value: 'a' });
+    const rejecting = machineWith(() => raise(new Error('no')), { checkPurity: { every: 1 } });
+    expect(rejecting.apply(1)).toMatchObject({ status: 'rejected', message: 'no' });
+  });
+});
+
+function ignoreErrors(act: () => unknown): void {
+  try {
+    act();
+  } catch {
+    // expected
+  }
+}
+
+function raise(error: Error): never {
+  throw error;
+}

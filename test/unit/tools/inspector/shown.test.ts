@@ -1,0 +1,69 @@
+import { describe, expect, it } from 'vitest';
+
+import {
+  CELL,
+  changedFields,
+  cutText,
+  DETAIL,
+  keyFromText,
+  keyToText,
+  shown,
+  shownFields,
+} from '../../../../src/tools/inspector/shown.js';
+
+describe('a value in an answer', () => {
+  it('keeps the type of what JSON cannot hold', () => {
+    const row = { date: new Date(5), bytes: Uint8Array.of(1, 255), big: 12n, none: NaN, minus: -0, gone: undefined };
+    expect(shownFields(row, CELL)).toEqual([
+      ['date', { date: 5 }],
+      ['bytes', { bytes: '01ff', length: 2 }],
+      ['big', { special: '12n' }],
+      ['none', { special: 'NaN' }],
+      ['minus', { special: '-0' }],
+    ]);
+  });
+
+  it('tells an object from what looks like another type', () => {
+    const disguised = JSON.parse('{"date": 5, "__proto__": {"polluted": true}}') as object;
+    const value = JSON.parse(JSON.stringify(shown(disguised, CELL))) as object;
+    const inner = { fields: [['polluted', true]], length: 1 };
+    expect(value).toEqual({
+      fields: [
+        ['date', 5],
+        ['__proto__', inner],
+      ],
+      length: 2,
+    });
+    expect('polluted' in {}).toBe(false);
+  });
+
+  it('is cut to a limited size, however it nests', () => {
+    let deep: unknown = 'x'.repeat(10_000);
+    for (let i = 0; i < 6; i++) deep = Array.from({ length: 1000 }, () => deep);
+    expect(JSON.stringify(shown(deep, DETAIL)).length).toBeLessThan(200_000);
+    expect(shown(['a'.repeat(1000)], CELL)).toEqual({ list: [{ text: 'a'.repeat(120), length: 1000 }], length: 1 });
+    const wide = Object.fromEntries(Array.from({ length: 5000 }, (_, i) => [`f${i}`, i]));
+    expect(shownFields(wide, CELL)).toHaveLength(100);
+  });
+
+  it('does not end in half a character', () => {
+    expect(cutText('ab😀', 3)).toBe('ab');
+    expect(cutText('ab😀', 4)).toBe('ab😀');
+  });
+});
+
+it('a key is the same after it was in a URL', () => {
+  const key = ['a/b?', 7, new Date(3), null, 5n];
+  expect(keyFromText(keyToText(key))).toEqual(key);
+  expect(() => keyFromText('!')).not.toThrow();
+  expect(() => keyFromText('AAAA')).toThrow('not a key');
+});
+
+it('the changes of a row are the fields that differ', () => {
+  const before = { id: 1, a: [1, 2], b: 'x' };
+  expect(changedFields(before, { id: 1, a: [1, 2], c: null })).toEqual([
+    { name: 'b', before: 'x' },
+    { name: 'c', after: null },
+  ]);
+  expect(changedFields(undefined, JSON.parse('{"constructor": 1}'))).toEqual([{ name: 'constructor', after: 1 }]);
+});

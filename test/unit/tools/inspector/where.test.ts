@@ -1,0 +1,47 @@
+import { describe, expect, it } from 'vitest';
+
+import { parseWhere } from '../../../../src/tools/inspector/where.js';
+
+// cli/test/where.test.ts has a case for each operator.
+describe('parseWhere', () => {
+  it('accepts any field unless it knows them', () => {
+    expect(parseWhere('color is missing')({ id: 1 })).toBe(true);
+    expect(() => parseWhere('color is missing', { fields: ['id'] })).toThrow(
+      'there is no field color; the fields are id',
+    );
+  });
+
+  it('reads only own properties, and knows no operator that objects inherit', () => {
+    expect(parseWhere('constructor is missing and a.__proto__ is missing')({ a: {} })).toBe(true);
+    expect(() => parseWhere('id constructor 3')).toThrow('expected =, <, contains or the like');
+  });
+
+  it('reads a value as the type that each row has', () => {
+    const rows = [5, 5n, '5', 6, '10', null, undefined].map((a) => ({ a }));
+    expect(rows.map(parseWhere('a = 5'))).toEqual([true, true, true, false, false, false, false]);
+    expect(rows.map(parseWhere('a > 5'))).toEqual([false, false, false, true, false, false, false]);
+    expect(() => parseWhere('a != 5')({ a: true })).toThrow('a has values such as true, which 5 cannot be compared');
+    expect(() => parseWhere('a contains x')({ a: [1] })).toThrow('a has values such as 1');
+  });
+
+  it('reads the elements and the length of a list', () => {
+    expect(parseWhere('tags.length = 2 and tags.1 = b and tags.2 is missing')({ tags: ['a', 'b'] })).toBe(true);
+  });
+
+  it('compares bytes in base64url, and text by UTF-16 unit', () => {
+    expect(parseWhere('a = AQI and a < _ and a > 0')({ a: new Uint8Array([1, 2]) })).toBe(true);
+    expect(parseWhere('a < \uff21 and a >= 😀 and not a > 😀')({ a: '😀' })).toBe(true);
+  });
+
+  it('finds NaN neither equal to a number, nor above or below it', () => {
+    expect(parseWhere('a = 1 or a <= 1 or a >= 1')({ a: NaN })).toBe(false);
+    expect(parseWhere('a != 1')({ a: NaN })).toBe(true);
+  });
+
+  it('reads a time once, however many rows there are', () => {
+    let reads = 0;
+    const condition = parseWhere('due < soon', { timeOf: () => ++reads });
+    for (let i = 0; i < 3; i++) expect(condition({ due: new Date(0) })).toBe(true);
+    expect(reads).toBe(1);
+  });
+});

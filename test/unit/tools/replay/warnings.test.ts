@@ -1,0 +1,135 @@
+import * as t from 'io-ts';
+import { describe, expect, it } from 'vitest';
+
+import { schedule } from '../../../../src/entries/index.js';
+import { replay } from '../../../../src/entries/replay.js';
+import { command, commands, recordedShop } from '../../../support/servers/recorded-shop.js';
+import { doubling, replayed, withDeposits } from '../../../support/servers/replayed-shop.js';
+
+const REFUSED = { code: 'Conflict', reason: 'ReplayWarning' };
+
+describe('an erasure', () => {
+  it('refuses the merge of a command that missed the erased row, until that is excluded', async () => {
+    const count = command(t.null, (tx) => void tx.accounts.put({ id: 'n', owner: '', balance: tx.orders.count() }));
+    const { store, send } = recordedShop({}, { commands: { ...commands, count } });
+    await send('order', 'tea');
+    await send('count');
+    await store.erase({ table: 'orders', key: 1 });
+    const { onto, report } = await replayed(store, { count });
+    expect(report.warnings).toMatchObject([{ kind: 'erasure', offset: 2 }]);
+    await expect(store.merge(onto)).rejects.toMatchObject(REFUSED);
+    expect(await store.merge(onto, { dryRun: true })).toMatchObject({ changes: [{ key: 'n' }], violations: [REFUSED] });
+    const second = await replayed(store, { count }, { exclude: ({ offset }) => offset === 2 });
+    expect(second.report).toMatchObject({ warnings: [], rows: [], merged: [{}, { reason: 'excluded' }] });
+  });
+
+  it('gives no warning for later commands', async () => {
+    const { store, send } = await withDeposits();
+    await send('order', 'tea');
+    await store.erase({ table: 'orders', key: 1 });
+    await send('add', { id: 'a', amount: 1 });
+    expect((await replayed(store, doubling)).report).toMatchObject({ verdict: 'different', warnings: [] });
+  });
+});
+
+describe('an earlier correction', () => {
+  it('refuses a merge only if its commands have run again', async () => {
+    const { store } = await withDeposits(10);
+    await store.merge((await replayed(store, doubling)).onto);
+    using later = await store.fork({ at: 2 });
+    expect((await replay(store, { onto: later, commands })).warnings).toEqual([]);
+    const { onto } = await replayed(store, doubling);
+    await expect(store.merge(onto, { ignoreWarnings: ['conflict'] })).rejects.toMatchObject({ ...REFUSED, offset: 2 });
+    await store.merge(onto, { ignoreWarnings: ['correction', 'conflict'] });
+    expect(store.now().accounts.get('a')?.balance).toBe(20);
+  });
+
+  it('does not count if it has changed nothing', async () => {
+    const { store } = await withDeposits(10);
+    await store.merge((await replayed(store)).onto);
+    expect((await replayed(store)).report.warnings).toEqual([]);
+  });
+
+  it('also counts if it was merged after the replay', async () => {
+    const { store } = await withDeposits(10);
+    const [first, second] = [await replayed(store, doubling), await replayed(store, doubling)];
+    await store.merge(first.onto);
+    await expect(store.merge(second.onto, { resolve: () => 'theirs' })).rejects.toMatchObject(REFUSED);
+  });
+});
+
+describe('additional ids', () => {
+  async function catchUp(idGap: number) {
+    const order = command(t.string, (tx, _item, info) => commands.order.handler(tx, 'allowed', info));
+    const { store, send } = recordedShop();
+    await send('order', 'banned');
+    const { onto } = await replayed(store, { order }, { idGap });
+    await send('order', 'tea');
+    await replay(store, { onto, commands });
+    await store.merge(onto);
+    return Array.from(store.now().orders.scan(), ({ id, item }) => id + item);
+  }
+
+  it('refuse a merge once the store has drawn them', () => expect(catchUp(0)).rejects.toMatchObject(REFUSED));
+
+  it('leave a gap for traffic', async () => expect(await catchUp(10)).toEqual(['1tea', '11allowed']));
+
+  it('also count if a transaction of the fork has drawn them', async () => {
+    const { store, send } = recordedShop();
+    await send('order', 'tea');
+    using onto = await store.fork({ at: 0 });
+    onto.transact((tx) => tx.orders.insert({ id: tx.nextId('orders'), item: 'own', code: '', paid: false }));
+    expect((await replay(store, { onto, commands })).warnings).toContainEqual(expect.objectContaining({ kind: 'id' }));
+  });
+
+  it('may take the id that a user was given', async () => {
+    const order = command(t.string, (tx, item, info) =>
+      ['gift', item].map((one) => commands.order.handler(tx, one, info)),
+    );
+    const { store, send } = recordedShop();
+    await send('order', 'tea');
+    expect((await replayed(store, { order })).report.warnings).toMatchObject([{ kind: 'idCount', offset: 1 }]);
+  });
+});
+
+describe('a fired timer that differs', () => {
+  it.each([
+    ['lacks it', command(t.string, () => undefined)],
+    [
+      'has another interval',
+      command(t.string, (tx, text) => schedule(tx, 'Reminded', { text }, { at: tx.at + 50, repeat: 900 })),
+    ],
+  ])('is a warning if the fork %s', async (_, subscribe) => {
+    const { store, send, wait } = recordedShop();
+    await send('subscribe', 'tea');
+    await wait(60);
+    expect((await replayed(store, { subscribe })).report.warnings).toMatchObject([{ kind: 'timer', offset: 2 }]);
+  });
+
+  it('refuses only a merge with timers', async () => {
+    const remind = command(t.string, (tx, text) => schedule(tx, 'Reminded', { text }, { at: tx.at + 200 }));
+    const { store, send, wait } = recordedShop();
+    await send('remind', 'tea');
+    await wait(1000);
+    const { onto } = await replayed(store, { remind });
+    await expect(store.merge(onto, { timers: true })).rejects.toMatchObject({ ...REFUSED, offset: 2 });
+    expect((await store.merge(onto)).changes).toEqual([]);
+  });
+});
+
+describe('another batch', () => {
+  it('refuses the merge if it has won a conflict that nobody has decided', async () => {
+    const { store } = await withDeposits(10);
+    store.transact((tx) => tx.accounts.update('a', { balance: 11 }));
+    await expect(store.merge((await replayed(store, doubling)).onto)).rejects.toMatchObject({ ...REFUSED, offset: 3 });
+    expect((await replayed(store, doubling, { resolve: () => 'theirs' })).report.warnings).toEqual([]);
+  });
+
+  it('refuses the merge if it was left out', async () => {
+    const order = command(t.string, (tx, _item, info) => commands.order.handler(tx, 'jam', info));
+    const { store, send } = recordedShop();
+    await send('order', 'tea');
+    store.transact((tx) => tx.orders.insert({ id: 9, item: 'jam', code: '', paid: false }));
+    await expect(store.merge((await replayed(store, { order })).onto)).rejects.toThrow('would take all of it back');
+  });
+});

@@ -1,0 +1,270 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import fc from 'fast-check';
+import { afterAll, describe, expect, it } from 'vitest';
+
+import type { Entry } from '../../../../src/entries/fsm.js';
+import { fsmContract, type Check } from '../../../../src/entries/testing.js';
+import { bundleScript } from '../../../support/processes/bundle-script.js';
+import { create, createWithPid } from '../../../support/state-machines/contract-machine.js';
+import { payingMachine } from '../../../support/state-machines/paying-machine.js';
+import * as clockReadingMachines from '../../../support/state-machines/clock-reading-machines.js';
+
+type Machine = ReturnType<typeof create>;
+
+const id = fc.constantFrom('a', 'b', 'c', '__proto__');
+const commands = {
+  add: fc.record({ id, tags: fc.array(fc.string({ unit: 'binary' }), { maxLength: 3 }) }),
+  drop: fc.record({ id }),
+};
+const otherProcess = {
+  module: new URL('../../../support/state-machines/contract-machine.ts', import.meta.url),
+  execArgv: ['--import', 'tsx'],
+};
+const dir = mkdtempSync(join(tmpdir(), 'memoir-machines-'));
+afterAll(() => rmSync(dir, { recursive: true }));
+
+const contract = (factory: () => Machine) =>
+  fsmContract({ create: factory, commands, runs: 12, entriesMax: 12, seed: 7 });
+
+const only = (name: string, factory: () => Machine) => contract(factory).filter((check) => check.name === name);
+
+/** A machine with some methods replaced. */
+function withMethods(machine: Machine, replace: (machine: Machine) => Partial<Machine>): Machine {
+  const methods = replace(machine);
+  return new Proxy(machine, {
+    get(target, key) {
+      if (key in methods) return Reflect.get(methods, key) as unknown;
+      const own: unknown = Reflect.get(target, key, target);
+      return typeof own === 'function' ? (own.bind(target) as unknown) : own;
+    },
+  });
+}
+
+/** The names of the checks that fail. Their logs are not shrunk, which would take most of the time. */
+async function failing(checks: readonly Check[]): Promise<string[]> {
+  const names: string[] = [];
+  const usual = fc.readConfigureGlobal();
+  fc.configureGlobal({ ...usual, endOnFailure: true });
+  for (const { name, run } of checks) await run().catch(() => names.push(name));
+  fc.configureGlobal(usual);
+  return names;
+}
+
+/** The message of a check that fails. */
+async function messageOf({ run }: Check): Promise<string> {
+  return run().then(
+    () => '',
+    (error: Error) => `${error.message} ${String(error.cause)}`,
+  );
+}
+
+describe('a correct machine', () => {
+  for (const { name, run } of fsmContract({ create, commands, otherProcess })) it(name, run);
+});
+
+describe('a machine that rejects gaps', () => {
+  const contiguous = () => create(undefined, { contiguous: true });
+  for (const { name, run } of fsmContract({ create: contiguous, commands, gaps: false })) it(name, run);
+});
+
+it('fsmContract rejects a machine without state hashes', () => {
+  const createWithoutHashes = () => create(undefined, { stateHash: false });
+  expect(() => fsmContract({ create: createWithoutHashes, commands })).toThrow(
+    /create returned a machine without state hashes/,
+  );
+});
+
+const AT_ANY_TIME = 'gives the same answers and states at any time';
+const FROM_SNAPSHOT = 'has the same state from a snapshot as from the log';
+const NO_HISTORY = 'needs no history: a restored node that keeps one batch agrees';
+const REPLACES_STATE = 'replaces its whole state on restore';
+const CONSISTENT_SNAPSHOTS = 'takes consistent snapshots while it applies entries';
+
+const IN_OTHER_PROCESS = 'gives the same results in another process';
+
+const accounts = { pay: fc.record({ id, cents: fc.nat(9) }), statement: fc.record({ id }) };
+const paying = (options: object) =>
+  fsmContract({ create: () => payingMachine(options), commands: accounts, runs: 5, entriesMax: 12, seed: 7 });
+
+describe('a machine with streams as state', () => {
+  for (const { name, run } of paying({ streamsAsState: true })) it(name, run);
+});
+
+describe('the contract fails if', () => {
+  it('a command reads a stream that is not state', async () => {
+    const check = paying({}).find(({ name }) => name === NO_HISTORY);
+    expect(await messageOf(check!)).toMatch(/reads events of the stream .* `streamsAsState`/);
+  });
+
+  it('its state depends on whether retention has removed a batch', async () => {
+    const faulty = () => {
+      let [floor, restoredAt] = [1, 0];
+      const machine = create(() => (floor > restoredAt + 1 ? 1 : 0));
+      return withMethods(machine, (inner) => ({
+        restore: (source) => inner.restore(source).then(() => void (restoredAt = inner.store.head)),
+        apply: (entry) => {
+          ({ floor } = inner.store);
+          return inner.apply(entry);
+        },
+      }));
+    };
+    expect(await failing([...only(FROM_SNAPSHOT, faulty), ...only(NO_HISTORY, faulty)])).toEqual([NO_HISTORY]);
+  });
+
+  it.each<readonly [string, () => number]>([
+    ['Date.now', () => Date.now()],
+    ['new Date', () => new Date().getFullYear()],
+    ['getUTCHours', () => new Date().getUTCHours()],
+    ['performance.now', () => Math.floor(performance.now() / 1e9)],
+    ['performance.timeOrigin', () => Math.floor(performance.timeOrigin / 1e9)],
+    ['process.hrtime', () => process.hrtime()[0]],
+    ['process.hrtime since', () => process.hrtime([7, 999_999_999])[0]],
+    ['process.hrtime.bigint', () => Number(process.hrtime.bigint() / 10n ** 12n)],
+    ['process.uptime', () => Math.floor(process.uptime() / 1000)],
+    ['Intl.DateTimeFormat.format', () => Number(new Intl.DateTimeFormat('en', { day: 'numeric' }).format())],
+    [
+      'Intl.DateTimeFormat.formatToParts',
+      () => Number(new Intl.DateTimeFormat('en', { day: 'numeric' }).formatToParts()[0]!.value),
+    ],
+    ['getHours', () => new Date(0).getHours()],
+  ])('it reads a clock: %s', async (_, fault) => {
+    expect(await failing(only(AT_ANY_TIME, () => create(fault)))).toEqual([AT_ANY_TIME]);
+  });
+
+  // One file, which each of the processes loads much faster than the sources.
+  let clockReaders: Promise<string> | undefined;
+  // On Windows, a process cannot be given another locale.
+  const isDetectable = (name: string) => name !== 'byLanguage' || process.platform !== 'win32';
+  it.each(Object.entries(clockReadingMachines).filter(([name]) => isDetectable(name)))(
+    'the module kept a reference to a clock when it was loaded: %s',
+    async (name, createMachine) => {
+      const module = await (clockReaders ??= bundleScript(
+        'test/support/state-machines/clock-reading-machines.ts',
+        dir,
+      ));
+      const checks = fsmContract({
+        create: createMachine,
+        commands,
+        seed: 7,
+        otherProcess: { ...otherProcess, module, name },
+      });
+      expect(await messageOf(checks.find((check) => check.name === IN_OTHER_PROCESS)!)).toContain(
+        'the state after entry',
+      );
+    },
+  );
+
+  it('it uses Math.random', async () => {
+    expect(await failing(only(AT_ANY_TIME, () => create(() => Math.floor(Math.random() * 100))))).toEqual([
+      AT_ANY_TIME,
+    ]);
+  });
+
+  it('it iterates over a set outside the store', async () => {
+    const values = new Set<number>();
+    const faulty = () =>
+      create(() => {
+        values.add((values.size * 7) % 11);
+        return [...values].at(-1)!;
+      });
+    expect(await failing(only(AT_ANY_TIME, faulty))).toEqual([AT_ANY_TIME]);
+  });
+
+  it('it keeps state outside the store', async () => {
+    const faulty = () => {
+      let count = 0;
+      return create(() => (count += 1));
+    };
+    expect(await failing(contract(faulty))).toEqual([FROM_SNAPSHOT, NO_HISTORY, REPLACES_STATE, CONSISTENT_SNAPSHOTS]);
+  });
+
+  it('its restore keeps some of the old state', async () => {
+    const faulty = () => {
+      const applied: Entry[] = [];
+      return withMethods(create(), (inner) => ({
+        apply: (entry) => {
+          applied.push(entry);
+          return inner.apply(entry);
+        },
+        applyBatch: (entries) => {
+          applied.push(...entries);
+          return inner.applyBatch(entries);
+        },
+        restore: async (source) => {
+          await inner.restore(source);
+          for (const entry of applied) if (entry.index > inner.appliedIndex) inner.apply(entry);
+        },
+      }));
+    };
+    expect(await failing(contract(faulty))).toEqual([REPLACES_STATE]);
+  });
+
+  it('its snapshots are taken when they are persisted', async () => {
+    const delayed = () =>
+      withMethods(create(), (inner) => ({
+        snapshot: () => {
+          const { appliedIndex: index } = inner;
+          return { index, term: 1, persist: () => inner.snapshot().persist(), release: () => {} };
+        },
+      }));
+    expect(await failing(contract(delayed))).toEqual([CONSISTENT_SNAPSHOTS]);
+  });
+
+  it('batches give other results than single entries', async () => {
+    const reversed = () =>
+      withMethods(create(), (inner) => ({
+        applyBatch: (entries) => inner.applyBatch(entries.toReversed()).toReversed(),
+      }));
+    const name = 'gives the same results for a batch as for single entries';
+    expect(await failing(only(name, reversed))).toEqual([name]);
+  });
+
+  it('repeated entries are applied again', async () => {
+    const repeating = () => {
+      let last = 0;
+      return withMethods(create(), (inner) => ({
+        apply: (entry) => {
+          const renumbered = entry.index > last ? entry : { ...entry, index: last + 1 };
+          last = renumbered.index;
+          return inner.apply(renumbered);
+        },
+      }));
+    };
+    const name = 'ignores entries that it has already applied';
+    expect(await failing(only(name, repeating))).toEqual([name]);
+  });
+
+  it('invalid bytes make it throw unexpected errors', async () => {
+    const strict = () =>
+      withMethods(create(), (inner) => ({
+        apply: (entry) => {
+          if (entry.data[0] !== 1) throw new SyntaxError('unknown format');
+          return inner.apply(entry);
+        },
+      }));
+    expect(await failing(contract(strict))).toEqual(['handles invalid bytes deterministically']);
+  });
+
+  it('it behaves differently in another process', async () => {
+    const checks = fsmContract({
+      create: createWithPid,
+      commands,
+      otherProcess: { ...otherProcess, name: 'createWithPid' },
+      runs: 12,
+      // Few logs are tested, and with some seeds they contain no accepted command.
+      seed: 7,
+    });
+    expect(await failing(checks)).toEqual([IN_OTHER_PROCESS]);
+  });
+
+  it('it reads a clock, with the seed and the shrunk log in the message', async () => {
+    const [check] = only(AT_ANY_TIME, () => create(() => Date.now()));
+    await expect(check!.run()).rejects.toThrow(/seed: 7[\s\S]*Counterexample/);
+    const message = await messageOf(check!);
+    expect(message).toContain('the state after entry');
+    expect(message.match(/"name":"add"/g)?.length).toBeLessThanOrEqual(2);
+  });
+});

@@ -1,0 +1,138 @@
+import * as t from 'io-ts';
+import { describe, expect, it } from 'vitest';
+
+import { commandOn } from '../../../../src/entries/commands.js';
+import { table, type Tables } from '../../../../src/entries/index.js';
+import { queryOn } from '../../../../src/entries/query.js';
+import { deploy, openTab, withoutDefinitions } from '../../../support/servers/deployments.js';
+import { watch } from '../../../support/servers/synced-desk.js';
+
+const fields = { id: t.string, title: t.string, state: t.keyof({ open: null, done: null }) };
+const tables = { cards: table(t.strict(fields), { primaryKey: 'id' }) };
+const query = queryOn(tables);
+const card = { id: 'c', title: 'hello', state: 'open' };
+const cardsOf = (props: t.Props, options: object = {}): Tables => ({
+  cards: table(t.strict(props), { primaryKey: 'id', ...options }),
+});
+
+describe('an open tab', () => {
+  const { title: _title, ...untitled } = fields;
+  const renamed = { fields: { name: { aliases: ['title'] } } };
+  const releases: Record<string, Parameters<typeof deploy>> = {
+    'a required field is gone': [cardsOf(untitled), { cards: [{ id: 'c', state: 'done' }] }],
+    'a field has another type': [cardsOf({ ...fields, title: t.number }), { cards: [{ ...card, title: 1 }] }],
+    'the primary key is another': [cardsOf(fields, { primaryKey: 'title' }), { cards: [card] }],
+    'the table is gone': [{}, {}],
+    'the rows are migrated': [
+      tables,
+      { cards: [{ ...card, title: 'HELLO' }] },
+      { migrate: { cards: { 2: (row: object) => row } } },
+    ],
+    'a name means two fields': [
+      cardsOf({ ...fields, name: t.string }, renamed),
+      { cards: [{ ...card, title: 'Dr.', name: 'hello' }] },
+    ],
+  };
+
+  it.each(Object.entries(releases))('keeps its rows and asks for a reload if %s', async (_, release) => {
+    const first = deploy(tables, { cards: [card] });
+    const { client, moveTo } = openTab(tables, first.handler);
+    const seen = watch(client.live(query('cards')));
+    await expect.poll(() => seen.last().isLoading).toBe(false);
+    moveTo(deploy(...release).handler);
+    await expect.poll(() => client.status.needs).toBe('reload');
+    await expect(client.query(query('cards'))).rejects.toMatchObject({ problem: { reason: 'DefinitionsDiffer' } });
+    expect([seen.all.map(({ value }) => value), seen.error]).toEqual([[[], [card]], undefined]);
+    moveTo(first.handler);
+    await expect.poll(() => client.status).toMatchObject({ connection: 'online', needs: undefined });
+  });
+
+  const wider = cardsOf({ ...fields, state: t.keyof({ open: null, done: null, held: null }) });
+
+  it.each([
+    ['a row', query('cards')],
+    ['a group', query('cards', { groupBy: ['state'] })],
+  ])('goes on with a new enum value until %s has it', async (_, one) => {
+    const { handler, put } = deploy(wider, { cards: [card] });
+    const { client } = openTab(tables, handler);
+    const seen = watch<unknown>(client.live<unknown>(one));
+    await expect.poll(() => seen.last()).toMatchObject({ value: [{ state: 'open' }] });
+    put({ cards: [{ ...card, state: 'held' }] });
+    await expect.poll(() => client.status.needs).toBe('reload');
+    expect(seen.last().value).toMatchObject([{ state: 'open' }]);
+  });
+
+  it('gets the result of a command while it needs a reload', async () => {
+    const commands = { echo: commandOn(tables).forUser()(t.string, (_, text) => text) };
+    const { client, moveTo } = openTab(tables, deploy(tables, { cards: [card] }, { commands }).handler, commands);
+    const seen = watch(client.live(query('cards')));
+    await expect.poll(() => seen.last().isLoading).toBe(false);
+    moveTo(deploy(cardsOf(untitled), { cards: [{ id: 'c', state: 'done' }] }, { commands }).handler);
+    await expect.poll(() => client.status.needs).toBe('reload');
+    expect(await client.run('echo', 'hello')).toBe('hello');
+  });
+
+  it('is not stopped by a table that it does not read', async () => {
+    const notes = (text: t.Mixed) => table(t.strict({ id: t.string, text }), { primaryKey: 'id' });
+    const { handler } = deploy({ ...tables, notes: notes(t.number) }, { cards: [card], notes: [{ id: 'n', text: 1 }] });
+    const seen = watch(openTab({ ...tables, notes: notes(t.string) }, handler).client.live(query('cards')));
+    await expect.poll(() => seen.last().value).toEqual([card]);
+  });
+});
+
+describe('a command whose input has changed without a new version', () => {
+  const command = commandOn(tables).forUser();
+
+  it('runs if it fits, and otherwise waits for a reload with those behind it', async () => {
+    const ran: unknown[] = [];
+    const commands = { note: command(t.string, (_, input) => void ran.push(input)) };
+    const own = { note: command(t.union([t.string, t.number]), () => undefined) };
+    const { client } = openTab(tables, deploy(tables, {}, { commands }).handler, own);
+    for (const input of ['first', 2, 'third']) client.run('note', input).catch(() => undefined);
+    await expect.poll(() => client.status.needs).toBe('reload');
+    expect([ran, client.status.waiting.map(({ input }) => input)]).toEqual([['first'], [2, 'third']]);
+  });
+
+  it('is refused with its input if the client has the same fields and types as the server', async () => {
+    const Short = t.refinement(t.string, (text) => text.length < 5);
+    const { handler } = deploy(tables, {}, { commands: { note: command(Short, () => 'done') } });
+    const { client } = openTab(tables, handler, { note: command(t.string, () => 'done') });
+    expect(await Promise.allSettled([client.run('note', 'too long'), client.run('note', 'ok')])).toMatchObject([
+      { reason: { code: 'RowInvalid', data: { name: 'note', input: 'too long' } } },
+      { value: 'done' },
+    ]);
+  });
+});
+
+describe('with a server that does not read definitions, a client', () => {
+  it('syncs, asks and runs commands, with hidden fields and with fields that it lacks', async () => {
+    const commands = { echo: commandOn(tables).forUser()(t.string, (_, text) => text) };
+    const access = { cards: { read: true, hide: ['title'] } };
+    const rows = { cards: [{ ...card, level: 1 }] };
+    const { handler } = deploy(cardsOf({ ...fields, level: t.number }), rows, { commands, access });
+    const { client } = openTab(tables, withoutDefinitions(handler), commands);
+    const seen = watch(client.live(query('cards')));
+    expect(await client.run('echo', 'hi')).toBe('hi');
+    await expect.poll(() => seen.last().value).toEqual([{ id: 'c', state: 'open', level: 1 }]);
+    expect(await client.query(query('cards'))).toEqual(seen.last().value);
+  });
+
+  const optional = t.union([t.string, t.undefined]);
+  const renamed = cardsOf({ id: t.string, name: optional }, { fields: { name: { aliases: ['title'] } } });
+
+  it.each([
+    ['a new required field', cardsOf({ ...fields, tags: t.array(t.string) })],
+    ['a renamed optional field', renamed],
+    ['another type', cardsOf({ ...fields, title: t.number })],
+  ])('shows no row if it has %s', async (_, own) => {
+    const { client } = openTab(own, withoutDefinitions(deploy(tables, { cards: [card] }).handler));
+    const seen = watch(client.live(queryOn(own).parse({ from: 'cards' })));
+    await expect.poll(() => client.status.needs).toBe('reload');
+    expect(seen.all).toEqual([{ value: [], isLoading: true }]);
+  });
+
+  it('refuses a result whose rows have former names', async () => {
+    const { client } = openTab(renamed, withoutDefinitions(deploy(tables, { cards: [card] }).handler));
+    await expect(client.query(queryOn(renamed).parse({ from: 'cards' }))).rejects.toThrow('do not fit');
+  });
+});
