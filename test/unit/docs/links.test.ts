@@ -11,7 +11,7 @@ const code = ['src', 'test', 'examples', 'scripts', 'bench']
   .map(({ text }) => text)
   .join('\n');
 
-/** A document without its code blocks, which `test/docs.test.ts` checks. */
+/** A document without its code blocks, which `test/docs.slow.test.ts` checks. */
 const proseOf = (text: string): string => text.replaceAll(/^(`{3,})[^\n]*\n[\s\S]*?^\1\s*$/gm, '');
 
 /** The anchors that GitHub creates for the headings of a document. */
