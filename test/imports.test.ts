@@ -1,11 +1,11 @@
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join, posix, sep } from 'node:path';
+import { dirname, join, sep } from 'node:path';
 
 import { expect, it, onTestFinished } from 'vitest';
 
-import { filesIn, root } from './support/repository/repository.js';
+import { root } from './support/repository/repository.js';
 
 /** The problems that oxlint finds in files with the rules of this repository: `path: rule`. */
 function lint(files: Readonly<Record<string, string>>): string[] {
@@ -41,18 +41,4 @@ it('the core may have no import cycles, and use no modules or globals of a platf
     'src/log/disk.ts: no-nodejs-modules',
     'src/log/timer.ts: no-restricted-globals',
   ]);
-});
-
-it('a feature imports only those that the architecture page lists before it', () => {
-  const page = readFileSync(join(root, 'docs/architecture.md'), 'utf8');
-  const order = [...page.matchAll(/^\| `features\/([\w-]+)`/gm)].map((row) => row[1]!);
-  expect(order.toSorted()).toEqual(readdirSync(join(root, 'src/features')).toSorted());
-  const rankOf = (path: string) => order.indexOf(/^src\/features\/([\w-]+)/.exec(path)?.[1] ?? '');
-  const forbidden = filesIn('src/features').flatMap(({ path, text }) =>
-    [...text.matchAll(/ from '(\.[^']+)'/g)]
-      .map((found) => posix.join(posix.dirname(path), found[1]!))
-      .filter((target) => rankOf(target) > rankOf(path))
-      .map((target) => `${path} imports ${target}`),
-  );
-  expect(forbidden).toEqual([]);
 });

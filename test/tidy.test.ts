@@ -41,10 +41,11 @@ describe('the repository', () => {
     expectNone(drawerProblems(paths), 'Name the file for its subject.');
   });
 
-  it('exports by name, from the declaring file or from an entry', () => {
+  it('exports by name, from the declaring file, an entry or a facade', () => {
+    const facades = ['core', 'query', 'store'].map((layer) => `src/${layer}/facade.ts`);
     expectNone(
-      exportProblems(src, entries),
-      'Export by name, and import from the file that declares it; only entries in package.json re-export.',
+      exportProblems(src, [...entries, ...facades]),
+      'Export by name, and import from the file that declares it; only entries and facades re-export.',
     );
   });
 

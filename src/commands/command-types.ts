@@ -4,15 +4,15 @@ import type {
   DomainEvent,
   EventSchemas,
   NoEvents,
-  PersonalFields,
   StandardSchema,
   Tables,
   Transaction,
   TypeOf,
   WrittenOf,
-} from '../entries/index.js';
+} from '../core/facade.js';
+import type { PersonalFields } from '../store/facade.js';
 import type { Caller, TraceContext, User } from '../features/sessions/caller.js';
-import type { Refusal } from '../web/protocol/commands.js';
+import type { Refusal } from '../features/sessions/refusal.js';
 
 /** The third argument of a command handler: the command's entry in the replicated log. */
 export interface EntryInfo {

@@ -1,6 +1,14 @@
-import { MemoirError } from '../entries/index.js';
-import { outputCodec } from '../entries/internal.js';
-import type { Codec, EventSchemas, NoEvents, Schema, StandardSchema, Tables, TypeOf } from '../entries/index.js';
+import {
+  MemoirError,
+  outputCodec,
+  type Codec,
+  type EventSchemas,
+  type NoEvents,
+  type Schema,
+  type StandardSchema,
+  type Tables,
+  type TypeOf,
+} from '../core/facade.js';
 import type { User } from '../features/sessions/caller.js';
 import { Rejection } from './rejection.js';
 import type {

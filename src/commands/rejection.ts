@@ -1,5 +1,4 @@
-import { MemoirError, messageOf } from '../entries/index.js';
-import { recognizeAcrossCopies } from '../entries/internal.js';
+import { MemoirError, messageOf, recognizeAcrossCopies } from '../core/facade.js';
 
 /**
  * Throw this error in a command handler to reject the command and roll back its writes. The answer of a state machine

@@ -1,8 +1,7 @@
-import { MemoirError } from '../entries/index.js';
-import type { Meta, Transaction } from '../entries/index.js';
+import { MemoirError, type Meta, type Transaction } from '../core/facade.js';
 import { callInfo, sequenceId, type TraceContext, type User } from '../features/sessions/caller.js';
-import { ERASED_DIGEST, type Refusal } from '../web/protocol/commands.js';
-import { COMMAND_IDS, OUTCOMES, SESSIONS } from '../features/sessions/session-table-names.js';
+import { COMMAND_IDS, ERASED_DIGEST, OUTCOMES, SESSIONS } from '../features/sessions/session-table-names.js';
+import type { Refusal } from '../features/sessions/refusal.js';
 import { rejectionReason } from './rejection.js';
 import type { SessionTables, StoredOutcome } from './session-tables.js';
 import type { CallAnswer } from './command-types.js';

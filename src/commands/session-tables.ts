@@ -1,9 +1,8 @@
 import * as t from 'io-ts';
 
-import { table } from '../entries/index.js';
-import type { Table, View } from '../entries/index.js';
+import { table, type Table, type View } from '../core/facade.js';
 import type { User } from '../features/sessions/caller.js';
-import type { Refusal } from '../web/protocol/commands.js';
+import type { Refusal } from '../features/sessions/refusal.js';
 import { COMMAND_IDS, OUTCOMES, SESSIONS } from '../features/sessions/session-table-names.js';
 
 /** The value of an accepted command, or the refusal of a rejected one. */

@@ -7,20 +7,10 @@ import type {
   Table,
   TableOptions,
 } from '../codecs/definitions/table-types.js';
-import { defineTable, type CheckConstraints } from '../codecs/definitions/table.js';
+import { defineTable } from '../codecs/definitions/table.js';
 import { readSchema } from '../codecs/standard-schema/read-schema.js';
 import type { AcceptsOwnOutput, Schema, StandardInput } from '../codecs/standard-schema/standard-types.js';
 import type { TypeOf } from '../codecs/values/codec.js';
-import { checkExpires } from '../codecs/definitions/check-expires.js';
-import { checkQuota } from '../codecs/definitions/check-quota.js';
-import { checkReferences } from '../codecs/definitions/check-reference.js';
-
-/** Both `memoir` and `memoir/core` check these options, so that a client can share its tables with a server. */
-const checkConstraints: CheckConstraints = (options, codec, fields, primaryKey) => ({
-  references: checkReferences(options.references, fields, primaryKey),
-  limits: checkQuota('limits', options.limits),
-  expires: checkExpires(options.expires, codec, fields),
-});
 
 /**
  * Defines a table: the codec of its rows, its primary key and its indexes. The whole definition is validated here.
@@ -63,7 +53,7 @@ export function table<
   codec: C & NoInfer<AcceptsOwnOutput<C>>,
   options: TableOptions<R, P, I> & ReferenceOptions<R, P, F>,
 ): Table<TypeOf<C>, PrimaryKey<TypeOf<C>, P>, Declared<I>, StandardInput<C>, NoInfer<Known<F>>> {
-  return defineTable(readSchema(codec, true), options as never, checkConstraints) as never;
+  return defineTable(readSchema(codec, true), options as never) as never;
 }
 
 /** A table without references has the same type as one whose references are not known. */

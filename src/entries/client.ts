@@ -12,4 +12,5 @@ export { growingList, type GrowingList, type ListSource } from '../web/client/gr
 export { ServerError } from '../web/client/network/transport.js';
 export type { HistoryChange } from '../web/protocol/history.js';
 export type { UndoResult } from '../web/protocol/undo.js';
-export type { Problem, ProblemReason } from '../web/protocol/problem.js';
+export type { Problem } from '../web/protocol/problem.js';
+export type { ProblemReason } from '../features/sessions/refusal.js';

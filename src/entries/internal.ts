@@ -1,4 +1,5 @@
-// Internal code shared by memoir's entries and its command line. It can change in any release.
+// Internal code for the command line. It can change in any release, but declarations that users have generated with
+// 0.4 can name its types.
 export { concatBytes } from '../codecs/bytes/byte-arrays.js';
 export { toHex } from '../codecs/bytes/hex.js';
 export type { CurrentSchema } from '../codecs/evolution/current-schema.js';

@@ -1,14 +1,9 @@
 export { sessionTables, type SessionTables } from '../commands/session-tables.js';
-export type {
-  CommandOutcome,
-  CommandsRequest,
-  CommandsResponse,
-  Refusal,
-  WireCommand,
-} from '../web/protocol/commands.js';
+export type { CommandOutcome, CommandsRequest, CommandsResponse, WireCommand } from '../web/protocol/commands.js';
+export type { ProblemReason, Refusal } from '../features/sessions/refusal.js';
 export type { WireTable } from '../web/protocol/definitions.js';
 export type { HistoryChange, HistoryRequest, HistoryResponse } from '../web/protocol/history.js';
-export type { Problem, ProblemReason } from '../web/protocol/problem.js';
+export type { Problem } from '../web/protocol/problem.js';
 export type {
   SyncError,
   SyncHeartbeat,

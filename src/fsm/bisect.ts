@@ -1,5 +1,5 @@
-import { MemoirError, type ReadableStore, type Tables } from '../entries/index.js';
-import { equalPlain } from '../entries/internal.js';
+import { equalPlain, MemoirError, type Tables } from '../core/facade.js';
+import type { ReadableStore } from '../store/facade.js';
 import type { Commands } from '../commands/command-types.js';
 import type { Fsm } from './types.js';
 

@@ -1,7 +1,6 @@
 import * as t from 'io-ts';
 
-import { valueCoder } from '../entries/index.js';
-import type { ValueCoder } from '../entries/index.js';
+import { valueCoder, type ValueCoder } from '../core/facade.js';
 import type { Call } from '../commands/run-once.js';
 
 /** The call in an entry, as canonical JSON whatever the codec of inputs is. See docs/format.md. */

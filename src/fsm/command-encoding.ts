@@ -1,4 +1,4 @@
-import { MemoirError } from '../entries/index.js';
+import { MemoirError } from '../core/facade.js';
 
 // Layout of an encoded command: format (1 byte), version of the input (2, little-endian), time of proposal (8,
 // float64), length of the name (1), name (UTF-8), input (as encoded by a `ValueCoder`). Format 2 has a call

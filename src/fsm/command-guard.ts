@@ -1,4 +1,4 @@
-import { MemoirError } from '../entries/index.js';
+import { MemoirError } from '../core/facade.js';
 
 /** Notices when the running command uses something that is local to this node, so that its outcome may be, too. */
 export class CommandGuard {

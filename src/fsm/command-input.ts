@@ -1,5 +1,12 @@
-import { MemoirError, purely, valueCoder } from '../entries/index.js';
-import type { ByteCodec, Codec, StandardSchema, ValueCoder } from '../entries/index.js';
+import {
+  MemoirError,
+  purely,
+  valueCoder,
+  type ByteCodec,
+  type Codec,
+  type StandardSchema,
+  type ValueCoder,
+} from '../core/facade.js';
 import type { CommandOptions } from '../commands/command-types.js';
 
 const NAME_BYTES_MAX = 255;

@@ -1,14 +1,12 @@
-import { createStore, json, MemoirError } from '../entries/index.js';
-import type {
-  EventSchemas,
-  NoEvents,
-  Projection,
-  Sampling,
-  Store,
-  StoreOptions,
-  Tables,
-  TablesOf,
-} from '../entries/index.js';
+import {
+  createStore,
+  type Projection,
+  type Sampling,
+  type Store,
+  type StoreOptions,
+  type TablesOf,
+} from '../store/facade.js';
+import { json, MemoirError, type EventSchemas, type NoEvents, type Tables } from '../core/facade.js';
 import { CommandGuard } from './command-guard.js';
 import type { AnyCommand } from '../commands/command-types.js';
 import { EntryApplier, type OnInvalid } from './entry-applier.js';

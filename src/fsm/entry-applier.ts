@@ -1,6 +1,16 @@
-import { isStackFull, MemoirError, purely, messageOf } from '../entries/index.js';
-import { equalPlain, type Firing } from '../entries/internal.js';
-import type { Batch, ByteCodec, Meta, Store, Tables, Transaction } from '../entries/index.js';
+import {
+  equalPlain,
+  isStackFull,
+  MemoirError,
+  messageOf,
+  purely,
+  type Batch,
+  type ByteCodec,
+  type Meta,
+  type Tables,
+  type Transaction,
+} from '../core/facade.js';
+import type { Firing, Store } from '../store/facade.js';
 import { SESSIONS } from '../features/sessions/session-table-names.js';
 import { callCoder } from './call-encoding.js';
 import { decodeCommand, encodeCommand, type EncodedCommand } from './command-encoding.js';

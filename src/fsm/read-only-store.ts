@@ -1,4 +1,5 @@
-import type { ReadableStore, Store, Tables } from '../entries/index.js';
+import type { ReadableStore, Store } from '../store/facade.js';
+import type { Tables } from '../core/facade.js';
 import type { CommandGuard } from './command-guard.js';
 
 const METHODS = [

@@ -1,6 +1,16 @@
-import { MemoirError } from '../entries/index.js';
-import type { Batch, Events, ReadableStore, Store, Tables, VerifiedSnapshot } from '../entries/index.js';
-import { detached, binarySearch, concatBytes, onAbort, platform, startTimer } from '../entries/internal.js';
+import {
+  binarySearch,
+  concatBytes,
+  detached,
+  MemoirError,
+  onAbort,
+  platform,
+  startTimer,
+  type Batch,
+  type Events,
+  type Tables,
+} from '../core/facade.js';
+import type { ReadableStore, Store, VerifiedSnapshot } from '../store/facade.js';
 import type { CommandGuard } from './command-guard.js';
 import { metaOf, type EntryApplier } from './entry-applier.js';
 import { INSPECT, readOnlyStore } from './read-only-store.js';

@@ -1,8 +1,8 @@
 import * as t from 'io-ts';
 
-import type { Codec, Tables, Transaction } from '../entries/index.js';
+import type { Codec, Tables, Transaction } from '../core/facade.js';
 import type { Command } from '../commands/command-types.js';
-import type { Firing, MachineTimers } from '../entries/internal.js';
+import type { Firing, MachineTimers } from '../store/facade.js';
 
 const Settings = t.strict({ streams: t.readonlyArray(t.string), limits: t.record(t.string, t.Int) });
 

@@ -1,5 +1,6 @@
 import type { AnswerOf, CallAnswer, Commands, InputOf } from '../commands/command-types.js';
-import type { EventSchemas, ForkMethod, NoEvents, ReadableStore, Tables } from '../entries/index.js';
+import type { EventSchemas, NoEvents, Tables } from '../core/facade.js';
+import type { ForkMethod, ReadableStore } from '../store/facade.js';
 
 /** An entry of the replicated log. */
 export interface Entry {

@@ -1,7 +1,7 @@
 import { Subscription } from 'rxjs';
 
-import { MemoirError, type ReadableStore, type Tables } from '../entries/index.js';
-import { equalPlain, onAbort } from '../entries/internal.js';
+import { equalPlain, MemoirError, onAbort, type Tables } from '../core/facade.js';
+import type { ReadableStore } from '../store/facade.js';
 import type { Watched } from './types.js';
 
 export type View = ReturnType<ReadableStore<Tables>['now']>;

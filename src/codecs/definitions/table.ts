@@ -3,6 +3,9 @@ import { OwnDefinitions } from '../../platform/runtime/own-definitions.js';
 import { isCodec, isObject, type Codec } from '../values/codec.js';
 import { checkAliases, withFieldOptions } from '../schema/field-options.js';
 import { checkIndex, PRIMARY } from './check-index.js';
+import { checkExpires } from './check-expires.js';
+import { checkQuota } from './check-quota.js';
+import { checkReferences } from './check-reference.js';
 import { compileIndex, type IndexDefinition } from './index-definition.js';
 import { allowsUndefined } from '../values/codec.js';
 import { normalizerOf, type Normalize } from '../values/validate-and-copy.js';
@@ -15,15 +18,13 @@ import type { ReferenceDefinition } from './reference-types.js';
 import type { Quota, Table, TableOptions } from './table-types.js';
 import type { TableHistory } from './table-history.js';
 
-/** The checked options of a table that the core only carries, and does not enforce. */
+/** The core checks these options, so that a client can share its tables with a server. Features enforce them. */
 export interface TableConstraints {
   readonly references: readonly ReferenceDefinition[];
   readonly limits: Quota | undefined;
   /** The field that says when a row expires. */
   readonly expires: string | undefined;
 }
-
-const NO_CONSTRAINTS: TableConstraints = { references: [], limits: undefined, expires: undefined };
 
 export interface TableDefinition extends TableConstraints {
   readonly codec: Codec;
@@ -56,24 +57,13 @@ const definitions = new OwnDefinitions<TableDefinition>('table');
 
 type AnyOptions = TableOptions<never, unknown, unknown> & { readonly references?: unknown };
 
-export type CheckConstraints = (
-  options: AnyOptions,
-  codec: Codec,
-  fields: RowFields,
-  primaryKey: readonly string[],
-) => TableConstraints;
-
 /** As `table`, for the tables that the library defines itself, which have no constraints. */
 export function plainTable(codec: Schema, options: Pick<AnyOptions, 'primaryKey' | 'indexes'>): Table {
   return defineTable(readSchema(codec, true), options);
 }
 
 /** Implements `table`, for a schema that has been read. */
-export function defineTable(
-  { codec, schema, validate }: ReadSchema,
-  options: AnyOptions,
-  checkConstraints: CheckConstraints = () => NO_CONSTRAINTS,
-): Table {
+export function defineTable({ codec, schema, validate }: ReadSchema, options: AnyOptions): Table {
   if (!isCodec(codec)) throw invalid('codec', `must be an io-ts codec or a Standard Schema, got ${show(codec)}`);
   if (!isObject(options)) throw invalid('options', 'must be { primaryKey, indexes }');
   const fields = rowFields(codec);
@@ -95,7 +85,9 @@ export function defineTable(
     hasMutableValues: hasMutableValues(shape),
     bare: !Array.isArray(options.primaryKey),
     indexes,
-    ...checkConstraints(options, codec, fields, primaryKey),
+    references: checkReferences(options.references, fields, primaryKey),
+    limits: checkQuota('limits', options.limits),
+    expires: checkExpires(options.expires, codec, fields),
   };
   const result = Object.freeze({ primaryKey, indexes: Object.freeze({ ...specs }), ...(schema && { schema }) });
   definitions.set(result, definition);

@@ -1,7 +1,7 @@
 import { cloneData } from '../../codecs/values/plain-data.js';
 import type { Meta } from '../../log/batch.js';
 import type { User } from '../sessions/caller.js';
-import type { Refusal } from '../../web/protocol/commands.js';
+import type { Refusal } from '../sessions/refusal.js';
 import { COMMAND_IDS, OUTCOMES } from '../sessions/session-table-names.js';
 import { inOrder } from './property-order.js';
 import { checksumOf, storedRecordOf, type CommandRun, type IncompleteReason } from './stored-record.js';

@@ -7,3 +7,6 @@ export const COMMAND_IDS = 'memoir.commandIds';
 
 /** They record that commands have run, so undo leaves them alone, and erasure changes them. */
 export const SESSION_TABLES: ReadonlySet<string> = new Set([SESSIONS, OUTCOMES, COMMAND_IDS]);
+
+/** Replaces the stored digest of an erased input, from which a short value could be guessed. It matches any input. */
+export const ERASED_DIGEST = -1;

@@ -1,7 +1,7 @@
 import { request, type IncomingMessage } from 'node:http';
 import { deserialize, serialize } from 'node:v8';
 
-import { MemoirError } from '../../entries/index.js';
+import { MemoirError } from '../../core/facade.js';
 import type { ControlAnswer, ControlRequest, Reply } from './messages.js';
 import { systemEndpoint } from './system-endpoint.js';
 

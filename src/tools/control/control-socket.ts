@@ -2,8 +2,8 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { Socket } from 'node:net';
 import { deserialize, serialize } from 'node:v8';
 
-import { MemoirError, messageOf, type MergePreview } from '../../entries/index.js';
-import { equalPlain } from '../../entries/internal.js';
+import { equalPlain, MemoirError, messageOf } from '../../core/facade.js';
+import type { MergePreview } from '../../store/facade.js';
 import type { AnyTables, ControlAnswer, ControlRequest, KeyedRow, Reply } from './messages.js';
 import { systemEndpoint } from './system-endpoint.js';
 

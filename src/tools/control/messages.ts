@@ -1,11 +1,5 @@
-import {
-  type ErrorCode,
-  type ErrorFields,
-  type MergePreview,
-  type Meta,
-  type Table,
-  type UndoRange,
-} from '../../entries/index.js';
+import type { ErrorCode, ErrorFields, Meta, Table } from '../../core/facade.js';
+import type { MergePreview, UndoRange } from '../../store/facade.js';
 
 export type AnyTables = Readonly<Record<string, Table<Readonly<Record<string, unknown>>>>>;
 

@@ -2,7 +2,7 @@ import { chmod, mkdtemp, rename, rm, stat } from 'node:fs/promises';
 import type { Server } from 'node:net';
 import { basename, join, relative, resolve } from 'node:path';
 
-import { MemoirError } from '../../entries/index.js';
+import { MemoirError } from '../../core/facade.js';
 import { listen, type Endpoint } from './endpoint.js';
 
 /** The longest path of a socket, in bytes: `sun_path` has 104 on macOS and 108 on Linux, with a final zero. */

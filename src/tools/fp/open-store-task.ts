@@ -3,20 +3,16 @@ import type { taskEither as TE } from 'fp-ts';
 import {
   openStore,
   type DurableStore,
-  type EventSchemas,
   type FollowingOptions,
   type FollowingStore,
-  type MemoirError,
-  type NoEvents,
   type OpenOptions,
   type Projection,
   type SharedStore,
   type SyncOptions,
   type SyncStore,
-  type Tables,
   type TablesOf,
-} from '../../entries/index.js';
-import type { SharedLogPlan } from '../../entries/log-shared.js';
+} from '../../store/facade.js';
+import type { EventSchemas, MemoirError, NoEvents, SharedLogPlan, Tables } from '../../core/facade.js';
 import { taskOf } from './outcomes.js';
 
 /**

@@ -1,7 +1,7 @@
 // Converts between the values of fp-ts and the exceptions by which a transaction is rolled back.
 import { either as E, type taskEither as TE } from 'fp-ts';
 
-import { MemoirError } from '../../entries/index.js';
+import { MemoirError } from '../../core/facade.js';
 
 /** Thrown to abort the transaction when the body returns `left`. */
 class Left<L> extends Error {

@@ -1,8 +1,9 @@
 import { either as E, type taskEither as TE } from 'fp-ts';
 
-import type { Client } from '../../entries/client.js';
-import { Rejection, type AnswerOf, type InputOf } from '../../entries/commands.js';
-import type { MemoirError, Tables } from '../../entries/index.js';
+import type { Client } from '../../web/client/client-types.js';
+import { Rejection } from '../../commands/rejection.js';
+import type { AnswerOf, InputOf } from '../../commands/command-types.js';
+import type { MemoirError, Tables } from '../../core/facade.js';
 import { leftOrThrow, taskOf } from './outcomes.js';
 
 /**

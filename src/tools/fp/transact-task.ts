@@ -2,19 +2,15 @@ import type { either as E, taskEither as TE } from 'fp-ts';
 
 import {
   MemoirError,
-  type AnyStore,
   type Appended,
-  type AsyncTransaction,
-  type AsyncTransactOptions,
-  type DurableStore,
   type EventSchemas,
   type NoEvents,
-  type Store,
   type Tables,
-  type TransactOptions,
   type Transaction,
+  type TransactOptions,
   type Unchanged,
-} from '../../entries/index.js';
+} from '../../core/facade.js';
+import type { AnyStore, AsyncTransaction, AsyncTransactOptions, DurableStore, Store } from '../../store/facade.js';
 import { rightOrThrow, taskOf } from './outcomes.js';
 import type { Transacted } from './try-transact.js';
 

@@ -1,18 +1,18 @@
 import { either as E } from 'fp-ts';
 
 import {
+  IS_ASYNC,
   MemoirError,
   type Appended,
   type EventSchemas,
   type NoEvents,
   type Repeated,
-  type Store,
   type Tables,
-  type TransactOptions,
   type Transaction,
+  type TransactOptions,
   type Unchanged,
-} from '../../entries/index.js';
-import { IS_ASYNC } from '../../entries/internal.js';
+} from '../../core/facade.js';
+import type { Store } from '../../store/facade.js';
 import { leftOrThrow, rightOrThrow } from './outcomes.js';
 
 /** The `right` value of a transaction: the result of `transact`. */

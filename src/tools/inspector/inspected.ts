@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 
-import type { MemoirError } from '../../entries/index.js';
+import type { MemoirError } from '../../core/facade.js';
 import type { Answers, Bounds } from './answers.js';
 import { RequestProblem, type RequestParameters } from './request-parameters.js';
 import type { Moment, Source } from './source.js';

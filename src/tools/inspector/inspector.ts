@@ -1,14 +1,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 
-import {
-  MemoirError,
-  type EventSchemas,
-  type ProjectedStore,
-  type ReadableStore,
-  type Tables,
-  type View,
-} from '../../entries/index.js';
-import type { Stores } from '../../entries/stores.js';
+import { MemoirError, type EventSchemas, type Tables, type View } from '../../core/facade.js';
+import type { ProjectedStore, ReadableStore } from '../../store/facade.js';
+import type { Stores } from '../../tenants/stores-types.js';
 import type { Inspection, InspectedProjection } from './inspected.js';
 import { handleRequest } from './request-handler.js';
 import type { Moment, Source } from './source.js';

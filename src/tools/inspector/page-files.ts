@@ -1,6 +1,6 @@
 import { Buffer } from 'node:buffer';
 
-import { messageOf } from '../../entries/index.js';
+import { messageOf } from '../../core/facade.js';
 import { RequestProblem } from './request-parameters.js';
 
 /** The files of the page, by the last part of their URL, with their types. */

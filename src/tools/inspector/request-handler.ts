@@ -1,7 +1,7 @@
 import { Buffer } from 'node:buffer';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 
-import { MemoirError, messageOf } from '../../entries/index.js';
+import { MemoirError, messageOf } from '../../core/facade.js';
 import { activityAnswer, newsAnswer } from './answers/activity.js';
 import { batchAnswer, batchesAnswer } from './answers/batches.js';
 import { findAnswer } from './answers/find.js';

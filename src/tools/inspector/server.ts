@@ -2,7 +2,7 @@ import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
 import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
-import { MemoirError } from '../../entries/index.js';
+import { MemoirError } from '../../core/facade.js';
 import type { InspectorHandler } from './inspector.js';
 
 /** Options of `serveInspector`. */

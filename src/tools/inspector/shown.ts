@@ -1,7 +1,6 @@
 import { Buffer } from 'node:buffer';
 
-import { decodeKey, encodeKey, type Key } from '../../entries/index.js';
-import { equalPlain } from '../../entries/internal.js';
+import { decodeKey, encodeKey, equalPlain, type Key } from '../../core/facade.js';
 import type { Fields, FieldChange, Shown, ShownChange } from './answers.js';
 import type { AnyChange, Row } from './source.js';
 

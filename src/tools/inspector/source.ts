@@ -1,4 +1,5 @@
-import type { ChangeKind, Explanation, Meta, StoreStats } from '../../entries/index.js';
+import type { ChangeKind, Explanation, Meta } from '../../core/facade.js';
+import type { StoreStats } from '../../store/facade.js';
 
 export type Row = Readonly<Record<string, unknown>>;
 

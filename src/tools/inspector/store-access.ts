@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 
-import { MemoirError } from '../../entries/index.js';
-import type { Stores } from '../../entries/stores.js';
+import { MemoirError } from '../../core/facade.js';
+import type { Stores } from '../../tenants/stores-types.js';
 import { HOSTING } from '../../tenants/hosting.js';
 import type { Source } from './source.js';
 

@@ -2,10 +2,8 @@
 // as every type that it can be, and the value in a row decides which reading counts.
 import { Buffer } from 'node:buffer';
 
-import { MemoirError } from '../../entries/index.js';
-import type { Condition, Path } from '../../query/checked-query.js';
-import { compileCondition } from '../../query/engine/condition.js';
-import { compilePath, typeOf } from '../../query/engine/values.js';
+import { MemoirError } from '../../core/facade.js';
+import { compileCondition, compilePath, typeOf, type Condition, type Path } from '../../query/facade.js';
 
 export const OPERATORS = ['=', '!=', '<', '<=', '>', '>=', 'contains'] as const;
 export type Operator = (typeof OPERATORS)[number];

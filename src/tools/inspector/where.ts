@@ -1,6 +1,5 @@
-import { MemoirError } from '../../entries/index.js';
-import type { Condition } from '../../query/checked-query.js';
-import { compileCondition } from '../../query/engine/condition.js';
+import { MemoirError } from '../../core/facade.js';
+import { compileCondition, type Condition } from '../../query/facade.js';
 import { comparison, onField, OPERATORS } from './where-comparison.js';
 
 type Row = Readonly<Record<string, unknown>>;

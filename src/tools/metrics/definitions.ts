@@ -1,4 +1,4 @@
-import type { IndexStats, TableStats } from '../../entries/index.js';
+import type { IndexStats, TableStats } from '../../store/facade.js';
 import type { LabelLimit } from './label-limit.js';
 import type { MeasuredStats } from './measured-stats.js';
 import type { Sample } from './sample.js';

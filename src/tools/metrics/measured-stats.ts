@@ -1,5 +1,5 @@
-import type { StoreStats } from '../../entries/index.js';
-import type { StoresStats } from '../../entries/stores.js';
+import type { StoreStats } from '../../store/facade.js';
+import type { StoresStats } from '../../tenants/stores-types.js';
 
 /** What the metrics read: the `stats` of a store, or their sum over many stores, which has no offsets. */
 export interface MeasuredStats extends Omit<StoreStats, 'head' | 'floor' | 'stored' | 'log' | 'history' | 'builds'> {

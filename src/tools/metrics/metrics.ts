@@ -1,4 +1,4 @@
-import { MemoirError } from '../../entries/index.js';
+import { MemoirError } from '../../core/facade.js';
 import { addInstruments, type Meter } from './meter.js';
 import { namedStores, type MeasuredStore, type MeasuredStores } from './named-store.js';
 import { prometheusText } from './prometheus-text.js';

@@ -1,5 +1,6 @@
-import { MemoirError, type StoreStats } from '../../entries/index.js';
-import type { StoresStats } from '../../entries/stores.js';
+import { MemoirError } from '../../core/facade.js';
+import type { StoreStats } from '../../store/facade.js';
+import type { StoresStats } from '../../tenants/stores-types.js';
 import { HOSTING } from '../../tenants/hosting.js';
 import { histogramsOf, type Histograms } from './histograms.js';
 import { LabelLimit } from './label-limit.js';

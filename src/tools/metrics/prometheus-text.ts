@@ -1,4 +1,4 @@
-import type { DurationStats } from '../../entries/index.js';
+import type { DurationStats } from '../../core/facade.js';
 import { HISTOGRAMS, NUMBERS } from './definitions.js';
 import type { NamedStore } from './named-store.js';
 import type { Labels, Sample } from './sample.js';

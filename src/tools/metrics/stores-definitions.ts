@@ -1,4 +1,4 @@
-import type { StoresStats } from '../../entries/stores.js';
+import type { StoresStats } from '../../tenants/stores-types.js';
 import type { MeasuredStats } from './measured-stats.js';
 
 function field(name: Exclude<keyof StoresStats, 'largest'>) {

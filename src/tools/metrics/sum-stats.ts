@@ -1,5 +1,5 @@
-import type { DurationStats, IndexStats, StoreStats, TableStats } from '../../entries/index.js';
-import { DURATION_LIMITS } from '../../entries/internal.js';
+import { DURATION_LIMITS, type DurationStats } from '../../core/facade.js';
+import type { IndexStats, StoreStats, TableStats } from '../../store/facade.js';
 import type { MeasuredStats } from './measured-stats.js';
 
 /** The parts of `stats` that have counters. */

@@ -1,4 +1,4 @@
-import type { StoresStats } from '../../entries/stores.js';
+import type { StoresStats } from '../../tenants/stores-types.js';
 import { HOSTING, type HostedStore, type Hosting } from '../../tenants/hosting.js';
 import { histogramsOf, type Histogram, type Histograms } from './histograms.js';
 import { LabelLimit } from './label-limit.js';

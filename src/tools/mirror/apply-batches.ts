@@ -1,4 +1,4 @@
-import { sizeOf } from '../../entries/internal.js';
+import { sizeOf } from '../../core/facade.js';
 import type { Session } from './databases/database.js';
 import { eventValues, keyOf, rowValues, type Values } from './layout/layout.js';
 import { readBatches } from './read-batches.js';

@@ -1,8 +1,7 @@
 // Makes the mirrored tables equal to the store, whatever they contain. The rows and events of the store stream into
 // temporary tables, and the database finds the differences. So memory does not grow with the data.
 
-import type { Position } from '../../entries/index.js';
-import { platform } from '../../entries/internal.js';
+import { platform, type Position } from '../../core/facade.js';
 import type { Session } from './databases/database.js';
 import { eventValues, rowValues, type Row, type Target } from './layout/layout.js';
 import { quote } from './layout/names.js';

@@ -1,7 +1,6 @@
 // Empties the tables and removes the columns that the layout does not use.
 
-import { MemoirError } from '../../entries/index.js';
-import { show } from '../../entries/internal.js';
+import { MemoirError, show } from '../../core/facade.js';
 import { attempt, type Session } from './databases/database.js';
 import type { Layout } from './layout/layout.js';
 import { quote } from './layout/names.js';

@@ -1,4 +1,4 @@
-import type { EventSchemas, MemoirError, NoEvents, Position, Tables } from '../../entries/index.js';
+import type { EventSchemas, MemoirError, NoEvents, Position, Tables } from '../../core/facade.js';
 import type { SqliteDatabase } from './databases/sqlite.js';
 
 /** Options of `mirror`. Give either `postgres` or `sqlite`. */

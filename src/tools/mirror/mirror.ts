@@ -1,4 +1,5 @@
-import type { EventSchemas, ReadableStore, Tables } from '../../entries/index.js';
+import type { EventSchemas, Tables } from '../../core/facade.js';
+import type { ReadableStore } from '../../store/facade.js';
 import type { Mirror, MirrorOptions } from './mirror-types.js';
 import { RunningMirror } from './running-mirror.js';
 import { mirrorSettings } from './settings.js';

@@ -1,5 +1,4 @@
-import { MemoirError, type Position } from '../../entries/index.js';
-import { platform, type AnyBatch } from '../../entries/internal.js';
+import { MemoirError, platform, type AnyBatch, type Position } from '../../core/facade.js';
 import type { Source } from './settings.js';
 
 export const LABEL = 'memoir/mirror';

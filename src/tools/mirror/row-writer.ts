@@ -1,4 +1,4 @@
-import { platform } from '../../entries/internal.js';
+import { platform } from '../../core/facade.js';
 import type { Session } from './databases/database.js';
 import type { Target, Values } from './layout/layout.js';
 import { quote } from './layout/names.js';

@@ -1,7 +1,6 @@
 import type { Subscription } from 'rxjs';
 
-import { MemoirError, messageOf, type Position } from '../../entries/index.js';
-import { detached, platform, show, startTimer } from '../../entries/internal.js';
+import { detached, MemoirError, messageOf, platform, show, startTimer, type Position } from '../../core/facade.js';
 import type { Query } from './databases/database.js';
 import type { Mirror } from './mirror-types.js';
 import { LABEL } from './read-batches.js';

@@ -1,5 +1,12 @@
-import { MemoirError, type EventSchemas, type ReadableStore, type Tables } from '../../entries/index.js';
-import { checkOptions, show, type CurrentSchema } from '../../entries/internal.js';
+import {
+  checkOptions,
+  MemoirError,
+  show,
+  type CurrentSchema,
+  type EventSchemas,
+  type Tables,
+} from '../../core/facade.js';
+import type { ReadableStore } from '../../store/facade.js';
 import { digestOfText } from '../../web/protocol/definitions.js';
 import type { Database } from './databases/database.js';
 import type { Pool } from './databases/mirror-pool.js';

@@ -1,7 +1,6 @@
 // The table `memoir_mirrors`, which has one row for each mirror. docs/mirror.md describes its columns.
 
-import { MemoirError, type Position } from '../../entries/index.js';
-import { show } from '../../entries/internal.js';
+import { MemoirError, show, type Position } from '../../core/facade.js';
 import type { Database, Query, Session } from './databases/database.js';
 import { quote } from './layout/names.js';
 

@@ -5,7 +5,7 @@
 // - Tables are altered in place and never dropped, so users' views, indexes and grants stay.
 // - A comparison follows and writes all values, so none has to be preserved.
 
-import { platform } from '../../entries/internal.js';
+import { platform } from '../../core/facade.js';
 import type { Database, Relation, Session } from './databases/database.js';
 import type { Column } from './layout/columns.js';
 import type { Target } from './layout/layout.js';

@@ -7,8 +7,7 @@
 // - Batches are applied only to the state before them. In any doubt, everything is compared.
 // - A process whose store lags does not take the mirror back.
 
-import { MemoirError } from '../../entries/index.js';
-import { platform, show } from '../../entries/internal.js';
+import { MemoirError, platform, show } from '../../core/facade.js';
 import { digestOfText } from '../../web/protocol/definitions.js';
 import { applyBatches } from './apply-batches.js';
 import { Comparison } from './comparison.js';

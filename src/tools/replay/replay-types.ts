@@ -1,20 +1,12 @@
 import type { Commands } from '../../commands/command-types.js';
-import type {
-  Abort,
-  Batch,
-  Change,
-  DomainEvent,
-  EventSchemas,
-  Fork,
-  IncompleteReason,
-  MergeConflict,
-  Meta,
-  NoEvents,
-  RecordedOutcome,
-  ReplayWarning,
-  ResolveConflict,
-  Tables,
-} from '../../entries/index.js';
+import type { Abort } from '../../platform/async/abort.js';
+import type { Batch, Change, Meta } from '../../log/batch.js';
+import type { DomainEvent, Events as EventSchemas, NoEvents } from '../../codecs/definitions/event-types.js';
+import type { Fork } from '../../store/types/writable-store.js';
+import type { IncompleteReason } from '../../features/recorded-commands/stored-record.js';
+import type { MergeConflict, ReplayWarning, ResolveConflict } from '../../features/merge/merge-types.js';
+import type { RecordedOutcome } from '../../features/recorded-commands/recorded-command.js';
+import type { Tables } from '../../codecs/definitions/table-types.js';
 import type { Entry } from '../../fsm/types.js';
 import type { User } from '../../features/sessions/caller.js';
 

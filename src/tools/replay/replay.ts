@@ -1,4 +1,6 @@
-import type { EventSchemas, NoEvents, ReadableStore, Tables } from '../../entries/index.js';
+import type { Events as EventSchemas, NoEvents } from '../../codecs/definitions/event-types.js';
+import type { ReadableStore } from '../../store/types/readable-store.js';
+import type { Tables } from '../../codecs/definitions/table-types.js';
 import { ReplayRun } from './replay-run.js';
 import { invalidOption, replaySettings } from './replay-settings.js';
 import type { ReplayOptions, ReplayReport } from './replay-types.js';

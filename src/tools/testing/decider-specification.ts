@@ -1,4 +1,5 @@
-import { purely, type AnyFact, type Decider } from '../../entries/index.js';
+import { purely } from '../../core/facade.js';
+import type { AnyFact, Decider } from '../../store/facade.js';
 import { findDifference } from './difference.js';
 
 /** The expected error: a part of its message, a pattern that the message matches, or a predicate of the error. */

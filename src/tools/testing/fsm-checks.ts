@@ -1,7 +1,7 @@
-import type { Commands } from '../../entries/commands.js';
-import type { Entry, Fsm } from '../../entries/fsm.js';
+import type { Commands } from '../../commands/command-types.js';
+import type { Entry, Fsm } from '../../fsm/types.js';
 import { COMPACT } from '../../fsm/read-only-store.js';
-import { MemoirError, type Tables } from '../../entries/index.js';
+import { MemoirError, type Tables } from '../../core/facade.js';
 import { withShiftedClock } from './shifted-clock.js';
 import { findDifference } from './difference.js';
 import type { OtherProcess } from './other-process.js';

@@ -1,8 +1,8 @@
 import type fastCheck from 'fast-check';
 import type { Arbitrary, ArrayConstraints, Parameters } from 'fast-check';
-import type { Commands, InputOf } from '../../entries/commands.js';
-import type { Fsm } from '../../entries/fsm.js';
-import { MemoirError, type EventSchemas, type NoEvents, type Tables } from '../../entries/index.js';
+import type { Commands, InputOf } from '../../commands/command-types.js';
+import type { Fsm } from '../../fsm/types.js';
+import { MemoirError, type EventSchemas, type NoEvents, type Tables } from '../../core/facade.js';
 import { FsmChecks, type CommandLog, type AnyFsm } from './fsm-checks.js';
 import type { OtherProcess } from './other-process.js';
 

@@ -1,4 +1,4 @@
-import { equalPlain } from '../../entries/internal.js';
+import { equalPlain } from '../../core/facade.js';
 
 /** An operation of a client, with its times and its result. */
 export interface Operation<I = unknown, O = unknown> {

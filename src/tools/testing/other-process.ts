@@ -1,4 +1,4 @@
-import type { Entry } from '../../entries/fsm.js';
+import type { Entry } from '../../fsm/types.js';
 
 /**
  * Tells `fsmContract` where to import the function that creates the machine, to replay logs in a process with a

@@ -1,4 +1,4 @@
-import { MemoirError, type Tables } from '../../entries/core.js';
+import { MemoirError, type Tables } from '../../core/facade.js';
 import type { ConnectOptions } from './client-types.js';
 
 const isFunction = (value: unknown): boolean => typeof value === 'function';

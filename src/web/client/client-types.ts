@@ -1,11 +1,12 @@
 import type { Observable } from 'rxjs';
 
-import type { KeyOf, Position, RowOf, Tables, View } from '../../entries/core.js';
-import type { AnswerOf, InputOf, User } from '../../entries/commands.js';
+import type { KeyOf, Position, RowOf, Tables, View } from '../../core/facade.js';
+import type { AnswerOf, InputOf } from '../../commands/command-types.js';
+import type { User } from '../../features/sessions/caller.js';
 import type { HistoryChange } from '../protocol/history.js';
 import type { Problem } from '../protocol/problem.js';
 import type { UndoResult } from '../protocol/undo.js';
-import type { Query, QueryPage } from '../../entries/query.js';
+import type { Query, QueryPage } from '../../query/facade.js';
 
 /** Options of `connect`. */
 export interface ConnectOptions<S extends Tables, C, U extends User = User> {

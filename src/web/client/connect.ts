@@ -1,4 +1,4 @@
-import type { Tables } from '../../entries/core.js';
+import type { Tables } from '../../core/facade.js';
 import type { User } from '../../features/sessions/caller.js';
 import { checkConnectOptions } from './check-options.js';
 import type { Client, ConnectOptions } from './client-types.js';

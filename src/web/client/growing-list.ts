@@ -8,9 +8,8 @@
 
 import { distinctUntilChanged, map, Observable, Subscription, switchMap, take, type Subscriber } from 'rxjs';
 
-import { MemoirError } from '../../entries/core.js';
-import { createQuery, equalPlain, selectionOf } from '../../entries/internal.js';
-import type { Query } from '../../entries/query.js';
+import { equalPlain, MemoirError } from '../../core/facade.js';
+import { createQuery, selectionOf, type Query } from '../../query/facade.js';
 import type { Synced } from './client-types.js';
 
 /** The state of a list that grows. `value` has the rows of all pages that have been loaded. */

@@ -1,4 +1,4 @@
-import { detached } from '../../entries/internal.js';
+import { detached } from '../../core/facade.js';
 
 import type { Observer } from 'rxjs';
 

@@ -1,8 +1,7 @@
 import type { Observable, Subscription } from 'rxjs';
 
-import { equalPlain, selectionOf, type Selection } from '../../entries/internal.js';
-import type { Query } from '../../entries/query.js';
-import { GuardedObservable } from '../../log/streams/guarded-observable.js';
+import { equalPlain, GuardedObservable } from '../../core/facade.js';
+import { selectionOf, type Query, type Selection } from '../../query/facade.js';
 import type { Synced } from './client-types.js';
 import { LiveValue } from './live-value.js';
 import type { LocalStore } from './local/local-store.js';

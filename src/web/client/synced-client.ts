@@ -1,11 +1,8 @@
 import type { Observable } from 'rxjs';
 
-import { detached } from '../../entries/internal.js';
-import { MemoirError, type Position, type Tables } from '../../entries/core.js';
-import type { Commands } from '../../entries/commands.js';
-import { queryOn, type Query } from '../../entries/query.js';
-import type { UntypedQueryBuilder } from '../../entries/internal.js';
-import { GuardedObservable } from '../../log/streams/guarded-observable.js';
+import { detached, GuardedObservable, MemoirError, type Position, type Tables } from '../../core/facade.js';
+import type { Commands } from '../../commands/command-types.js';
+import { queryOn, type Query, type UntypedQueryBuilder } from '../../query/facade.js';
 import { REDO, UNDO } from '../protocol/undo.js';
 import { ClientCommands } from './queue/client-commands.js';
 import { ClientDefinitions } from './network/client-definitions.js';

@@ -1,5 +1,5 @@
 import type { Position } from '../../log/position.js';
-import type { ProblemReason } from './problem.js';
+import type { Refusal } from '../../features/sessions/refusal.js';
 
 /** A command in a request. It has a `sequence` if the request has a `client`, and otherwise an `id`. */
 export interface WireCommand {
@@ -33,24 +33,6 @@ export interface CommandsRequest {
   readonly definitions?: Readonly<Record<string, string>>;
   readonly commands: readonly WireCommand[];
 }
-
-/** Why a command was rejected. A rejected command has no effect on your tables. */
-export interface Refusal {
-  /** The code of a `Rejection` or a `MemoirError`, or `CommandFailed`. */
-  readonly code: string;
-  /** The data of a `Rejection`. */
-  readonly data?: unknown;
-  /** The `userMessage` of a `Rejection`: a text of up to 1,000 characters to show to the user. */
-  readonly userMessage?: string;
-  /** Why the server did not run the handler. `reason`, `message` and `path` are absent if the handler ran. */
-  readonly reason?: ProblemReason;
-  readonly message?: string;
-  /** The invalid field, for example `input.title`. */
-  readonly path?: string;
-}
-
-/** Replaces the stored digest of an erased input, from which a short value could be guessed. It matches any input. */
-export const ERASED_DIGEST = -1;
 
 /** The outcome of one command: `accepted`, with the value that its handler returned, or `rejected`. */
 export type CommandOutcome = (

@@ -1,29 +1,4 @@
-/** Why a server refused a request. It is more specific than the `code` of the `Problem`. */
-export type ProblemReason =
-  | 'RequestInvalid'
-  | 'NotFound'
-  | 'MethodNotAllowed'
-  | 'MediaTypeUnsupported'
-  | 'Unauthenticated'
-  | 'LoginExpired'
-  | 'UserChanged'
-  | 'StoreChanged'
-  | 'ReleaseTooOld'
-  | 'StoreNotFound'
-  | 'StoreNameInvalid'
-  | 'Forbidden'
-  | 'CrossSite'
-  | 'LimitExceeded'
-  | 'CommandUnknown'
-  | 'ClientTooOld'
-  | 'ClientTooNew'
-  | 'DefinitionsNeeded'
-  | 'DefinitionsDiffer'
-  | 'OutOfOrder'
-  | 'IdReused'
-  | 'CommandExpired'
-  | 'ReadOnly'
-  | 'NotWriter';
+import type { ProblemReason } from '../../features/sessions/refusal.js';
 
 /** The body of every error response: problem details as in RFC 9457, with additional members. */
 export interface Problem {

@@ -1,8 +1,8 @@
 import { map, NEVER, Observable } from 'rxjs';
 
-import type { Client, Synced } from '../../entries/client.js';
-import { MemoirError, type CoreStore, type Tables } from '../../entries/core.js';
-import type { Query } from '../../entries/query.js';
+import type { Client, Synced } from '../client/client-types.js';
+import { MemoirError, type CoreStore, type Tables } from '../../core/facade.js';
+import type { Query } from '../../query/facade.js';
 
 /** One query on a client or on a local store. */
 export interface LiveSource<R extends Synced<unknown> = Synced<unknown>> {

@@ -1,4 +1,4 @@
-import type { Synced } from '../../entries/client.js';
+import type { Synced } from '../client/client-types.js';
 import type { LiveSource } from './live-source.js';
 
 /** Returns a value equal to `next`, with as many objects of `last` as it can. */

@@ -1,4 +1,4 @@
-import { equalPlain } from '../../entries/internal.js';
+import { equalPlain } from '../../core/facade.js';
 import type { Reuse } from './result-snapshots.js';
 
 type Fields = Readonly<Record<string, unknown>>;

@@ -1,6 +1,6 @@
 import { Subscription } from 'rxjs';
 
-import { MemoirError } from '../../entries/core.js';
+import { MemoirError } from '../../core/facade.js';
 import type { LiveSource } from './live-source.js';
 
 /** How long a loaded query stays synced for a render that React may have dropped, in ms. */

@@ -1,5 +1,5 @@
 import { ListPager, type GrowingList, type ListSource } from '../client/growing-list.js';
-import type { Query } from '../../entries/query.js';
+import type { Query } from '../../query/facade.js';
 import { liveSource, skippedSource, type LiveSource } from './live-source.js';
 import { useResult, type UseLiveOptions } from './use-result.js';
 

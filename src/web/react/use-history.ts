@@ -1,9 +1,9 @@
 import { useMemo, useSyncExternalStore } from 'react';
 import { filter, tap } from 'rxjs';
 
-import type { Client, SyncedHistory } from '../../entries/client.js';
-import type { KeyOf, RowOf, Tables } from '../../entries/core.js';
-import { idOfAll } from '../../entries/internal.js';
+import type { Client, SyncedHistory } from '../client/client-types.js';
+import type { KeyOf, RowOf, Tables } from '../../core/facade.js';
+import { idOfAll } from '../../query/facade.js';
 import { skippedSource } from './live-source.js';
 import { ResultSnapshots } from './result-snapshots.js';
 import { rowReuser } from './reuse-rows.js';

@@ -1,5 +1,5 @@
-import type { Synced } from '../../entries/client.js';
-import type { Query } from '../../entries/query.js';
+import type { Synced } from '../client/client-types.js';
+import type { Query } from '../../query/facade.js';
 import { liveSource, skippedSource } from './live-source.js';
 import { useResult, type UseLiveOptions } from './use-result.js';
 

@@ -1,6 +1,6 @@
 import { useEffect, useMemo, useSyncExternalStore } from 'react';
 
-import type { Synced } from '../../entries/client.js';
+import type { Synced } from '../client/client-types.js';
 import { untilConnected, type LiveSource } from './live-source.js';
 import { ResultSnapshots } from './result-snapshots.js';
 import { rowReuser } from './reuse-rows.js';

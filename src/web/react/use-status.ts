@@ -1,7 +1,7 @@
 import { useCallback, useSyncExternalStore } from 'react';
 
-import type { Client, ClientStatus } from '../../entries/client.js';
-import type { Tables } from '../../entries/core.js';
+import type { Client, ClientStatus } from '../client/client-types.js';
+import type { Tables } from '../../core/facade.js';
 
 /** The status on the server and during hydration. */
 const FIRST_STATUS: ClientStatus = {

@@ -1,4 +1,4 @@
-import { equalPlain, startTimer } from '../../entries/internal.js';
+import { equalPlain, startTimer } from '../../core/facade.js';
 import type { User } from '../../features/sessions/caller.js';
 import { host } from './host.js';
 import type { Incoming } from './http/exchange.js';

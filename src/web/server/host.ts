@@ -1,4 +1,4 @@
-import { platform } from '../../entries/internal.js';
+import { platform } from '../../core/facade.js';
 
 /** Taken once, so that the fake timers of a test do not stop the server. Jest may have installed its own before. */
 const immediate = typeof setImmediate === 'function' && !('clock' in setImmediate) ? setImmediate : undefined;

@@ -1,4 +1,4 @@
-import { MemoirError } from '../../entries/index.js';
+import { MemoirError } from '../../core/facade.js';
 import { host } from './host.js';
 
 /**

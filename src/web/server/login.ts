@@ -1,5 +1,4 @@
-import { MemoirError } from '../../entries/index.js';
-import { platform } from '../../entries/internal.js';
+import { MemoirError, platform } from '../../core/facade.js';
 import type { User } from '../../features/sessions/caller.js';
 import type { RequestHead } from './http/exchange.js';
 import { ProblemError } from './http/problems.js';

@@ -1,6 +1,7 @@
 import type { Commands } from '../../commands/command-types.js';
 import type { Answer } from '../../fsm/types.js';
-import type { EventSchemas, NoEvents, PersonalFields, Tables } from '../../entries/index.js';
+import type { EventSchemas, NoEvents, Tables } from '../../core/facade.js';
+import type { PersonalFields } from '../../store/facade.js';
 import type { TraceContext, User } from '../../features/sessions/caller.js';
 import type { AccessOptions } from './access/access-options.js';
 import type { RequestHead } from './http/exchange.js';

@@ -1,4 +1,4 @@
-import { platform, type Steps } from '../../entries/internal.js';
+import { platform, type Steps } from '../../core/facade.js';
 import type { User } from '../../features/sessions/caller.js';
 import type { Incoming } from './http/exchange.js';
 import { readJson } from './http/json-body.js';

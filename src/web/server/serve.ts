@@ -1,4 +1,5 @@
-import type { EventSchemas, NoEvents, ReadableStore, Tables } from '../../entries/index.js';
+import type { EventSchemas, NoEvents, Tables } from '../../core/facade.js';
+import type { ReadableStore } from '../../store/facade.js';
 import type { User } from '../../features/sessions/caller.js';
 import { HOSTING, type Hosting } from '../../tenants/hosting.js';
 import type { Stores } from '../../tenants/stores-types.js';

@@ -1,4 +1,4 @@
-import { platform } from '../../entries/internal.js';
+import { platform } from '../../core/facade.js';
 
 /** A longer wait is split, because a timer holds only 31 bits of milliseconds. */
 const STEP_MS_MAX = 2 ** 30;

@@ -1,4 +1,4 @@
-import { platform } from '../../entries/internal.js';
+import { platform } from '../../core/facade.js';
 import { limitExceeded } from './http/problems.js';
 import type { Limits } from './limits.js';
 

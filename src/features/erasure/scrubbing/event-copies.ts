@@ -1,7 +1,6 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { DELIVERIES_TABLE, EVENTS_TABLE } from '../../../codecs/evolution/event-rows.js';
-import { ERASED_DIGEST } from '../../../web/protocol/commands.js';
-import { SESSION_TABLES } from '../../sessions/session-table-names.js';
+import { ERASED_DIGEST, SESSION_TABLES } from '../../sessions/session-table-names.js';
 import type { DeliveryRow } from '../../effects/outbox-tables.js';
 import { STREAMS_TABLE, type EventRow } from '../../events/stream-state/stream-tables.js';
 import type { DataScrubber, Origin } from './data-scrubber.js';

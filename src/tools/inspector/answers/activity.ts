@@ -1,4 +1,4 @@
-import { MemoirError, messageOf } from '../../../entries/index.js';
+import { MemoirError, messageOf } from '../../../core/facade.js';
 import type { ProjectionInfo, TableSize } from '../answers.js';
 import { boundsOf, type Answer, type InspectedProjection } from '../inspected.js';
 import { cutText } from '../shown.js';

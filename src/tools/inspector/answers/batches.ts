@@ -1,5 +1,5 @@
-import { recordedCommand } from '../../../entries/index.js';
-import { withoutRecording } from '../../../entries/internal.js';
+import { recordedCommand } from '../../../store/facade.js';
+import { withoutRecording } from '../../../core/facade.js';
 import type { BatchLine } from '../answers.js';
 import { offsetAsked, type Answer } from '../inspected.js';
 import { CELL, cutText, DETAIL, shown, shownChange, shownFields } from '../shown.js';

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 
-import { MemoirError, type StoreStats } from '../../../entries/index.js';
+import { MemoirError } from '../../../core/facade.js';
+import type { StoreStats } from '../../../store/facade.js';
 import type { TableInfo } from '../answers.js';
 import { boundsOf, offsetAsked, type Answer } from '../inspected.js';
 import { readAt, sizesIn, tableIn, type Source } from '../source.js';

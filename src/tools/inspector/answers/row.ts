@@ -1,7 +1,6 @@
-import { withoutRecording } from '../../../entries/internal.js';
+import { equalPlain, withoutRecording } from '../../../core/facade.js';
 import { Buffer } from 'node:buffer';
 
-import { equalPlain } from '../../../entries/internal.js';
 import type { RowEvent, TextAnswer } from '../answers.js';
 import { offsetAsked, tableName, type Answer } from '../inspected.js';
 import { RequestProblem } from '../request-parameters.js';

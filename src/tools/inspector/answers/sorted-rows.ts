@@ -1,7 +1,6 @@
 import { Buffer } from 'node:buffer';
 
-import { compareKeys, decodeKey, encodeKey, type Key, type KeyPart } from '../../../entries/index.js';
-import { binarySearch } from '../../../entries/internal.js';
+import { binarySearch, compareKeys, decodeKey, encodeKey, type Key, type KeyPart } from '../../../core/facade.js';
 import { cutText } from '../shown.js';
 import type { AnyTable, Moment, Row } from '../source.js';
 import type { WorkLimit } from '../work-limit.js';

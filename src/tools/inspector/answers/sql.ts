@@ -1,4 +1,4 @@
-import { messageOf } from '../../../entries/index.js';
+import { messageOf } from '../../../core/facade.js';
 import type { Fields, SqlAnswer } from '../answers.js';
 import { offsetAsked, type Answer } from '../inspected.js';
 import { RequestProblem } from '../request-parameters.js';

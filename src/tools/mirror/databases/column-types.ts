@@ -1,6 +1,6 @@
 // Each value of the store has a form that the database accepts. A refused one would stop the mirror for good.
 
-import { toHex } from '../../../entries/internal.js';
+import { toHex } from '../../../core/facade.js';
 import type { Database } from './database.js';
 
 /** The limits of PostgreSQL (manual, "Numeric Types" and "Date/Time Types"). The year -4712 is 4713 BC. */

@@ -4,7 +4,7 @@
 // a connection to read old batches, to sync or to finish an erasure. It also waits for the locks of other mirrors that
 // do so. Those mirrors get their connections from a second pool with the same options.
 
-import { isLogPool, settlesWithin } from '../../../entries/internal.js';
+import { isLogPool, settlesWithin } from '../../../core/facade.js';
 import type { Query } from './database.js';
 
 interface Emitter {

@@ -1,4 +1,4 @@
-import { settlesWithin } from '../../../entries/internal.js';
+import { settlesWithin } from '../../../core/facade.js';
 import { digestOfText } from '../../../web/protocol/definitions.js';
 import { quote } from '../layout/names.js';
 import { POSTGRES_TYPES } from './column-types.js';

@@ -1,5 +1,4 @@
-import type { Shape } from '../../../entries/index.js';
-import { dereference, namedShapes, type FieldShape } from '../../../entries/internal.js';
+import { dereference, namedShapes, type FieldShape, type Shape } from '../../../core/facade.js';
 import { sqlNames } from './names.js';
 
 export type ColumnKind = 'boolean' | 'int' | 'number' | 'bigint' | 'date' | 'string' | 'bytes' | 'json';

@@ -1,4 +1,4 @@
-import { withoutRecording, plainToJson, type AnyBatch, type CurrentSchema } from '../../../entries/internal.js';
+import { plainToJson, withoutRecording, type AnyBatch, type CurrentSchema } from '../../../core/facade.js';
 import { digestOfText } from '../../../web/protocol/definitions.js';
 import { EVENT_COLUMNS, fieldColumns, KEY_COLUMN, type Column, type FieldColumn } from './columns.js';
 import { sqlNames } from './names.js';

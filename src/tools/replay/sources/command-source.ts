@@ -1,4 +1,5 @@
-import type { Tables, Transaction } from '../../../entries/index.js';
+import type { Tables } from '../../../codecs/definitions/table-types.js';
+import type { Transaction } from '../../../txn/transaction-types.js';
 import type { RecordedOutcome } from '../../../features/recorded-commands/recorded-command.js';
 import type { CommandRun } from '../../../features/recorded-commands/stored-record.js';
 import type { AnyBatch } from '../../../log/batch.js';

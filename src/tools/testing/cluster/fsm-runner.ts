@@ -1,4 +1,4 @@
-import type { StateMachine, FsmSnapshot } from '../../../entries/fsm.js';
+import type { FsmSnapshot, StateMachine } from '../../../fsm/types.js';
 import type { LogEntry, StoredSnapshot } from './disk.js';
 import type { NodeParts } from './node-parts.js';
 

@@ -1,5 +1,5 @@
 import type { Disk, LogEntry } from './disk.js';
-import type { StateMachine } from '../../../entries/fsm.js';
+import type { StateMachine } from '../../../fsm/types.js';
 import type { Message } from './raft-messages.js';
 import type { SeededRandom } from './seeded-random.js';
 import type { VirtualTimeScheduler } from './virtual-time-scheduler.js';

@@ -1,4 +1,4 @@
-import type { StateMachine } from '../../../entries/fsm.js';
+import type { StateMachine } from '../../../fsm/types.js';
 import { FsmRunner } from './fsm-runner.js';
 import type { Message, MessageOf } from './raft-messages.js';
 import type { NodeParts } from './node-parts.js';

@@ -1,6 +1,6 @@
-import { equalPlain } from '../../../entries/internal.js';
+import { equalPlain } from '../../../core/facade.js';
 import type { LogEntry } from './disk.js';
-import type { StateMachine } from '../../../entries/fsm.js';
+import type { StateMachine } from '../../../fsm/types.js';
 
 /** Checks the safety properties of Raft, and that all machines agree. Each method throws if a property is violated. */
 export class SafetyChecks {

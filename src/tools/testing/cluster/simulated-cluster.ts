@@ -1,7 +1,7 @@
 import type { Operation } from '../linearizability.js';
 import { SafetyChecks } from './safety-checks.js';
 import { Disk, type LogEntry } from './disk.js';
-import type { StateMachine } from '../../../entries/fsm.js';
+import type { StateMachine } from '../../../fsm/types.js';
 import type { Message } from './raft-messages.js';
 import { Network, type NetworkFaults } from './network.js';
 import { RaftNode } from './raft-node.js';

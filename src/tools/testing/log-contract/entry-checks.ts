@@ -1,5 +1,4 @@
-import type { MemoirError } from '../../../entries/index.js';
-import type { LogEntry } from '../../../entries/log.js';
+import type { LogEntry, MemoirError } from '../../../core/facade.js';
 import { expectEqual, expectRejection } from './expectations.js';
 import { bodiesAfter, bodiesOf, SCHEMA, schemaOf, type LogCheck, type SecondWriter } from './log-check.js';
 

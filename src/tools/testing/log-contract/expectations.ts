@@ -1,4 +1,4 @@
-import { MemoirError } from '../../../entries/index.js';
+import { MemoirError } from '../../../core/facade.js';
 import { findDifference } from '../difference.js';
 
 /** Longer values are cut in messages. */

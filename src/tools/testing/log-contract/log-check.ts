@@ -1,4 +1,4 @@
-import type { ByteLog, WrittenSchema } from '../../../entries/log.js';
+import type { ByteLog, WrittenSchema } from '../../../core/facade.js';
 
 /** How a log handles a second writer: `lock` refuses to open for it, and `fence` refuses the first writer's appends. */
 export type SecondWriter = 'lock' | 'fence';

@@ -1,4 +1,4 @@
-import type { ByteLog } from '../../../entries/log.js';
+import type { ByteLog } from '../../../core/facade.js';
 import { expectEqual, expectRejection } from './expectations.js';
 import { bodiesAfter, bodiesOf, SCHEMA, type LogCheck } from './log-check.js';
 

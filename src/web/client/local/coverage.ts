@@ -4,16 +4,24 @@
 // the server's rows finds either fewer, and holds all that meet its condition, or the last one up to which it does.
 // Waiting commands change only rows that the client holds, so both remain true with their effects.
 
-import { compileCondition, equalPlain, idOfAll, Run } from '../../../entries/internal.js';
-import type { Condition, Included, Selection, Source } from '../../../entries/internal.js';
-import { plainToJson } from '../../../codecs/values/plain-json.js';
-import { getOrInsert } from '../../../platform/collections/maps.js';
+import {
+  compileCondition,
+  compileKey,
+  compileOrder,
+  compileRows,
+  conjunctsOf,
+  idOfAll,
+  linksOf,
+  Run,
+  withoutPauses,
+  type Condition,
+  type Included,
+  type OrderTerm,
+  type Selection,
+  type Source,
+} from '../../../query/facade.js';
+import { equalPlain, getOrInsert, plainToJson } from '../../../core/facade.js';
 import type { MirrorTable, Row } from '../../protocol/mirror-table.js';
-import type { OrderTerm } from '../../../query/checked-query.js';
-import { conjunctsOf, linksOf } from '../../../query/engine/condition.js';
-import { withoutPauses } from '../../../query/engine/read.js';
-import { compileRows } from '../../../query/engine/selection.js';
-import { compileKey, compileOrder } from '../../../query/engine/values.js';
 
 /** Some rows of a table. */
 export interface Range {

@@ -1,8 +1,14 @@
-import { createStore, type CoreStore, type CoreStoreOptions, type Tables, type View } from '../../../entries/core.js';
+import {
+  createStore,
+  getOrInsert,
+  type CoreStore,
+  type CoreStoreOptions,
+  type Tables,
+  type View,
+} from '../../../core/facade.js';
 import { mirrorTable, type MirrorTable, type Row } from '../../protocol/mirror-table.js';
 import type { SyncStart } from '../../protocol/sync.js';
-import { idOfAll, type Selection } from '../../../entries/internal.js';
-import { getOrInsert } from '../../../platform/collections/maps.js';
+import { idOfAll, type Selection } from '../../../query/facade.js';
 import type { Synced } from '../client-types.js';
 import { Coverage, tablesOf } from './coverage.js';
 import { runLocally } from './local-transaction.js';

@@ -1,6 +1,6 @@
-import { isThenable, ignoreRejection } from '../../../platform/async/promises.js';
+import { ignoreRejection, isThenable } from '../../../core/facade.js';
 import type { MirrorTable, Row } from '../../protocol/mirror-table.js';
-import { compileOrder } from '../../../query/engine/values.js';
+import { compileOrder } from '../../../query/facade.js';
 import type { Coverage, Range } from './coverage.js';
 import { TIMER_ROWS, TIMER_STATEMENTS, type TimerStatements } from '../../../features/timers/timer-statements.js';
 

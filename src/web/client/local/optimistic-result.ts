@@ -3,12 +3,23 @@
 // other queries would take their place. So a list ends where the client's knowledge ends, and a result that lacks
 // anything else is marked as incomplete.
 
-import { compileCondition, compileRead, compileTest, equalPlain, idOfAll, Run } from '../../../entries/internal.js';
-import type { Link, Selection, Source } from '../../../entries/internal.js';
+import {
+  ALWAYS,
+  compileCondition,
+  compileKey,
+  compileOrder,
+  compileRead,
+  compileTest,
+  conjunctsOf,
+  idOfAll,
+  linksOf,
+  Run,
+  type Link,
+  type Selection,
+  type Source,
+} from '../../../query/facade.js';
+import { equalPlain } from '../../../core/facade.js';
 import type { Row } from '../../protocol/mirror-table.js';
-import { ALWAYS } from '../../../query/checked-query.js';
-import { conjunctsOf, linksOf } from '../../../query/engine/condition.js';
-import { compileKey, compileOrder } from '../../../query/engine/values.js';
 import { cached, compiledRows, fieldsIn, hasLinks, type Coverage, type Range } from './coverage.js';
 
 /** A row that waiting commands have changed: as the server has it, and as it is now. */

@@ -1,8 +1,13 @@
-import { MemoirError, type CoreStoreOptions, type Tables } from '../../../entries/core.js';
-import { equalPlain, type Selection } from '../../../entries/internal.js';
-import { freezePlain } from '../../../codecs/values/plain-data.js';
+import {
+  equalPlain,
+  freezePlain,
+  MemoirError,
+  messageOf,
+  type CoreStoreOptions,
+  type Tables,
+} from '../../../core/facade.js';
+import type { Selection } from '../../../query/facade.js';
 import { Rejection } from '../../../commands/rejection.js';
-import { messageOf } from '../../../platform/error-message.js';
 import { HAS_ROWS } from '../../protocol/sync.js';
 import type { ClientCommands } from '../queue/client-commands.js';
 import type { CommandQueue, QueuedCommand } from '../queue/command-queue.js';

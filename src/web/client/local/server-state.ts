@@ -1,6 +1,6 @@
-import type { Position, Tables } from '../../../entries/core.js';
+import type { Position, Tables } from '../../../core/facade.js';
 import { ANY_CLIENT, type SyncResume, type SyncStart, type SyncUpdate } from '../../protocol/sync.js';
-import type { Query } from '../../../entries/query.js';
+import type { Query } from '../../../query/facade.js';
 import type { QueuedCommand } from '../queue/command-queue.js';
 import { idOfRow, type ServerRows } from './local-store.js';
 

@@ -1,8 +1,8 @@
-import type { Tables } from '../../../entries/core.js';
+import type { Tables } from '../../../core/facade.js';
 import { describeTable, digestOfText, type WireTable } from '../../protocol/definitions.js';
 import { rowCheck, type CheckRow } from '../../protocol/row-check.js';
 import type { SyncUpdate } from '../../protocol/sync.js';
-import type { QueryData } from '../../../entries/query.js';
+import type { QueryData } from '../../../query/facade.js';
 import type { ServerRows } from '../local/local-store.js';
 import type { ServerState } from '../local/server-state.js';
 import { ServerError, type Post } from './transport.js';

@@ -1,9 +1,6 @@
 import type { Observable } from 'rxjs';
 
-import type { Position } from '../../../entries/core.js';
-import { equalPlain } from '../../../entries/internal.js';
-import { freezePlain } from '../../../codecs/values/plain-data.js';
-import { GuardedObservable } from '../../../log/streams/guarded-observable.js';
+import { equalPlain, freezePlain, GuardedObservable, type Position } from '../../../core/facade.js';
 import type { HistoryResponse } from '../../protocol/history.js';
 import type { ClientStatus, SyncedHistory } from '../client-types.js';
 import { RetryLoop } from './retry-loop.js';

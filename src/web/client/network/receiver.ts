@@ -7,7 +7,7 @@
 // - A state tells which of the stored commands it includes. So a stream reports on the tabs that have commands in the
 //   queue, and on any other tab of the user whose commands have run lately or run while it is open.
 
-import type { Tables } from '../../../entries/core.js';
+import type { Tables } from '../../../core/facade.js';
 import { ANY_CLIENT, CLIENTS_MAX, type SyncRequest } from '../../protocol/sync.js';
 import { rowsDoNotFit, type ClientDefinitions } from './client-definitions.js';
 import type { CommandQueue } from '../queue/command-queue.js';

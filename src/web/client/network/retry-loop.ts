@@ -1,4 +1,4 @@
-import { detached } from '../../../entries/internal.js';
+import { detached } from '../../../core/facade.js';
 import { HEARTBEAT_MS } from '../../protocol/sync.js';
 import type { Problem } from '../../protocol/problem.js';
 import { ServerError, URL_INVALID } from './transport.js';

@@ -1,6 +1,5 @@
-import type { Position } from '../../../entries/core.js';
-import { platform } from '../../../entries/internal.js';
-import type { Query, QueryPage } from '../../../entries/query.js';
+import { platform, type Position } from '../../../core/facade.js';
+import type { Query, QueryPage } from '../../../query/facade.js';
 import type { HistoryRequest, HistoryResponse } from '../../protocol/history.js';
 import { readWire, toWire } from '../../protocol/wire-values.js';
 import type { ClientDefinitions } from './client-definitions.js';

@@ -1,4 +1,4 @@
-import type { Tables } from '../../../entries/core.js';
+import type { Tables } from '../../../core/facade.js';
 import type { Problem } from '../../protocol/problem.js';
 import type { SyncMessage, SyncUpdate } from '../../protocol/sync.js';
 import { readWire } from '../../protocol/wire-values.js';

@@ -1,5 +1,4 @@
-import type { Tables } from '../../../entries/core.js';
-import { recognizeAcrossCopies } from '../../../entries/internal.js';
+import { recognizeAcrossCopies, type Tables } from '../../../core/facade.js';
 import type { Problem } from '../../protocol/problem.js';
 import { STORE_HEADER } from '../../protocol/store-header.js';
 import { readWire } from '../../protocol/wire-values.js';

@@ -1,6 +1,5 @@
-import { MemoirError, type Tables } from '../../../entries/core.js';
-import type { Commands } from '../../../entries/commands.js';
-import { equalPlain } from '../../../entries/internal.js';
+import { equalPlain, MemoirError, type Tables } from '../../../core/facade.js';
+import type { Commands } from '../../../commands/command-types.js';
 import { callInfo, type User } from '../../../features/sessions/caller.js';
 import { inputReader, type ReadInput } from '../../protocol/command-input.js';
 import { digestOfInput } from '../../protocol/definitions.js';

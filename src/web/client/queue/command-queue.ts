@@ -9,11 +9,12 @@
 // - A command leaves when it is refused, or when the client's state includes it.
 // - No tab sends another one's command that has left the storage: it was answered, or discarded at a logout.
 
-import { MemoirError, type Position } from '../../../entries/core.js';
+import { MemoirError, type Position } from '../../../core/facade.js';
 // Not from the entry: the package would then have it in one chunk with the state machine.
 import { Rejection } from '../../../commands/rejection.js';
 import { sequenceId } from '../../../features/sessions/caller.js';
-import type { CommandOutcome, Refusal } from '../../protocol/commands.js';
+import type { CommandOutcome } from '../../protocol/commands.js';
+import type { Refusal } from '../../../features/sessions/refusal.js';
 import { readWire } from '../../protocol/wire-values.js';
 import type { WaitingCommand } from '../client-types.js';
 

@@ -1,6 +1,4 @@
-import { MemoirError } from '../../../entries/core.js';
-import { equalPlain } from '../../../entries/internal.js';
-import { getOwn, isPlainObject, setOwn } from '../../../codecs/values/plain-data.js';
+import { equalPlain, getOwn, isPlainObject, MemoirError, setOwn } from '../../../core/facade.js';
 import type { ReadInput } from '../../protocol/command-input.js';
 
 type Path = readonly string[];

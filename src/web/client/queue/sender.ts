@@ -4,8 +4,9 @@
 // - The storage knows that a command may have run, and has given it its place, before it is sent.
 // - A command is given up only if the server cannot read it, and no reload of the page would change that.
 
-import type { Position } from '../../../entries/core.js';
-import type { CommandsRequest, CommandsResponse, Refusal } from '../../protocol/commands.js';
+import type { Position } from '../../../core/facade.js';
+import type { CommandsRequest, CommandsResponse } from '../../protocol/commands.js';
+import type { Refusal } from '../../../features/sessions/refusal.js';
 import { readWire } from '../../protocol/wire-values.js';
 import { isUndo, type ClientCommands } from './client-commands.js';
 import { describe, type CommandQueue, type QueuedCommand } from './command-queue.js';

@@ -10,8 +10,7 @@
 // - Tabs of memoir 0.3 may read and write the same records. They take over those of any tab that holds no lock, and
 //   store their own without numbers.
 
-import { answerTo, type IndexedDb, type ObjectStore } from '../../../platform/browser/indexed-db.js';
-import { groupBy } from '../../../platform/collections/maps.js';
+import { answerTo, groupBy, type IndexedDb, type ObjectStore } from '../../../core/facade.js';
 import type { CommandQueue, QueuedCommand } from '../queue/command-queue.js';
 import type { StoredCommand, StoredContent } from './stored-content.js';
 

@@ -6,10 +6,7 @@
 // - Nothing waits for the database longer than two seconds. Its writes still happen, in order, if it answers later.
 // - The name, the version and the object stores are those of memoir 0.3, whose tabs may be open at the same time.
 
-import { MemoirError } from '../../../entries/core.js';
-import { answerTo, IndexedDb, type ObjectStores } from '../../../platform/browser/indexed-db.js';
-import { messageOf } from '../../../platform/error-message.js';
-import { settlesWithin } from '../../../platform/async/settles-within.js';
+import { answerTo, IndexedDb, MemoirError, messageOf, settlesWithin, type ObjectStores } from '../../../core/facade.js';
 import { rejectionOf, type CommandQueue, type QueuedCommand } from '../queue/command-queue.js';
 import { idOfRow, type ServerRows } from '../local/local-store.js';
 import { RepeatedJob } from './repeated-job.js';

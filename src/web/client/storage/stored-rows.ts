@@ -7,8 +7,7 @@
 //   tab saw that lineage stored.
 // - A tab of memoir 0.3 writes without these checks while it holds the lock `state`. No other tab writes then.
 
-import { equalPlain } from '../../../entries/internal.js';
-import { answerTo, type IndexedDb, type ObjectStores } from '../../../platform/browser/indexed-db.js';
+import { answerTo, equalPlain, type IndexedDb, type ObjectStores } from '../../../core/facade.js';
 import { HEARTBEAT_MS } from '../../protocol/sync.js';
 import type { ServerRows } from '../local/local-store.js';
 import { isHidden } from '../browser/page.js';

@@ -1,6 +1,6 @@
-import type { DomainEvent, EventSchemas, RowOf, Tables, View } from '../../../entries/index.js';
+import type { DomainEvent, EventSchemas, RowOf, Tables, View } from '../../../core/facade.js';
 import type { User } from '../../../features/sessions/caller.js';
-import type { StatedRelations, Where } from '../../../entries/query.js';
+import type { StatedRelations, Where } from '../../../query/facade.js';
 
 /** A value that is the same for all users, or a function that returns it for one. */
 type PerUser<U, A> = A | ((user: U) => A);

@@ -1,4 +1,4 @@
-import type { Column, Condition, Link, Selection } from '../../../entries/internal.js';
+import type { Column, Condition, Link, Selection } from '../../../query/facade.js';
 import { ProblemError } from '../http/problems.js';
 
 /**

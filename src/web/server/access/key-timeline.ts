@@ -1,4 +1,4 @@
-import { binarySearch } from '../../../entries/internal.js';
+import { binarySearch } from '../../../core/facade.js';
 import type { Row } from './policy.js';
 
 /** A version of a row that a batch has removed, with only the fields that rules read. */

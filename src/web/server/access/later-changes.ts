@@ -4,7 +4,8 @@
 // scan of the batches is cheap for many rows, and is the only way to find deleted rows by other fields than their key.
 // Histories are read until they have taken as long as a scan would, so the cost is about that of the better choice.
 
-import { idBytes, idOfAll, platform, type Steps } from '../../../entries/internal.js';
+import { idBytes, idOfAll } from '../../../query/facade.js';
+import { platform, type Steps } from '../../../core/facade.js';
 import { BatchReader } from '../reads/batch-reader.js';
 import type { ReadParts } from '../reads/read-parts.js';
 import { RowVersions } from '../reads/row-versions.js';

@@ -1,4 +1,4 @@
-import type { Link } from '../../../entries/internal.js';
+import type { Link } from '../../../query/facade.js';
 import type { Policy, ServedTable } from './policy.js';
 
 /** A table whose primary key is among the values of a link. */

@@ -1,4 +1,4 @@
-import type { AnyBatch } from '../../../entries/internal.js';
+import type { AnyBatch } from '../../../core/facade.js';
 import { erasesOf } from '../reads/erasure-batches.js';
 import { historyOf } from '../releases/served-definitions.js';
 import type { Policy, ServedTable } from './policy.js';

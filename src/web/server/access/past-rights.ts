@@ -6,9 +6,8 @@
 // - No delete makes a version visible, and no insert of a key that another row has had.
 // - In the present state, the visible rows are those that meet the rule.
 
-import type { Tables, View } from '../../../entries/index.js';
-import { compileTest, equalPlain, retried, Run } from '../../../entries/internal.js';
-import type { Condition, RunMeter, Steps } from '../../../entries/internal.js';
+import { equalPlain, type Steps, type Tables, type View } from '../../../core/facade.js';
+import { compileTest, retried, Run, type Condition, type RunMeter } from '../../../query/facade.js';
 import type { ReadParts } from '../reads/read-parts.js';
 import type { RequestContext } from '../request-context.js';
 import { LaterChanges } from './later-changes.js';

@@ -7,9 +7,16 @@
 //
 // Both only ever hide. So a version that fails the plain rule fails this test, and no delete makes a version pass it.
 
-import type { Tables, View } from '../../../entries/index.js';
-import { compileCondition, compileSteps, idBytes, idOfAll } from '../../../entries/internal.js';
-import type { Condition, Link, Run, Steps } from '../../../entries/internal.js';
+import type { Steps, Tables, View } from '../../../core/facade.js';
+import {
+  compileCondition,
+  compileSteps,
+  idBytes,
+  idOfAll,
+  type Condition,
+  type Link,
+  type Run,
+} from '../../../query/facade.js';
 import type { ReadParts } from '../reads/read-parts.js';
 import type { KeyTimeline } from './key-timeline.js';
 import type { LaterChanges } from './later-changes.js';

@@ -1,15 +1,21 @@
-import { MemoirError } from '../../../entries/index.js';
-import type { Codec, DomainEvent, EventSchemas, Tables, View } from '../../../entries/index.js';
+import {
+  MemoirError,
+  RECORDING,
+  type Codec,
+  type DomainEvent,
+  type EventSchemas,
+  type Tables,
+  type View,
+} from '../../../core/facade.js';
 import type { User } from '../../../features/sessions/caller.js';
 import type { Described } from '../../protocol/definitions.js';
 import {
   queryOnView,
-  RECORDING,
   selectionOf,
   type Condition,
+  type Query,
   type UntypedQueryBuilder,
-} from '../../../entries/internal.js';
-import type { Query } from '../../../entries/query.js';
+} from '../../../query/facade.js';
 import { ProblemError } from '../http/problems.js';
 import { invalidOption } from '../limits.js';
 import type { AnyServeOptions } from '../options.js';

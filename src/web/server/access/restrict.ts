@@ -1,4 +1,4 @@
-import type { Column, Condition, Link, Selection, Source } from '../../../entries/internal.js';
+import type { Column, Condition, Link, Selection, Source } from '../../../query/facade.js';
 
 /** Returns the condition under which a query may read rows of a table, given its own. */
 export type Guard = (table: string, where: Condition) => Condition;

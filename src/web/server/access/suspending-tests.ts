@@ -1,4 +1,5 @@
-import { Suspended, type Steps } from '../../../entries/internal.js';
+import { Suspended } from '../../../query/facade.js';
+import type { Steps } from '../../../core/facade.js';
 import type { Row } from './policy.js';
 
 interface Started {

@@ -1,4 +1,5 @@
-import { equalPlain, idBytes, idOfAll, sizeOf, type AnyBatch } from '../../../entries/internal.js';
+import { equalPlain, sizeOf, type AnyBatch } from '../../../core/facade.js';
+import { idBytes, idOfAll } from '../../../query/facade.js';
 import { addInOrder, indexAfter, KeyTimeline, type Removal } from './key-timeline.js';
 import type { Row, ServedTable } from './policy.js';
 

@@ -1,4 +1,4 @@
-import { selectionOf, type Condition, type Selection } from '../../../entries/internal.js';
+import { selectionOf, type Condition, type Selection } from '../../../query/facade.js';
 import { limitExceeded } from '../http/problems.js';
 import type { Limits } from '../limits.js';
 import type { ClientTables } from '../releases/client-tables.js';

@@ -1,4 +1,4 @@
-import type { Steps } from '../../../entries/internal.js';
+import type { Steps } from '../../../core/facade.js';
 import type { RequestContext } from '../request-context.js';
 import type { CommandTurns } from './command-turns.js';
 

@@ -1,4 +1,4 @@
-import { platform } from '../../../entries/internal.js';
+import { platform } from '../../../core/facade.js';
 import { host } from '../host.js';
 
 /** How long the commands of one user run before the event loop gets a turn, in ms. */

@@ -1,5 +1,6 @@
 import type { AnyCommand } from '../../../commands/command-types.js';
-import { createRecorders, platform } from '../../../entries/internal.js';
+import { createRecorders } from '../../../store/facade.js';
+import { platform } from '../../../core/facade.js';
 import { ENCODE_CALL, type ReplicatedFsm } from '../../../fsm/replicated-fsm.js';
 import { SESSIONS } from '../../../features/sessions/session-table-names.js';
 import { tableOf } from '../access/policy.js';

@@ -1,7 +1,8 @@
 import { expiredRefusal, idOfCall, refusalOf, type Call } from '../../../commands/run-once.js';
-import { MemoirError } from '../../../entries/index.js';
-import { platform, type CommandRecorder, type Steps } from '../../../entries/internal.js';
-import type { Refusal, WireCommand } from '../../protocol/commands.js';
+import { MemoirError, platform, type Steps } from '../../../core/facade.js';
+import type { CommandRecorder } from '../../../store/facade.js';
+import type { Refusal } from '../../../features/sessions/refusal.js';
+import type { WireCommand } from '../../protocol/commands.js';
 import { digestOf, fromWire } from '../../protocol/wire-values.js';
 import { definitionsDiffer } from '../http/problems.js';
 import type { Limits } from '../limits.js';

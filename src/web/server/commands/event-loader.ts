@@ -6,8 +6,8 @@
 // - A load that fails is not an outcome: the client sends the command again.
 // - Events count as the user's memory from their load until the command has its outcome. A user has one load at a time.
 
-import { MemoirError } from '../../../entries/index.js';
-import { unlessAborted, type OldEvents, type Steps } from '../../../entries/internal.js';
+import { MemoirError, unlessAborted, type Steps } from '../../../core/facade.js';
+import type { OldEvents } from '../../../store/facade.js';
 import { ProblemError } from '../http/problems.js';
 import type { RequestContext } from '../request-context.js';
 import type { Charge } from '../resources/memory-account.js';

@@ -1,6 +1,6 @@
 import type { Call, CallResult } from '../../../commands/run-once.js';
-import type { Meta, Position, Tables, Transaction } from '../../../entries/index.js';
-import type { StoredRecording } from '../../../entries/internal.js';
+import type { Meta, Position, Tables, Transaction } from '../../../core/facade.js';
+import type { StoredRecording } from '../../../store/facade.js';
 import type { CommandRequest } from './command-request.js';
 import type { ServedCommand } from './served-command.js';
 

@@ -2,7 +2,7 @@ import { refusalOf } from '../../../commands/run-once.js';
 import { ENCODE_CALL, type ReplicatedFsm } from '../../../fsm/replicated-fsm.js';
 import { SETTINGS } from '../../../fsm/setup.js';
 import type { Answer } from '../../../fsm/types.js';
-import { MemoirError } from '../../../entries/index.js';
+import { MemoirError } from '../../../core/facade.js';
 import { ProblemError } from '../http/problems.js';
 import type { Propose } from '../options.js';
 import type { Execute, Job } from './executor.js';

@@ -1,5 +1,5 @@
-import type { SharedStore, Tables } from '../../../entries/index.js';
-import { onAbort, startTimer } from '../../../entries/internal.js';
+import type { SharedStore } from '../../../store/facade.js';
+import { onAbort, startTimer, type Tables } from '../../../core/facade.js';
 import { foreignAnswerError, problemIn, RETURNED_HEADERS } from '../forwarding/forwarded-answer.js';
 import { ADDRESSING_HEADERS } from '../forwarding/original-heads.js';
 import { host } from '../host.js';

@@ -12,7 +12,7 @@
 
 import { FORGET_MAX, type Call } from '../../../commands/run-once.js';
 import type { SessionTables } from '../../../commands/session-tables.js';
-import type { View } from '../../../entries/index.js';
+import type { View } from '../../../core/facade.js';
 import { COMMAND_IDS, OUTCOMES, SESSIONS } from '../../../features/sessions/session-table-names.js';
 import type { ServerParts } from '../route.js';
 import type { Job } from './executor.js';

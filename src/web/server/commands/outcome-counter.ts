@@ -1,6 +1,5 @@
 import type { SessionTables } from '../../../commands/session-tables.js';
-import type { View } from '../../../entries/index.js';
-import type { Steps } from '../../../entries/internal.js';
+import type { Steps, View } from '../../../core/facade.js';
 import type { StateListener } from '../resources/store-states.js';
 import type { ServerParts } from '../route.js';
 import { OutcomeTally } from './outcome-tally.js';

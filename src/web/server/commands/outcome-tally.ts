@@ -6,8 +6,7 @@
 // - It depends only on the rows, so each process has the same for the same state, also after a restart.
 
 import type { SessionTables } from '../../../commands/session-tables.js';
-import type { View } from '../../../entries/index.js';
-import type { Steps } from '../../../entries/internal.js';
+import type { Steps, View } from '../../../core/facade.js';
 import { COMMAND_IDS, OUTCOMES, SESSION_TABLES, SESSIONS } from '../../../features/sessions/session-table-names.js';
 import { measure } from './measure.js';
 

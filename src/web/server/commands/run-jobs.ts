@@ -6,7 +6,7 @@
 // - Each starts in a turn of its user, and only if its outcome has room or it is a repetition.
 // - After one has been refused, only repetitions start: no command overtakes the refused one.
 
-import { settled, type Steps } from '../../../entries/internal.js';
+import { settled, type Steps } from '../../../core/facade.js';
 import type { CommandOutcome } from '../../protocol/commands.js';
 import { ProblemError } from '../http/problems.js';
 import type { CommandAnswer } from './command-answer.js';

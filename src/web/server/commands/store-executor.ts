@@ -1,8 +1,15 @@
 import { Rejection } from '../../../commands/rejection.js';
 import { infoOfCall, metaOfCall, refusalAfter, runOnce, type CallResult } from '../../../commands/run-once.js';
-import { MemoirError } from '../../../entries/index.js';
-import type { ErrorCode, Meta, Tables, Transaction } from '../../../entries/index.js';
-import { cloneData, RECORDING, runOf, smallerRecording } from '../../../entries/internal.js';
+import {
+  cloneData,
+  MemoirError,
+  RECORDING,
+  type ErrorCode,
+  type Meta,
+  type Tables,
+  type Transaction,
+} from '../../../core/facade.js';
+import { runOf, smallerRecording } from '../../../store/facade.js';
 import { ProblemError } from '../http/problems.js';
 import { EventLoader } from './event-loader.js';
 import type { Executed, Job, Work } from './executor.js';

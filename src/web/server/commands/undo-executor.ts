@@ -8,16 +8,8 @@
 
 import type { AnyUndoOptions, UndoneCommand } from '../../../commands/command-types.js';
 import { Rejection } from '../../../commands/rejection.js';
-import { MemoirError } from '../../../entries/index.js';
-import type { Tables, Transaction } from '../../../entries/index.js';
-import {
-  settled,
-  type CommandNames,
-  type CommandStacks,
-  type StackTop,
-  type Steps,
-  type UndoStep,
-} from '../../../entries/internal.js';
+import { MemoirError, settled, type Steps, type Tables, type Transaction } from '../../../core/facade.js';
+import type { CommandNames, CommandStacks, StackTop, UndoStep } from '../../../store/facade.js';
 import { UNDO, type UndoResult } from '../../protocol/undo.js';
 import type { Executed, Job, Work } from './executor.js';
 import type { ServedCommand } from './served-command.js';

@@ -1,4 +1,4 @@
-import { platform } from '../../../entries/internal.js';
+import { platform } from '../../../core/facade.js';
 import { startBackgroundTimer } from '../timer.js';
 
 /** A failure is remembered for this long, in ms. Further ones of the address are not reported meanwhile. */

@@ -1,4 +1,4 @@
-import type { Steps } from '../../../entries/internal.js';
+import type { Steps } from '../../../core/facade.js';
 import type { Limits } from '../limits.js';
 import type { Incoming } from './exchange.js';
 import { badRequest, limitExceeded, ProblemError } from './problems.js';

@@ -1,5 +1,4 @@
-import { MemoirError } from '../../../entries/index.js';
-import type { ErrorCode } from '../../../entries/index.js';
+import { MemoirError, type ErrorCode } from '../../../core/facade.js';
 import type { Problem } from '../../protocol/problem.js';
 import { toWire } from '../../protocol/wire-values.js';
 import type { Limits } from '../limits.js';

@@ -1,4 +1,4 @@
-import { concatBytes, startTimer, type Steps } from '../../../entries/internal.js';
+import { concatBytes, startTimer, type Steps } from '../../../core/facade.js';
 import type { Limits } from '../limits.js';
 import type { Charge } from '../resources/memory-account.js';
 import type { Incoming, ParsedBody } from './exchange.js';

@@ -1,4 +1,4 @@
-import type { Codec, StandardSchema } from '../../../entries/index.js';
+import type { Codec, StandardSchema } from '../../../core/facade.js';
 import { wireSchemaOf } from '../../protocol/wire-schema.js';
 import type { JsonObject } from '../route.js';
 

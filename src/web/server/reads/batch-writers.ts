@@ -1,6 +1,5 @@
-import type { Tables, View } from '../../../entries/index.js';
-import { compileTest, retried, Run, sizeOf } from '../../../entries/internal.js';
-import type { AnyBatch, RunMeter, Steps } from '../../../entries/internal.js';
+import { sizeOf, type AnyBatch, type Steps, type Tables, type View } from '../../../core/facade.js';
+import { compileTest, retried, Run, type RunMeter } from '../../../query/facade.js';
 import { toWire } from '../../protocol/wire-values.js';
 import { PastRights, visibleChange } from '../access/past-rights.js';
 import type { Row } from '../access/policy.js';

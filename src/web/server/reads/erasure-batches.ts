@@ -1,4 +1,4 @@
-import type { AnyBatch } from '../../../entries/internal.js';
+import type { AnyBatch } from '../../../core/facade.js';
 
 /** What the batch of an erasure says about it, even after the values are gone. */
 export interface Erases {

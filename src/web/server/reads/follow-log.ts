@@ -7,8 +7,16 @@
 //   the stream never waits in its user's queue, and holds no history: a client that is too slow gets `OffsetCompacted`.
 // - No chunk that was written before an erasure is sent after it.
 
-import type { Position, Tables, View } from '../../../entries/index.js';
-import { platform, startTimer, type AnyBatch, type RunMeter, type Steps } from '../../../entries/internal.js';
+import {
+  platform,
+  startTimer,
+  type AnyBatch,
+  type Position,
+  type Steps,
+  type Tables,
+  type View,
+} from '../../../core/facade.js';
+import type { RunMeter } from '../../../query/facade.js';
 import { heartbeatMs } from '../heartbeat.js';
 import type { Chunk } from '../http/exchange.js';
 import { closedError, erasedError, ProblemError } from '../http/problems.js';

@@ -1,4 +1,4 @@
-import type { Position } from '../../../entries/index.js';
+import type { Position } from '../../../core/facade.js';
 import type { HistoryResponse } from '../../protocol/history.js';
 import type { ServedTable } from '../access/policy.js';
 import type { Reply } from '../http/exchange.js';

@@ -1,7 +1,7 @@
 // What histories and streams have in common.
 
-import type { Position } from '../../../entries/index.js';
-import type { RunMeter } from '../../../entries/internal.js';
+import type { Position } from '../../../core/facade.js';
+import type { RunMeter } from '../../../query/facade.js';
 import { ProblemError } from '../http/problems.js';
 import type { Charge } from '../resources/memory-account.js';
 import { QueryMeter } from '../resources/query-meter.js';

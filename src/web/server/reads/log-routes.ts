@@ -1,4 +1,4 @@
-import type { Position } from '../../../entries/index.js';
+import type { Position } from '../../../core/facade.js';
 import { badRequest } from '../http/problems.js';
 import { refTo, type Schemas } from '../openapi/json-schema.js';
 import type { RequestContext } from '../request-context.js';

@@ -1,6 +1,6 @@
 import type { Subscription } from 'rxjs';
 
-import type { AnyBatch } from '../../../entries/internal.js';
+import type { AnyBatch } from '../../../core/facade.js';
 import { host } from '../host.js';
 import { StoreStates, type ServedStore, type StateListener } from '../resources/store-states.js';
 import { erasesOf } from './erasure-batches.js';

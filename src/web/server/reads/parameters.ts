@@ -1,4 +1,4 @@
-import type { Position } from '../../../entries/index.js';
+import type { Position } from '../../../core/facade.js';
 import { fromWire } from '../../protocol/wire-values.js';
 import { badRequest } from '../http/problems.js';
 import type { JsonObject } from '../route.js';

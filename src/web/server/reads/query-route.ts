@@ -1,5 +1,5 @@
-import { MemoirError, type Position, type Tables, type View } from '../../../entries/index.js';
-import { compileQuery, Run, type Steps } from '../../../entries/internal.js';
+import { MemoirError, type Position, type Steps, type Tables, type View } from '../../../core/facade.js';
+import { compileQuery, Run } from '../../../query/facade.js';
 import { PastRights } from '../access/past-rights.js';
 import { Rights } from '../access/rights.js';
 import { UserQuery } from '../access/user-query.js';

@@ -1,4 +1,4 @@
-import type { Position } from '../../../entries/index.js';
+import type { Position } from '../../../core/facade.js';
 import type { Policy } from '../access/policy.js';
 import type { ServedDefinitions } from '../releases/served-definitions.js';
 import type { ServerParts } from '../route.js';

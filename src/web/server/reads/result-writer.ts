@@ -1,4 +1,4 @@
-import type { Steps } from '../../../entries/internal.js';
+import type { Steps } from '../../../core/facade.js';
 import { toWire } from '../../protocol/wire-values.js';
 import type { Row } from '../access/policy.js';
 import type { ResultPart } from '../access/user-query.js';

@@ -1,5 +1,13 @@
-import { MemoirError, type RowChange } from '../../../entries/index.js';
-import { idOfAll, platform, settled, sizeOf, startTimer, type Steps } from '../../../entries/internal.js';
+import {
+  MemoirError,
+  platform,
+  settled,
+  sizeOf,
+  startTimer,
+  type RowChange,
+  type Steps,
+} from '../../../core/facade.js';
+import { idOfAll } from '../../../query/facade.js';
 import type { Row } from '../access/policy.js';
 import type { RequestContext } from '../request-context.js';
 import type { Charge } from '../resources/memory-account.js';

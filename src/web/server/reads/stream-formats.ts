@@ -1,4 +1,4 @@
-import type { Position } from '../../../entries/index.js';
+import type { Position } from '../../../core/facade.js';
 import type { Problem } from '../../protocol/problem.js';
 import { toWire } from '../../protocol/wire-values.js';
 import type { Incoming, Reply, ShortReply } from '../http/exchange.js';

@@ -1,5 +1,4 @@
-import type { Position, Tables, View } from '../../../entries/index.js';
-import { equalPlain, type Steps } from '../../../entries/internal.js';
+import { equalPlain, type Position, type Steps, type Tables, type View } from '../../../core/facade.js';
 import type { HistoryChange } from '../../protocol/history.js';
 import { toWire } from '../../protocol/wire-values.js';
 import { PastRights, type VisibleChange } from '../access/past-rights.js';

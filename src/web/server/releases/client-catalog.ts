@@ -1,5 +1,5 @@
-import { MemoirError } from '../../../entries/index.js';
-import { queryOnView, type UntypedQueryBuilder } from '../../../entries/internal.js';
+import { MemoirError } from '../../../core/facade.js';
+import { queryOnView, type UntypedQueryBuilder } from '../../../query/facade.js';
 import { readerWith, type Policy, type StatedRelation } from '../access/policy.js';
 import { definitionsDiffer, ProblemError } from '../http/problems.js';
 import type { TableTranslation } from './table-translation.js';

@@ -1,6 +1,6 @@
 import type { WireTable } from '../../protocol/definitions.js';
 import { matchNames, type Matched } from '../../protocol/match-names.js';
-import type { Query } from '../../../entries/query.js';
+import type { Query } from '../../../query/facade.js';
 import type { Policy } from '../access/policy.js';
 import { definitionsDiffer, ProblemError } from '../http/problems.js';
 import type { ReadParts } from '../reads/read-parts.js';

@@ -1,6 +1,13 @@
 import type { ValueTranslation } from '../../protocol/value-translation.js';
-import { renameCursor } from '../../../query/language/cursor.js';
-import type { Column, Condition, Included, Link, Selection, Source } from '../../../entries/internal.js';
+import {
+  renameCursor,
+  type Column,
+  type Condition,
+  type Included,
+  type Link,
+  type Selection,
+  type Source,
+} from '../../../query/facade.js';
 import type { Row } from '../access/policy.js';
 import type { Rights } from '../access/rights.js';
 import type { ClientTables } from './client-tables.js';

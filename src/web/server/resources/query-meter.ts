@@ -1,4 +1,5 @@
-import { platform, type Condition, type RunMeter, type Steps } from '../../../entries/internal.js';
+import { platform, type Steps } from '../../../core/facade.js';
+import type { Condition, RunMeter } from '../../../query/facade.js';
 import { limitExceeded } from '../http/problems.js';
 import type { Limits } from '../limits.js';
 import type { Charge } from './memory-account.js';

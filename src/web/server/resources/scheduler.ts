@@ -10,7 +10,7 @@
 // - Jobs run outside the async context of any request.
 // - A job that has started always runs to its end or gets an exception, so its `finally` blocks run.
 
-import { detached, platform, type Steps } from '../../../entries/internal.js';
+import { detached, platform, type Steps } from '../../../core/facade.js';
 import { host } from '../host.js';
 
 /** Length of a time slice, in ms. */

@@ -1,5 +1,13 @@
-import { MemoirError, type Position, type Tables, type View } from '../../../entries/index.js';
-import { detached, onAbort, settled, type Steps } from '../../../entries/internal.js';
+import {
+  detached,
+  MemoirError,
+  onAbort,
+  settled,
+  type Position,
+  type Steps,
+  type Tables,
+  type View,
+} from '../../../core/facade.js';
 import { host } from '../host.js';
 import type { Charge } from './memory-account.js';
 import { StoreStates, type ServedStore } from './store-states.js';

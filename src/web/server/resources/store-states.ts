@@ -1,7 +1,15 @@
 import type { Observable } from 'rxjs';
 
-import { MemoirError, type EventSchemas, type ReadableStore, type Tables, type View } from '../../../entries/index.js';
-import { MAINTAINER, type Maintainer, type MaintainerHost } from '../../../entries/internal.js';
+import {
+  MAINTAINER,
+  MemoirError,
+  type EventSchemas,
+  type Maintainer,
+  type MaintainerHost,
+  type Tables,
+  type View,
+} from '../../../core/facade.js';
+import type { ReadableStore } from '../../../store/facade.js';
 
 export type ServedStore = ReadableStore<Tables, EventSchemas>;
 

@@ -7,7 +7,7 @@
 // - One job at a time works on a channel. What happens meanwhile is the subject of the next one.
 // - No update is queued of a state before an erasure that has happened. A connection that still has one ends.
 
-import type { Steps } from '../../../entries/internal.js';
+import type { Steps } from '../../../core/facade.js';
 import type { SyncStart } from '../../protocol/sync.js';
 import { Output } from '../resources/output.js';
 import type { ServerParts } from '../route.js';

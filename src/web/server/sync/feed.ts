@@ -7,7 +7,8 @@
 // - The timeline keeps the states that lagging subscriptions need. The memory for that is charged to a user of the one
 //   that lags most. If it is refused, the subscriptions in that state forget their results, and are read again.
 
-import { each, Router, Run, type AnyBatch, type Steps } from '../../../entries/internal.js';
+import { each, Router, Run } from '../../../query/facade.js';
+import type { AnyBatch, Steps } from '../../../core/facade.js';
 import type { Charge } from '../resources/memory-account.js';
 import type { StateListener } from '../resources/store-states.js';
 import type { ServerParts } from '../route.js';

@@ -1,13 +1,5 @@
-import {
-  each,
-  equalPlain,
-  type Filter,
-  type Route,
-  type Router,
-  type ChangedRow,
-  type Steps,
-  type Watcher,
-} from '../../../entries/internal.js';
+import { each, type ChangedRow, type Filter, type Route, type Router, type Watcher } from '../../../query/facade.js';
+import { equalPlain, type Steps } from '../../../core/facade.js';
 import type { UserQuery } from '../access/user-query.js';
 import type { Scheduler } from '../resources/scheduler.js';
 import { changesBetween, netChanges, type State } from './timeline.js';

@@ -1,4 +1,5 @@
-import { each, equalPlain, LiveResult, Run, type Selection, type Steps } from '../../../entries/internal.js';
+import { each, LiveResult, Run, type Selection } from '../../../query/facade.js';
+import { equalPlain, type Steps } from '../../../core/facade.js';
 import type { Problem } from '../../protocol/problem.js';
 import { countReads } from '../access/restrict.js';
 import type { UserQuery } from '../access/user-query.js';

@@ -1,5 +1,5 @@
-import { MemoirError, type Position, type Tables, type View } from '../../../entries/index.js';
-import { compileQuery, Run, startTimer, type Steps } from '../../../entries/internal.js';
+import { MemoirError, startTimer, type Position, type Steps, type Tables, type View } from '../../../core/facade.js';
+import { compileQuery, Run } from '../../../query/facade.js';
 import type { SyncResume } from '../../protocol/sync.js';
 import type { UserQuery } from '../access/user-query.js';
 import { ProblemError } from '../http/problems.js';

@@ -1,4 +1,5 @@
-import { each, equalPlain, type Steps } from '../../../entries/internal.js';
+import { each } from '../../../query/facade.js';
+import { equalPlain, type Steps } from '../../../core/facade.js';
 import type { Output } from '../resources/output.js';
 import type { Scheduler } from '../resources/scheduler.js';
 import type { HeldRow, RowsVersion } from './row-set.js';

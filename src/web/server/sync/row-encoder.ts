@@ -1,5 +1,6 @@
 import { toWire } from '../../protocol/wire-values.js';
-import { plainToJson, type Selection } from '../../../entries/internal.js';
+import { plainToJson } from '../../../core/facade.js';
+import type { Selection } from '../../../query/facade.js';
 import type { Row } from '../access/policy.js';
 import { without } from '../access/rights.js';
 import type { UserQuery } from '../access/user-query.js';

@@ -1,4 +1,4 @@
-import { plainToJson } from '../../../entries/internal.js';
+import { plainToJson } from '../../../core/facade.js';
 import type { Row } from '../access/policy.js';
 
 /** What a subscription must know of the JSON of each row. Most rows are never sent to a client that resumes. */

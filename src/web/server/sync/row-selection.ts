@@ -1,4 +1,4 @@
-import type { Condition, Included, Selection } from '../../../entries/internal.js';
+import type { Condition, Included, Selection } from '../../../query/facade.js';
 import { HAS_ROWS } from '../../protocol/sync.js';
 import type { Policy } from '../access/policy.js';
 import { linksIn } from '../access/restrict.js';

@@ -1,4 +1,5 @@
-import { each, idBytes, type Selection, type Steps } from '../../../entries/internal.js';
+import { each, idBytes, type Selection } from '../../../query/facade.js';
+import type { Steps } from '../../../core/facade.js';
 import type { Row } from '../access/policy.js';
 import type { UserQuery } from '../access/user-query.js';
 import { limitExceeded } from '../http/problems.js';

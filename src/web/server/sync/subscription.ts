@@ -8,7 +8,8 @@
 //   continues the same work, so nobody waits for another user's turn.
 // - Only jobs and commits change it. No callback does so in the middle of its own work.
 
-import type { Router, Steps } from '../../../entries/internal.js';
+import type { Router } from '../../../query/facade.js';
+import type { Steps } from '../../../core/facade.js';
 import type { Problem } from '../../protocol/problem.js';
 import type { UserQuery } from '../access/user-query.js';
 import type { Charge } from '../resources/memory-account.js';

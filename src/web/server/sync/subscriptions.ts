@@ -1,4 +1,4 @@
-import type { Router } from '../../../entries/internal.js';
+import type { Router } from '../../../query/facade.js';
 import type { UserQuery } from '../access/user-query.js';
 import type { RequestContext } from '../request-context.js';
 import { Subscription, type SubscriptionParts } from './subscription.js';

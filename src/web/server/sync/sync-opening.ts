@@ -1,4 +1,4 @@
-import type { Steps } from '../../../entries/internal.js';
+import type { Steps } from '../../../core/facade.js';
 import type { SyncRequest } from '../../protocol/sync.js';
 import { Rights } from '../access/rights.js';
 import { UserQuery } from '../access/user-query.js';

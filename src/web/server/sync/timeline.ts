@@ -5,8 +5,8 @@
 // - A state is readable from its creation until `keepFrom` gets a later one.
 // - A step has one change for each row that it has written: from the row in its first state to that in its last.
 
-import type { Position, Tables, View } from '../../../entries/index.js';
-import { each, idOfAll, type AnyBatch, type AnyChange, type Steps } from '../../../entries/internal.js';
+import type { AnyBatch, AnyChange, Position, Steps, Tables, View } from '../../../core/facade.js';
+import { each, idOfAll } from '../../../query/facade.js';
 import type { ServerParts } from '../route.js';
 import type { Scheduler } from '../resources/scheduler.js';
 import type { StatePin } from '../resources/store-states.js';

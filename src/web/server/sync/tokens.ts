@@ -1,4 +1,4 @@
-import type { Position } from '../../../entries/index.js';
+import type { Position } from '../../../core/facade.js';
 import type { User } from '../../../features/sessions/caller.js';
 import { isSameSignature } from '../../protocol/signature.js';
 import type { SyncResume } from '../../protocol/sync.js';

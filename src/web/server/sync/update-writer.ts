@@ -1,4 +1,4 @@
-import type { Steps } from '../../../entries/internal.js';
+import type { Steps } from '../../../core/facade.js';
 import type { Problem } from '../../protocol/problem.js';
 import type { SyncError, SyncStart } from '../../protocol/sync.js';
 import { NDJSON } from '../reads/stream-formats.js';

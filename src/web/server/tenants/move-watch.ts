@@ -1,4 +1,4 @@
-import { platform } from '../../../entries/internal.js';
+import { platform } from '../../../core/facade.js';
 import type { Forwarding } from '../../../tenants/catalog.js';
 import type { Hosting } from '../../../tenants/hosting.js';
 import { problemOf } from '../http/problems.js';

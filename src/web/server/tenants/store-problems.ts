@@ -1,4 +1,4 @@
-import { MemoirError } from '../../../entries/index.js';
+import { MemoirError } from '../../../core/facade.js';
 import { ProblemError, problemOf } from '../http/problems.js';
 
 // None of these has the reason `RequestInvalid`, for which a client would give up its waiting commands.

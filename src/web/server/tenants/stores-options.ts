@@ -1,4 +1,4 @@
-import type { EventSchemas, NoEvents, Tables } from '../../../entries/index.js';
+import type { EventSchemas, NoEvents, Tables } from '../../../core/facade.js';
 import type { User } from '../../../features/sessions/caller.js';
 import type { RequestHead } from '../http/exchange.js';
 import { invalidOption } from '../limits.js';

@@ -1,0 +1,55 @@
+// What the outer folders use of the engine and the core store. It reaches no feature, so a client can import it.
+export { onAbort, unlessAborted } from '../platform/async/abort.js';
+export { detached } from '../platform/async/async-context.js';
+export { ignoreRejection, isThenable } from '../platform/async/promises.js';
+export { settlesWithin } from '../platform/async/settles-within.js';
+export { settled, type Steps } from '../platform/async/steps.js';
+export { answerTo, IndexedDb, type ObjectStore, type ObjectStores } from '../platform/browser/indexed-db.js';
+export { binarySearch } from '../platform/collections/binary-search.js';
+export { DURATION_LIMITS, type DurationStats } from '../platform/collections/duration-histogram.js';
+export { getOrInsert, groupBy } from '../platform/collections/maps.js';
+export { messageOf } from '../platform/error-message.js';
+export { checkOptions, MemoirError, show, type ErrorCode, type ErrorFields } from '../platform/errors.js';
+export { platform, startTimer } from '../platform/platform.js';
+export { recognizeAcrossCopies } from '../platform/runtime/copies.js';
+export { purely } from '../platform/runtime/purity-guard.js';
+export { isStackFull } from '../platform/runtime/stack-guard.js';
+export { concatBytes } from '../codecs/bytes/byte-arrays.js';
+export { toHex } from '../codecs/bytes/hex.js';
+export type {
+  CodecEvents as Events,
+  DomainEvent,
+  Events as EventSchemas,
+  NoEvents,
+} from '../codecs/definitions/event-types.js';
+export type { KeyOf, RowOf, Table, Tables } from '../codecs/definitions/table-types.js';
+export type { CurrentSchema } from '../codecs/evolution/current-schema.js';
+export { json } from '../codecs/json/json-codec.js';
+export { decodeKey, encodeKey } from '../codecs/keys/key-encoding.js';
+export { compareKeys, type Key, type KeyPart } from '../codecs/keys/key.js';
+export type { ByteCodec } from '../codecs/schema/byte-codec.js';
+export { valueCoder, type ValueCoder } from '../codecs/schema/value-coder.js';
+export { dereference, namedShapes } from '../codecs/shapes/named-shapes.js';
+export type { FieldShape, Shape } from '../codecs/shapes/shape.js';
+export { outputCodec } from '../codecs/standard-schema/output-codec.js';
+export type { StandardSchema } from '../codecs/standard-schema/standard-schema.js';
+export type { Schema, WrittenOf } from '../codecs/standard-schema/standard-types.js';
+export type { Codec, TypeOf } from '../codecs/values/codec.js';
+export { equalPlain } from '../codecs/values/equality.js';
+export { cloneData, freezePlain, getOwn, isPlainObject, setOwn, sizeOf } from '../codecs/values/plain-data.js';
+export { plainToJson } from '../codecs/values/plain-json.js';
+export type { AnyBatch, AnyChange, Batch, Change, ChangeKind, Meta } from '../log/batch.js';
+export type { SharedLogPlan } from '../log/blocks/shared-log.js';
+export type { ByteLog, LogEntry, WrittenSchema } from '../log/byte-log.js';
+export { RECORDING, withoutRecording } from '../log/command-record.js';
+export { isLogPool } from '../log/log-pools.js';
+export type { Position } from '../log/position.js';
+export { GuardedObservable } from '../log/streams/guarded-observable.js';
+export type { Explanation } from '../projections/views/explain.js';
+export { MAINTAINER, type Maintainer, type MaintainerHost } from '../projections/views/live/maintainer.js';
+export type { View } from '../projections/views/view-types.js';
+export type { Appended, Repeated, Transaction, TransactOptions, Unchanged } from '../txn/transaction-types.js';
+export { createStore, type CoreStoreOptions } from './core-store.js';
+export { IS_ASYNC } from './is-async.js';
+export type { CoreStore, RowChange } from './store-types.js';
+export { table } from './table.js';

@@ -1,0 +1,24 @@
+// What the outer folders use of the full store and its features.
+export type { AsyncTransaction, AsyncTransactOptions } from '../features/async-transactions/async-types.js';
+export type { Projection, TablesOf } from '../features/derived-tables/definition/projection-types.js';
+export type { AnyFact, Decider } from '../features/events/decider.js';
+export type { OldEvents } from '../features/events/old-events.js';
+export type { PersonalFields } from '../features/events/personal-fields.js';
+export type { MergePreview } from '../features/merge/merge-types.js';
+export { smallerRecording, type CommandRecorder } from '../features/recorded-commands/command-recorder.js';
+export { createRecorders } from '../features/recorded-commands/create-recorders.js';
+export { recordedCommand } from '../features/recorded-commands/recorded-command.js';
+export { runOf } from '../features/recorded-commands/recording-feature.js';
+export type { StoredRecording } from '../features/recorded-commands/stored-record.js';
+export type { VerifiedSnapshot } from '../features/snapshots/verified-snapshot.js';
+export type { Firing, MachineTimers } from '../features/state-machines/machine-timers.js';
+export type { IndexStats, StoreStats, TableStats } from '../features/statistics/stats.js';
+export type { CommandNames, CommandStacks, StackTop, UndoStep } from '../features/undo/command-stacks.js';
+export type { UndoRange } from '../features/undo/undo-types.js';
+export { createStore } from './create-store.js';
+export { openStore } from './open-store.js';
+export type { FollowingOptions, FollowingStore } from './types/following-store.js';
+export type { OpenOptions, Sampling, StoreOptions, SyncOptions } from './types/options.js';
+export type { ProjectedStore, ReadableStore } from './types/readable-store.js';
+export type { SharedStore } from './types/shared-store.js';
+export type { AnyStore, DurableStore, ForkMethod, Store, SyncStore } from './types/writable-store.js';
