@@ -1,6 +1,10 @@
 import { mkdirSync, readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
+import * as t from 'io-ts';
+import { openStore, table } from 'memoir';
+import { fileLog } from 'memoir/log/file';
+import { sessionTables } from 'memoir/server';
 import { describe, expect, it } from 'vitest';
 
 import { golden, memoir, root, scratch, valuesIn } from './support/memoir.js';
@@ -18,6 +22,24 @@ describe('memoir info', () => {
     expect(out).toContain('event    Shipped');
     const [json] = valuesIn(await memoir('info', dir, '--json'));
     expect(json).toMatchObject({ floor: 1, head: 3, isClean: true, events: ['Shipped'] });
+  });
+
+  it('lists system tables apart', async () => {
+    const dir = join(scratch(), 'data');
+    const log = fileLog({ dir });
+    const own = table(t.strict({ id: t.string }), { primaryKey: 'id' });
+    const store = await openStore({ tables: { ...sessionTables(), 'memoir.timers': own }, log });
+    await store.transact((tx) => tx['memoir.timers'].insert({ id: 'a' }));
+    await store.close();
+    const { out } = await memoir('info', dir);
+    expect(out.match(/^\w+ +memoir\.\w+/gm)).toEqual([
+      'table    memoir.timers',
+      'system   memoir.commandIds',
+      'system   memoir.outcomes',
+      'system   memoir.sessions',
+    ]);
+    const [json] = valuesIn<{ tables: { name: string; system?: true }[] }>(await memoir('info', dir, '--json'));
+    expect(json!.tables.filter(({ system }) => !system)).toMatchObject([{ name: 'memoir.timers' }]);
   });
 
   it('is quick on a folder of any size', async () => {

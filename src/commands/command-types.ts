@@ -12,7 +12,7 @@ import type {
 } from '../core/facade.js';
 import type { PersonalFields } from '../store/facade.js';
 import type { Caller, TraceContext, User } from '../features/sessions/caller.js';
-import type { Refusal } from '../features/sessions/refusal.js';
+import type { Refusal } from '../features/sessions/outcomes.js';
 
 /** The third argument of a command handler: the command's entry in the replicated log. */
 export interface EntryInfo {

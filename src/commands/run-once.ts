@@ -1,7 +1,6 @@
-import { MemoirError, type Meta, type Transaction } from '../core/facade.js';
+import { COMMAND_IDS, MemoirError, OUTCOMES, SESSIONS, type Meta, type Transaction } from '../core/facade.js';
 import { callInfo, sequenceId, type TraceContext, type User } from '../features/sessions/caller.js';
-import { COMMAND_IDS, ERASED_DIGEST, OUTCOMES, SESSIONS } from '../features/sessions/session-table-names.js';
-import type { Refusal } from '../features/sessions/refusal.js';
+import { ERASED_DIGEST, type Refusal } from '../features/sessions/outcomes.js';
 import { rejectionReason } from './rejection.js';
 import type { SessionTables, StoredOutcome } from './session-tables.js';
 import type { CallAnswer } from './command-types.js';

@@ -1,9 +1,8 @@
 import * as t from 'io-ts';
 
-import { table, type Table, type View } from '../core/facade.js';
+import { COMMAND_IDS, OUTCOMES, SESSIONS, table, type Table, type View } from '../core/facade.js';
 import type { User } from '../features/sessions/caller.js';
-import type { Refusal } from '../features/sessions/refusal.js';
-import { COMMAND_IDS, OUTCOMES, SESSIONS } from '../features/sessions/session-table-names.js';
+import type { Refusal } from '../features/sessions/outcomes.js';
 
 /** The value of an accepted command, or the refusal of a rejected one. */
 export interface StoredOutcome {
@@ -11,6 +10,7 @@ export interface StoredOutcome {
   readonly refusal?: Refusal | undefined;
 }
 
+/** A queue of commands. */
 export interface SessionRow {
   readonly user: string;
   readonly client: string;
@@ -21,12 +21,14 @@ export interface SessionRow {
   readonly expires: number;
 }
 
+/** An unconfirmed outcome of a queue. A command that was accepted without a value needs no row. */
 export interface OutcomeRow extends StoredOutcome {
   readonly user: string;
   readonly client: string;
   readonly sequence: number;
 }
 
+/** The outcome of a command with an id. */
 export interface CommandIdRow extends StoredOutcome {
   readonly user: string;
   readonly id: string;

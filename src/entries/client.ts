@@ -13,4 +13,4 @@ export { ServerError } from '../web/client/network/transport.js';
 export type { HistoryChange } from '../web/protocol/history.js';
 export type { UndoResult } from '../web/protocol/undo.js';
 export type { Problem } from '../web/protocol/problem.js';
-export type { ProblemReason } from '../features/sessions/refusal.js';
+export type { ProblemReason } from '../features/sessions/outcomes.js';

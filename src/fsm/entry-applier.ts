@@ -4,6 +4,7 @@ import {
   MemoirError,
   messageOf,
   purely,
+  SESSIONS,
   type Batch,
   type ByteCodec,
   type Meta,
@@ -11,7 +12,6 @@ import {
   type Transaction,
 } from '../core/facade.js';
 import type { Firing, Store } from '../store/facade.js';
-import { SESSIONS } from '../features/sessions/session-table-names.js';
 import { callCoder } from './call-encoding.js';
 import { decodeCommand, encodeCommand, type EncodedCommand } from './command-encoding.js';
 import type { CommandGuard } from './command-guard.js';

@@ -41,10 +41,10 @@ import {
 import type { StoreOptions } from './types/options.js';
 import { currentSchema } from '../codecs/evolution/current-schema.js';
 import { Releases } from '../codecs/schema-history/releases.js';
-import { TIMERS_TABLE } from '../codecs/schema/timers-schema.js';
 import { timerSettings, type TimerSettings } from '../features/timers/timers-feature.js';
 import { withTimerTable } from '../features/timers/timer-table.js';
 import { copyGraph } from '../codecs/values/copy-graph.js';
+import { systemTable } from '../codecs/schema/table-roles.js';
 
 /** The checked options of a store with all features, with defaults filled in. */
 export interface FullSettings
@@ -161,20 +161,19 @@ function resolveDefinitions(options: StoreOptions<Tables, Events>, isReadOnly: b
   if (outbox !== undefined) definitions = withOutboxTables(definitions);
   const streamPrefixes = streamPrefixesOf(options.streamsAsState, events.size > 0);
   if (streamPrefixes !== undefined) definitions = withStreamTables(definitions);
-  // A program that has a table of this name keeps it, and has no timers.
-  const hasTimers = events.size > 0 && !definitions.has(TIMERS_TABLE);
-  if (hasTimers) definitions = withTimerTable(definitions);
+  if (events.size > 0) definitions = withTimerTable(definitions);
   definitions = inStoredForm(definitions);
   const linker = new TableLinker(options.tables, projections);
   const constrained = new Map(definitions);
   for (const [name, definition] of definitions)
     constrained.set(name, withMeasuredRows(withExpiryIndex(name, linker.define(name, definition)), limits));
   checkExpiringTables(expiringNames(definitions), linker.references.all);
+  const added = [...definitions].flatMap(([name, { primaryKey }]) => (own.has(name) ? [] : { name, primaryKey }));
   return {
     ...encodingSettings(options, resolved.definitions),
     definitions: isReadOnly ? definitions : constrained,
-    derivedTables: new Set([...definitions.keys()].filter((name) => !own.has(name))),
-    unlistedTables: hasTimers ? [TIMERS_TABLE] : [],
+    derivedTables: new Set(added.map(({ name }) => name)),
+    unlistedTables: added.filter((table) => systemTable(table)?.role.isUnlisted).map(({ name }) => name),
     machine,
     events,
     streamPrefixes,

@@ -1,4 +1,5 @@
 import { describeSchema, storedDefinitions } from 'memoir';
+import { systemTable } from 'memoir/internal';
 
 import { parseSchema, type StoreSchema, type TableSchema } from './schema.js';
 import type { StoredSchemaText } from './stored-log.js';
@@ -15,9 +16,9 @@ export function storedSchema(schemas: readonly StoredSchemaText[]): StoreSchema 
 
 /** Adds the table of timers if the log has it, since no definitions do. */
 function withTimers(defined: StoreSchema, schemas: readonly StoredSchemaText[]): StoreSchema {
-  const isTimers = ({ name }: TableSchema): boolean => name === 'memoir.timers';
+  const isTimers = (table: TableSchema): boolean => systemTable(table)?.role.owner === 'timers';
   const timers = schemas.flatMap(({ schema }) => parseSchema(schema!).tables).findLast(isTimers);
-  return timers === undefined || defined.tables.some(isTimers)
+  return timers === undefined || defined.tables.some(({ name }) => name === timers.name)
     ? defined
     : { ...defined, tables: [...defined.tables, timers] };
 }

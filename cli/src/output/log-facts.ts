@@ -1,4 +1,6 @@
-import { fieldsOf, type StoreSchema } from '../data/schema.js';
+import { systemTable } from 'memoir/internal';
+
+import { fieldsOf, type StoreSchema, type TableSchema } from '../data/schema.js';
 import { printable } from './terminal.js';
 
 export function rangeText({ floor, head }: { readonly floor: number; readonly head: number }): string {
@@ -15,6 +17,7 @@ export function schemaJson({ tables, events }: StoreSchema): object {
       name,
       primaryKey,
       fields: fieldsOf(row).map((field) => field.name),
+      ...(systemTable({ name, primaryKey }) && { system: true }),
     })),
     events: events.map(({ name }) => name),
   };
@@ -22,12 +25,13 @@ export function schemaJson({ tables, events }: StoreSchema): object {
 
 export function schemaLines({ tables, events }: StoreSchema): readonly string[] {
   return [
-    ...tables.map(({ name, primaryKey, row }) => {
-      const fields = fieldsOf(row).map((field) =>
-        primaryKey.includes(field.name) ? `${field.name} (key)` : field.name,
-      );
-      return `table    ${printable(`${name}: ${fields.join(', ')}`)}`;
-    }),
+    ...tables.filter((table) => !systemTable(table)).map((table) => `table    ${tableText(table)}`),
     ...events.map(({ name }) => `event    ${printable(name)}`),
+    ...tables.filter(systemTable).map((table) => `system   ${tableText(table)}`),
   ];
+}
+
+function tableText({ name, primaryKey, row }: TableSchema): string {
+  const fields = fieldsOf(row).map((field) => (primaryKey.includes(field.name) ? `${field.name} (key)` : field.name));
+  return printable(`${name}: ${fields.join(', ')}`);
 }

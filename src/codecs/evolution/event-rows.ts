@@ -2,6 +2,7 @@ import { releaseTooOld } from '../../platform/errors.js';
 import type { Row } from '../definitions/index-definition.js';
 import { PlacedDefinition } from '../schema-history/placed-definition.js';
 import { findIdentity, nameOfId, numberedId } from '../schema-history/schema-history.js';
+import { DELIVERIES_TABLE, EVENTS_TABLE, systemTable } from '../schema/table-roles.js';
 import type { CurrentRowSchema } from './current-schema.js';
 import type { ConvertedRow } from './from-ids.js';
 import type { EventOrigin } from './migration-steps.js';
@@ -10,12 +11,6 @@ import { rowConverter } from './row-converter.js';
 import type { SchemaMapping } from './schema-mapping.js';
 import { toIds } from './to-ids.js';
 import type { UnknownValue } from './unknown-values.js';
-
-/** The table with the events of streams that are state. A row has their `type`, its `version`, and their `data`. */
-export const EVENTS_TABLE = 'memoir.events';
-
-/** The table with the events that effects have yet to handle, in the same fields. */
-export const DELIVERIES_TABLE = 'memoir.deliveries';
 
 interface EventRow extends Row, EventOrigin {
   readonly type: string;
@@ -30,7 +25,7 @@ export function hasSameEvents(mapping: SchemaMapping): boolean {
   const { written, today, history } = mapping;
   // Versions of memoir without a record saved deliveries as an earlier release had written them.
   const mayBeOlder = written.record === undefined && today.releases !== undefined && history.releases.length > 1;
-  if (mayBeOlder && written.tables.some(({ name }) => name === DELIVERIES_TABLE)) return false;
+  if (mayBeOlder && written.tables.some((table) => systemTable(table)?.name === DELIVERIES_TABLE)) return false;
   const isSame = (stored: string, i: number): boolean => {
     const now = today.events![i]!;
     return now.name === stored && isUnchanged(mapping.asWritten(written.events![i]!), mapping.asDefined(now));

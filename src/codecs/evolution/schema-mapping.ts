@@ -12,7 +12,8 @@ import {
 } from '../schema-history/schema-history.js';
 import type { RowSchema, StoreSchema, TableSchema } from '../schema/store-schema.js';
 import type { CurrentRowSchema, CurrentSchema, CurrentTableSchema } from './current-schema.js';
-import { isTimersTable, TIMERS_TABLE, withoutTimers } from '../schema/timers-schema.js';
+import { isTimersTable, withoutTimers } from '../schema/timers-schema.js';
+import { systemTable } from '../schema/table-roles.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 
 /** By the current schema first: a stored one is shared by stores, and must not keep any of them alive. */
@@ -54,8 +55,8 @@ export class SchemaMapping {
 
   /** The table that has the rows of a stored one now. */
   tableOf(stored: string): CurrentTableSchema | undefined {
-    if (stored === TIMERS_TABLE && this.written.tables.some(isTimersTable))
-      return this.today.tables.find(({ name }) => name === TIMERS_TABLE);
+    if (this.written.tables.some((table) => table.name === stored && isTimersTable(table)))
+      return this.today.tables.find(({ name }) => name === stored);
     return this.#defined.get(this.identityOf('tables', stored)) as CurrentTableSchema | undefined;
   }
 
@@ -72,7 +73,7 @@ export class SchemaMapping {
   get hasEventSteps(): boolean {
     const stored = new Map(this.written.events?.map(({ name, version }) => [this.eventOf(name), version]));
     // Rows can have events of a type that their writer did not define.
-    const unknown = this.written.tables.some(({ name }) => name.startsWith('memoir.')) ? 1 : Infinity;
+    const unknown = this.written.tables.some(systemTable) ? 1 : Infinity;
     return this.today.events?.some((now) => (stored.get(now) ?? unknown) < now.version) === true;
   }
 
@@ -92,7 +93,7 @@ export class SchemaMapping {
   spareName(kind: Kind, id: string): string {
     const own = findIdentity(this.history[kind], id);
     const isTaken = id === nameOfId(id) && this.history[kind].some((other) => other !== own && hasName(other, id));
-    const isOfTimers = kind === 'tables' && id === TIMERS_TABLE && this.today.tables.some(isTimersTable);
+    const isOfTimers = kind === 'tables' && this.today.tables.find(isTimersTable)?.name === id;
     return isTaken || isOfTimers ? numberedId(id, 1) : id;
   }
 

@@ -3,7 +3,7 @@ import type { Row } from '../definitions/index-definition.js';
 import type { ByteCodec, RowReader } from '../schema/byte-codec.js';
 import { eventNamespace, type RowSchema, type StoreSchema, type TableSchema } from '../schema/store-schema.js';
 import type { CurrentSchema, CurrentTableSchema } from './current-schema.js';
-import { DELIVERIES_TABLE, eventRowConverter, EVENTS_TABLE, hasSameEvents } from './event-rows.js';
+import { eventRowConverter, hasSameEvents } from './event-rows.js';
 import type { ConvertedRow } from './from-ids.js';
 import { checkReadable, isOutdated } from './incompatibilities.js';
 import type { EventOrigin } from './migration-steps.js';
@@ -15,6 +15,7 @@ import { unknownTable, type UnknownTable } from './unknown-table.js';
 import { isOmitted, unknownValuesOf, withUnknownValues } from './unknown-values.js';
 import { isTimersTable, withoutTimers } from '../schema/timers-schema.js';
 import { rowCoder } from '../schema/row-coder.js';
+import { systemTable } from '../schema/table-roles.js';
 
 /** Reads a stored table's rows and converts them to the current schema. */
 export interface TableReader {
@@ -109,7 +110,7 @@ export function tableConverter(
   now: CurrentTableSchema,
 ): ((row: Row) => Row) | undefined {
   const writer = mapping.asWritten(stored);
-  const hasEvents = now.name === EVENTS_TABLE || now.name === DELIVERIES_TABLE || isTimersTable(now);
+  const hasEvents = systemTable(now)?.copies === 'events';
   if (isUnchanged(writer, mapping.asDefined(now)) && (!hasEvents || hasSameEvents(mapping))) return undefined;
   const convert = rowConverter(mapping, writer, now);
   const convertEvent = hasEvents ? eventRowConverter(mapping, now.name) : undefined;

@@ -13,7 +13,7 @@ import { Engine } from '../../projections/tables/engine.js';
 import type { OpenStream } from '../events/emitted-events.js';
 import { seededRandom } from '../../txn/seeded-random.js';
 import type { EventParts } from '../events/events-feature.js';
-import { STREAMS_TABLE, type ReadRow } from '../events/stream-state/stream-tables.js';
+import type { ReadRow } from '../events/stream-state/stream-tables.js';
 import type { TransactionStream } from '../events/stream-state/transaction-stream.js';
 import type { UntypedTableWriter } from '../../txn/writes/table-writer.js';
 import { OpenTransaction, PublicTransaction } from '../../txn/transaction.js';
@@ -27,9 +27,9 @@ import { indexesOf, ReadCheck } from './read-check.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 import type { ReadConflict } from './read-conflict.js';
 import { StreamReads } from './stream-reads.js';
-import { TIMERS_TABLE } from '../../codecs/schema/timers-schema.js';
 import { timerTableIn } from '../timers/timer-table.js';
 import { TimerWriter, type TimerWrite } from '../timers/timer-writer.js';
+import { STREAMS_TABLE } from '../../codecs/schema/table-roles.js';
 
 export type OpenAsyncParts = EventParts & ReferenceParts & ExpiryParts;
 
@@ -157,13 +157,13 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
     const open = PublicTransaction.openOf(target);
     const tables = target as unknown as Readonly<Record<string, UntypedTableWriter>>;
     for (const write of this.#own.list) {
-      if (this.#isTimerTable(write.table)) continue;
+      if (write.table === this.#timerTable) continue;
       const table = tables[write.table]!;
       if (write.row !== undefined) table.put(write.row);
       else deleteRows(open, open.engine.tables.get(write.table)!, write.keys);
     }
     // Not their rows: timers get their offset and their serial numbers from the transaction that commits.
-    for (const write of this.#timerWrites) write(open, open.writer(TIMERS_TABLE));
+    for (const write of this.#timerWrites) write(open, open.writer(this.#timerTable!));
     for (const { type, data, stream } of this.#own.tx.events ?? [])
       eventsOf(open).emitted.emit(type, data, { stream }, 'normalize');
     for (const [stream, before] of truncationsOf(this.#own.tx)) eventsOf(open).stream(stream).truncate(before);
@@ -180,7 +180,7 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
     if (table === undefined) {
       const state = this.#state.get(name)!;
       table =
-        isDerived && !this.#isTimerTable(name) ? new UntypedTableReader(state, this) : new AsyncTable(state, this);
+        isDerived && name !== this.#timerTable ? new UntypedTableReader(state, this) : new AsyncTable(state, this);
       this.#tables.set(name, table);
     }
     return table;
@@ -222,12 +222,12 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
 
   timers(): TimerWriter {
     this.assertOpen();
-    const table = timerTableIn(this.#state) && (this.table(TIMERS_TABLE, false) as AsyncTable);
+    const table = this.#timerTable === undefined ? undefined : (this.table(this.#timerTable, false) as AsyncTable);
     return new TimerWriter(this.#ownWrites().tx, table, this.#timerWrites);
   }
 
-  #isTimerTable(name: string): boolean {
-    return name === timerTableIn(this.#state)?.name;
+  get #timerTable(): string | undefined {
+    return timerTableIn(this.#state)?.name;
   }
 
   /** If the log cannot be read synchronously, a run that needs old events ends, and the next one gets them. */

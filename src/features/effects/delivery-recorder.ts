@@ -1,6 +1,6 @@
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
-import { DELIVERIES_TABLE } from '../../codecs/evolution/event-rows.js';
+import { DELIVERIES_TABLE } from '../../codecs/schema/table-roles.js';
 import type { OutboxWriter } from './outbox-writer.js';
 
 /** The result of a delivery that is over, or was given up. */

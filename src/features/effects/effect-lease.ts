@@ -1,7 +1,7 @@
 import type { BlockLog } from '../../log/blocks/block-log.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
-import { EFFECTS_TABLE } from './outbox-tables.js';
+import { EFFECTS_TABLE } from '../../codecs/schema/table-roles.js';
 import type { OutboxReader } from './outbox-reader.js';
 import type { OutboxWriter } from './outbox-writer.js';
 

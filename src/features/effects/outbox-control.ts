@@ -1,8 +1,8 @@
 import { cloneData } from '../../codecs/values/plain-data.js';
+import { DELIVERIES_TABLE, EFFECTS_TABLE } from '../../codecs/schema/table-roles.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import type { UntypedTableReader } from '../../projections/views/table-reader.js';
-import { DELIVERIES_TABLE } from '../../codecs/evolution/event-rows.js';
-import { EFFECTS_TABLE, type DeliveryRow } from './outbox-tables.js';
+import type { DeliveryRow } from './outbox-tables.js';
 import type { Delivery, StoreEffects } from './control-types.js';
 import type { OutboxReader } from './outbox-reader.js';
 import type { OutboxWriter } from './outbox-writer.js';

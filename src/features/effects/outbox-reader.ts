@@ -5,10 +5,10 @@ import type { Log } from '../../log/log.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 import type { UntypedTableReader } from '../../projections/views/table-reader.js';
 import type { ViewFactory } from '../../projections/views/view-factory.js';
+import { DELIVERIES_TABLE, EFFECTS_TABLE } from '../../codecs/schema/table-roles.js';
 import type { NewerEffects } from './missed-events.js';
 import type { Outbox } from './outbox.js';
-import { DELIVERIES_TABLE } from '../../codecs/evolution/event-rows.js';
-import { EFFECTS_TABLE, type DeliveryRow, type EffectRow } from './outbox-tables.js';
+import type { DeliveryRow, EffectRow } from './outbox-tables.js';
 import { DeliveryQueue } from './delivery-queue.js';
 
 export interface OutboxReaderParts {

@@ -3,14 +3,12 @@ import * as t from 'io-ts';
 import { invalidDefinition as invalid } from '../../platform/errors.js';
 import { definitionOf, plainTable, type TableDefinition } from '../../codecs/definitions/table.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
-import { DELIVERIES_TABLE } from '../../codecs/evolution/event-rows.js';
+import { DELIVERIES_TABLE, EFFECTS_TABLE } from '../../codecs/schema/table-roles.js';
 
 // The tables are in the store like any others, so that snapshots, replicas and exports have them. Only the store writes
 // them. A user's table cannot have their names in a store that has effects.
 
-/** A table with a row for each effect that has ever had something to do, or was waiting when one was resumed. */
-export const EFFECTS_TABLE = 'memoir.effects';
-
+/** There is a row for each effect that has ever had something to do, or was waiting when one was resumed. */
 const EffectRow = t.strict({
   name: t.string,
   /** The log in which the effect runs. After a restore, the log has another lineage, and the effect waits. */
@@ -19,6 +17,7 @@ const EffectRow = t.strict({
   runner: t.union([t.string, t.undefined]),
 });
 
+/** An event that an effect has yet to handle. */
 const DeliveryRow = t.strict({
   key: t.string,
   effect: t.string,

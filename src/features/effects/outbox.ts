@@ -6,9 +6,9 @@ import { platform } from '../../platform/platform.js';
 import { changeOf } from '../../txn/writes/row-change.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { EffectDefinition } from './effect.js';
-import { DELIVERIES_TABLE } from '../../codecs/evolution/event-rows.js';
-import { EFFECTS_TABLE, type DeliveryRow, type EffectRow } from './outbox-tables.js';
+import type { DeliveryRow, EffectRow } from './outbox-tables.js';
 import { withoutRecording } from '../../log/command-record.js';
+import { DELIVERIES_TABLE, EFFECTS_TABLE } from '../../codecs/schema/table-roles.js';
 
 /** Stands for the lineage of the log that a copy was made of. */
 const ORIGINAL = 'original';

@@ -1,5 +1,6 @@
 import { equalPlain } from '../../codecs/values/equality.js';
 import { freezePlain } from '../../codecs/values/plain-data.js';
+import { SYSTEM_TABLES, systemTableOf } from '../../codecs/schema/table-roles.js';
 import { createBatch, type AnyBatch, type AnyChange, type Meta } from '../../log/batch.js';
 import { ERASURE_SEQUENCE } from '../../log/erasure-batch.js';
 import { deferredError } from '../references/check-references.js';
@@ -10,7 +11,6 @@ import { checkReplacements } from './texts/check-replacements.js';
 import { eraseCopies, eraseUnknownValues } from './scrubbing/erase-copies.js';
 import type { ErasureParts } from './erasure-parts.js';
 import type { ErasurePlan } from './targets/erasure-plan.js';
-import { EVENT_COPIES } from './scrubbing/event-copies.js';
 import { forEachInSlices, type History } from './storage/history.js';
 import { OldTexts } from './texts/old-texts.js';
 import {
@@ -158,7 +158,8 @@ export class PreparedErasure {
     parts.projector?.recordVersions(tx);
     const own = scrubber.batch(createBatch({ offset, at, id, meta: request.meta, changes, events: [] }));
     projections.write(tx, own, scrubber);
-    for (const name of EVENT_COPIES) if (engine.tables.has(name)) eraseCopies(tx, name, scrubber);
+    for (const { name } of SYSTEM_TABLES)
+      if (systemTableOf(engine.tables.get(name))?.copies !== undefined) eraseCopies(tx, name, scrubber);
     const exceeded = parts.quotas.error();
     if (exceeded !== undefined) throw exceeded;
     tx.recordSequence(ERASURE_SEQUENCE, offset);

@@ -1,13 +1,12 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
-import { TIMER_KEY } from '../../codecs/schema/timers-schema.js';
+import { ROLES, TIMER_KEY } from '../../codecs/schema/table-roles.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import { withNextSerial } from '../timers/timer-writer.js';
 import type { TheirChange } from './merge-changes.js';
 import { changedFields, withFields } from './merge-fields.js';
 
-/** The fields of a timer that have a meaning only in the log where it was set. */
-const LOCAL_FIELDS = ['offset', 'serial'];
+const LOCAL_FIELDS: readonly string[] = ROLES.timers.localFields;
 
 /** The key of a timer that was set without one. Both sides count the same numbers. */
 export const GENERATED_KEY = /^memoir\.\d+\+*$/;

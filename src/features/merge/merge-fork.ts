@@ -1,9 +1,8 @@
-import { TIMERS_TABLE } from '../../codecs/schema/timers-schema.js';
 import { isPlainObject } from '../../codecs/values/plain-data.js';
+import { roleOf } from '../../codecs/schema/table-roles.js';
 import type { Position } from '../../log/position.js';
 import type { Abort } from '../../platform/async/abort.js';
 import { checkOptions, MemoirError } from '../../platform/errors.js';
-import { SESSION_TABLES } from '../sessions/session-table-names.js';
 import type { StoreWriter } from '../../core/store-writer.js';
 import { RESERVED_PREFIX } from '../../txn/metadata/reserved-sequences.js';
 import { PublicTransaction, type OpenTransaction } from '../../txn/transaction.js';
@@ -55,7 +54,7 @@ export async function mergeFork(
   const ignored = ignoredWarnings(options);
   const link = linkOf(fork, parts);
   const { offset: origin } = fork.origin;
-  const theirs = ofProgram(link, await readFork(link, { origin, withEvents: events, signal }));
+  const theirs = mergeable(link, await readFork(link, { origin, withEvents: events, signal }));
   checkDefinitions(link, theirs);
   if (timers && link.hasFiredTimers) throw firedTimersError();
   const undos = new LaterUndos(link, origin);
@@ -65,7 +64,7 @@ export async function mergeFork(
   const attempts = attemptsByFork.get(fork) ?? new MergeAttempts(parts, lineage);
   attemptsByFork.set(fork, attempts);
   const { id = attempts.newId() } = options;
-  const { changes, finish } = writesOf(theirs, timers);
+  const { changes, finish } = writesOf(link.parts, theirs, timers);
   const replayed = link.base > origin && theirs.changes.length + theirs.events.length > 0 ? link.base : 0;
   const merge: Merge = {
     refusal: 'the fork cannot be merged',
@@ -119,16 +118,14 @@ function checkMergeable(link: ForkLink<Parts>, attempts: MergeAttempts): void {
 }
 
 /** Leaves out the tables that the parent maintains by itself. */
-function ofProgram({ parts: { settings } }: ForkLink<Parts>, theirs: ForkChanges): ForkChanges {
-  const changes = theirs.changes.filter(
-    ({ table }) => table === TIMERS_TABLE || !(settings.derivedTables.has(table) || SESSION_TABLES.has(table)),
-  );
-  return { ...theirs, changes };
+function mergeable({ parts }: ForkLink<Parts>, theirs: ForkChanges): ForkChanges {
+  return { ...theirs, changes: theirs.changes.filter(({ table }) => roleOf(parts, table).merge !== 'skip') };
 }
 
-function writesOf({ changes, events, sequences }: ForkChanges, withTimers: boolean): Pick<Merge, 'changes' | 'finish'> {
-  const rows = changes.filter(({ table }) => table !== TIMERS_TABLE);
-  const timers = changes.filter(({ table }) => table === TIMERS_TABLE);
+function writesOf(fork: Parts, theirs: ForkChanges, withTimers: boolean): Pick<Merge, 'changes' | 'finish'> {
+  const { changes, events, sequences } = theirs;
+  const rows = changes.filter(({ table }) => roleOf(fork, table).owner !== 'timers');
+  const timers = changes.filter(({ table }) => roleOf(fork, table).owner === 'timers');
   return {
     changes: (tx) => (withTimers ? [...rows, ...renumberTimers(tx, timers)] : rows),
     finish(facade) {

@@ -2,11 +2,11 @@ import type { Row } from '../../codecs/definitions/index-definition.js';
 import { compareKeys, type Key } from '../../codecs/keys/key.js';
 import { cloneData, isPlainObject } from '../../codecs/values/plain-data.js';
 import { equalRows, keepUnknownFields } from '../../codecs/values/unknown-fields.js';
+import { systemTableOf } from '../../codecs/schema/table-roles.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { ignoreRejection, isThenable } from '../../platform/async/promises.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
-import { timerTableIn } from '../timers/timer-table.js';
 import type { AnyConflict, AnyResolve, FoundConflicts } from './conflicts.js';
 import { changedFields, mergeFields, withFields } from './merge-fields.js';
 import { normalForm } from './write-rows.js';
@@ -46,8 +46,7 @@ export class RowMerger {
     if (ours === undefined || theirs === undefined)
       return this.#decide(versions, { kind: 'delete', fields: changedFields(base!, (ours ?? theirs)!) });
     if (base === undefined) return this.#decide(versions, { kind: 'insert', fields: changedFields(ours, theirs) });
-    // The time of one timer with the event of another is a timer that nobody has set.
-    if (table === timerTableIn(this.#tx.engine.tables))
+    if (systemTableOf(table)?.role.merge === 'rows')
       return this.#decide(versions, { kind: 'update', fields: changedFields(ours, theirs), merged: ours });
 
     const kept = this.#kept === 'row' ? changedFields(base, theirs) : this.#kept;

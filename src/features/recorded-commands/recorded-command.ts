@@ -1,8 +1,8 @@
 import { cloneData } from '../../codecs/values/plain-data.js';
+import { COMMAND_IDS, OUTCOMES } from '../../codecs/schema/table-roles.js';
 import type { Meta } from '../../log/batch.js';
 import type { User } from '../sessions/caller.js';
-import type { Refusal } from '../sessions/refusal.js';
-import { COMMAND_IDS, OUTCOMES } from '../sessions/session-table-names.js';
+import type { Refusal } from '../sessions/outcomes.js';
 import { inOrder } from './property-order.js';
 import { checksumOf, storedRecordOf, type CommandRun, type IncompleteReason } from './stored-record.js';
 

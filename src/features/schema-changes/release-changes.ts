@@ -1,5 +1,4 @@
 import type { CurrentRowSchema, CurrentTableSchema } from '../../codecs/evolution/current-schema.js';
-import { EVENTS_TABLE } from '../../codecs/evolution/event-rows.js';
 import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { definedPart } from '../../codecs/schema-history/digests.js';
 import { notesOf } from '../../codecs/schema-history/field-notes.js';
@@ -7,6 +6,7 @@ import type { PlacedDefinition } from '../../codecs/schema-history/placed-defini
 import type { Position } from '../../codecs/schema-history/position.js';
 import type { Identity, Kind } from '../../codecs/schema-history/schema-history.js';
 import type { RowSchema } from '../../codecs/schema/store-schema.js';
+import { EVENTS_TABLE, systemTable } from '../../codecs/schema/table-roles.js';
 import { fromEnumValue } from '../../codecs/shapes/enum-value.js';
 import { dereference } from '../../codecs/shapes/named-shapes.js';
 import type { Shape } from '../../codecs/shapes/shape.js';
@@ -50,7 +50,8 @@ export function releaseChanges(
   since: number,
 ): { readonly changes: readonly ReleaseChange[]; readonly warnings: readonly string[] } {
   const { written, today } = mapping;
-  const hasStreams = ({ tables }: typeof written): boolean => tables.some(({ name }) => name === EVENTS_TABLE);
+  const hasStreams = ({ tables }: typeof written): boolean =>
+    tables.some((one) => systemTable(one)?.name === EVENTS_TABLE);
   const streams = changeOf('keeps streams as state', 'unsafe', 'a release without `streamsAsState` is refused');
   const comparison = new Comparison(mapping, since);
   comparison.compare('tables', 'table');
@@ -73,7 +74,7 @@ class Comparison {
   compare(kind: Kind, noun: string): void {
     const mapping = this.#mapping;
     const isOwn = (one: RowSchema): boolean =>
-      !one.name.startsWith('memoir.') && !(one as CurrentTableSchema).isDerived;
+      kind === 'events' || !(systemTable(one as CurrentTableSchema) ?? (one as CurrentTableSchema).isDerived);
     const successorOf = ({ name }: RowSchema) => (kind === 'tables' ? mapping.tableOf(name) : mapping.eventOf(name));
     const stored: readonly RowSchema[] = mapping.written[kind] ?? [];
     const added: string[] = [];

@@ -2,10 +2,10 @@
 
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { nameOfId } from '../../codecs/schema-history/schema-history.js';
-import { TIMERS_TABLE } from '../../codecs/schema/timers-schema.js';
 import { freezePlain } from '../../codecs/values/plain-data.js';
 import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
 import { keepUnknownFields } from '../../codecs/values/unknown-fields.js';
+import { systemTableOfChange, TIMERS_TABLE } from '../../codecs/schema/table-roles.js';
 import type { AnyBatch, AnyChange, AnyEvent, Meta } from '../../log/batch.js';
 import { messageOf } from '../../platform/error-message.js';
 import { MemoirError, releaseTooOld, show } from '../../platform/errors.js';
@@ -26,9 +26,10 @@ export function firingMeta({ meta, timerKey, at }: TimerRow): Meta {
 }
 
 /** True for the change by which a batch has fired a timer. */
-export function isFiring({ meta }: AnyBatch, { table, key, before }: AnyChange): boolean {
+export function isFiring({ meta }: AnyBatch, change: AnyChange): boolean {
   const timer = meta['timer'] as Meta | undefined;
-  return table === TIMERS_TABLE && timer?.['key'] === key && timer?.['at'] === before?.['at'];
+  const isNamed = timer?.['key'] === change.key && timer?.['at'] === change.before?.['at'];
+  return isNamed && systemTableOfChange(change)?.name === TIMERS_TABLE;
 }
 
 /** Emits the event of a timer, and removes the timer or moves it to its next time. */

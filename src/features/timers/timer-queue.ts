@@ -1,4 +1,5 @@
-import { TIMERS_SEQUENCE, TIMERS_TABLE } from '../../codecs/schema/timers-schema.js';
+import { TIMERS_SEQUENCE } from '../../codecs/schema/timers-schema.js';
+import { TIMERS_TABLE } from '../../codecs/schema/table-roles.js';
 import type { StoreParts } from '../../core/store-parts.js';
 import { ExpiringTable } from '../expiry/expiring-table.js';
 import { WAITING_INDEX, type TimerRow } from './timer-row.js';

@@ -1,4 +1,4 @@
-import { TIMERS_TABLE } from '../../codecs/schema/timers-schema.js';
+import { TIMERS_TABLE } from '../../codecs/schema/table-roles.js';
 
 /** The member of a view or a `tx` that `listTimers` and `getTimer` read. */
 export const TIMER_ROWS = TIMERS_TABLE;

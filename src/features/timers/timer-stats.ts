@@ -1,5 +1,5 @@
-import { TIMERS_TABLE } from '../../codecs/schema/timers-schema.js';
 import type { StoreParts } from '../../core/store-parts.js';
+import { TIMERS_TABLE } from '../../codecs/schema/table-roles.js';
 import type { TimerQueue } from './timer-queue.js';
 import { PARKED_INDEX, WAITING_INDEX } from './timer-row.js';
 import type { TimerStats } from './timer-types.js';

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 
 import { definitionOf, plainTable, type TableDefinition } from '../../codecs/definitions/table.js';
-import { isTimersTable, TIMER_KEY, TIMERS_TABLE } from '../../codecs/schema/timers-schema.js';
+import { systemTableOf, TIMER_KEY, TIMERS_TABLE } from '../../codecs/schema/table-roles.js';
 import type { Engine } from '../../projections/tables/engine.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 import { PARKED_INDEX, WAITING_INDEX, type TimerRow } from './timer-row.js';
@@ -30,15 +30,16 @@ const timers = plainTable(TimerCodec, {
   },
 });
 
-/** Adds the table of timers to those of a store. */
+/** Adds the table of timers to those of a store. A program with a table of that name keeps it, and has no timers. */
 export function withTimerTable(
   definitions: ReadonlyMap<string, TableDefinition>,
 ): ReadonlyMap<string, TableDefinition> {
+  if (definitions.has(TIMERS_TABLE)) return definitions;
   return new Map([...definitions, [TIMERS_TABLE, definitionOf(TIMERS_TABLE, timers)]]);
 }
 
 /** Undefined if the store cannot have timers. */
 export function timerTableIn(tables: Engine['tables']): TableState | undefined {
   const table = tables.get(TIMERS_TABLE);
-  return table && isTimersTable({ name: table.name, primaryKey: table.definition.primaryKey }) ? table : undefined;
+  return systemTableOf(table) && table;
 }

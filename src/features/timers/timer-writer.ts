@@ -1,4 +1,5 @@
-import { TIMERS_SEQUENCE, TIMERS_TABLE } from '../../codecs/schema/timers-schema.js';
+import { TIMERS_SEQUENCE } from '../../codecs/schema/timers-schema.js';
+import { TIMERS_TABLE } from '../../codecs/schema/table-roles.js';
 import { sizeOf } from '../../codecs/values/plain-data.js';
 import { unknownFieldsOf } from '../../codecs/values/unknown-fields.js';
 import { MemoirError, show } from '../../platform/errors.js';

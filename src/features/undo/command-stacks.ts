@@ -14,11 +14,11 @@ import { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import { SerialQueue } from '../../platform/async/serial-queue.js';
 import type { Steps } from '../../platform/async/steps.js';
-import { COMMAND_IDS, SESSIONS } from '../sessions/session-table-names.js';
 import type { StoreParts } from '../../core/store-parts.js';
 import { lastErasure } from '../../txn/metadata/erases.js';
 import { PublicTransaction } from '../../txn/transaction.js';
 import { SlicedRead } from '../past-states/sliced-read.js';
+import { COMMAND_IDS, roleOf, SESSIONS } from '../../codecs/schema/table-roles.js';
 import { ActorStacks, type Move, type Stacks } from './actor-stacks.js';
 import { changesToRevert, readBatch, revertBatch, type UndoParts } from './undo-transaction.js';
 
@@ -130,8 +130,7 @@ export class LoggedCommandStacks implements CommandStacks {
     const undo = (tx: PublicTransaction, { check, compensate }: StepHooks): void => {
       const { development } = PublicTransaction.openOf(tx);
       const batch = parts.erasures.scrubbed(read.batch);
-      const { unlistedTables } = parts.settings;
-      const changes = changesToRevert(parts, batch, batch.at).filter(({ table }) => !unlistedTables.includes(table));
+      const changes = changesToRevert(parts, batch, batch.at).filter(({ table }) => !roleOf(parts, table).isUnlisted);
       const undone = {
         changes: handOutChanges(changes, development),
         events: batch.events.map((event) => handOutEvent(event, development)),

@@ -1,5 +1,5 @@
-import { TIMERS_TABLE } from '../../codecs/schema/timers-schema.js';
 import { equalRows } from '../../codecs/values/unknown-fields.js';
+import { roleOf, type RoleSource, type TableRole } from '../../codecs/schema/table-roles.js';
 import { tupleOf } from '../../log/batch.js';
 import { rowId } from '../../log/streams/net-changes.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
@@ -10,19 +10,19 @@ import { mergeFields } from '../merge/merge-fields.js';
  * Joins the changes of each row into one, so that it has at most one conflict. Two stay apart if somebody else has
  * changed the same fields between them: a net change would take that work back unnoticed.
  */
-export function joinChanges(changes: readonly TheirChange[]): readonly TheirChange[] {
+export function joinChanges(parts: RoleSource, changes: readonly TheirChange[]): readonly TheirChange[] {
   const byRow = new Map<string, TheirChange[]>();
   for (const change of changes) {
     const ofRow = getOrInsert(byRow, rowId(change.table, tupleOf(change.key)), () => []);
     const last = ofRow.pop();
-    ofRow.push(...(last === undefined ? [change] : join(last, change)));
+    ofRow.push(...(last === undefined ? [change] : join(last, change, roleOf(parts, change.table))));
   }
   return [...byRow.values()].flat();
 }
 
-function join(first: TheirChange, next: TheirChange): readonly TheirChange[] {
+function join(first: TheirChange, next: TheirChange, role: TableRole): readonly TheirChange[] {
   if (equalRows(first.after, next.before)) return [{ ...first, after: next.after }];
-  if (first.table === TIMERS_TABLE || !first.after || !next.before || !next.after) return [first, next];
+  if (role.merge === 'rows' || !first.after || !next.before || !next.after) return [first, next];
   const { merged, fields } = mergeFields(next.before, first.after, next.after);
   return fields.length === 0 ? [{ ...first, after: merged }] : [first, next];
 }

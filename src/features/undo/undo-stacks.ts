@@ -3,8 +3,8 @@ import type { Tables } from '../../codecs/definitions/table-types.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import { isThenable } from '../../platform/async/promises.js';
-import { SESSION_TABLES } from '../sessions/session-table-names.js';
 import { isFiring } from '../timers/fire-timer.js';
+import { changesSession } from '../sessions/outcomes.js';
 import { ChosenBatch } from './undo-transaction.js';
 import type { UndoMethod, Undone, UndoOptions } from './undo-types.js';
 import { ActorStacks, WRITTEN_BATCHES, type Move, type Stacks, type WrittenBatches } from './actor-stacks.js';
@@ -79,8 +79,7 @@ function moveOf(batch: AnyBatch): Move {
   const { meta, changes, events } = batch;
   if (changes.some((change) => isFiring(batch, change))) return { removes: undefined };
   const { actor, undoes } = meta;
-  const hasEffect =
-    typeof actor === 'string' && (events.length > 0 || changes.some(({ table }) => !SESSION_TABLES.has(table)));
+  const hasEffect = typeof actor === 'string' && (events.length > 0 || !changes.every(changesSession));
   return { removes: undoes, actor: hasEffect ? actor : undefined };
 }
 

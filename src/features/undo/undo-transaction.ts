@@ -1,4 +1,5 @@
 import { findIdentity } from '../../codecs/schema-history/schema-history.js';
+import { roleOf } from '../../codecs/schema/table-roles.js';
 import type { BatchToUndo } from '../../log/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { omittedFrom } from '../../log/format/event-coder.js';
@@ -7,7 +8,6 @@ import { compactedError, inFutureError } from '../../log/position.js';
 import { MemoirError, releaseTooOld, show } from '../../platform/errors.js';
 import { SYNC } from '../../platform/scheduling/pacer.js';
 import { runStepsNow } from '../../platform/async/steps.js';
-import { SESSION_TABLES } from '../sessions/session-table-names.js';
 import { invertChange } from '../../projections/tables/diff.js';
 import type { EventParts } from '../events/events-feature.js';
 import type { ExpiryParts } from '../expiry/expiry-feature.js';
@@ -18,7 +18,6 @@ import { truncatedStream } from '../events/stream-state/stream-writes.js';
 import { PublicTransaction, type OpenTransaction } from '../../txn/transaction.js';
 import { mergeChanges } from '../merge/merge-changes.js';
 import { refuseChangedRows } from './changed-rows.js';
-import { TIMERS_TABLE } from '../../codecs/schema/timers-schema.js';
 import { isFiring } from '../timers/fire-timer.js';
 
 export type UndoParts = EventParts & ReferenceParts & ExpiryParts;
@@ -67,13 +66,9 @@ export function undoableBatch(
 
 /** The changes of a batch that an undo takes back. @param expiredBy rows that had expired by this time stay deleted */
 export function changesToRevert(parts: UndoParts, batch: AnyBatch, expiredBy: number): AnyBatch['changes'] {
-  const { settings, expirer } = parts;
-  // The tables of projections are folded from the restored rows. What was sent cannot be taken back.
-  const isOfProgram = (table: string): boolean => !settings.derivedTables.has(table) && !SESSION_TABLES.has(table);
+  const { expirer } = parts;
   // A timer that has fired must not fire again.
-  const changes = batch.changes.filter((change) =>
-    change.table === TIMERS_TABLE ? !isFiring(batch, change) : isOfProgram(change.table),
-  );
+  const changes = batch.changes.filter((one) => roleOf(parts, one.table).undo === 'revert' && !isFiring(batch, one));
   return expirer.isActive ? changesOfBody(relatedTables(parts), changes, expiredBy) : changes;
 }
 

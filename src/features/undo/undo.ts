@@ -112,7 +112,7 @@ function undoAsMerge(parts: UndoParts, target: Target, options: AnyUndoOptions):
       batches = undone.map(({ batch }) => batch);
       if (merge !== true) for (const { batch, changes } of undone) refuseChangedRows(parts, tx, changes, batch.offset);
       const inverted = undone.flatMap(({ changes }) => changes.map(invertChange).reverse());
-      return undone.length === 1 ? inverted : joinChanges(inverted);
+      return undone.length === 1 ? inverted : joinChanges(parts, inverted);
     },
     finish: (tx) => batches.map((batch) => compensate?.(tx, handOutBatch(batch, parts.settings.development))).at(-1),
     options: {

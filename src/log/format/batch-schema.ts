@@ -1,9 +1,9 @@
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import { hash128 } from '../../codecs/bytes/hash128.js';
 import { toHex } from '../../codecs/bytes/hex.js';
-import { EVENTS_TABLE } from '../../codecs/evolution/event-rows.js';
 import { unconvertedReaders } from '../../codecs/evolution/schema-readers.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
+import { EVENTS_TABLE } from '../../codecs/schema/table-roles.js';
 import { BatchDecoder, BatchEncoder } from './batch-coder.js';
 import type { WrittenSchema } from '../byte-log.js';
 import { needsHistory } from '../../codecs/evolution/unknown-fields.js';

@@ -1,4 +1,5 @@
 import { asChunks } from '../../codecs/bytes/byte-arrays.js';
+import { STREAMS_TABLE } from '../../codecs/schema/table-roles.js';
 import { SNAPSHOTS_KEPT } from '../../features/snapshots/newest-snapshot.js';
 import type { ConsumerPosition } from '../../log/byte-log.js';
 import { DEFAULT_KEEP, type Keep } from '../../log/retention-options.js';
@@ -8,7 +9,6 @@ import { platform } from '../../platform/platform.js';
 import { runSteps } from '../../platform/async/steps.js';
 import type { FullParts } from '../full-parts.js';
 import type { RecoveredStore } from '../recovery/recover-store.js';
-import { STREAMS_TABLE } from '../../features/events/stream-state/stream-tables.js';
 import { surplusSnapshots, type LogSizes, type SizedSnapshot } from './checkpoint-spacing.js';
 import { DiskWatch } from './disk-watch.js';
 import { buildMissingCheckpoints } from './missing-checkpoints.js';
@@ -179,7 +179,8 @@ function warnOfStreams({ engine, metadata, feed, settings, erasures }: FullParts
   const warn = (): void => {
     // An erasure removes a stream from the table before it removes its position.
     if (erasures.isRunning) return;
-    if (metadata.streams.size <= (engine.tables.get(STREAMS_TABLE)?.rowCountAt(Infinity) ?? 0)) return;
+    const asState = settings.streamPrefixes && engine.tables.get(STREAMS_TABLE)?.rowCountAt(Infinity);
+    if (metadata.streams.size <= (asState ?? 0)) return;
     leave();
     settings.onError(new MemoirError('OptionInvalid', message, { reason: 'StreamsNotRetained', path: 'retain' }));
   };

@@ -3,15 +3,13 @@ import { toMemoirError, ValueError } from '../../codecs/bytes/value-error.js';
 import { compareKeys } from '../../codecs/keys/key.js';
 import { copyPlain, freezePlain, isPlainObject } from '../../codecs/values/plain-data.js';
 import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
+import { SYSTEM_TABLES } from '../../codecs/schema/table-roles.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { createBatch, kindOf, type AnyBatch, type AnyChange, type AnyEvent, type Meta } from '../../log/batch.js';
 import { NO_EVENTS } from '../../log/format/batch-coder.js';
 import type { Engine } from '../../projections/tables/engine.js';
 import { checkNextOffset } from './batch-applier.js';
-import { DELIVERIES_TABLE } from '../../codecs/evolution/event-rows.js';
-import { EFFECTS_TABLE } from '../../features/effects/outbox-tables.js';
 import { refusal, type EventDefinitions } from '../../features/events/emitted-events.js';
-import { STREAM_TABLES } from '../../features/events/stream-state/stream-tables.js';
 
 /** The store that receives the batch. */
 export interface ReceivingStore {
@@ -82,12 +80,11 @@ function checkChange(given: unknown, offset: number, { engine }: ReceivingStore)
 }
 
 function undefinedTable(name: unknown, offset: number): MemoirError {
-  const isOutbox = name === EFFECTS_TABLE || name === DELIVERIES_TABLE;
-  const option = isOutbox ? 'effects' : STREAM_TABLES.has(name as string) ? 'streamsAsState' : undefined;
+  const owner = SYSTEM_TABLES.find((table) => table.name === name)?.role.owner;
   const problem = `batch ${offset} changes the table ${show(name)}, which the replica does not define`;
   return new MemoirError(
     'DefinitionInvalid',
-    option === undefined ? problem : `${problem}: pass it the same \`${option}\``,
+    owner === 'effects' || owner === 'streamsAsState' ? `${problem}: pass it the same \`${owner}\`` : problem,
     {
       ...(typeof name === 'string' && { table: name }),
       offset,

@@ -38,6 +38,7 @@ export interface TableInfo {
   readonly name: string;
   /** The fields of the primary key. */
   readonly key: readonly string[];
+  readonly isSystem?: true;
   /** The indexes besides the primary key, each with the parts that it orders rows by. */
   readonly indexes: readonly { readonly name: string; readonly order: readonly string[]; readonly partial: boolean }[];
 }

@@ -1,5 +1,5 @@
 import type { Position } from '../../log/position.js';
-import type { Refusal } from '../../features/sessions/refusal.js';
+import type { Refusal } from '../../features/sessions/outcomes.js';
 
 /** A command in a request. It has a `sequence` if the request has a `client`, and otherwise an `id`. */
 export interface WireCommand {

@@ -1,7 +1,7 @@
-import { EVENTS_TABLE } from '../../../codecs/evolution/event-rows.js';
 import type { SchemaMapping } from '../../../codecs/evolution/schema-mapping.js';
 import { migratingReaders, type SchemaReaders } from '../../../codecs/evolution/schema-readers.js';
 import type { ByteCodec } from '../../../codecs/schema/byte-codec.js';
+import { EVENTS_TABLE } from '../../../codecs/schema/table-roles.js';
 import { equalPlain } from '../../../codecs/values/equality.js';
 import { BatchDecoder } from '../../../log/format/batch-coder.js';
 import { decodeSnapshot, type SnapshotFile } from '../../../log/format/snapshot-decoder.js';
@@ -10,6 +10,7 @@ import { platform } from '../../../platform/platform.js';
 import { inSlices, SLICE_MS } from '../../../platform/scheduling/time-slices.js';
 import { isInlineName } from './inline-values.js';
 import type { Scrubber } from '../scrubbing/scrubber.js';
+import { isEventCopy } from '../scrubbing/event-copies.js';
 import { SnapshotContent } from '../storage/snapshot-content.js';
 import { storedFields } from './stored-names.js';
 
@@ -65,7 +66,8 @@ export class MigrationCheck {
     expected.scrub(this.#scrubber, offset);
     if (!equalPlain([...expected.rowsOf(this.#table)], [...found.rowsOf(this.#table)])) throw this.#rowError(place);
     for (const row of found.rowsOf(EVENTS_TABLE))
-      if (this.#scrubber.copy(EVENTS_TABLE, row)['data'] !== row['data']) throw composedError(place);
+      if (isEventCopy(EVENTS_TABLE, row) && this.#scrubber.copy(EVENTS_TABLE, row)['data'] !== row['data'])
+        throw composedError(place);
   }
 
   async #read(file: SnapshotFile): Promise<SnapshotContent> {

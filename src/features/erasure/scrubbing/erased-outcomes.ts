@@ -1,6 +1,6 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
+import { COMMAND_IDS, OUTCOMES } from '../../../codecs/schema/table-roles.js';
 import type { AnyBatch } from '../../../log/batch.js';
-import { COMMAND_IDS, OUTCOMES } from '../../sessions/session-table-names.js';
 
 /**
  * The outcomes of the recorded commands whose declared fields are erased. A handler can quote those in any form, which

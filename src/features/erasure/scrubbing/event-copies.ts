@@ -1,29 +1,19 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
-import { DELIVERIES_TABLE, EVENTS_TABLE } from '../../../codecs/evolution/event-rows.js';
-import { ERASED_DIGEST, SESSION_TABLES } from '../../sessions/session-table-names.js';
 import type { DeliveryRow } from '../../effects/outbox-tables.js';
-import { STREAMS_TABLE, type EventRow } from '../../events/stream-state/stream-tables.js';
+import type { EventRow } from '../../events/stream-state/stream-tables.js';
 import type { DataScrubber, Origin } from './data-scrubber.js';
 import { unknownValuesOf, withUnknownValues } from '../../../codecs/evolution/unknown-values.js';
+import { systemTableOfRow } from '../../../codecs/schema/table-roles.js';
 import { changeInline } from '../older-schemas/inline-values.js';
 import type { StoredNames } from '../older-schemas/stored-names.js';
-import { TIMER_KEY, TIMERS_TABLE } from '../../../codecs/schema/timers-schema.js';
 import type { TimerRow } from '../../timers/timer-row.js';
 import { ERASED_TEXT } from '../texts/old-texts.js';
+import { ERASED_DIGEST } from '../../sessions/outcomes.js';
 import { timerKeyIn } from './timer-keys.js';
 
-/** The tables with copies of events, names of streams, or outcomes of commands. They are erased like the log. */
-export const EVENT_COPIES: ReadonlySet<string> = new Set([
-  DELIVERIES_TABLE,
-  EVENTS_TABLE,
-  STREAMS_TABLE,
-  TIMERS_TABLE,
-  ...SESSION_TABLES,
-]);
-
-/** True for a row of those tables. A program can have a table of its own with the name of that of timers. */
+/** True for a row of a system table with copies of events, names of streams, or outcomes of commands. */
 export function isEventCopy(table: string, row: Row): boolean {
-  return table === TIMERS_TABLE ? TIMER_KEY in row : EVENT_COPIES.has(table);
+  return systemTableOfRow(table, row)?.copies !== undefined;
 }
 
 /** Returns the same row if it has no erased value. Its key changes if it has an old text. */
@@ -34,17 +24,19 @@ export function scrubbedCopy(
   origin: Origin,
   names: StoredNames,
 ): Row {
-  const hasEvent = table === EVENTS_TABLE || table === DELIVERIES_TABLE || table === TIMERS_TABLE;
+  const { copies, role } = systemTableOfRow(table, given)!;
+  const hasEvent = copies === 'events';
   const row = hasEvent ? withScrubbedData(given as EventRow, scrubber, origin, names) : given;
-  const fields = SESSION_TABLES.has(table)
-    ? fieldsOfOutcome(table, row, scrubber)
-    : {
-        // Deliveries of a stream stay in order, under its new name.
-        stream: scrubber.everywhere.replace(row['stream']),
-        ...(hasEvent && fieldsOfEvent(given, row as EventRow, scrubber, origin)),
-        ...(table === DELIVERIES_TABLE && fieldsOfDelivery(row as DeliveryRow, scrubber)),
-        ...(table === TIMERS_TABLE && fieldsOfTimer(given, row as TimerRow, scrubber)),
-      };
+  const fields =
+    copies === 'outcomes'
+      ? fieldsOfOutcome(table, row, scrubber)
+      : {
+          // Deliveries of a stream stay in order, under its new name.
+          stream: scrubber.everywhere.replace(row['stream']),
+          ...(hasEvent && fieldsOfEvent(given, row as EventRow, scrubber, origin)),
+          ...(role.owner === 'effects' && fieldsOfDelivery(row as DeliveryRow, scrubber)),
+          ...(role.owner === 'timers' && fieldsOfTimer(given, row as TimerRow, scrubber)),
+        };
   const changed = Object.entries(fields).filter(([name, value]) => value !== row[name]);
   if (changed.length === 0) return row;
   const entries = Object.entries({ ...row, ...Object.fromEntries(changed) });

@@ -1,8 +1,8 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { equalPlain } from '../../../codecs/values/equality.js';
 import { withUnknownFields } from '../../../codecs/values/unknown-fields.js';
+import { systemTableOf, systemTableOfRow } from '../../../codecs/schema/table-roles.js';
 import { createBatch, kindOf, type AnyBatch, type AnyChange, type AnyEvent, type Meta } from '../../../log/batch.js';
-import { SESSION_TABLES } from '../../sessions/session-table-names.js';
 import type { ProjectionDefinition } from '../../derived-tables/definition/projection.js';
 import { erasesOf } from '../../../log/erasure-batch.js';
 import { byteSearch, EVERYTHING, rowSearch, type ByteSearch } from '../texts/byte-search.js';
@@ -11,7 +11,7 @@ import { DataScrubber, type Origin } from './data-scrubber.js';
 import { allRules } from '../targets/declared-fields.js';
 import type { ErasureParts } from '../erasure-parts.js';
 import { keyId, type CommittedPlan, type ErasurePlan, type RowPatch } from '../targets/erasure-plan.js';
-import { EVENT_COPIES, isEventCopy, scrubbedCopy } from './event-copies.js';
+import { isEventCopy, scrubbedCopy } from './event-copies.js';
 import { Findings } from '../findings.js';
 import { fixedTextsOf } from '../texts/fixed-texts.js';
 import { patchedRow, RowPatches, withFields } from '../targets/row-patches.js';
@@ -22,6 +22,7 @@ import { isFiring } from '../../timers/fire-timer.js';
 import { RECORDING, withoutRecording } from '../../../log/command-record.js';
 import { storedRecordOf } from '../../recorded-commands/stored-record.js';
 import { RecordedRules } from '../targets/recorded-rules.js';
+import { changesSession } from '../../sessions/outcomes.js';
 import { markedAsErased, RecordScrubber } from './record-scrubber.js';
 
 /** Changes batches and rows as if the erased values had never been there. */
@@ -167,7 +168,7 @@ export class Scrubber {
     return scrubbed;
   }
 
-  /** A row of one of the `EVENT_COPIES`, whose key may change. */
+  /** A row for which `isEventCopy` holds. Its key may change. */
   copy(table: string, row: Row, names = SAME_NAMES): Row {
     const { offset, at, meta } = row as Pick<AnyBatch, 'offset' | 'at' | 'meta'>;
     return scrubbedCopy(table, row, this.#data, { offset, at, meta, isOwn: this.#ownBatches.has(offset) }, names);
@@ -212,7 +213,7 @@ export class Scrubber {
     const { everywhere } = this.#data;
     const { name } = table;
     const state = this.#tables.get(name);
-    if (isEventCopy(name, row)) {
+    if (isEventCopy(name, row) && (state === undefined || systemTableOf(state) !== undefined)) {
       const copy = this.copy(name, row, names);
       return copy === row || equalPlain(state?.keyOf(copy), state?.keyOf(row)) ? copy : undefined;
     }
@@ -249,7 +250,8 @@ export class Scrubber {
   }
 
   #isDoubtfulCopy({ table, after }: AnyChange): boolean {
-    return EVENT_COPIES.has(table) && !SESSION_TABLES.has(table) && this.#data.hasDoubtfulText(after);
+    const copies = after && systemTableOfRow(table, after)?.copies;
+    return copies !== undefined && copies !== 'outcomes' && this.#data.hasDoubtfulText(after);
   }
 
   #change(change: AnyChange, offset: number, names: StoredNames): AnyChange | undefined {
@@ -301,7 +303,7 @@ function differsBeyondOldOutcomes(batch: AnyBatch, scrubbed: AnyBatch): boolean 
     id,
     meta,
     events,
-    changes.flatMap((change): unknown => (SESSION_TABLES.has(change.table) ? (change.after ?? []) : change)),
+    changes.flatMap((change): unknown => (changesSession(change) ? (change.after ?? []) : change)),
   ];
   return scrubbed !== batch && !equalPlain(partsOf(batch), partsOf(scrubbed));
 }

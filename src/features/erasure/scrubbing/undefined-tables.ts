@@ -1,11 +1,12 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { unknownValuesOf, withUnknownValues } from '../../../codecs/evolution/unknown-values.js';
-import { TIMERS_TABLE } from '../../../codecs/schema/timers-schema.js';
 import { withUnknownFields } from '../../../codecs/values/unknown-fields.js';
+import { systemTableOfRow } from '../../../codecs/schema/table-roles.js';
+import { nameOfId } from '../../../codecs/schema-history/schema-history.js';
 import { MemoirError } from '../../../platform/errors.js';
-import { projectionsIn, RESERVED_PREFIX } from '../../../txn/metadata/reserved-sequences.js';
+import { projectionsIn } from '../../../txn/metadata/reserved-sequences.js';
 import type { ErasureParts } from '../erasure-parts.js';
-import { EVENT_COPIES, isEventCopy } from './event-copies.js';
+import { isEventCopy } from './event-copies.js';
 import type { Findings } from '../findings.js';
 import type { StoredNames } from '../older-schemas/stored-names.js';
 
@@ -39,9 +40,10 @@ export class UndefinedTables {
     const { unknown } = this.#metadata.capture();
     for (const table of unknown.names) {
       const rows = unknown.rowsOf(table)!;
-      if (EVENT_COPIES.has(table)) {
-        if (rows.some((row) => isEventCopy(table, row) && this.#copy(table, row) !== row)) throw copyError(table);
-      } else if (rows.length > 0) this.#keep(table);
+      const [first] = rows;
+      if (first === undefined) continue;
+      if (rows.some((row) => isEventCopy(table, row) && this.#copy(table, row) !== row)) throw copyError(table, first);
+      this.#keep(table, first);
     }
   }
 
@@ -52,14 +54,14 @@ export class UndefinedTables {
     const hasText = scrubber.hasText(withUnknownFields(row));
     if (names.isDropped(table)) {
       if (copy !== row || hasText || this.projection !== undefined) return undefined;
-      this.#keep(table);
+      this.#keep(table, row);
       return row;
     }
     if (copy !== row) {
-      if (this.#metadata.capture().unknown.has(table, key)) throw copyError(table);
+      if (this.#metadata.capture().unknown.has(table, key)) throw copyError(table, row);
       return scrubber.hasText(key) ? undefined : copy;
     }
-    this.#keep(table);
+    this.#keep(table, row);
     if (hasText && !isEventCopy(table, row)) scrubber.findings.addRemaining(table, key);
     return row;
   }
@@ -75,15 +77,16 @@ export class UndefinedTables {
     return withUnknownValues(Object.fromEntries(entries.filter(([id]) => Object.hasOwn(row, id))), values);
   }
 
-  #keep(table: string): void {
-    if (table.startsWith(RESERVED_PREFIX)) return;
+  #keep(table: string, row: Row): void {
+    if (systemTableOfRow(nameOfId(table), row) !== undefined) return;
     if (this.projection !== undefined) throw refusal(table, `may belong to the projection ${this.projection}`);
     this.searched.add(table);
   }
 }
 
-function copyError(table: string): MemoirError {
-  if (table === TIMERS_TABLE) return refusal(table, 'has timers with erased values', 'defines their `events`');
+function copyError(table: string, row: Row): MemoirError {
+  if (systemTableOfRow(table, row)?.role.owner === 'timers')
+    return refusal(table, 'has timers with erased values', 'defines their `events`');
   return refusal(table, 'has erased values for effects, streams as state or commands');
 }
 

@@ -1,8 +1,9 @@
 import type { AnyStreamEvent, StreamRange } from '../../../log/event-stream-types.js';
 import { MemoirError, show } from '../../../platform/errors.js';
-import { EVENTS_TABLE, idOfKeptType } from '../../../codecs/evolution/event-rows.js';
+import { idOfKeptType } from '../../../codecs/evolution/event-rows.js';
 import { cloneData } from '../../../codecs/values/plain-data.js';
 import { TraversalLimits } from '../../../codecs/values/traversal-limits.js';
+import { EVENTS_TABLE } from '../../../codecs/schema/table-roles.js';
 import { oldestNeeded, spanOf, type Span } from '../stream-span.js';
 import { refusal, type EventDefinitions } from '../emitted-events.js';
 import { streamRow, type EventRow, type ReadRow, type StreamRow } from './stream-tables.js';

@@ -3,8 +3,8 @@ import * as t from 'io-ts';
 import { invalidDefinition as invalid, MemoirError, show } from '../../../platform/errors.js';
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { definitionOf, plainTable, type TableDefinition } from '../../../codecs/definitions/table.js';
-import { EVENTS_TABLE } from '../../../codecs/evolution/event-rows.js';
 import type { Key } from '../../../codecs/keys/key.js';
+import { EVENTS_TABLE, STREAMS_TABLE } from '../../../codecs/schema/table-roles.js';
 import type { Log } from '../../../log/log.js';
 import { lineageChangedError } from '../../../log/position.js';
 import type { Retention } from '../../../projections/history/retention.js';
@@ -13,11 +13,7 @@ import type { Engine } from '../../../projections/tables/engine.js';
 // The tables are in the store like any others, so that snapshots, replicas and the state hash have them. Only the store
 // writes them.
 
-/** A table with a row for each stream that has had events in `EVENTS_TABLE`, or was truncated. */
-export const STREAMS_TABLE = 'memoir.streams';
-
-export const STREAM_TABLES: ReadonlySet<string> = new Set([EVENTS_TABLE, STREAMS_TABLE]);
-
+/** There is a row for each stream that has had events in `EVENTS_TABLE`, or was truncated. */
 const StreamRow = t.strict({
   stream: t.string,
   /** The first position that was not truncated. */
@@ -86,7 +82,7 @@ let own: ReadonlyMap<string, TableDefinition> | undefined;
 export function withStreamTables(
   definitions: ReadonlyMap<string, TableDefinition>,
 ): ReadonlyMap<string, TableDefinition> {
-  const taken = [...STREAM_TABLES].find((name) => definitions.has(name));
+  const taken = [EVENTS_TABLE, STREAMS_TABLE].find((name) => definitions.has(name));
   if (taken !== undefined)
     throw invalid(`tables.${taken}`, 'a store with `streamsAsState` has a table of this name. Choose another');
   own ??= new Map([

@@ -1,13 +1,13 @@
 import { show } from '../../../platform/errors.js';
 import { toMemoirError } from '../../../codecs/bytes/value-error.js';
 import type { Row } from '../../../codecs/definitions/index-definition.js';
-import { EVENTS_TABLE } from '../../../codecs/evolution/event-rows.js';
 import { freezePlain } from '../../../codecs/values/plain-data.js';
 import { TraversalLimits } from '../../../codecs/values/traversal-limits.js';
+import { EVENTS_TABLE, STREAMS_TABLE, systemTableOfChange } from '../../../codecs/schema/table-roles.js';
 import type { AnyChange } from '../../../log/batch.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';
 import { eventsOf } from '../transaction-events.js';
-import { rowsOf, streamRow, STREAMS_TABLE, type EventRow, type StreamRow } from './stream-tables.js';
+import { rowsOf, streamRow, type EventRow, type StreamRow } from './stream-tables.js';
 
 // These writes are not statements: an event has been counted against the limits when it was emitted, and only the
 // size of a log's entries limits a truncation.
@@ -53,9 +53,10 @@ export function truncateStream(tx: OpenTransaction, stream: string, before: numb
 
 /** The first stream that changes have truncated or deleted. */
 export function truncatedStream(changes: readonly AnyChange[]): string | undefined {
-  const isTruncation = ({ table, before, after }: AnyChange): boolean =>
-    table === STREAMS_TABLE && after !== undefined && after['start'] !== (before?.['start'] ?? 1);
-  return changes.find(isTruncation)?.key as string | undefined;
+  const movesStart = ({ before, after }: AnyChange): boolean =>
+    after !== undefined && after['start'] !== (before?.['start'] ?? 1);
+  const found = changes.find((change) => systemTableOfChange(change)?.name === STREAMS_TABLE && movesStart(change));
+  return found?.key as string | undefined;
 }
 
 function presentRow(tx: OpenTransaction, stream: string): StreamRow {

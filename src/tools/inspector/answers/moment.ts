@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 
-import { MemoirError } from '../../../core/facade.js';
+import { MemoirError, systemTable } from '../../../core/facade.js';
 import type { StoreStats } from '../../../store/facade.js';
 import type { TableInfo } from '../answers.js';
 import { boundsOf, offsetAsked, type Answer } from '../inspected.js';
@@ -19,9 +19,11 @@ export const schemaAnswer: Answer<'schema'> = async ({ source, title, canUndo, q
     tables: Object.keys(tables).map((name): TableInfo => {
       const table = tableIn(moment, name);
       const indexes = Object.keys(tables[name]!.indexes).filter((index) => index !== 'primaryKey');
+      const key = table.explain('primaryKey').order;
       return {
         name,
-        key: table.explain('primaryKey').order,
+        key,
+        ...(systemTable({ name, primaryKey: key }) && { isSystem: true }),
         indexes: indexes.map((index) => {
           const { order, partial, kind } = table.explain(index);
           return { name: index, order, partial: partial || kind !== 'on' };

@@ -66,7 +66,8 @@ class Page implements Screen {
   /** By default, the first table. */
   #placeInAddress(): Place {
     const place = placeIn(location.hash);
-    return place.view === 'table' && place.name === '' ? { ...place, name: this.schema.tables[0]?.name ?? '' } : place;
+    const first = this.schema.tables.find(({ isSystem }) => !isSystem);
+    return place.view === 'table' && place.name === '' ? { ...place, name: first?.name ?? '' } : place;
   }
 
   get offset(): number {

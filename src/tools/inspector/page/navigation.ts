@@ -27,9 +27,10 @@ export class Navigation {
   build(): void {
     const { tables, queries } = this.#screen.schema;
     const groups = {
-      Tables: tables.map(({ name }) => this.#entry('table', name)),
+      Tables: tables.filter(({ isSystem }) => !isSystem).map(({ name }) => this.#entry('table', name)),
       Queries: queries.map((name) => this.#entry('query', name)),
       Store: [this.#entry('sql', '', 'SQL'), this.#entry('log', '', 'Log'), this.#entry('activity', '', 'Activity')],
+      'System tables': tables.filter(({ isSystem }) => isSystem).map(({ name }) => this.#entry('table', name)),
     };
     this.#entries = Object.values(groups).flat();
     const shown = Object.entries(groups).filter(([, entries]) => entries.length > 0);

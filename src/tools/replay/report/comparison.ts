@@ -1,7 +1,7 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
-import { TIMERS_TABLE } from '../../../codecs/schema/timers-schema.js';
 import { equalPlain } from '../../../codecs/values/equality.js';
 import { getOwn, isPlainObject } from '../../../codecs/values/plain-data.js';
+import { systemTableOfRow } from '../../../codecs/schema/table-roles.js';
 import type { AnyConflict } from '../../../features/merge/conflicts.js';
 import type { RecordedOutcome } from '../../../features/recorded-commands/recorded-command.js';
 import { tupleOf, type AnyChange, type AnyEvent } from '../../../log/batch.js';
@@ -10,16 +10,13 @@ import type { OriginalAndReplayed } from '../replay-types.js';
 
 export type ChangePair = OriginalAndReplayed<AnyChange | undefined>;
 
-/** These say when a timer was set, and not what it does. */
-const ALWAYS_IGNORED = [`${TIMERS_TABLE}.offset`, `${TIMERS_TABLE}.serial`];
-
 /** Decides whether the store and the fork have done the same. */
 export class Comparison {
   readonly #ignored: ReadonlySet<string>;
 
   /** @param ignore the names of tables and event types, alone or with a field */
   constructor(ignore: readonly string[]) {
-    this.#ignored = new Set([...ALWAYS_IGNORED, ...ignore]);
+    this.#ignored = new Set(ignore);
   }
 
   /** The rows that were changed differently. The order of the changes does not count. */
@@ -68,9 +65,10 @@ export class Comparison {
   }
 
   #differentFields(name: string, a: Row, b: Row): readonly string[] {
-    return Object.keys({ ...a, ...b }).filter(
-      (field) => !equalPlain(getOwn(a, field), getOwn(b, field)) && !this.#ignored.has(`${name}.${field}`),
-    );
+    const local = systemTableOfRow(name, a)?.role.localFields ?? [];
+    return Object.keys({ ...a, ...b })
+      .filter((field) => !equalPlain(getOwn(a, field), getOwn(b, field)))
+      .filter((field) => !local.includes(field) && !this.#ignored.has(`${name}.${field}`));
   }
 }
 

@@ -1,5 +1,4 @@
 import type { Tables } from '../../../codecs/definitions/table-types.js';
-import { TIMERS_TABLE } from '../../../codecs/schema/timers-schema.js';
 import { equalPlain } from '../../../codecs/values/equality.js';
 import { GENERATED_KEY } from '../../../features/merge/fork-timers.js';
 import type { ReplayWarning } from '../../../features/merge/merge-types.js';
@@ -65,7 +64,7 @@ export class Warnings {
   #firesMovedTimer(batch: AnyBatch): boolean {
     const fired = batch.changes.find((change) => isFiring(batch, change));
     if (fired === undefined) return false;
-    const timer = this.#target.parts.engine.tables.get(TIMERS_TABLE)?.rowByKey(tupleOf(fired.key));
+    const timer = this.#target.parts.engine.tables.get(fired.table)?.rowByKey(tupleOf(fired.key));
     // The keys of unnamed timers shift if a command sets fewer of them.
     if (timer === undefined) return GENERATED_KEY.test(String(fired.key));
     return ['at', 'repeat'].some((field) => !equalPlain(timer[field], fired.before![field]));

@@ -1,22 +1,18 @@
 // What memoir itself has put into a batch. The fork takes it over, whatever becomes of the rest of the batch.
 
 import type { Row } from '../../../codecs/definitions/index-definition.js';
-import { DELIVERIES_TABLE } from '../../../codecs/evolution/event-rows.js';
 import { freezePlain } from '../../../codecs/values/plain-data.js';
-import { EFFECTS_TABLE } from '../../../features/effects/outbox-tables.js';
+import { roleOf, type RoleSource } from '../../../codecs/schema/table-roles.js';
 import { tupleOf, type AnyBatch } from '../../../log/batch.js';
 import { SETTING_PREFIX } from '../../../log/format/snapshot-layout.js';
-import { SESSION_TABLES } from '../../../features/sessions/session-table-names.js';
 import { upgradeSequence, UPGRADES_BASE } from '../../../txn/metadata/reserved-sequences.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';
 import { REPLAYED_SEQUENCE } from '../../../features/merge/replay-warnings.js';
 import { isCounter } from '../../../store/forks/past-metadata.js';
 
-/** They keep what clients were really told and what was really sent, so that a saved fork does nothing twice. */
-const COPIED_TABLES = new Set([...SESSION_TABLES, DELIVERIES_TABLE, EFFECTS_TABLE]);
-
-export function copyBookkeeping(tx: OpenTransaction, { changes, sequences }: AnyBatch): void {
-  for (const { table, key, after } of changes) if (COPIED_TABLES.has(table)) copyRow(tx, table, key, after);
+export function copyBookkeeping(parts: RoleSource, tx: OpenTransaction, { changes, sequences }: AnyBatch): void {
+  for (const { table, key, after } of changes)
+    if (roleOf(parts, table).replay === 'copy') copyRow(tx, table, key, after);
   if (sequences === undefined) return;
   for (const [name, value] of Object.entries(sequences)) {
     const ours = tx.changedSequences?.get(name) ?? tx.storedSequences.get(name) ?? 0;

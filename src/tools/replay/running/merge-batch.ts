@@ -1,6 +1,3 @@
-import { TIMERS_TABLE } from '../../../codecs/schema/timers-schema.js';
-import { EVENTS_TABLE } from '../../../codecs/evolution/event-rows.js';
-import { STREAMS_TABLE } from '../../../features/events/stream-state/stream-tables.js';
 import { truncatedStream } from '../../../features/events/stream-state/stream-writes.js';
 import { eventsOf } from '../../../features/events/transaction-events.js';
 import type { AnyResolve } from '../../../features/merge/conflicts.js';
@@ -9,6 +6,7 @@ import { isFiring } from '../../../features/timers/fire-timer.js';
 import type { FullParts } from '../../../store/full-parts.js';
 import type { AnyBatch } from '../../../log/batch.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';
+import { EVENTS_TABLE, roleOf, STREAMS_TABLE } from '../../../codecs/schema/table-roles.js';
 import { copyRow } from './bookkeeping.js';
 import type { OriginalNumbers } from './original-numbers.js';
 import { isCopiedWhole, programChanges, programTableChanges } from './program-changes.js';
@@ -29,10 +27,10 @@ export function mergeBatch(
     renumberTimers(tx, numbers.drawer(tx, batch));
     return;
   }
-  const rows = changes.filter(({ table }) => table !== TIMERS_TABLE);
+  const rows = changes.filter(({ table }) => roleOf(parts, table).owner !== 'timers');
   // As in the store, a row that is already expired when it is written stays until the next batch.
   parts.expirer.pauseDuring(() => mergeChanges(parts, tx, rows, resolve));
-  for (const change of changes) if (change.table === TIMERS_TABLE) repeatTimerChange(tx, change);
+  for (const change of changes) if (roleOf(parts, change.table).owner === 'timers') repeatTimerChange(tx, change);
   for (const { type, data, stream } of batch.events) eventsOf(tx).emitted.emit(type, data, { stream }, 'normalize');
   if (parts.settings.streamPrefixes !== undefined) repeatStreamChanges(tx, batch);
 }

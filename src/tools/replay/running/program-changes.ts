@@ -1,16 +1,14 @@
-import { TIMERS_TABLE } from '../../../codecs/schema/timers-schema.js';
 import { changesOfBody, isExpired } from '../../../features/merge/expired-changes.js';
 import { relatedTables } from '../../../features/merge/expired-rows.js';
 import type { FullParts } from '../../../store/full-parts.js';
 import { kindOf, type AnyBatch, type AnyChange } from '../../../log/batch.js';
 import { erasesOf } from '../../../log/erasure-batch.js';
-import { SESSION_TABLES } from '../../../features/sessions/session-table-names.js';
 import { upgradeSequence } from '../../../txn/metadata/reserved-sequences.js';
+import { roleOf } from '../../../codecs/schema/table-roles.js';
 
 /** True for the tables of the fork that the program writes, and for its timers. */
-export function isProgramTable({ engine, settings }: FullParts, table: string): boolean {
-  if (SESSION_TABLES.has(table) || !engine.tables.has(table)) return false;
-  return table === TIMERS_TABLE || !settings.derivedTables.has(table);
+export function isProgramTable(parts: FullParts, table: string): boolean {
+  return parts.engine.tables.has(table) && roleOf(parts, table).replay === 'repeat';
 }
 
 /** False for the tables in which a ready-made fold keeps its intermediate results, such as `totals.sums`. */
@@ -21,7 +19,8 @@ export function isProjectionTable({ settings }: FullParts, table: string): boole
 
 /** True if a batch changed only timers and internal tables, which means that it deleted no expired rows. */
 export function isBookkeeping(parts: FullParts, { changes, events }: AnyBatch): boolean {
-  return events.length === 0 && changes.every(({ table }) => table === TIMERS_TABLE || !isProgramTable(parts, table));
+  const repeated = programTableChanges(parts, { changes });
+  return events.length === 0 && repeated.every(({ table }) => roleOf(parts, table).owner === 'timers');
 }
 
 /** True for erasures and upgrades. They delete no expired rows first, and can change them like any others. */

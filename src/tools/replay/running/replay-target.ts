@@ -49,7 +49,7 @@ export class ReplayTarget {
       Object.assign(tx, { lineage: link.parent.settings.machine?.lineage ?? link.parent.log.lineage });
       const result = body(facade);
       parts.settings.outbox?.skip(tx);
-      copyBookkeeping(tx, original);
+      copyBookkeeping(parts, tx, original);
       return result;
     });
     this.numbers.advance(original, parts.metadata.sequences);

@@ -1,4 +1,5 @@
-import { TIMERS_SEQUENCE, TIMERS_TABLE } from '../../../codecs/schema/timers-schema.js';
+import { TIMERS_SEQUENCE } from '../../../codecs/schema/timers-schema.js';
+import { TIMERS_TABLE } from '../../../codecs/schema/table-roles.js';
 import type { EventDefinitions } from '../../../features/events/emitted-events.js';
 import { changedFields, withFields } from '../../../features/merge/merge-fields.js';
 import { fireTimer } from '../../../features/timers/fire-timer.js';

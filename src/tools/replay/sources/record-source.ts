@@ -3,8 +3,8 @@ import { recordedCommand } from '../../../features/recorded-commands/recorded-co
 import { storedRecordOf } from '../../../features/recorded-commands/stored-record.js';
 import type { AnyBatch, Meta } from '../../../log/batch.js';
 import { callInfo } from '../../../features/sessions/caller.js';
-import { COMMAND_IDS, SESSIONS } from '../../../features/sessions/session-table-names.js';
 import { REDO, UNDO } from '../../../web/protocol/undo.js';
+import { COMMAND_IDS, SESSIONS } from '../../../codecs/schema/table-roles.js';
 import type { CommandSource, FoundCommand, Rerun } from './command-source.js';
 import { CurrentCommand } from './current-command.js';
 import { withRecordedUser } from './recorded-user.js';

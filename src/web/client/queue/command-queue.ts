@@ -14,7 +14,7 @@ import { MemoirError, type Position } from '../../../core/facade.js';
 import { Rejection } from '../../../commands/rejection.js';
 import { sequenceId } from '../../../features/sessions/caller.js';
 import type { CommandOutcome } from '../../protocol/commands.js';
-import type { Refusal } from '../../../features/sessions/refusal.js';
+import type { Refusal } from '../../../features/sessions/outcomes.js';
 import { readWire } from '../../protocol/wire-values.js';
 import type { WaitingCommand } from '../client-types.js';
 

@@ -6,7 +6,7 @@
 
 import type { Position } from '../../../core/facade.js';
 import type { CommandsRequest, CommandsResponse } from '../../protocol/commands.js';
-import type { Refusal } from '../../../features/sessions/refusal.js';
+import type { Refusal } from '../../../features/sessions/outcomes.js';
 import { readWire } from '../../protocol/wire-values.js';
 import { isUndo, type ClientCommands } from './client-commands.js';
 import { describe, type CommandQueue, type QueuedCommand } from './command-queue.js';

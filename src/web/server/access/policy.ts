@@ -1,6 +1,7 @@
 import {
   MemoirError,
   RECORDING,
+  systemTable,
   type Codec,
   type DomainEvent,
   type EventSchemas,
@@ -96,8 +97,9 @@ export class Policy {
     for (const [type, rule] of this.#eventRules)
       if (!['function', 'boolean'].includes(typeof rule))
         throw invalidOption(`events.${type}`, 'must be true, false or a function');
-    const names = Object.keys(store.stats().tables).filter((name) => !name.startsWith('memoir.'));
     using view = store.asOf(store.head);
+    const isSyncable = (name: string): boolean => !systemTable({ name, primaryKey: tableOf(view, name).primaryKey });
+    const names = Object.keys(store.stats().tables).filter(isSyncable);
     for (const [name, rule] of Object.entries(access)) {
       if (!names.includes(name)) throw invalidOption(`access.${name}`, `is not a table: use ${names.join(', ')}`);
       checkRule(`access.${name}`, rule);

@@ -1,8 +1,7 @@
 import type { AnyCommand } from '../../../commands/command-types.js';
 import { createRecorders } from '../../../store/facade.js';
-import { platform } from '../../../core/facade.js';
+import { platform, SESSIONS } from '../../../core/facade.js';
 import { ENCODE_CALL, type ReplicatedFsm } from '../../../fsm/replicated-fsm.js';
-import { SESSIONS } from '../../../features/sessions/session-table-names.js';
 import { tableOf } from '../access/policy.js';
 import type { Reply } from '../http/exchange.js';
 import { invalidOption, withDefaults } from '../limits.js';

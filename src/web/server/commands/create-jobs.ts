@@ -1,7 +1,7 @@
 import { expiredRefusal, idOfCall, refusalOf, type Call } from '../../../commands/run-once.js';
 import { MemoirError, platform, type Steps } from '../../../core/facade.js';
 import type { CommandRecorder } from '../../../store/facade.js';
-import type { Refusal } from '../../../features/sessions/refusal.js';
+import type { Refusal } from '../../../features/sessions/outcomes.js';
 import type { WireCommand } from '../../protocol/commands.js';
 import { digestOf, fromWire } from '../../protocol/wire-values.js';
 import { definitionsDiffer } from '../http/problems.js';

@@ -12,8 +12,7 @@
 
 import { FORGET_MAX, type Call } from '../../../commands/run-once.js';
 import type { SessionTables } from '../../../commands/session-tables.js';
-import type { View } from '../../../core/facade.js';
-import { COMMAND_IDS, OUTCOMES, SESSIONS } from '../../../features/sessions/session-table-names.js';
+import { COMMAND_IDS, OUTCOMES, SESSIONS, type View } from '../../../core/facade.js';
 import type { ServerParts } from '../route.js';
 import type { Job } from './executor.js';
 import { OutcomeCounter } from './outcome-counter.js';

@@ -6,8 +6,7 @@
 // - It depends only on the rows, so each process has the same for the same state, also after a restart.
 
 import type { SessionTables } from '../../../commands/session-tables.js';
-import type { Steps, View } from '../../../core/facade.js';
-import { COMMAND_IDS, OUTCOMES, SESSION_TABLES, SESSIONS } from '../../../features/sessions/session-table-names.js';
+import { COMMAND_IDS, OUTCOMES, SESSIONS, type Steps, type View } from '../../../core/facade.js';
 import { measure } from './measure.js';
 
 /** What a row takes besides its values: its key, and its entries in indexes. */
@@ -96,7 +95,7 @@ export class OutcomeTally {
   addBatch({ offset, changes }: { readonly offset: number; readonly changes: readonly Change[] }): void {
     if (offset <= this.#offset) return;
     for (const { table, before, after } of changes) {
-      if (!SESSION_TABLES.has(table)) continue;
+      if (table !== SESSIONS && table !== OUTCOMES && table !== COMMAND_IDS) continue;
       // Most commands only change the numbers in their session.
       if (table === SESSIONS && (before as Row | undefined)?.expires === (after as Row | undefined)?.expires) continue;
       if (after !== undefined) this.#add(after as Row, 1);

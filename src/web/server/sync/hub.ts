@@ -10,9 +10,8 @@
 // - A channel is marked as stale at each step that may concern it. So one without a job is up to date in `feed.newest`.
 // - A subscription runs as long as a request holds it: a stream, or one that is about to change a stream.
 
-import { equalPlain, startTimer, type Steps } from '../../../core/facade.js';
+import { equalPlain, SESSIONS, startTimer, type Steps } from '../../../core/facade.js';
 import type { Problem } from '../../protocol/problem.js';
-import { SESSIONS } from '../../../features/sessions/session-table-names.js';
 import type { SyncReplaces, SyncStart } from '../../protocol/sync.js';
 import { heartbeatMs } from '../heartbeat.js';
 import { closedError, ProblemError, problemOf } from '../http/problems.js';

@@ -1,6 +1,7 @@
 import * as t from 'io-ts';
 import { createStore, describeSchema, table } from 'memoir';
 import { inspector, serveInspector, type SqlRunner } from 'memoir/inspector';
+import { sessionTables } from 'memoir/server';
 import { chromium, type Browser, type Page } from 'playwright';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
@@ -54,6 +55,17 @@ describe('the page', () => {
     expect(await rowOf(page, 't0004').textContent()).toContain('gpj.\\u202etxt');
     expect(await page.title()).toBe('memoir');
     expect(page.url()).not.toContain('token');
+  });
+
+  it('lists system tables apart, and begins with a table of the program', async () => {
+    const notes = table(t.strict({ id: t.string }), { primaryKey: 'id' });
+    const store = createStore({ tables: { ...sessionTables(), 'memoir.timers': notes } });
+    store.transact((tx) => tx['memoir.timers'].insert({ id: 'mine' }));
+    const server = await serveInspector(inspector(store), { port: 0 });
+    onTestFinished(() => server.close());
+    const page = await visit(server.url);
+    await see(page, 'mine');
+    expect(await page.locator('nav').textContent()).toMatch(/^Tablesmemoir.timers.*System tablesmemoir.sessions/);
   });
 
   it('aligns the name of a column like its values: right for numbers', async () => {

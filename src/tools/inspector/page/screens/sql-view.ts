@@ -34,7 +34,7 @@ export class SqlView implements Part {
       this.element.append(note(WITHOUT_SQL));
       return;
     }
-    this.#editor.placeholder = `select * from ${tables[0]?.name ?? 'tasks'} limit 10`;
+    this.#editor.placeholder = `select * from ${tables.find(({ isSystem }) => !isSystem)?.name ?? 'tasks'} limit 10`;
     this.#editor.onkeydown = (event) => {
       if (event.key !== 'Enter' || !(event.ctrlKey || event.metaKey)) return;
       event.preventDefault();

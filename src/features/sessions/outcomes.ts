@@ -1,3 +1,6 @@
+import { systemTableOfChange } from '../../codecs/schema/table-roles.js';
+import type { AnyChange } from '../../log/batch.js';
+
 /** Why a command was rejected. A rejected command has no effect on your tables. */
 export interface Refusal {
   /** The code of a `Rejection` or a `MemoirError`, or `CommandFailed`. */
@@ -39,3 +42,11 @@ export type ProblemReason =
   | 'CommandExpired'
   | 'ReadOnly'
   | 'NotWriter';
+
+/** Replaces the stored digest of an erased input, from which a short value could be guessed. It matches any input. */
+export const ERASED_DIGEST = -1;
+
+/** True for a change that only records that a command has run. */
+export function changesSession(change: AnyChange): boolean {
+  return systemTableOfChange(change)?.role.owner === 'sessions';
+}

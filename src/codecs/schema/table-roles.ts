@@ -1,0 +1,123 @@
+// What features and tools do with a table depends on its role. They ask for that here, and never compare names: a
+// program may give its own table the name of a system table that its store does not have.
+//
+// Roles are not stored. A system table is known by its name and its primary key, which every stored schema has, so it
+// is also recognised by a release that does not define it.
+
+import type { Row } from '../definitions/index-definition.js';
+
+export const DELIVERIES_TABLE = 'memoir.deliveries';
+export const EFFECTS_TABLE = 'memoir.effects';
+export const EVENTS_TABLE = 'memoir.events';
+export const STREAMS_TABLE = 'memoir.streams';
+export const TIMERS_TABLE = 'memoir.timers';
+export const SESSIONS = 'memoir.sessions';
+export const OUTCOMES = 'memoir.outcomes';
+export const COMMAND_IDS = 'memoir.commandIds';
+
+export const TIMER_KEY = 'timerKey';
+
+export interface TableRole {
+  readonly owner: 'program' | 'projection' | 'effects' | 'streamsAsState' | 'timers' | 'sessions';
+  /** How changes of two writers are merged: field by field, as whole rows, or not at all. */
+  readonly merge: 'fields' | 'rows' | 'skip';
+  readonly undo: 'revert' | 'skip';
+  /** A replay repeats the changes and compares the results, copies them from the log, or lets the fork derive them. */
+  readonly replay: 'repeat' | 'copy' | 'derive';
+  /** True if views and transactions do not enumerate it. */
+  readonly isUnlisted?: true;
+  /** The fields that have a meaning only in the log where the row was written. */
+  readonly localFields?: readonly string[];
+}
+
+export const ROLES = {
+  program: { owner: 'program', merge: 'fields', undo: 'revert', replay: 'repeat' },
+  // These follow from the rows and events of the program.
+  projection: { owner: 'projection', merge: 'skip', undo: 'skip', replay: 'derive' },
+  streams: { owner: 'streamsAsState', merge: 'skip', undo: 'skip', replay: 'derive' },
+  // These record what was sent, and what clients were told. That cannot be taken back, and must not happen twice.
+  outbox: { owner: 'effects', merge: 'skip', undo: 'skip', replay: 'copy' },
+  sessions: { owner: 'sessions', merge: 'skip', undo: 'skip', replay: 'copy' },
+  timers: {
+    owner: 'timers',
+    merge: 'rows', // the time of one timer with the event of another is a timer that nobody has set
+    undo: 'revert',
+    replay: 'repeat',
+    isUnlisted: true,
+    localFields: ['offset', 'serial'],
+  },
+} as const satisfies Record<string, TableRole>;
+
+export interface KeyedTable {
+  readonly name: string;
+  readonly primaryKey: readonly string[];
+}
+
+/** Clients cannot sync a system table, release plans leave it out, and tools list it apart. */
+export interface SystemTable extends KeyedTable {
+  readonly role: TableRole;
+  /**
+   * The data of the program that its rows have copies of, which an erasure changes like the log. Events are in the
+   * fields `type`, `version` and `data`, and are also converted for other releases.
+   */
+  readonly copies?: 'events' | 'streamNames' | 'outcomes';
+  /** Set if a row is due, and so survives the erasure of its key: this field then tells equal keys apart. */
+  readonly keySuffix?: string;
+}
+
+/** In the order in which an erasure changes them, which its batch stores. */
+export const SYSTEM_TABLES: readonly SystemTable[] = [
+  { name: EFFECTS_TABLE, primaryKey: ['name'], role: ROLES.outbox },
+  { name: DELIVERIES_TABLE, primaryKey: ['key'], role: ROLES.outbox, copies: 'events', keySuffix: 'offset' },
+  { name: EVENTS_TABLE, primaryKey: ['stream', 'position'], role: ROLES.streams, copies: 'events' },
+  { name: STREAMS_TABLE, primaryKey: ['stream'], role: ROLES.streams, copies: 'streamNames' },
+  { name: TIMERS_TABLE, primaryKey: [TIMER_KEY], role: ROLES.timers, copies: 'events', keySuffix: 'serial' },
+  { name: SESSIONS, primaryKey: ['user', 'client'], role: ROLES.sessions, copies: 'outcomes' },
+  { name: OUTCOMES, primaryKey: ['user', 'client', 'sequence'], role: ROLES.sessions, copies: 'outcomes' },
+  { name: COMMAND_IDS, primaryKey: ['user', 'id'], role: ROLES.sessions, copies: 'outcomes' },
+];
+
+/** For a table of a schema. Undefined if it belongs to the program or to a projection. */
+export function systemTable({ name, primaryKey }: KeyedTable): SystemTable | undefined {
+  return SYSTEM_TABLES.find((one) => one.name === name && one.primaryKey.join() === primaryKey.join());
+}
+
+/** The same for a stored row, whose schema is not at hand. */
+export function systemTableOfRow(table: string, row: object): SystemTable | undefined {
+  return SYSTEM_TABLES.find(({ name, primaryKey }) => name === table && primaryKey.every((field) => field in row));
+}
+
+interface RowChange {
+  readonly table: string;
+  readonly key: unknown;
+  readonly before: Row | undefined;
+  readonly after: Row | undefined;
+}
+
+/** The same for a change, whose key shows which fields are the primary key. */
+export function systemTableOfChange({ table, key, before, after }: RowChange): SystemTable | undefined {
+  const found = SYSTEM_TABLES.find(({ name }) => name === table);
+  return found?.primaryKey.every((field, i) => (after ?? before)?.[field] === [key].flat()[i]) ? found : undefined;
+}
+
+interface OpenTable {
+  readonly name: string;
+  readonly definition: Pick<KeyedTable, 'primaryKey'>;
+}
+
+/** The same for a table in memory. */
+export function systemTableOf(table: OpenTable | undefined): SystemTable | undefined {
+  return table && systemTable({ name: table.name, primaryKey: table.definition.primaryKey });
+}
+
+export interface RoleSource {
+  readonly engine: { readonly tables: ReadonlyMap<string, OpenTable> };
+  readonly settings: { readonly derivedTables: ReadonlySet<string> };
+}
+
+export function roleOf({ engine, settings }: RoleSource, name: string): TableRole {
+  const role = systemTableOf(engine.tables.get(name))?.role;
+  if (settings.derivedTables.has(name)) return role ?? ROLES.projection;
+  // Of the system tables, the program passes only those of `sessionTables`. The store adds the others.
+  return role === ROLES.sessions ? role : ROLES.program;
+}
