@@ -61,6 +61,15 @@ describe('the repository', () => {
     expectNone(tupleProblems([...src, ...cli]), 'Write `const a = x;` and `const b = y;`.');
   });
 
+  it('declares each key for other copies of memoir once, and keeps those of 0.4', () => {
+    const code = [...src, ...tests.filter(({ path }) => path.startsWith('cli/src/'))];
+    const keys = code.flatMap(({ text }) => text.match(/(?<=Symbol\.for\('memoir\.)\w+/g) ?? []);
+    const released = `commandStacks compact deferConstraints definitionOf encodeCall forkLink histograms hosting isAsync
+      machine maintainer oldEvents respond setup storedLastBatch timerStatements withPrimaryKey writtenBatches`;
+    expect(keys).toEqual([...new Set(keys)]);
+    expect(keys).toEqual(expect.arrayContaining(released.split(/\s+/)));
+  });
+
   it('reads no clock with new Date()', () => {
     expectNone(dateProblems(src), 'Use a Clock parameter.');
   });

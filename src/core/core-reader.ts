@@ -20,9 +20,6 @@ import { readDiff, readRowHistory } from './past-reads.js';
 import type { StoreParts } from './store-parts.js';
 import type { CoreReadableStore, HistoryRange, RowChange } from './store-types.js';
 
-/** The key of a method for `memoir/fsm`, which reads the `meta` of the newest batch for each entry. */
-const STORED_LAST_BATCH = Symbol.for('memoir.storedLastBatch');
-
 /**
  * The methods that every store has. Each checks its arguments and calls the part that does the work. The parts do not
  * know the types of the tables: they are added here.
@@ -94,7 +91,7 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
   }
 
   lastBatch(): Batch<S, E> | undefined {
-    return this.#handOut(this[STORED_LAST_BATCH]());
+    return this.#handOut(storedLastBatch(this.#parts));
   }
 
   [INSPECT](): object {
@@ -104,13 +101,6 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
       () => this.#parts.views.read(tableSizes),
       () => (this.#parts.streams.isOpen ? {} : { closed: true }),
     );
-  }
-
-  /** The newest batch without a copy. */
-  [STORED_LAST_BATCH](): AnyBatch | undefined {
-    this.#parts.liveQueries.refuseUntrackedRead();
-    const { log, retained, metadata } = this.#parts;
-    return log.find(log.head) ?? metadata.newest ?? retained.find(log.head);
   }
 
   #handOut(batch: AnyBatch | undefined): Batch<S, E> | undefined {
@@ -140,6 +130,12 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
   [Symbol.dispose](): void {
     void this.close();
   }
+}
+
+/** The newest batch without a copy. */
+export function storedLastBatch({ liveQueries, log, retained, metadata }: StoreParts): AnyBatch | undefined {
+  liveQueries.refuseUntrackedRead();
+  return log.find(log.head) ?? metadata.newest ?? retained.find(log.head);
 }
 
 interface Labelled {

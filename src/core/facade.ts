@@ -23,6 +23,7 @@ export type {
   NoEvents,
 } from '../codecs/definitions/event-types.js';
 export type { KeyOf, RowOf, Table, Tables } from '../codecs/definitions/table-types.js';
+export type { TableDefinition } from '../codecs/definitions/table.js';
 export type { CurrentSchema } from '../codecs/evolution/current-schema.js';
 export { json } from '../codecs/json/json-codec.js';
 export { decodeKey, encodeKey } from '../codecs/keys/key-encoding.js';
@@ -39,6 +40,7 @@ export type { Codec, TypeOf } from '../codecs/values/codec.js';
 export { equalPlain } from '../codecs/values/equality.js';
 export { cloneData, freezePlain, getOwn, isPlainObject, setOwn, sizeOf } from '../codecs/values/plain-data.js';
 export { plainToJson } from '../codecs/values/plain-json.js';
+export type { NameTrace } from '../codecs/schema-history/trace-name.js';
 export type { AnyBatch, AnyChange, Batch, Change, ChangeKind, Meta } from '../log/batch.js';
 export type { SharedLogPlan } from '../log/blocks/shared-log.js';
 export type { ByteLog, LogEntry, WrittenSchema } from '../log/byte-log.js';
@@ -49,8 +51,10 @@ export { GuardedObservable } from '../log/streams/guarded-observable.js';
 export type { Explanation } from '../projections/views/explain.js';
 export { MAINTAINER, type Maintainer, type MaintainerHost } from '../projections/views/live/maintainer.js';
 export type { View } from '../projections/views/view-types.js';
+export { DEFINITION_OF, type HasDefinitions } from '../projections/views/view-definitions.js';
+export { INSPECT } from '../projections/views/summary.js';
 export type { Appended, Repeated, Transaction, TransactOptions, Unchanged } from '../txn/transaction-types.js';
+export { DEFER_CONSTRAINTS, type DefersConstraints } from '../txn/writes/defer-constraints.js';
 export { createStore, type CoreStoreOptions } from './core-store.js';
-export { IS_ASYNC } from './is-async.js';
 export type { CoreStore, RowChange } from './store-types.js';
 export { table } from './table.js';

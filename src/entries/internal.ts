@@ -46,6 +46,7 @@ export { LiveResult } from '../query/incremental/live-result.js';
 export { Router, type Watcher } from '../query/incremental/router.js';
 export type { Filter, Route } from '../query/incremental/routes.js';
 export type { ChangedRow } from '../query/incremental/step.js';
-export { IS_ASYNC } from '../core/is-async.js';
+export { IS_ASYNC } from '../store/internals.js';
+export { DEFER_CONSTRAINTS, type DefersConstraints } from '../txn/writes/defer-constraints.js';
 export { fromFileName, toFileName } from '../tenants/folders/folder-names.js';
 export { checkStoreName } from '../tenants/store-names.js';

@@ -1,5 +1,8 @@
 import {
   createStore,
+  MACHINE,
+  MachineSetup,
+  type MachineSettings,
   type Projection,
   type Sampling,
   type Store,
@@ -11,7 +14,7 @@ import { CommandGuard } from './command-guard.js';
 import type { AnyCommand } from '../commands/command-types.js';
 import { EntryApplier, type OnInvalid } from './entry-applier.js';
 import { ReplicatedFsm } from './replicated-fsm.js';
-import { SETUP_COMMANDS, setupCommands, type StoreSetup } from './setup.js';
+import { SETUP_COMMANDS, setupCommands } from './setup.js';
 import type { Commands } from '../commands/command-types.js';
 import type { Fsm } from './types.js';
 
@@ -123,19 +126,16 @@ export function createFsm<
   return new ReplicatedFsm({ store, applier, guard, setup }) as unknown as Fsm<S & TablesOf<P>, C, E>;
 }
 
-/** The key of the option by which a store knows that it is that of a state machine. */
-const MACHINE = Symbol.for('memoir.machine');
-
 function createMachineStore(
   options: StoreOptions<Tables, EventSchemas>,
   guard: CommandGuard,
-): { readonly store: Store<Tables>; readonly setup: StoreSetup } {
-  let setup: StoreSetup | undefined;
-  const machine = {
+): { readonly store: Store<Tables>; readonly setup: MachineSetup } {
+  let setup: MachineSetup | undefined;
+  const machine: MachineSettings = {
     halt: guard.halt.bind(guard),
     // Without the option, each node has a random lineage, which a command must not see in a page token.
     lineage: options.lineage === undefined ? 'commands' : undefined,
-    attach: (given: StoreSetup) => void (setup = given),
+    attach: (given) => void (setup = given),
   };
   // With tables that this code does not define, a restored node would differ from one that has applied all entries.
   const all = {

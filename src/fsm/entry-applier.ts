@@ -11,7 +11,7 @@ import {
   type Tables,
   type Transaction,
 } from '../core/facade.js';
-import type { Firing, Store } from '../store/facade.js';
+import { internalsOf, MachineSetup, STORED_LAST_BATCH, type Firing, type Store } from '../store/facade.js';
 import { callCoder } from './call-encoding.js';
 import { decodeCommand, encodeCommand, type EncodedCommand } from './command-encoding.js';
 import type { CommandGuard } from './command-guard.js';
@@ -26,7 +26,7 @@ import {
   type Call,
   type CallResult,
 } from '../commands/run-once.js';
-import { FIRE_TIMER, SETUP_COMMANDS, type StoreSetup } from './setup.js';
+import { FIRE_TIMER, SETUP_COMMANDS } from './setup.js';
 import type { AnyCommand, EntryInfo } from '../commands/command-types.js';
 import type { Answer, Entry } from './types.js';
 
@@ -36,7 +36,7 @@ export type OnInvalid = 'halt' | 'skip';
 export interface EntryApplierParts {
   readonly store: Store<Tables>;
   readonly guard: CommandGuard;
-  readonly setup: StoreSetup;
+  readonly setup: MachineSetup;
   readonly commands: ReadonlyMap<string, AnyCommand>;
   readonly codec: ByteCodec;
   readonly onInvalid: OnInvalid;
@@ -355,11 +355,9 @@ export function metaOf(batch: { readonly meta: unknown } | undefined): EntryMeta
   return batch?.meta as EntryMeta | undefined;
 }
 
-const STORED_LAST_BATCH = Symbol.for('memoir.storedLastBatch');
-
 /** As `store.lastBatch()`, which would copy all changes of the batch. */
 function lastBatchOf(store: Store<Tables>): Batch<Tables> | undefined {
-  return (store as unknown as { [STORED_LAST_BATCH](): Batch<Tables> | undefined })[STORED_LAST_BATCH]();
+  return internalsOf(store)[STORED_LAST_BATCH]!() as Batch<Tables> | undefined;
 }
 
 /** As it is when it has been decoded. */

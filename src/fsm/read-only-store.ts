@@ -1,5 +1,13 @@
-import type { ReadableStore, Store } from '../store/facade.js';
-import type { Tables } from '../core/facade.js';
+import {
+  COMPACT,
+  HISTOGRAMS,
+  internalsOf,
+  SETUP,
+  type MachineInternals,
+  type ReadableStore,
+  type Store,
+} from '../store/facade.js';
+import { INSPECT, type Tables } from '../core/facade.js';
 import type { CommandGuard } from './command-guard.js';
 
 const METHODS = [
@@ -35,18 +43,6 @@ const METHODS = [
   'streamAsync',
 ];
 
-/** For `memoir/metrics`. */
-const HISTOGRAMS = Symbol.for('memoir.histograms');
-
-/** For `memoir/mirror`. */
-const SETUP = Symbol.for('memoir.setup');
-
-/** For `memoir/testing`: drops the history before an offset. */
-export const COMPACT = Symbol.for('memoir.compact');
-
-/** The key of the method that tells `console.log` what to show. */
-export const INSPECT = Symbol.for('nodejs.util.inspect.custom');
-
 /** What a command can use of the store on any node. */
 const OF_STATE: ReadonlySet<string> = new Set(['now', 'read', 'lastBatch']);
 
@@ -72,11 +68,14 @@ export function readOnlyStore(store: Store<Tables>, guard: CommandGuard): Readab
       return read(...args);
     };
   const reads = Object.fromEntries(METHODS.map((name) => [name, checked(name, methods[name]!.bind(store))]));
+  const internals: { [Key in keyof MachineInternals]: { value: MachineInternals[Key] } } = {
+    [HISTOGRAMS]: { value: () => internalsOf(store)[HISTOGRAMS]!() },
+    [SETUP]: { value: () => internalsOf(store)[SETUP]!() },
+    [COMPACT]: { value: (before) => store.compact(before) },
+  };
   return Object.defineProperties(reads, {
-    [HISTOGRAMS]: { value: methods[HISTOGRAMS]!.bind(store) },
-    [SETUP]: { value: methods[SETUP]!.bind(store) },
+    ...internals,
     [INSPECT]: { value: methods[INSPECT]!.bind(store) },
-    [COMPACT]: { value: store.compact.bind(store) },
     lineage: { get: () => store.lineage, enumerable: true },
     head: { get: () => store.head, enumerable: true },
     lastErasure: { get: () => store.lastErasure, enumerable: true },

@@ -2,6 +2,7 @@ import {
   binarySearch,
   concatBytes,
   detached,
+  INSPECT,
   MemoirError,
   onAbort,
   platform,
@@ -10,12 +11,12 @@ import {
   type Events,
   type Tables,
 } from '../core/facade.js';
-import type { ReadableStore, Store, VerifiedSnapshot } from '../store/facade.js';
+import { MachineSetup, type ReadableStore, type Store, type VerifiedSnapshot } from '../store/facade.js';
 import type { CommandGuard } from './command-guard.js';
 import { metaOf, type EntryApplier } from './entry-applier.js';
-import { INSPECT, readOnlyStore } from './read-only-store.js';
+import { readOnlyStore } from './read-only-store.js';
 import type { Call } from '../commands/run-once.js';
-import { FIRE_TIMER, pendingSetup, type StoreSetup } from './setup.js';
+import { FIRE_TIMER, pendingSetup } from './setup.js';
 import type { Answer, Entry, FsmSnapshot, Watched, WaitOptions, WatchOptions } from './types.js';
 import { watch, type View } from './watch.js';
 
@@ -32,7 +33,7 @@ export interface FsmParts {
   readonly store: Store<Tables>;
   readonly applier: EntryApplier;
   readonly guard: CommandGuard;
-  readonly setup: StoreSetup;
+  readonly setup: MachineSetup;
 }
 
 /** What `console.log` shows of a state machine, under the name of this class. */
@@ -48,7 +49,7 @@ export class ReplicatedFsm {
   readonly store: ReadableStore<Tables>;
   readonly #store: Store<Tables>;
   readonly #applier: EntryApplier;
-  readonly #setup: StoreSetup;
+  readonly #setup: MachineSetup;
   /** Called after entries are applied, and after a restore or a close. */
   readonly #waits = new Set<() => void>();
   /** The index of the last restored snapshot. */

@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 
 import type { Codec, Tables, Transaction } from '../core/facade.js';
 import type { Command } from '../commands/command-types.js';
-import type { Firing, MachineTimers } from '../store/facade.js';
+import { MachineSetup, type Firing } from '../store/facade.js';
 
 const Settings = t.strict({ streams: t.readonlyArray(t.string), limits: t.record(t.string, t.Int) });
 
@@ -33,19 +33,6 @@ const FiringCodec = t.strict({
 type Settings = t.TypeOf<typeof Settings>;
 type Portion = t.TypeOf<typeof Portion>;
 
-/** What the store of a state machine gives it besides its public methods. */
-export interface StoreSetup {
-  readonly timers: MachineTimers;
-  /** Makes transactions adhere to the limits that the log has now. */
-  adoptLimits(): void;
-  /** The limits and stream prefixes of this node; undefined if the log has the same. */
-  unloggedSettings(): Settings | undefined;
-  recordSettings(tx: Transaction<Tables>, settings: Settings): void;
-  /** The events that this node has in its history, and that are missing in streams of the state. */
-  olderEvents(): readonly Portion['streams'][];
-  addOlderEvents(tx: Transaction<Tables>, portion: Portion['streams']): void;
-}
-
 export const SETTINGS = 'memoir.settings';
 const OLDER_EVENTS = 'memoir.older-events';
 export const FIRE_TIMER = 'memoir.fire-timer';
@@ -53,7 +40,7 @@ export const FIRE_TIMER = 'memoir.fire-timer';
 export const SETUP_COMMANDS: readonly string[] = [SETTINGS, OLDER_EVENTS, FIRE_TIMER];
 
 /** The commands that every state machine has. */
-export function setupCommands(setup: StoreSetup): Readonly<Record<string, Command<Tables, never, unknown>>> {
+export function setupCommands(setup: MachineSetup): Readonly<Record<string, Command<Tables, never, unknown>>> {
   const command = <I>(codec: Codec, handler: (tx: Transaction<Tables>, input: I) => void) => ({
     codec,
     handler,
@@ -67,7 +54,7 @@ export function setupCommands(setup: StoreSetup): Readonly<Record<string, Comman
 }
 
 /** The names and inputs of the commands that bring the log up to date with a node. */
-export function* pendingSetup(setup: StoreSetup): Generator<readonly [string, unknown], void, undefined> {
+export function* pendingSetup(setup: MachineSetup): Generator<readonly [string, unknown], void, undefined> {
   const settings = setup.unloggedSettings();
   if (settings !== undefined) yield [SETTINGS, settings];
   for (const streams of setup.olderEvents()) yield [OLDER_EVENTS, { streams }];

@@ -11,9 +11,11 @@ export { recordedCommand } from '../features/recorded-commands/recorded-command.
 export { runOf } from '../features/recorded-commands/recording-feature.js';
 export type { StoredRecording } from '../features/recorded-commands/stored-record.js';
 export type { VerifiedSnapshot } from '../features/snapshots/verified-snapshot.js';
-export type { Firing, MachineTimers } from '../features/state-machines/machine-timers.js';
+export type { Firing } from '../features/state-machines/machine-timers.js';
+export { MachineSetup } from '../features/state-machines/machine-setup.js';
+export { MACHINE, type MachineSettings } from '../features/state-machines/machine-settings.js';
 export type { IndexStats, StoreStats, TableStats } from '../features/statistics/stats.js';
-export type { CommandNames, CommandStacks, StackTop, UndoStep } from '../features/undo/command-stacks.js';
+export type { CommandStacks, StackTop, UndoStep } from '../features/undo/command-stacks.js';
 export type { UndoRange } from '../features/undo/undo-types.js';
 export { createStore } from './create-store.js';
 export { openStore } from './open-store.js';
@@ -22,3 +24,16 @@ export type { OpenOptions, Sampling, StoreOptions, SyncOptions } from './types/o
 export type { ProjectedStore, ReadableStore } from './types/readable-store.js';
 export type { SharedStore } from './types/shared-store.js';
 export type { AnyStore, DurableStore, ForkMethod, Store, SyncStore } from './types/writable-store.js';
+export {
+  COMMAND_STACKS,
+  COMPACT,
+  HISTOGRAMS,
+  internalsOf,
+  IS_ASYNC,
+  OLD_EVENTS,
+  SETUP,
+  STORED_LAST_BATCH,
+  type Histograms,
+  type MachineInternals,
+  type StoreSetup,
+} from './internals.js';

@@ -1,7 +1,6 @@
 import type { Events } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import { currentSchema } from '../codecs/evolution/current-schema.js';
-import type { Kind } from '../codecs/schema-history/schema-history.js';
 import { traceName } from '../codecs/schema-history/trace-name.js';
 import type { AnyConsumeOptions } from '../features/consumers/consumers.js';
 import { openStream, scanStream } from '../features/events/stream-methods.js';
@@ -32,6 +31,7 @@ import { statsOf, type StoreStats } from '../features/statistics/stats.js';
 import type { FullParts } from './full-parts.js';
 import type { ProjectedStore, ProjectOptions, ReadableStore } from './types/readable-store.js';
 import type { ForkOptions } from './types/options.js';
+import { HISTOGRAMS, SETUP, type Histograms, type ReaderInternals, type StoreSetup } from './internals.js';
 
 export interface StoreReaderParts {
   /** Where the store reads from. */
@@ -45,14 +45,11 @@ export interface StoreReaderParts {
 
 type From = Pick<HistoryRange, 'from'>;
 
-/** The key of a method for `memoir/metrics`, which a read-only copy of the methods has, too. */
-const HISTOGRAMS = Symbol.for('memoir.histograms');
-
-/** The same for `memoir/mirror`. */
-const SETUP = Symbol.for('memoir.setup');
-
 /** The reading methods of the core, and those of the features. */
-export class StoreReader<S extends Tables, E extends Events> extends CoreReader<S, E> implements ReadableStore<S, E> {
+export class StoreReader<S extends Tables, E extends Events>
+  extends CoreReader<S, E>
+  implements ReadableStore<S, E>, ReaderInternals
+{
   readonly #parts: FullParts;
   readonly #project: StoreReaderParts['project'];
   readonly #openFork: StoreReaderParts['openFork'];
@@ -184,12 +181,11 @@ export class StoreReader<S extends Tables, E extends Events> extends CoreReader<
     return statsOf(this.#parts) as StoreStats<S>;
   }
 
-  /** The histograms behind the durations in `stats`. They tell their listeners of each duration. */
-  [HISTOGRAMS](): Pick<FullParts['writes'], 'durations' | 'syncs'> {
+  [HISTOGRAMS](): Histograms {
     return this.#parts.writes;
   }
 
-  [SETUP](): object {
+  [SETUP](): StoreSetup {
     const { settings, engine, erasures, streams, retained } = this.#parts;
     streams.checkOpen();
     const schema = currentSchema({ ...settings, definitions: definitionsOf(engine) });
@@ -199,8 +195,7 @@ export class StoreReader<S extends Tables, E extends Events> extends CoreReader<
       whenErased: () => erasures.whenIdle(),
       retainsAll: retained.archive?.retainsAll() ?? settings.keep === 'all',
       findFloor: async () => await retained.archive?.findFloor(),
-      trace: (kind: Kind, name: string, field?: string) =>
-        schema.releases && traceName(schema.releases.of(schema), kind, name, field),
+      trace: (kind, name, field) => schema.releases && traceName(schema.releases.of(schema), kind, name, field),
     };
   }
 

@@ -8,22 +8,18 @@ import type { UndoMethod, UndoRange } from '../features/undo/undo-types.js';
 import { mergeFork } from '../features/merge/merge-fork.js';
 import { undo } from '../features/undo/undo.js';
 import { type Position } from '../log/position.js';
-import { IS_ASYNC } from '../core/is-async.js';
+import type { AnyBatch } from '../log/batch.js';
 import { MemoirError } from '../platform/errors.js';
 import type { VerifiedSnapshot } from '../features/snapshots/verified-snapshot.js';
 import { AsyncTransactionRunner, type AnyAsyncBody } from '../features/async-transactions/async-transaction-runner.js';
 import type { Outcome, TransactMethods } from '../core/store-types.js';
 import { compact, dryRun, together } from '../core/writes.js';
+import { storedLastBatch } from '../core/core-reader.js';
 import { NO_OPTIONS, type AnyBody, type AnyTransactOptions } from '../txn/transaction-runner.js';
 import type { OutboxProcessor } from '../features/effects/outbox-processor.js';
-import { OLD_EVENTS, oldEventsOf, type OldEvents } from '../features/events/old-events.js';
+import { oldEventsOf, type OldEvents } from '../features/events/old-events.js';
 import { WRITTEN_BATCHES, type WrittenBatches } from '../features/undo/actor-stacks.js';
-import {
-  COMMAND_STACKS,
-  LoggedCommandStacks,
-  type CommandNames,
-  type CommandStacks,
-} from '../features/undo/command-stacks.js';
+import { LoggedCommandStacks, type CommandNames, type CommandStacks } from '../features/undo/command-stacks.js';
 import { ProjectionRebuilder } from '../features/derived-tables/projection-rebuilder.js';
 import { eraseRow } from '../features/erasure/erase-row.js';
 import { refusedError } from '../features/erasure/storage/erasure-log.js';
@@ -37,6 +33,7 @@ import type { RestoreOptions } from './types/options.js';
 import type { RebuildOptions, Rebuilt } from '../features/derived-tables/rebuild-types.js';
 import type { AnyStore } from './types/writable-store.js';
 import type { FullWriter } from './writers/full-writer.js';
+import { COMMAND_STACKS, IS_ASYNC, OLD_EVENTS, STORED_LAST_BATCH, type WriterInternals } from './internals.js';
 import type { Alarm } from '../features/expiry/alarm.js';
 import { startExpiryAlarm } from '../features/expiry/expiry-feature.js';
 import { reportStrandedTimers } from '../features/timers/stranded-timers.js';
@@ -60,7 +57,7 @@ export interface WritableStoreParts extends Omit<StoreReaderParts, 'close'> {
  */
 export class WritableStore<S extends Tables, E extends Events, IsAsync extends boolean>
   extends StoreReader<S, E>
-  implements AnyStore<S, E>, TransactMethods<S, E, IsAsync>, UndoMethod<S, E, IsAsync>
+  implements AnyStore<S, E>, TransactMethods<S, E, IsAsync>, UndoMethod<S, E, IsAsync>, WriterInternals
 {
   readonly #parts: FullParts;
   readonly #writer: FullWriter;
@@ -117,18 +114,19 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
     return { parts: this.#parts, effects: this.#effects };
   }
 
-  /** For `undoStacks`. */
+  [STORED_LAST_BATCH](): AnyBatch | undefined {
+    return storedLastBatch(this.#parts);
+  }
+
   [WRITTEN_BATCHES](): WrittenBatches {
     const { retained: log, committer } = this.#parts;
     return { log, committer, hasQueuedCalls: () => this.#writer.hasQueuedCalls === true };
   }
 
-  /** For `serve`. */
   [COMMAND_STACKS](names: CommandNames): CommandStacks {
     return new LoggedCommandStacks(this.#parts, names);
   }
 
-  /** For `serve`. */
   [OLD_EVENTS](): OldEvents | undefined {
     return oldEventsOf(this.#parts);
   }

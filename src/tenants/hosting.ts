@@ -4,8 +4,10 @@ import type { DurableStore, Store } from '../store/types/writable-store.js';
 import type { Elsewhere, Forwarding } from './catalog.js';
 import type { StoreHold } from './stores-types.js';
 
-/** The key of the `Hosting` in the result of `openStores`. */
 export const HOSTING = Symbol.for('memoir.hosting');
+
+/** The result of `openStores`. */
+export type HasHosting = { readonly [HOSTING]: Hosting };
 
 export type HostedStore = DurableStore<Tables, Events>;
 

@@ -8,7 +8,7 @@ import type { Catalog, Elsewhere } from './catalog.js';
 import { checkFolderPath, checkImport } from './fleet/copy-checks.js';
 import type { ForEachOptions, ForEachResult, ImportedStore } from './fleet/fleet-types.js';
 import { ForEachRun, type Visitor } from './fleet/for-each.js';
-import { HOSTING, type Hold, type HostedStore, type Hosting, type ReachOptions } from './hosting.js';
+import { HOSTING, type HasHosting, type Hold, type HostedStore, type Hosting, type ReachOptions } from './hosting.js';
 import { StoreCache } from './store-cache.js';
 import { beingDeletedError, checkStoreName, notFoundError } from './store-names.js';
 import type { StoresSettings } from './stores-settings.js';
@@ -19,7 +19,7 @@ const DELETE_MS = 30_000;
 const DELETE_PAUSE_MS = 200;
 
 /** The result of `openStores`. */
-export class NamedStores implements Stores<HostedStore> {
+export class NamedStores implements Stores<HostedStore>, HasHosting {
   readonly [HOSTING]: Hosting;
   readonly #catalog: Catalog;
   readonly #settings: StoresSettings;

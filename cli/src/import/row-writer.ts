@@ -1,4 +1,4 @@
-import { equalPlain } from 'memoir/internal';
+import { DEFER_CONSTRAINTS, equalPlain, type DefersConstraints } from 'memoir/internal';
 
 import type { Row, TableSchema } from '../data/schema.js';
 import { EXIT, Failure, isMemoirError } from '../failure.js';
@@ -7,15 +7,11 @@ import type { GivenRow } from './input-rows.js';
 /** What to do with a row whose key is taken by another one. */
 export type OnConflict = 'refuse' | 'replace' | 'skip';
 
-const DEFER_CONSTRAINTS = Symbol.for('memoir.deferConstraints');
-
 /** A table in a transaction. */
-export interface Writer {
+export interface Writer extends DefersConstraints {
   get(key: unknown): Row | undefined;
   insert(row: unknown): Row;
   put(row: unknown): Row;
-  /** Missing if the program has an older version of memoir. */
-  [DEFER_CONSTRAINTS]?(): void;
 }
 
 const ROWS_PER_BATCH = 1000;

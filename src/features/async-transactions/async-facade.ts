@@ -3,7 +3,7 @@ import type { AnyEvent } from '../../log/batch.js';
 import { INSPECT } from '../../projections/views/summary.js';
 import { tablesSummary, type UntypedTableReader } from '../../projections/views/table-reader.js';
 import type { TransactionStream } from '../events/stream-state/transaction-stream.js';
-import { TIMER_STATEMENTS, type TimerStatements } from '../timers/timer-statements.js';
+import { TIMER_STATEMENTS, type HasTimerStatements, type TimerStatements } from '../timers/timer-statements.js';
 
 /** What the body of `transactAsync` can use of its transaction. */
 export interface AsyncTransactionMembers {
@@ -23,7 +23,7 @@ export interface AsyncTransactionMembers {
  * The `tx` that the body of `transactAsync` gets. It is not a `PublicTransaction`, because V8 optimises the tables of
  * that one best if only one class of objects is behind them.
  */
-export class AsyncFacade {
+export class AsyncFacade implements HasTimerStatements {
   readonly #tx: AsyncTransactionMembers;
 
   constructor(tx: AsyncTransactionMembers) {

@@ -10,9 +10,6 @@ import { SlicedRead } from '../past-states/sliced-read.js';
 import type { EventParts } from './events-feature.js';
 import { eventsOf } from './transaction-events.js';
 
-/** The key of a store's method that creates `OldEvents`. */
-export const OLD_EVENTS = Symbol.for('memoir.oldEvents');
-
 /** The events outside the memory that were loaded for the runs of one transaction. */
 export interface OldEvents {
   /** Lets a run read them. It adds to `missing` each stream of which it needs more, and must then not be committed. */

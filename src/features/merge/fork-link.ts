@@ -4,8 +4,9 @@ import type { Pacer } from '../../platform/scheduling/pacer.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
 import type { ReplayWarning } from './merge-types.js';
 
-/** The key of the `ForkLink` of a fork. */
 export const FORK_LINK = Symbol.for('memoir.forkLink');
+
+export type HasForkLink<Parts> = { readonly [FORK_LINK]: ForkLink<Parts> };
 
 /** What merges and replays need of a fork. */
 export interface ForkLink<Parts = EncodingParts> {

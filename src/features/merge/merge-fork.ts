@@ -13,7 +13,7 @@ import { checkDefinitions } from './check-definitions.js';
 import type { AnyResolve } from './conflicts.js';
 import type { MergeParts } from './expired-rows.js';
 import { readFork, type ForkChanges } from './fork-changes.js';
-import { FORK_LINK, type ForkLink } from './fork-link.js';
+import { FORK_LINK, type ForkLink, type HasForkLink } from './fork-link.js';
 import { firedTimersError, renumberTimers } from './fork-timers.js';
 import { LaterUndos } from './later-undos.js';
 import { MergeAttempts } from './merge-attempts.js';
@@ -22,9 +22,8 @@ import { checkTypes, commitMerge, previewMerge, type Merge } from './run-merge.j
 
 type Parts = MergeParts & EventParts;
 
-interface AnyFork {
+interface AnyFork extends Partial<HasForkLink<Parts>> {
   readonly origin: Position;
-  readonly [FORK_LINK]?: ForkLink<Parts>;
 }
 
 interface AnyMergeOptions {

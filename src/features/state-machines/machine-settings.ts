@@ -7,6 +7,7 @@ import type { Shape } from '../../codecs/shapes/shape.js';
 import { isPlainObject } from '../../codecs/values/plain-data.js';
 import type { Normalize } from '../../codecs/values/validate-and-copy.js';
 import type { HaltCommand } from '../events/stream-state/local-stream.js';
+import { MachineSetup } from './machine-setup.js';
 
 /** The key of an option that only `memoir/fsm` and its forks pass. Its value is `MachineSettings`. */
 export const MACHINE = Symbol.for('memoir.machine');
@@ -16,8 +17,7 @@ export interface MachineSettings {
   readonly halt: HaltCommand;
   /** The lineage in the page tokens of transactions, if that of the log is different on each node. */
   readonly lineage: string | undefined;
-  /** Receives the store's `MachineSetup`. */
-  readonly attach: (setup: unknown) => void;
+  readonly attach: (setup: MachineSetup) => void;
 }
 
 export function machineOf(options: object): MachineSettings | undefined {

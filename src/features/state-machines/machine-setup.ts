@@ -22,7 +22,7 @@ interface Settings {
 /** The approximate size of the events in one entry. Consul limits its Raft entries to 512 KiB, etcd to 1.5 MiB. */
 const PORTION_BYTES = 2 ** 17;
 
-/** What the setup entries of a state machine read and write in its store. `StoreSetup` in src/fsm describes it. */
+/** What the setup entries of a state machine read and write in its store. */
 export class MachineSetup {
   readonly timers: MachineTimers;
   readonly #parts: MachineParts;
@@ -34,10 +34,12 @@ export class MachineSetup {
     this.#limits = new LoggedLimits(parts);
   }
 
+  /** Makes transactions adhere to the limits that the log has now. */
   adoptLimits(): void {
     this.#limits.adopt();
   }
 
+  /** The limits and stream prefixes of this node; undefined if the log has the same. */
   unloggedSettings(): Settings | undefined {
     const { settings, metadata } = this.#parts;
     const streams = (settings.streamPrefixes ?? []).filter((prefix) => !metadata.streamPrefixes.includes(prefix));
@@ -45,18 +47,21 @@ export class MachineSetup {
     return streams.length === 0 && equalPlain(own, logged) ? undefined : { streams, limits: own };
   }
 
-  recordSettings(tx: PublicTransaction, { streams, limits }: Settings): void {
+  recordSettings(tx: object, { streams, limits }: Settings): void {
     const { settings, streamState } = this.#parts;
     if (streams.length > 0 && settings.streamPrefixes === undefined) {
       const problem = 'makes streams part of the state, but this node has no option `streamsAsState`';
       throw settings.machine!.halt(problem, 'Restart it with that option');
     }
-    const open = PublicTransaction.openOf(tx);
+    const open = PublicTransaction.openOf(tx as PublicTransaction);
     streamState.recordPrefixes(open, streams);
     this.#limits.record(open, limits);
   }
 
-  /** All portions at once: the entries that carry them push batches out of the node's history. */
+  /**
+   * The events that this node has in its history, and that are missing in streams of the state. Returns all portions at
+   * once: the entries that carry them push batches out of that history.
+   */
   olderEvents(): readonly (readonly OlderEvents[])[] {
     const portions: OlderEvents[][] = [];
     let bytes = Infinity;
@@ -96,11 +101,14 @@ export class MachineSetup {
     if (from <= to) yield { stream, from, to, events };
   }
 
-  addOlderEvents(tx: PublicTransaction, portion: readonly OlderEvents[]): void {
+  addOlderEvents(tx: object, portion: readonly OlderEvents[]): void {
     const { streamState } = this.#parts;
     for (const part of portion) {
       if (!streamState.includes(part.stream)) continue;
-      addOlderEvents(PublicTransaction.openOf(tx), { ...part, events: part.events.map((one) => this.#current(one)) });
+      addOlderEvents(PublicTransaction.openOf(tx as PublicTransaction), {
+        ...part,
+        events: part.events.map((one) => this.#current(one)),
+      });
     }
   }
 

@@ -1,7 +1,7 @@
 import type { Events } from '../../codecs/definitions/event-types.js';
 import type { WrittenOf } from '../../codecs/standard-schema/standard-types.js';
 import { MemoirError } from '../../platform/errors.js';
-import { TIMER_STATEMENTS, type TimerStatements } from './timer-statements.js';
+import { TIMER_STATEMENTS, type HasTimerStatements, type TimerStatements } from './timer-statements.js';
 import type { Emitter } from '../../txn/transaction-types.js';
 import type { ScheduleOptions } from './timer-types.js';
 
@@ -80,7 +80,7 @@ export function retryTimer<E extends Events>(tx: Emitter<E>, key: string): void 
 }
 
 function statementsOf(tx: unknown, caller: string): TimerStatements {
-  const statements = (tx as { readonly [TIMER_STATEMENTS]?: TimerStatements } | undefined)?.[TIMER_STATEMENTS];
+  const statements = (tx as Partial<HasTimerStatements> | undefined)?.[TIMER_STATEMENTS];
   if (statements !== undefined) return statements;
   throw new MemoirError(
     'OptionInvalid',

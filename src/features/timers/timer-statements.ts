@@ -6,6 +6,8 @@ export const TIMER_ROWS = TIMERS_TABLE;
 /** The key under which a `tx` has its `TimerStatements`. It is a symbol, since any name could be that of a table. */
 export const TIMER_STATEMENTS = Symbol.for('memoir.timerStatements');
 
+export type HasTimerStatements = { readonly [TIMER_STATEMENTS]: TimerStatements };
+
 /** What `schedule`, `unschedule` and `retryTimer` call, in a store or in a client. The arguments are unchecked. */
 export interface TimerStatements {
   schedule(type: unknown, data: unknown, options: unknown): void;

@@ -3,7 +3,7 @@ import { TIMERS_TABLE } from '../../codecs/schema/table-roles.js';
 import { sizeOf } from '../../codecs/values/plain-data.js';
 import { unknownFieldsOf } from '../../codecs/values/unknown-fields.js';
 import { MemoirError, show } from '../../platform/errors.js';
-import { TIMER_STATEMENTS, type TimerStatements } from './timer-statements.js';
+import { TIMER_STATEMENTS, type HasTimerStatements, type TimerStatements } from './timer-statements.js';
 import { PublicTransaction, type OpenTransaction } from '../../txn/transaction.js';
 import type { UntypedTableWriter } from '../../txn/writes/table-writer.js';
 import { checkStream } from '../events/emitted-events.js';
@@ -75,7 +75,7 @@ export class TimerWriter implements TimerStatements {
 }
 
 /** The `tx` that a body gets in a store with all features. */
-export class SchedulingTransaction extends EmittingTransaction {
+export class SchedulingTransaction extends EmittingTransaction implements HasTimerStatements {
   get [TIMER_STATEMENTS](): TimerStatements {
     const tx = PublicTransaction.openOf(this);
     return new TimerWriter(tx, timerTableIn(tx.engine.tables) && tx.writer(TIMERS_TABLE));

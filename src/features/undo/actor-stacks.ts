@@ -15,8 +15,11 @@ export interface WrittenBatches {
   readonly hasQueuedCalls: () => boolean;
 }
 
-/** The key of a store's method that returns them. */
 export const WRITTEN_BATCHES = Symbol.for('memoir.writtenBatches');
+
+export interface HasWrittenBatches {
+  [WRITTEN_BATCHES](): WrittenBatches;
+}
 
 /** Offsets of a user's batches, ascending. */
 export interface Stacks {

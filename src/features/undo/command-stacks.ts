@@ -22,9 +22,6 @@ import { COMMAND_IDS, roleOf, SESSIONS } from '../../codecs/schema/table-roles.j
 import { ActorStacks, type Move, type Stacks } from './actor-stacks.js';
 import { changesToRevert, readBatch, revertBatch, type UndoParts } from './undo-transaction.js';
 
-/** The key of a store's method that creates `CommandStacks`. */
-export const COMMAND_STACKS = Symbol.for('memoir.commandStacks');
-
 /** The stacks cover this many of the newest batches. That bounds their memory, and the time to build them. */
 const BATCHES_MAX = 100_000;
 

@@ -7,7 +7,7 @@ import { isFiring } from '../timers/fire-timer.js';
 import { changesSession } from '../sessions/outcomes.js';
 import { ChosenBatch } from './undo-transaction.js';
 import type { UndoMethod, Undone, UndoOptions } from './undo-types.js';
-import { ActorStacks, WRITTEN_BATCHES, type Move, type Stacks, type WrittenBatches } from './actor-stacks.js';
+import { ActorStacks, WRITTEN_BATCHES, type HasWrittenBatches, type Move, type Stacks } from './actor-stacks.js';
 
 /** An undo stack and a redo stack for each user. A batch belongs to the user named in its `meta.actor`. */
 export interface UndoStacks<S extends Tables, E extends Events, R> {
@@ -69,8 +69,7 @@ export function undoStacks(store: object, options: { readonly from?: number } = 
 }
 
 /** What the stacks need of a store. */
-interface UndoableStore {
-  [WRITTEN_BATCHES](): WrittenBatches;
+interface UndoableStore extends HasWrittenBatches {
   undo(batch: ChosenBatch, options: object): unknown;
 }
 

@@ -5,9 +5,7 @@ import type { ReadSet } from './read-set.js';
 import { INSPECT } from './summary.js';
 import { tablesSummary, UntypedTableReader } from './table-reader.js';
 import type { ReadContext } from './read-context.js';
-
-/** The key of the method of a view that returns the definition of a table, even if its rows are not up to date. */
-const DEFINITION_OF = Symbol.for('memoir.definitionOf');
+import { DEFINITION_OF, type HasDefinitions } from './view-definitions.js';
 
 /** A state that stays in memory until it is released. */
 export interface PinnedState {
@@ -81,7 +79,7 @@ export class PinnedView implements ReadContext {
 }
 
 /** The public side of a view. Its tables are getters on the prototype, so that creating one costs nothing per table. */
-export class ViewFacade {
+export class ViewFacade implements HasDefinitions {
   readonly #view: PinnedView;
 
   constructor(view: PinnedView) {

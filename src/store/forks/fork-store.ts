@@ -1,6 +1,6 @@
 import type { Events } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
-import { FORK_LINK, type ForkLink } from '../../features/merge/fork-link.js';
+import { FORK_LINK, type ForkLink, type HasForkLink } from '../../features/merge/fork-link.js';
 import type { Snapshot } from '../../features/snapshots/snapshot.js';
 import type { FiredTimers } from '../../features/timers/timer-types.js';
 import type { LogPlan } from '../../log/byte-log.js';
@@ -15,7 +15,7 @@ import { saveFork } from './save-fork.js';
 type Reader = WritableStore<Tables, Events, false>;
 
 /** A store in memory that goes on from a state of another one. */
-export class ForkStore extends WritableStore<Tables, Events, false> {
+export class ForkStore extends WritableStore<Tables, Events, false> implements HasForkLink<FullParts> {
   readonly origin: Position;
   readonly #link: ForkLink<FullParts>;
   readonly #checkOpen: () => void;

@@ -2,7 +2,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { Socket } from 'node:net';
 import { deserialize, serialize } from 'node:v8';
 
-import { equalPlain, MemoirError, messageOf } from '../../core/facade.js';
+import { DEFER_CONSTRAINTS, equalPlain, MemoirError, messageOf, type DefersConstraints } from '../../core/facade.js';
 import type { MergePreview } from '../../store/facade.js';
 import type { AnyTables, ControlAnswer, ControlRequest, KeyedRow, Reply } from './messages.js';
 import { systemEndpoint } from './system-endpoint.js';
@@ -33,10 +33,7 @@ export interface ControlSocket extends AsyncDisposable {
 
 type Transact = (body: (tx: unknown) => void, options: object) => unknown;
 
-const DEFER_CONSTRAINTS = Symbol.for('memoir.deferConstraints');
-
-interface TableWriter {
-  [DEFER_CONSTRAINTS](): void;
+interface TableWriter extends DefersConstraints {
   get(key: unknown): unknown;
   insert(row: unknown): unknown;
   put(row: unknown): unknown;

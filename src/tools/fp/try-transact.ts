@@ -1,7 +1,6 @@
 import { either as E } from 'fp-ts';
 
 import {
-  IS_ASYNC,
   MemoirError,
   type Appended,
   type EventSchemas,
@@ -12,7 +11,7 @@ import {
   type TransactOptions,
   type Unchanged,
 } from '../../core/facade.js';
-import type { Store } from '../../store/facade.js';
+import { internalsOf, IS_ASYNC, type Store } from '../../store/facade.js';
 import { leftOrThrow, rightOrThrow } from './outcomes.js';
 
 /** The `right` value of a transaction: the result of `transact`. */
@@ -49,7 +48,7 @@ export function tryTransact<S extends Tables, L, A, V extends EventSchemas = NoE
   body: (tx: Transaction<S, V>) => E.Either<L, A>,
   options: TransactOptions<S> = {},
 ): E.Either<L | MemoirError, Transacted<S, A, V>> {
-  if ((store as { readonly [IS_ASYNC]?: boolean })[IS_ASYNC] === true) {
+  if (internalsOf(store)[IS_ASYNC] === true) {
     const message = 'tryTransact cannot wait for the log of this store, so nothing was written: use transactTask';
     return E.left(new MemoirError('OptionInvalid', message, { path: 'store' }));
   }

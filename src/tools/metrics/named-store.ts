@@ -1,8 +1,7 @@
 import { MemoirError } from '../../core/facade.js';
-import type { StoreStats } from '../../store/facade.js';
+import { HISTOGRAMS, internalsOf, type Histograms, type StoreStats } from '../../store/facade.js';
 import type { StoresStats } from '../../tenants/stores-types.js';
 import { HOSTING } from '../../tenants/hosting.js';
-import { histogramsOf, type Histograms } from './histograms.js';
 import { LabelLimit } from './label-limit.js';
 import type { MeasuredStats } from './measured-stats.js';
 import { SummedStores, type ManyStores } from './summed-stores.js';
@@ -44,6 +43,6 @@ function isStore(given: unknown): given is Measured {
 
 function named(name: string, given: Measured): NamedStore {
   const store = HOSTING in given ? SummedStores.of(given as ManyStores) : (given as MeasuredStore);
-  const histograms = store instanceof SummedStores ? store.histograms : histogramsOf(store);
+  const histograms = store instanceof SummedStores ? store.histograms : (internalsOf(store)[HISTOGRAMS]?.() ?? {});
   return { name: name.toWellFormed(), store, labels: new LabelLimit(), histograms };
 }

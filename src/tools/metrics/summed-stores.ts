@@ -1,12 +1,11 @@
 import type { StoresStats } from '../../tenants/stores-types.js';
-import { HOSTING, type HostedStore, type Hosting } from '../../tenants/hosting.js';
-import { histogramsOf, type Histogram, type Histograms } from './histograms.js';
+import { HOSTING, type HasHosting, type HostedStore } from '../../tenants/hosting.js';
+import { HISTOGRAMS, internalsOf } from '../../store/facade.js';
 import { LabelLimit } from './label-limit.js';
 import type { MeasuredStats } from './measured-stats.js';
 import { sumCounted, sumStats } from './sum-stats.js';
 
-export interface ManyStores {
-  readonly [HOSTING]: Hosting;
+export interface ManyStores extends HasHosting {
   stats(): StoresStats;
 }
 
@@ -15,9 +14,9 @@ const known = new WeakMap<ManyStores, SummedStores>();
 
 /** The result of `openStores`, measured like one store. */
 export class SummedStores {
-  readonly histograms: Record<keyof Histograms, Histogram> = {
-    durations: { listeners: new Set() },
-    syncs: { listeners: new Set() },
+  readonly histograms = {
+    durations: { listeners: new Set<(seconds: number) => void>() },
+    syncs: { listeners: new Set<(seconds: number) => void>() },
   };
   readonly #stores: ManyStores;
   readonly #names = new LabelLimit();
@@ -29,7 +28,8 @@ export class SummedStores {
     hosting.onClosing((_, store) => this.#keepCounters(store));
     for (const source of ['durations', 'syncs'] as const) {
       const passOn = (seconds: number): void => this.histograms[source].listeners.forEach((record) => record(seconds));
-      const listenTo = (store: HostedStore): void => void histogramsOf(store)[source]?.listeners.add(passOn);
+      const listenTo = (store: HostedStore): void =>
+        void internalsOf(store)[HISTOGRAMS]?.()[source]?.listeners.add(passOn);
       for (const [, store] of hosting.openStores()) listenTo(store);
       hosting.onOpened(listenTo);
     }

@@ -1,12 +1,15 @@
 // Relates the tables and columns that a mirror has made to those that a release wants.
 
 import type { Target } from './layout/layout.js';
-import type { Trace } from './settings.js';
 import type { Made } from './stored-state.js';
+import type { NameTrace } from '../../core/facade.js';
 
 type Match = (made: Made, wanted: Made) => boolean;
 
-export function originOf({ name, source, aliases }: Pick<Target, 'name' | 'source' | 'aliases'>, trace?: Trace): Made {
+export function originOf(
+  { name, source, aliases }: Pick<Target, 'name' | 'source' | 'aliases'>,
+  trace?: NameTrace,
+): Made {
   return { name, source, aliases, ids: trace?.ids };
 }
 

@@ -1,12 +1,5 @@
-import {
-  checkOptions,
-  MemoirError,
-  show,
-  type CurrentSchema,
-  type EventSchemas,
-  type Tables,
-} from '../../core/facade.js';
-import type { ReadableStore } from '../../store/facade.js';
+import { checkOptions, MemoirError, show, type EventSchemas, type NameTrace, type Tables } from '../../core/facade.js';
+import { internalsOf, SETUP, type ReadableStore, type StoreSetup } from '../../store/facade.js';
 import { digestOfText } from '../../web/protocol/definitions.js';
 import type { Database } from './databases/database.js';
 import type { Pool } from './databases/mirror-pool.js';
@@ -19,13 +12,7 @@ import type { MirrorOptions } from './mirror-types.js';
 /** A store without the types of its tables. Only one with a shared log has `sync`. */
 export type Source = ReadableStore<Tables, EventSchemas> & { sync?(): Promise<void> };
 
-/** What the schema history of the store says of a name: see its `NameTrace`. */
-export interface Trace {
-  readonly ids: readonly string[];
-  readonly changes: string;
-}
-
-export interface MirrorSettings {
+export interface MirrorSettings extends Pick<StoreSetup, 'onError' | 'whenErased' | 'findFloor'> {
   readonly store: Source;
   readonly database: Database;
   readonly layout: Layout;
@@ -34,28 +21,11 @@ export interface MirrorSettings {
   /** The name of the constraint by which the mirror recognises its tables. */
   readonly mark: string;
   readonly timeoutMs: number;
-  readonly onError: (error: MemoirError) => unknown;
-  /** Resolves when the batches no longer have the values of the store's `lastErasure`. */
-  readonly whenErased: () => Promise<void>;
-  /** Updates the store's `retainedFrom`, which another process may have moved. */
-  readonly findFloor: () => Promise<void>;
   /** Undefined for a store without a schema history. */
-  readonly trace: (target: Target, field?: string) => Trace | undefined;
+  readonly trace: (target: Target, field?: string) => NameTrace | undefined;
 }
 
 type AnyOptions = Readonly<MirrorOptions<Tables, EventSchemas>>;
-
-const SETUP = Symbol.for('memoir.setup');
-
-interface Setup extends Pick<MirrorSettings, 'onError' | 'whenErased' | 'findFloor'> {
-  readonly retainsAll: boolean;
-  readonly schema: CurrentSchema;
-  trace(kind: 'tables' | 'events', name: string, field?: string): Trace | undefined;
-}
-
-interface WithSetup {
-  [SETUP]?(): Setup;
-}
 
 const OPTIONS = [
   'postgres',
@@ -73,7 +43,7 @@ const TIMEOUT_MS_MAX = 3_600_000;
 
 /** @throws `OptionInvalid` */
 export function mirrorSettings(store: unknown, options: AnyOptions): MirrorSettings {
-  const setup = (store as WithSetup | undefined)?.[SETUP]?.();
+  const setup = internalsOf(store)[SETUP]?.();
   if (setup === undefined) throw invalid('the first argument must be a store of the entry `memoir`');
   checkOptions('mirror', options, OPTIONS);
   const { name = 'default', prefix = '', timeoutMs = 30_000, onError = setup.onError } = options;

@@ -4,6 +4,7 @@ import { FORK_LINK, type ForkLink } from '../../features/merge/fork-link.js';
 import { checkTypes } from '../../features/merge/run-merge.js';
 import { hasPath } from '../../features/recorded-commands/omitted-fields.js';
 import type { FullParts } from '../../store/full-parts.js';
+import { internalsOf } from '../../store/internals.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import { TransactionRunner } from '../../txn/transaction-runner.js';
 import type { ReplayOptions } from './replay-types.js';
@@ -65,7 +66,7 @@ export function replaySettings(store: unknown, options: Options): ReplaySettings
 }
 
 function linkOf(store: unknown, onto: unknown): ForkLink<FullParts> {
-  const link = (onto as { readonly [FORK_LINK]?: ForkLink<FullParts> } | undefined)?.[FORK_LINK];
+  const link = internalsOf(onto)[FORK_LINK];
   link?.check();
   if (link === undefined || link.parent.log.lineage !== (store as { readonly lineage?: string } | undefined)?.lineage)
     throw invalidOption('onto', 'must be a fork of the store: make one with `await store.fork({ at })`');

@@ -1,7 +1,7 @@
 import type { Commands } from '../../commands/command-types.js';
 import type { Entry, Fsm } from '../../fsm/types.js';
-import { COMPACT } from '../../fsm/read-only-store.js';
 import { MemoirError, type Tables } from '../../core/facade.js';
+import { COMPACT, internalsOf } from '../../store/facade.js';
 import { withShiftedClock } from './shifted-clock.js';
 import { findDifference } from './difference.js';
 import type { OtherProcess } from './other-process.js';
@@ -99,8 +99,7 @@ export class FsmChecks {
   async needsNoHistory(log: CommandLog): Promise<void> {
     using restored = this.#create();
     const { store } = restored;
-    const compact = (store as unknown as Readonly<Record<symbol, (before: number) => void>>)[COMPACT]!;
-    await this.#restoreAndContinue(restored, log, false, () => compact(store.head));
+    await this.#restoreAndContinue(restored, log, false, () => internalsOf(store)[COMPACT]!(store.head));
   }
 
   async replacesStateOnRestore(log: CommandLog): Promise<void> {

@@ -14,15 +14,13 @@ import { UntypedTableReader } from '../../projections/views/table-reader.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 import type { WriteContext } from './write-context.js';
 import { deleteRows, removeRow, uniqueViolation, writeRow } from './write-row.js';
-
-/** The key of a method for `memoir import`, whose rows may refer to each other in a cycle. */
-const DEFER_CONSTRAINTS = Symbol.for('memoir.deferConstraints');
+import { DEFER_CONSTRAINTS, type DefersConstraints } from './defer-constraints.js';
 
 /**
  * The statements that write to a table. A statement that fails is undone, so that a body can catch its error and go on.
  * `TableWriter` is the public type.
  */
-export class UntypedTableWriter extends UntypedTableReader {
+export class UntypedTableWriter extends UntypedTableReader implements DefersConstraints {
   readonly #tx: WriteContext;
 
   constructor(table: TableState, tx: WriteContext) {
@@ -30,7 +28,6 @@ export class UntypedTableWriter extends UntypedTableReader {
     this.#tx = tx;
   }
 
-  /** From now on, the constraints between tables are checked at the end of the transaction only. */
   [DEFER_CONSTRAINTS](): void {
     this.#tx.constraintChecks = 'end';
   }

@@ -1,7 +1,7 @@
 import type { EventSchemas, NoEvents, Tables } from '../../core/facade.js';
 import type { ReadableStore } from '../../store/facade.js';
 import type { User } from '../../features/sessions/caller.js';
-import { HOSTING, type Hosting } from '../../tenants/hosting.js';
+import { HOSTING, type HasHosting } from '../../tenants/hosting.js';
 import type { Stores } from '../../tenants/stores-types.js';
 import { Authenticator } from './authenticator.js';
 import { ForwardFailures } from './forwarding/forward-failures.js';
@@ -10,7 +10,7 @@ import { host } from './host.js';
 import type { RequestHead } from './http/exchange.js';
 import { respondToFetch } from './http/fetch-transport.js';
 import { Origins } from './http/origins.js';
-import { RESPOND, type Respond } from './http/outgoing.js';
+import { RESPOND, type HasRespond, type Respond } from './http/outgoing.js';
 import { invalidOption, resolveLimits } from './limits.js';
 import { selectorOf } from './login.js';
 import { OpenRequests } from './open-requests.js';
@@ -115,7 +115,7 @@ export function serve<S extends Tables, E extends EventSchemas = NoEvents, U ext
   options: ServeOptions<NoInfer<S>, NoInfer<E>, U, X>,
 ): StoreHandler<U>;
 export function serve(served: object, options: unknown): StoreHandler {
-  const hosting = (served as { readonly [HOSTING]?: Hosting } | undefined)?.[HOSTING];
+  const hosting = (served as Partial<HasHosting> | undefined)?.[HOSTING];
   if (hosting === undefined) return serveRoutes(served, options, createRoutes);
   const given = checkStoresOptions(checkOptions(options, STORES_OPTION_NAMES));
   using blank = hosting.createBlank();
@@ -158,10 +158,12 @@ function createHandler(
   const responder = new Responder({ ...parts, ...routing, origins: new Origins(given.origins), requests });
   const respond: Respond = (incoming) => responder.respond(parts.originalHeads.restore(incoming));
   const handler = (request: Request, source?: unknown) => respondToFetch(respond, request, source);
-  return Object.assign(handler, {
+  const direct: HasRespond = {
+    [RESPOND]: { handler, respond, hasRoute: (target) => routing.router.match(target) !== undefined },
+  };
+  return Object.assign(handler, direct, {
     close: () => closing.abort(),
     disconnect: (who: unknown) => requests.disconnect(selectorOf(who)),
-    [RESPOND]: { handler, respond, hasRoute: (target: string) => routing.router.match(target) !== undefined },
   });
 }
 

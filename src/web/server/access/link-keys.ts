@@ -1,5 +1,6 @@
 import type { Link } from '../../../query/facade.js';
-import type { Policy, ServedTable } from './policy.js';
+import type { TableDefinition } from '../../../core/facade.js';
+import type { Policy } from './policy.js';
 
 /** A table whose primary key is among the values of a link. */
 export interface LinkedKey {
@@ -41,7 +42,9 @@ export function linkKeys({ allTables }: Policy, source: string, link: Link): Lin
 
 /** A table and all definitions that a store derives from it have the same list as their primary key. */
 function nameOf(tables: Policy['allTables'], target: unknown): string | undefined {
-  return [...tables].find(([, { primaryKey }]) => primaryKey === (target as ServedTable | undefined)?.primaryKey)?.[0];
+  return [...tables].find(
+    ([, { primaryKey }]) => primaryKey === (target as TableDefinition | undefined)?.primaryKey,
+  )?.[0];
 }
 
 function isWithin(fields: readonly string[], all: readonly string[]): boolean {

@@ -1,7 +1,7 @@
-import type { AnyBatch } from '../../../core/facade.js';
+import type { AnyBatch, TableDefinition } from '../../../core/facade.js';
 import { erasesOf } from '../reads/erasure-batches.js';
 import { historyOf } from '../releases/served-definitions.js';
-import type { Policy, ServedTable } from './policy.js';
+import type { Policy } from './policy.js';
 import type { TableNeeds } from './table-timeline.js';
 
 /** An erasure that may have removed rows from the history of some tables, or changed what rules read of them. */
@@ -43,7 +43,7 @@ function tablesNamed(name: string, tables: Policy['allTables']): string[] {
 }
 
 /** False only if rules read none of the fields, and those are still what they were. */
-function mayRead(table: ServedTable, needs: TableNeeds | undefined, erased: readonly string[]): boolean {
+function mayRead(table: TableDefinition, needs: TableNeeds | undefined, erased: readonly string[]): boolean {
   const { version, formerNamesOf } = historyOf(table);
   const present = table.shape.kind === 'record' ? table.shape.fields.map(({ name }) => name) : [];
   const read = [...(needs?.fields ?? [])].flatMap((field) => [field, ...formerNamesOf([field])]);

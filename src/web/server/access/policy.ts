@@ -1,15 +1,16 @@
 import {
+  DEFINITION_OF,
   MemoirError,
   RECORDING,
   systemTable,
-  type Codec,
   type DomainEvent,
   type EventSchemas,
+  type HasDefinitions,
+  type TableDefinition,
   type Tables,
   type View,
 } from '../../../core/facade.js';
 import type { User } from '../../../features/sessions/caller.js';
-import type { Described } from '../../protocol/definitions.js';
 import {
   queryOnView,
   selectionOf,
@@ -21,30 +22,8 @@ import { ProblemError } from '../http/problems.js';
 import { invalidOption } from '../limits.js';
 import type { AnyServeOptions } from '../options.js';
 import type { ServerParts } from '../route.js';
-import type { TableHistory } from '../../protocol/definitions.js';
-
-/** A method of views. */
-const DEFINITION_OF = Symbol.for('memoir.definitionOf');
 
 export type Row = Readonly<Record<string, unknown>>;
-
-/** A table that has a rule. */
-export interface ServedTable extends Described {
-  readonly codec: Codec;
-  readonly aliases: readonly string[];
-  readonly history?: () => TableHistory;
-  readonly isDerived?: boolean;
-  /** The field that says when a row expires. */
-  readonly expires: string | undefined;
-  /** `to` returns the table that is referred to, and is undefined for the table itself. */
-  readonly references: readonly (Described['references'][number] & {
-    readonly to: (() => unknown) | undefined;
-    readonly onDelete: string;
-  })[];
-  /** True if the store takes its key as a single value. */
-  readonly bare: boolean;
-  readonly indexes: readonly { readonly unique: boolean; readonly named: readonly string[] }[];
-}
 
 /** The rule of a table, for one user. */
 export interface Grant {
@@ -63,9 +42,9 @@ type Relations = Readonly<Record<string, Readonly<Record<string, StatedRelation>
 
 /** The access options of a handler, checked against its store. */
 export class Policy {
-  readonly tables = new Map<string, ServedTable>();
+  readonly tables = new Map<string, TableDefinition>();
   /** Also the tables without a rule, which rules may read. */
-  readonly allTables: ReadonlyMap<string, ServedTable>;
+  readonly allTables: ReadonlyMap<string, TableDefinition>;
   readonly servedRelations: Relations;
   readonly #options: AnyServeOptions;
   readonly #eventRules: ReadonlyMap<string, unknown>;
@@ -185,8 +164,8 @@ function checkRule(path: string, rule: unknown): void {
     throw invalidOption(path, 'must be { read } or { read, hide }');
 }
 
-export function tableOf(view: View<Tables>, name: string): ServedTable {
-  return (view as unknown as { [DEFINITION_OF](table: string): ServedTable })[DEFINITION_OF](name);
+export function tableOf(view: View<Tables>, name: string): TableDefinition {
+  return (view as unknown as HasDefinitions)[DEFINITION_OF](name)!;
 }
 
 /** Of the reader of a table, `queryOnView` needs no more than this. */

@@ -1,7 +1,7 @@
-import { equalPlain, sizeOf, type AnyBatch } from '../../../core/facade.js';
+import { equalPlain, sizeOf, type AnyBatch, type TableDefinition } from '../../../core/facade.js';
 import { idBytes, idOfAll } from '../../../query/facade.js';
 import { addInOrder, indexAfter, KeyTimeline, type Removal } from './key-timeline.js';
-import type { Row, ServedTable } from './policy.js';
+import type { Row } from './policy.js';
 
 /** What the rules of a user need to know about a table. */
 export class TableNeeds {
@@ -18,7 +18,7 @@ export class TableNeeds {
   /** The field that says when a row expires. */
   readonly expires: string | undefined;
 
-  constructor({ references, expires }: ServedTable) {
+  constructor({ references, expires }: TableDefinition) {
     this.expires = expires;
     this.unlinkable = references.flatMap(({ fields, onDelete }) => (onDelete === 'setNull' ? fields : []));
   }

@@ -7,19 +7,12 @@
 // - Events count as the user's memory from their load until the command has its outcome. A user has one load at a time.
 
 import { MemoirError, unlessAborted, type Steps } from '../../../core/facade.js';
-import type { OldEvents } from '../../../store/facade.js';
+import { internalsOf, OLD_EVENTS, type OldEvents } from '../../../store/facade.js';
 import { ProblemError } from '../http/problems.js';
 import type { RequestContext } from '../request-context.js';
 import type { Charge } from '../resources/memory-account.js';
 import type { CommandRequest } from './command-request.js';
 import type { Executed, Work } from './executor.js';
-
-/** A method of stores that have events. */
-const OLD_EVENTS = Symbol.for('memoir.oldEvents');
-
-interface StoreWithEvents {
-  [OLD_EVENTS]?(): OldEvents | undefined;
-}
 
 /** Runs work in a transaction, and stores its outcome, unless it throws `Aborted`. */
 type Commit = (work: Work) => Promise<Executed>;
@@ -31,7 +24,7 @@ interface Attempt {
 }
 
 export class EventLoader {
-  readonly #store: StoreWithEvents;
+  readonly #store: object;
   readonly #onError: (error: unknown) => void;
   /** By user: resolves when all loads that were asked for have ended. */
   readonly #queues = new Map<string, Promise<unknown>>();
@@ -42,7 +35,7 @@ export class EventLoader {
   }
 
   execute(request: CommandRequest, work: Work, commit: Commit): Promise<Executed> {
-    const events = this.#store[OLD_EVENTS]?.();
+    const events = internalsOf(this.#store)[OLD_EVENTS]?.();
     if (events === undefined) return commit(work);
     return this.#untilComplete(request, events, () => startAttempt(events, work, commit));
   }

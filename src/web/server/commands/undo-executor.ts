@@ -9,18 +9,17 @@
 import type { AnyUndoOptions, UndoneCommand } from '../../../commands/command-types.js';
 import { Rejection } from '../../../commands/rejection.js';
 import { MemoirError, settled, type Steps, type Tables, type Transaction } from '../../../core/facade.js';
-import type { CommandNames, CommandStacks, StackTop, UndoStep } from '../../../store/facade.js';
+import {
+  COMMAND_STACKS,
+  internalsOf,
+  type CommandStacks,
+  type StackTop,
+  type UndoStep,
+} from '../../../store/facade.js';
 import { UNDO, type UndoResult } from '../../protocol/undo.js';
 import type { Executed, Job, Work } from './executor.js';
 import type { ServedCommand } from './served-command.js';
 import { isRefusedWrite, type StoreExecutor } from './store-executor.js';
-
-/** A method of stores that have `undo`. */
-const COMMAND_STACKS = Symbol.for('memoir.commandStacks');
-
-interface UndoableStore {
-  [COMMAND_STACKS](names: CommandNames): CommandStacks;
-}
 
 interface Started {
   readonly executed: Promise<Executed>;
@@ -38,9 +37,9 @@ export class UndoExecutor {
   static of(store: object, commands: Iterable<ServedCommand>, executor: StoreExecutor): UndoExecutor | undefined {
     const options = new Map<string, AnyUndoOptions>();
     for (const { name, undo } of commands) if (undo !== undefined) options.set(name, undo);
-    if (options.size === 0 || !(COMMAND_STACKS in store)) return undefined;
-    const stacks = (store as UndoableStore)[COMMAND_STACKS]({ undoable: new Set(options.keys()), undo: UNDO });
-    return new UndoExecutor(stacks, options, executor);
+    if (options.size === 0) return undefined;
+    const stacks = internalsOf(store)[COMMAND_STACKS]?.({ undoable: new Set(options.keys()), undo: UNDO });
+    return stacks && new UndoExecutor(stacks, options, executor);
   }
 
   private constructor(stacks: CommandStacks, options: ReadonlyMap<string, AnyUndoOptions>, executor: StoreExecutor) {

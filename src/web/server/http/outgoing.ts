@@ -13,5 +13,13 @@ export interface Outgoing {
 /** Answers a request. It never rejects. */
 export type Respond = (incoming: Incoming) => Promise<Outgoing>;
 
-/** The key under which a handler has its `Respond`. */
 export const RESPOND = Symbol.for('memoir.respond');
+
+/** The result of `serve`, which a transport can call without a `Request`. */
+export interface HasRespond {
+  readonly [RESPOND]: {
+    readonly handler: unknown;
+    readonly respond: Respond;
+    readonly hasRoute: (target: string) => boolean;
+  };
+}

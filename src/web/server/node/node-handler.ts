@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 
-import { RESPOND, type Outgoing, type Respond } from '../http/outgoing.js';
+import { RESPOND, type HasRespond, type Outgoing } from '../http/outgoing.js';
 import { invalidOption } from '../limits.js';
 import { fetchListener, type FetchHandler } from './fetch-listener.js';
 import { NodeConnection } from './node-connection.js';
@@ -8,14 +8,6 @@ import { NodeIncoming, targetOf } from './node-incoming.js';
 
 /** A listener for node:http, and a middleware for Express. It calls `next` for paths that are not its own. */
 export type NodeHandler = (request: IncomingMessage, response: ServerResponse, next?: () => void) => void;
-
-interface Internals {
-  readonly [RESPOND]?: {
-    readonly handler: unknown;
-    readonly respond: Respond;
-    readonly hasRoute: (target: string) => boolean;
-  };
-}
 
 /**
  * Adapts the result of `serve` to node:http, node:http2 and Express. Responses respect backpressure from the client.
@@ -38,7 +30,7 @@ export function nodeHandler(
 ): NodeHandler {
   if (typeof handler !== 'function')
     throw invalidOption('handler', 'must be the result of serve, or a function that wraps it');
-  const internals = (handler as FetchHandler & Internals)[RESPOND];
+  const internals = (handler as FetchHandler & Partial<HasRespond>)[RESPOND];
   // A wrapper may have copied the properties of the handler.
   if (internals?.handler !== handler) return fetchListener(handler);
   const { respond, hasRoute } = internals;

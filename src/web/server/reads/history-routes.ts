@@ -1,6 +1,5 @@
-import type { Position } from '../../../core/facade.js';
+import type { Position, TableDefinition } from '../../../core/facade.js';
 import type { HistoryResponse } from '../../protocol/history.js';
-import type { ServedTable } from '../access/policy.js';
 import type { Reply } from '../http/exchange.js';
 import { fieldsOf } from '../http/json-body.js';
 import { badRequest, ProblemError } from '../http/problems.js';
@@ -88,7 +87,7 @@ function parseKey(text: string | null): unknown {
   }
 }
 
-function readKey(json: unknown, { primaryKey, bare }: ServedTable): unknown {
+function readKey(json: unknown, { primaryKey, bare }: TableDefinition): unknown {
   if (json === undefined) throw badRequest('key', 'is missing');
   const key = [readValue(json, 'key')].flat();
   if (key.length !== primaryKey.length) throw badRequest('key', `must have the values of ${primaryKey.join(', ')}`);

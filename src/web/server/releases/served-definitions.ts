@@ -1,10 +1,11 @@
 import { digestOfTable, type TableHistory } from '../../protocol/definitions.js';
-import type { Policy, ServedTable } from '../access/policy.js';
+import type { Policy } from '../access/policy.js';
+import type { TableDefinition } from '../../../core/facade.js';
 
 /** A table of the server, as it is compared with that of a client. */
 export interface ServedDefinition {
   readonly name: string;
-  readonly table: ServedTable;
+  readonly table: TableDefinition;
   readonly digest: string;
   readonly history: TableHistory;
   /** `target` is undefined if that table is not served. */
@@ -22,7 +23,7 @@ export type ServedDefinitions = ReadonlyMap<string, ServedDefinition>;
 export function servedDefinitions({ tables }: Policy, like?: ServedDefinitions): ServedDefinitions {
   // A table and all definitions that a store derives from it have the same list as their primary key.
   const nameOf = (target: unknown): string | undefined =>
-    [...tables].find(([, { primaryKey }]) => primaryKey === (target as ServedTable | undefined)?.primaryKey)?.[0];
+    [...tables].find(([, { primaryKey }]) => primaryKey === (target as TableDefinition | undefined)?.primaryKey)?.[0];
   const definitions = Array.from(tables, ([name, table]): ServedDefinition => {
     if (like !== undefined) return { ...like.get(name)!, table, history: historyOf(table) };
     const references = table.references.map((one) => ({ ...one, target: one.to ? nameOf(one.to()) : name }));
@@ -32,7 +33,7 @@ export function servedDefinitions({ tables }: Policy, like?: ServedDefinitions):
 }
 
 /** A table that was added at run time, or to a store of `memoir/core`, has only the aliases of its definition. */
-export function historyOf({ history, aliases, shape }: ServedTable): TableHistory {
+export function historyOf({ history, aliases, shape }: TableDefinition): TableHistory {
   const fields = shape.kind === 'record' ? shape.fields : [];
   const formerNamesOf = (path: readonly string[]): readonly string[] =>
     fields.find(({ name }) => name === path.join('.'))?.aliases ?? [];

@@ -1,0 +1,71 @@
+// What the server, state machines and tools need of a store beyond its public methods.
+//
+// The keys come from `Symbol.for`, since a store and its caller can belong to two copies of memoir, also of different
+// releases. So a key keeps its name and its type, and a new need gets a new key.
+
+import type { MemoirError } from '../platform/errors.js';
+import type { DurationHistogram } from '../platform/collections/duration-histogram.js';
+import type { HasWrittenBatches } from '../features/undo/actor-stacks.js';
+import type { CommandNames, CommandStacks } from '../features/undo/command-stacks.js';
+import type { HasForkLink } from '../features/merge/fork-link.js';
+import type { OldEvents } from '../features/events/old-events.js';
+import type { AnyBatch } from '../log/batch.js';
+import type { CurrentSchema } from '../codecs/evolution/current-schema.js';
+import type { NameTrace } from '../codecs/schema-history/trace-name.js';
+import type { FullParts } from './full-parts.js';
+
+export const COMMAND_STACKS = Symbol.for('memoir.commandStacks');
+export const COMPACT = Symbol.for('memoir.compact');
+export const HISTOGRAMS = Symbol.for('memoir.histograms');
+/** The key of a property of stores, which is true if `transact` returns a promise. */
+export const IS_ASYNC = Symbol.for('memoir.isAsync');
+export const OLD_EVENTS = Symbol.for('memoir.oldEvents');
+export const SETUP = Symbol.for('memoir.setup');
+export const STORED_LAST_BATCH = Symbol.for('memoir.storedLastBatch');
+
+/** Of every store of `memoir`. */
+export interface ReaderInternals {
+  [HISTOGRAMS](): Histograms;
+  /** @throws `StoreClosed` */
+  [SETUP](): StoreSetup;
+}
+
+/** Of the stores that run transactions. */
+export interface WriterInternals extends HasWrittenBatches {
+  readonly [IS_ASYNC]: boolean;
+  /** As `lastBatch`, without a copy of its changes. */
+  [STORED_LAST_BATCH](): AnyBatch | undefined;
+  [COMMAND_STACKS](names: CommandNames): CommandStacks;
+  [OLD_EVENTS](): OldEvents | undefined;
+}
+
+/** Of the read-only store of a state machine. */
+export interface MachineInternals extends ReaderInternals {
+  [COMPACT](before: number): unknown;
+}
+
+export type StoreInternals = ReaderInternals & WriterInternals & MachineInternals & HasForkLink<FullParts>;
+
+/** Any member can be missing: users implement `ReadableStore`, too, and an argument may not be a store at all. */
+export function internalsOf(store: unknown): Partial<StoreInternals> {
+  return store ?? {};
+}
+
+/** The histograms behind the durations in `stats`. */
+export interface Histograms {
+  readonly durations?: Pick<DurationHistogram, 'listeners'>;
+  readonly syncs?: Pick<DurationHistogram, 'listeners'> | undefined;
+}
+
+/** What a copy of the store, such as a mirror, must know of it. */
+export interface StoreSetup {
+  readonly schema: CurrentSchema;
+  readonly retainsAll: boolean;
+  readonly onError: (error: MemoirError) => unknown;
+  /** Resolves when the batches no longer have the values of the store's `lastErasure`. */
+  readonly whenErased: () => Promise<void>;
+  /** Updates the store's `retainedFrom`, which another process may have moved. */
+  readonly findFloor: () => Promise<void>;
+  /** Undefined for a store without a schema history. */
+  trace(kind: 'tables' | 'events', name: string, field?: string): NameTrace | undefined;
+}

@@ -1,0 +1,8 @@
+/** The key of a method for `memoir import`, whose rows may refer to each other in a cycle. */
+export const DEFER_CONSTRAINTS = Symbol.for('memoir.deferConstraints');
+
+/** A table in a transaction. That of an older copy of memoir lacks the method. */
+export interface DefersConstraints {
+  /** From now on, the constraints between tables are checked at the end of the transaction only. */
+  [DEFER_CONSTRAINTS]?(): void;
+}
