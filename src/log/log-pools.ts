@@ -8,14 +8,6 @@ export function addLogPool(pool: object): void {
 /**
  * Whether a log has taken connections from a pool. Code that holds one of them must not wait for a store: the store may
  * be waiting for a connection.
- *
- * @example
- * ```ts
- * import { isLogPool } from 'memoir/internal';
- * import pg from 'pg';
- *
- * const isShared = isLogPool(new pg.Pool());
- * ```
  */
 export function isLogPool(pool: object): boolean {
   return pools.has(pool);

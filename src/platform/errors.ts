@@ -156,16 +156,7 @@ export class MemoirError extends ErrorWithFields {
   }
 }
 
-/**
- * Rejects options that are not an object, and unknown names, so that a misspelt option is not ignored.
- *
- * @example
- * ```ts
- * import { checkOptions } from 'memoir/internal';
- *
- * checkOptions('now', { label: 'report' }, ['label']);
- * ```
- */
+/** Rejects options that are not an object, and unknown names, so that a misspelt option is not ignored. */
 export function checkOptions(subject: string, options: unknown, names: readonly string[]): void {
   if (typeof options !== 'object' || options === null)
     throw new MemoirError('OptionInvalid', `the options of ${subject} must be an object, got ${show(options)}`);
@@ -201,16 +192,7 @@ export function refuseUnknownOptions(
   if (unknown !== undefined) throw invalidDefinition(prefix + unknown, message);
 }
 
-/**
- * Formats a value for an error message: strings quoted, long and deep values shortened. Never throws.
- *
- * @example
- * ```ts
- * import { show } from 'memoir/internal';
- *
- * console.log(show(['a', 1n])); // ["a", 1n]
- * ```
- */
+/** Formats a value for an error message: strings quoted, long and deep values shortened. Never throws. */
 export function show(value: unknown): string {
   const text = describe(value, 0);
   return text.length > 80 ? `${text.slice(0, 77).toWellFormed()}...` : text;

@@ -36,18 +36,7 @@ export interface Reclaimer {
   watch(target: object, release: () => void): void;
 }
 
-/**
- * The clocks, timers and ids of the runtime.
- *
- * @example
- * ```ts
- * import { platform } from 'memoir/internal';
- *
- * const start = platform.elapsed();
- * await platform.pause();
- * console.log(platform.elapsed() >= start); // true
- * ```
- */
+/** The clocks, timers and ids of the runtime. */
 export const platform: Platform = {
   clock: () => Date.now(),
   steadyClock: () => timeOrigin() + performance.now(),
@@ -137,17 +126,7 @@ async function wait(ms: number, signal?: Abort): Promise<void> {
   });
 }
 
-/**
- * Calls `act` after a delay of any length; never if that is `Infinity`. Returns a function that cancels the call.
- *
- * @example
- * ```ts
- * import { startTimer } from 'memoir/internal';
- *
- * const cancel = startTimer(1000, () => console.log('too late'));
- * cancel();
- * ```
- */
+/** Calls `act` after a delay of any length; never if that is `Infinity`. Returns a function that cancels the call. */
 export function startTimer(ms: number, act: () => void): () => void {
   let timer: ReturnType<typeof setTimeout> | undefined;
   const start = (left: number): void => {

@@ -114,17 +114,6 @@ export function queryOn<S extends Tables, const X extends StatedRelations<S> = R
 
 /**
  * Returns a query builder for a program that has a store but not its definitions. Queries can name only these tables.
- *
- * @example
- * ```ts
- * import * as t from 'io-ts';
- * import { createStore, table } from 'memoir';
- * import { queryOnView } from 'memoir/internal';
- *
- * const store = createStore({ tables: { tasks: table(t.strict({ id: t.string }), { primaryKey: 'id' }) } });
- * const query = store.read((view) => queryOnView(view, ['tasks']));
- * console.log(store.read(query.parse({ from: 'tasks' }))); // []
- * ```
  */
 export function queryOnView(view: object, tables: readonly string[], relations: object = {}): UntypedQueryBuilder {
   const definitions = tables.map((name) => [name, readerOf(view, name).statistics.definition] as const);

@@ -40,20 +40,7 @@ export interface Query<A = unknown, V = object> {
 
 const selections = sharedWeakMap<object, Selection>('selections');
 
-/**
- * The checked form of a query; undefined for any other function.
- *
- * @example
- * ```ts
- * import * as t from 'io-ts';
- * import { table } from 'memoir';
- * import { selectionOf } from 'memoir/internal';
- * import { queryOn } from 'memoir/query';
- *
- * const tables = { tasks: table(t.strict({ id: t.Int }), { primaryKey: 'id' }) };
- * console.log(selectionOf(queryOn(tables)('tasks', { limit: 5 }))?.limit); // 5
- * ```
- */
+/** The checked form of a query; undefined for any other function. */
 export function selectionOf(query: object): Selection | undefined {
   return selections.get(query);
 }
@@ -69,19 +56,6 @@ export function dataMembers(checked: unknown): Pick<Query, 'data' | 'key' | 'toJ
  * Makes a query of a checked form, for example of one that you have changed. It is not checked again.
  *
  * @param data what the query shows as its `data`
- *
- * @example
- * ```ts
- * import * as t from 'io-ts';
- * import { createStore, table } from 'memoir';
- * import { createQuery, selectionOf } from 'memoir/internal';
- * import { queryOn } from 'memoir/query';
- *
- * const tables = { tasks: table(t.strict({ id: t.Int }), { primaryKey: 'id' }) };
- * const all = queryOn(tables)('tasks');
- * const first = createQuery({ ...selectionOf(all)!, limit: 1 }, { ...all.data, limit: 1 });
- * console.log(createStore({ tables }).read(first)); // []
- * ```
  */
 export function createQuery(selection: Selection, data: unknown): Query {
   const read = compileQuery(selection);
@@ -105,18 +79,6 @@ function hasPages({ one, limit }: Selection): boolean {
 /**
  * Compiles a query to steps, which pause if the meter of their run says so. With `isPage`, they return the cursor of
  * the next page too, if the query has pages.
- *
- * @example
- * ```ts
- * import * as t from 'io-ts';
- * import { createStore, table } from 'memoir';
- * import { compileQuery, Run, selectionOf } from 'memoir/internal';
- * import { queryOn } from 'memoir/query';
- *
- * const tables = { tasks: table(t.strict({ id: t.Int }), { primaryKey: 'id' }) };
- * const read = compileQuery(selectionOf(queryOn(tables)('tasks'))!);
- * console.log(read(new Run(createStore({ tables }).now())).next().value); // { rows: [] }
- * ```
  */
 export function compileQuery(
   selection: Selection,

@@ -8,16 +8,7 @@ export function isStoreName(name: unknown): name is string {
   return name.isWellFormed() && !/\p{Cc}/u.test(name) && Buffer.byteLength(name) <= NAME_BYTES_MAX;
 }
 
-/**
- * Refuses what cannot be the name of a store. @throws `OptionInvalid`
- *
- * @example
- * ```ts
- * import { checkStoreName } from 'memoir/internal';
- *
- * checkStoreName('acme');
- * ```
- */
+/** Refuses what cannot be the name of a store. @throws `OptionInvalid` */
 export function checkStoreName(name: unknown): void {
   if (isStoreName(name)) return;
   const rule = `must be a text of 1 to ${NAME_BYTES_MAX} bytes without control characters`;

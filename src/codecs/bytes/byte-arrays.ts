@@ -1,13 +1,4 @@
-/**
- * Copies bytes into one new array.
- *
- * @example
- * ```ts
- * import { concatBytes } from 'memoir/internal';
- *
- * console.log(concatBytes([Uint8Array.of(1, 2), Uint8Array.of(3)]).join()); // 1,2,3
- * ```
- */
+/** Copies bytes into one new array. */
 export function concatBytes(parts: readonly ArrayLike<number>[]): Uint8Array {
   const bytes = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
   let at = 0;

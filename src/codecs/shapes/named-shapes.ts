@@ -2,16 +2,7 @@ import type { NamedShape, Shape } from './shape.js';
 
 export type NamedShapes = ReadonlyMap<string, NamedShape>;
 
-/**
- * Collects all named shapes within a shape, including itself.
- *
- * @example
- * ```ts
- * import { namedShapes } from 'memoir/internal';
- *
- * console.log(namedShapes({ kind: 'record', name: 'a', fields: [] }).has('a')); // true
- * ```
- */
+/** Collects all named shapes within a shape, including itself. */
 export function namedShapes(shape: Shape, found: Map<string, NamedShape> = new Map()): NamedShapes {
   if (shape.kind !== 'ref' && 'name' in shape) found.set(shape.name, shape);
   for (const part of partsOf(shape)) namedShapes(part, found);
@@ -34,17 +25,7 @@ function partsOf(shape: Shape): readonly Shape[] {
   }
 }
 
-/**
- * Resolves a reference; returns other shapes unchanged.
- *
- * @example
- * ```ts
- * import { dereference, namedShapes } from 'memoir/internal';
- *
- * const names = namedShapes({ kind: 'record', name: 'a', fields: [] });
- * console.log(dereference({ kind: 'ref', name: 'a' }, names).kind); // record
- * ```
- */
+/** Resolves a reference; returns other shapes unchanged. */
 export function dereference(shape: Shape, names: NamedShapes): Exclude<Shape, { readonly kind: 'ref' }> {
   return shape.kind === 'ref' ? names.get(shape.name)! : shape;
 }

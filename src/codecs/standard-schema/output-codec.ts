@@ -42,15 +42,6 @@ export function withShape<I, O>(schema: StandardSchema<I, O>, codec: Codec): Sta
  *
  * @param schema a Standard Schema, or an io-ts codec
  * @returns the codec, for `valueCoder` for example
- *
- * @example
- * ```ts
- * import { outputCodec } from 'memoir/internal';
- * import * as z from 'zod';
- *
- * const codec = outputCodec(z.array(z.email()));
- * console.log(codec.is(['not an address']), codec.is([1])); // true false
- * ```
  */
 export function outputCodec(schema: Schema): Codec {
   return readSchema(schema).codec;

@@ -12,16 +12,7 @@ const DEPTH_MAX = 64;
 /** Ends the recursion at that depth. */
 const TOO_DEEP = new RangeError('nested too deeply for a recursive comparison');
 
-/**
- * Compares plain data by structure, at any depth and with cycles. NaN equals NaN; −0 differs from 0.
- *
- * @example
- * ```ts
- * import { equalPlain } from 'memoir/internal';
- *
- * console.log(equalPlain({ at: new Date(0), tags: ['a'] }, { tags: ['a'], at: new Date(0) })); // true
- * ```
- */
+/** Compares plain data by structure, at any depth and with cycles. NaN equals NaN; −0 differs from 0. */
 export function equalPlain(a: unknown, b: unknown): boolean {
   try {
     return equalValues(a, b, 0);

@@ -123,16 +123,7 @@ function copyFields(value: object, code: ErrorCode, limits: TraversalLimits): Re
   return copy;
 }
 
-/**
- * Copies data deeply without checking it, for values that have been validated.
- *
- * @example
- * ```ts
- * import { cloneData } from 'memoir/internal';
- *
- * console.log(cloneData({ list: [1n] })); // { list: [ 1n ] }
- * ```
- */
+/** Copies data deeply without checking it, for values that have been validated. */
 export function cloneData<A>(value: A): A {
   if (typeof value !== 'object' || value === null) return value;
   if (Array.isArray(value)) return value.map(cloneData) as A;
@@ -143,16 +134,7 @@ export function cloneData<A>(value: A): A {
   return copy as A;
 }
 
-/**
- * Estimates the size in bytes, for limits and retention: strings count by length, other scalars as 8.
- *
- * @example
- * ```ts
- * import { sizeOf } from 'memoir/internal';
- *
- * console.log(sizeOf(['abc', 1])); // 21
- * ```
- */
+/** Estimates the size in bytes, for limits and retention: strings count by length, other scalars as 8. */
 export function sizeOf(value: unknown): number {
   if (typeof value === 'string') return value.length + 2;
   if (typeof value !== 'object' || value === null || value instanceof Date) return 8;

@@ -6,16 +6,7 @@ import { TraversalLimits } from './traversal-limits.js';
 // Plain data as canonical JSON: names are sorted, and values that JSON lacks are objects with a single property whose
 // name begins with `$`. If the data itself has such an object, its name gets one more `$`.
 
-/**
- * Writes plain data as canonical JSON.
- *
- * @example
- * ```ts
- * import { plainToJson } from 'memoir/internal';
- *
- * console.log(plainToJson({ b: 1n, a: 2 })); // {"a":2,"b":{"$bigint":"1"}}
- * ```
- */
+/** Writes plain data as canonical JSON. */
 export function plainToJson(value: unknown): string {
   switch (typeof value) {
     case 'string':

@@ -87,17 +87,7 @@ export class CommandRecorder {
   }
 }
 
-/**
- * What to store if a batch is refused with this record. Undefined if there is nothing left to leave out.
- *
- * @example
- * ```ts
- * import { smallerRecording } from 'memoir/internal';
- *
- * const record = { name: 'greet', version: 1, id: 'first', user: { id: 'ada' }, input: 'hello' };
- * console.log(smallerRecording(record)?.incomplete); // unstorable
- * ```
- */
+/** What to store if a batch is refused with this record. Undefined if there is nothing left to leave out. */
 export function smallerRecording(record: StoredRecording): StoredRecording | undefined {
   return record.incomplete === 'unstorable' ? undefined : smallestRecording(record);
 }

@@ -12,16 +12,6 @@ interface RecordingServer {
  * Checks the option `record` of a server, and returns the recorders by the names of their commands.
  *
  * @throws `DefinitionInvalid`
- *
- * @example
- * ```ts
- * import * as t from 'io-ts';
- * import { createRecorders } from 'memoir/internal';
- *
- * const greet = { name: 'greet', version: 1, codec: t.string, isBuiltIn: false };
- * const recorders = createRecorders([greet], true, { definitionOf: () => undefined, onError: console.error });
- * console.log(recorders.get('greet')?.record('first', { id: 'ada' }, 'hello').input); // hello
- * ```
  */
 export function createRecorders(
   commands: readonly RecorderCommand[],

@@ -10,19 +10,7 @@ export function addRecording({ transactions }: StoreParts): void {
   });
 }
 
-/**
- * Identifies the transaction that a body got. It may have ended, and may be from another copy of memoir.
- *
- * @example
- * ```ts
- * import { createStore } from 'memoir';
- * import { sessionTables } from 'memoir/server';
- * import { runOf } from 'memoir/internal';
- *
- * const tables = sessionTables();
- * console.log(createStore({ tables }).transact(runOf).result?.offset); // 1
- * ```
- */
+/** Identifies the transaction that a body got. It may have ended, and may be from another copy of memoir. */
 export function runOf(tx: object): CommandRun {
   const { offset, at, id } = (tx.constructor as typeof PublicTransaction).openOf(tx as PublicTransaction);
   return { offset, at, id };

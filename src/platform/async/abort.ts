@@ -11,18 +11,7 @@ export interface Abort {
  */
 const listeners = new WeakMap<Abort, { readonly acts: Set<() => void>; readonly listener: () => void }>();
 
-/**
- * Calls `act` when a signal aborts that has not yet. Returns a function that stops listening.
- *
- * @example
- * ```ts
- * import { onAbort } from 'memoir/internal';
- *
- * const controller = new AbortController();
- * onAbort(controller.signal, () => console.log('aborted'));
- * controller.abort(); // aborted
- * ```
- */
+/** Calls `act` when a signal aborts that has not yet. Returns a function that stops listening. */
 export function onAbort(signal: Abort | undefined, act: () => void): () => void {
   if (signal === undefined) return () => undefined;
   const { acts, listener } = listeners.get(signal) ?? listenTo(signal);
@@ -64,17 +53,7 @@ export class Cancellation implements Abort {
   }
 }
 
-/**
- * The result of a promise, or an error as soon as a signal aborts.
- *
- * @example
- * ```ts
- * import { unlessAborted } from 'memoir/internal';
- *
- * const { signal } = new AbortController();
- * console.log(await unlessAborted(Promise.resolve(7), signal, () => new Error('aborted'))); // 7
- * ```
- */
+/** The result of a promise, or an error as soon as a signal aborts. */
 export async function unlessAborted<A>(work: Promise<A>, signal: Abort | undefined, error: () => Error): Promise<A> {
   let stopListening: (() => void) | undefined;
   const aborted = new Promise<never>((_resolve, reject) => {

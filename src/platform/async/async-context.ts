@@ -22,15 +22,6 @@ const createEmptyScope = emptyScopes();
 
 /**
  * Runs `work`, and all that it starts, outside the caller's `AsyncLocalStorage` context. In a browser, just runs it.
- *
- * @example
- * ```ts
- * import { AsyncLocalStorage } from 'node:async_hooks';
- * import { detached } from 'memoir/internal';
- *
- * const user = new AsyncLocalStorage<string>();
- * console.log(user.run('ann', () => detached(() => user.getStore()))); // undefined
- * ```
  */
 export function detached<A>(work: () => A): A {
   return createEmptyScope === undefined ? work() : createEmptyScope().runInAsyncScope(work);

@@ -1,16 +1,7 @@
 import { Cancellation } from './abort.js';
 import { platform } from '../platform.js';
 
-/**
- * Waits for a promise, but not longer than `ms`. Returns whether it has settled.
- *
- * @example
- * ```ts
- * import { settlesWithin } from 'memoir/internal';
- *
- * console.log(await settlesWithin(1000, Promise.resolve())); // true
- * ```
- */
+/** Waits for a promise, but not longer than `ms`. Returns whether it has settled. */
 export async function settlesWithin(ms: number, promise: Promise<unknown>): Promise<boolean> {
   const ended = new Cancellation();
   const settled = (): boolean => true;

@@ -16,18 +16,7 @@ export function resolvedNow<A>(value: A): Promise<A> {
   return promise;
 }
 
-/**
- * Waits for a value if it is a promise.
- *
- * @example
- * ```ts
- * import { settled, type Steps } from 'memoir/internal';
- *
- * export function* lengthOf(text: Promise<string>): Steps<number> {
- *   return (yield* settled(text)).length;
- * }
- * ```
- */
+/** Waits for a value if it is a promise. */
 export function* settled<A>(value: A): Steps<Awaited<A>> {
   if (!isThenable(value)) return value as Awaited<A>;
   return (RESULT in value ? value[RESULT] : yield value) as Awaited<A>;

@@ -1,13 +1,6 @@
 /**
  * The first whole number from `from` on for which a condition holds, which also holds for all greater ones. Returns
  * `end`, without asking, if there is none before it.
- *
- * @example
- * ```ts
- * import { binarySearch } from 'memoir/internal';
- *
- * console.log(binarySearch(0, 100, (n) => n * n >= 50)); // 8
- * ```
  */
 export function binarySearch(from: number, end: number, holds: (number: number) => boolean): number {
   let low = from;

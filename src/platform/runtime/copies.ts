@@ -6,17 +6,6 @@
  * `instanceof` still follows the prototype chain.
  *
  * @param name the same in all copies, unlike the name of the class, which a minifier changes
- *
- * @example
- * ```ts
- * import { recognizeAcrossCopies } from 'memoir/internal';
- *
- * class First {}
- * class Second {}
- * recognizeAcrossCopies(First, 'Example');
- * recognizeAcrossCopies(Second, 'Example');
- * console.log(new First() instanceof Second); // true
- * ```
  */
 export function recognizeAcrossCopies(base: { readonly prototype: object }, name: string): void {
   const brand = Symbol.for(`memoir.${name}`);

@@ -10,13 +10,6 @@ export type Test<C = void> = (row: unknown, context: C) => boolean;
  * Compiles a condition. This is the only evaluator of conditions.
  *
  * @param compileHas compiles the test for a related row; needed only if the condition has one
- *
- * @example
- * ```ts
- * import { compileCondition } from 'memoir/internal';
- *
- * console.log(compileCondition({ kind: 'gt', path: ['size'], value: 3 })({ size: 4 })); // true
- * ```
  */
 export function compileCondition<C = void>(condition: Condition, compileHas?: (link: Link) => Test<C>): Test<C> {
   const compile = (inner: Condition): Test<C> => compileCondition(inner, compileHas);

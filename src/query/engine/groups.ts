@@ -18,15 +18,6 @@ export interface Accumulator {
 /**
  * Creates the accumulator of a measure. Sums are exact, and only their result is rounded. Their values must be all
  * numbers or all bigints.
- *
- * @example
- * ```ts
- * import { accumulator } from 'memoir/internal';
- *
- * const sum = accumulator('sum');
- * for (const value of [1e20, 1, -1e20]) sum.add(value, 1);
- * console.log(sum.result()); // 1
- * ```
  */
 export function accumulator(kind: MeasureKind): Accumulator {
   return new MeasureAccumulator(kind);

@@ -28,16 +28,7 @@ export const UNMETERED: RunMeter = {
   },
 };
 
-/**
- * Thrown by a function for one row that must be called again after a pause.
- *
- * @example
- * ```ts
- * import { Suspended } from 'memoir/internal';
- *
- * console.log(new Suspended(Promise.resolve()).until instanceof Promise); // true
- * ```
- */
+/** Thrown by a function for one row that must be called again after a pause. */
 export class Suspended {
   /**
    * @param until a promise to wait for, if any
@@ -49,16 +40,7 @@ export class Suspended {
   ) {}
 }
 
-/**
- * Calls a function until it is no longer suspended.
- *
- * @example
- * ```ts
- * import { retried } from 'memoir/internal';
- *
- * console.log(retried(() => 7).next().value); // 7
- * ```
- */
+/** Calls a function until it is no longer suspended. */
 export function* retried<A>(act: () => A): Steps<A> {
   for (;;) {
     try {
@@ -69,17 +51,7 @@ export function* retried<A>(act: () => A): Steps<A> {
   }
 }
 
-/**
- * Calls a function for each item, with pauses.
- *
- * @example
- * ```ts
- * import { each } from 'memoir/internal';
- *
- * const pauses = [...each({ isDue: () => true }, ['a', 'b'], console.log)]; // a, then b
- * console.log(pauses.length); // 2
- * ```
- */
+/** Calls a function for each item, with pauses. */
 export function* each<A>(meter: Pick<RunMeter, 'isDue'>, items: Iterable<A>, act: (item: A) => unknown): Steps<void> {
   for (const item of items) {
     if (meter.isDue()) yield;

@@ -18,17 +18,6 @@ const TIES_FACTOR = 4;
 /**
  * Chooses the cheapest way to read rows, by the numbers of entries in the ranges of the view's indexes. It reads no
  * rows, and nothing that it looks at counts as read by a live query or a transaction.
- *
- * @example
- * ```ts
- * import * as t from 'io-ts';
- * import { createStore, table } from 'memoir';
- * import { planRead } from 'memoir/internal';
- *
- * const store = createStore({ tables: { tasks: table(t.strict({ id: t.Int, of: t.Int }), { primaryKey: 'id' }) } });
- * const where = { kind: 'and', of: [] } as const;
- * console.log(planRead(store.now(), { table: 'tasks', where, key: ['of'] }).kind); // hash
- * ```
  */
 export function planRead(view: object, read: Read): Plan {
   const table = readerOf(view, read.table).statistics;

@@ -57,20 +57,7 @@ interface Request {
   readonly visit: ((row: Row) => void) | undefined;
 }
 
-/**
- * Compiles a condition that may ask for related rows.
- *
- * @example
- * ```ts
- * import * as t from 'io-ts';
- * import { createStore, table } from 'memoir';
- * import { compileTest, Run } from 'memoir/internal';
- *
- * const tables = { tasks: table(t.strict({ id: t.Int }), { primaryKey: 'id' }) };
- * const test = compileTest({ kind: 'gt', path: ['id'], value: 3 });
- * console.log(test({ id: 4 }, new Run(createStore({ tables }).now()))); // true
- * ```
- */
+/** Compiles a condition that may ask for related rows. */
 export function compileTest(condition: Condition): Test<Run> {
   return compileCondition(condition, compileHas);
 }
@@ -98,21 +85,7 @@ export function existenceRead({ table, where, key }: Link): Read {
   return { table, where, key, limit: 1 };
 }
 
-/**
- * Compiles a read. It is planned once in each run, so it works on every view, whatever indexes that has.
- *
- * @example
- * ```ts
- * import * as t from 'io-ts';
- * import { createStore, table } from 'memoir';
- * import { compileRead, Run } from 'memoir/internal';
- *
- * const store = createStore({ tables: { tasks: table(t.strict({ id: t.Int, of: t.Int }), { primaryKey: 'id' }) } });
- * store.transact((tx) => tx.tasks.insert({ id: 1, of: 7 }));
- * const find = compileRead({ table: 'tasks', where: { kind: 'and', of: [] }, key: ['of'] });
- * console.log(find(new Run(store.now()), [7])); // [ { id: 1, of: 7 } ]
- * ```
- */
+/** Compiles a read. It is planned once in each run, so it works on every view, whatever indexes that has. */
 export function compileRead(read: Read): FindRows {
   return withoutPauses(compileSteps(read));
 }
@@ -122,20 +95,7 @@ export function withoutPauses(read: ReadRows): FindRows {
   return (...args) => runStepsNow(read(...args));
 }
 
-/**
- * Compiles a read that can pause.
- *
- * @example
- * ```ts
- * import * as t from 'io-ts';
- * import { createStore, table } from 'memoir';
- * import { compileSteps, Run } from 'memoir/internal';
- *
- * const store = createStore({ tables: { tasks: table(t.strict({ id: t.Int }), { primaryKey: 'id' }) } });
- * const read = compileSteps({ table: 'tasks', where: { kind: 'and', of: [] }, key: [] });
- * console.log(read(new Run(store.now())).next()); // { value: [], done: true }
- * ```
- */
+/** Compiles a read that can pause. */
 export function compileSteps(read: Read): ReadRows {
   const executor = new Executor(read);
   return (run, key = [], after, limit = read.limit ?? Infinity, visit) =>

@@ -6,19 +6,7 @@ import type { Link } from '../checked-query.js';
 import { Suspended, UNMETERED, type RunMeter } from './pausing.js';
 import { compileKey, compilePath, idBytes, idOf, idOfAll } from './values.js';
 
-/**
- * The reads of one state. It remembers the results of lookups, so create a new one after each write.
- *
- * @example
- * ```ts
- * import * as t from 'io-ts';
- * import { createStore, table } from 'memoir';
- * import { Run } from 'memoir/internal';
- *
- * const store = createStore({ tables: { tasks: table(t.strict({ id: t.Int }), { primaryKey: 'id' }) } });
- * const run = new Run(store.now()); // the first argument of a compiled read
- * ```
- */
+/** The reads of one state. It remembers the results of lookups, so create a new one after each write. */
 export class Run {
   readonly #kept = new Map<unknown, unknown>();
 

@@ -21,13 +21,6 @@ export function typeOf(value: unknown): string {
 
 /**
  * The order of keys, extended to all values: a missing value comes first, NaN after Infinity, and bytes after strings.
- *
- * @example
- * ```ts
- * import { compareValues } from 'memoir/internal';
- *
- * console.log(['a', NaN, 2, null].sort(compareValues)); // [ null, 2, NaN, 'a' ]
- * ```
  */
 export function compareValues(a: unknown, b: unknown): number {
   if (a === b) return 0;
@@ -61,30 +54,12 @@ export function idOf(value: unknown): unknown {
   return typeof value === 'object' && value !== null ? `\ud800${plainToJson(value)}` : value;
 }
 
-/**
- * A key for a Map or a Set that is the same for equal tuples of one length.
- *
- * @example
- * ```ts
- * import { idOfAll } from 'memoir/internal';
- *
- * console.log(idOfAll([new Date(0), 1]) === idOfAll([new Date(0), 1])); // true
- * ```
- */
+/** A key for a Map or a Set that is the same for equal tuples of one length. */
 export function idOfAll(values: readonly unknown[]): unknown {
   return values.length === 1 ? idOf(values[0]) : plainToJson(values.map(withoutNegativeZero));
 }
 
-/**
- * An estimate of the memory of an id, in bytes. Most that are texts are copies of their values.
- *
- * @example
- * ```ts
- * import { idBytes } from 'memoir/internal';
- *
- * console.log(idBytes(7), idBytes('["a",7]')); // 0 46
- * ```
- */
+/** An estimate of the memory of an id, in bytes. Most that are texts are copies of their values. */
 export function idBytes(id: unknown): number {
   return typeof id === 'string' ? 32 + 2 * id.length : 0;
 }
@@ -94,16 +69,7 @@ export function withoutNegativeZero(value: unknown): unknown {
   return value === 0 ? 0 : value;
 }
 
-/**
- * Compiles a path. Inherited properties, and those of arrays, Dates and bytes, are missing.
- *
- * @example
- * ```ts
- * import { compilePath } from 'memoir/internal';
- *
- * console.log(compilePath(['address', 'city'])({ address: { city: 'Paris' } })); // Paris
- * ```
- */
+/** Compiles a path. Inherited properties, and those of arrays, Dates and bytes, are missing. */
 export function compilePath(path: Path): (row: unknown) => unknown {
   const [first = ''] = path;
   const mayBeBuiltIn = first in Object.prototype || first === 'length';

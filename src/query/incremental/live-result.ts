@@ -22,16 +22,7 @@ export interface StoreContext {
   readonly schedule: (result: LiveResult) => boolean;
 }
 
-/**
- * The result of one query with its arguments, for all its subscribers.
- *
- * @example
- * ```ts
- * import { LiveResult, type Selection } from 'memoir/internal';
- *
- * export const resultOf = (selection: Selection) => new LiveResult('key', selection, 0);
- * ```
- */
+/** The result of one query with its arguments, for all its subscribers. */
 export class LiveResult {
   readonly observers = new Set<Observer>();
   /** The newest batch that was applied, or that the state had when it was read. */

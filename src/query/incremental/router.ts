@@ -48,17 +48,7 @@ const FEW_FILTERS = 4;
 /** The windows of a relation share their fields, so the text that identifies a field is computed once. */
 const fieldIds = new WeakMap<FilterField, string>();
 
-/**
- * Finds the watchers that a change concerns.
- *
- * @example
- * ```ts
- * import { Router } from 'memoir/internal';
- *
- * const remove = new Router().add('tasks', [], (change) => console.log(change));
- * remove();
- * ```
- */
+/** Finds the watchers that a change concerns. */
 export class Router {
   readonly #tables = new Map<string, Node>();
 

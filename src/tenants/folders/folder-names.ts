@@ -6,29 +6,13 @@ const DEVICE = /^(?:con|prn|aux|nul|com\d|lpt\d)$/;
 /**
  * The file name for a store. All but small ASCII letters, digits, `-` and `_` is percent-encoded, so that names stay
  * apart where the file system ignores case or normalizes Unicode.
- *
- * @example
- * ```ts
- * import { toFileName } from 'memoir/internal';
- *
- * console.log(toFileName('Acme')); // %41cme
- * ```
  */
 export function toFileName(name: string): string {
   const escaped = DEVICE.test(name) ? /^./ : /[^a-z\d_-]/gu;
   return name.replace(escaped, (character) => Buffer.from(character).toString('hex').replaceAll(/../g, '%$&'));
 }
 
-/**
- * Undefined for a file that is not ours, such as `.DS_Store`.
- *
- * @example
- * ```ts
- * import { fromFileName } from 'memoir/internal';
- *
- * console.log(fromFileName('%41cme')); // Acme
- * ```
- */
+/** Undefined for a file that is not ours, such as `.DS_Store`. */
 export function fromFileName(fileName: string): string | undefined {
   try {
     const name = decodeURIComponent(fileName);
