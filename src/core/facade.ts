@@ -48,6 +48,7 @@ export { RECORDING, withoutRecording } from '../log/command-record.js';
 export { isLogPool } from '../log/log-pools.js';
 export type { Position } from '../log/position.js';
 export { GuardedObservable } from '../log/streams/guarded-observable.js';
+export { HistoryStamp, type HistoryChanges } from '../log/history-stamp.js';
 export type { Explanation } from '../projections/views/explain.js';
 export { MAINTAINER, type Maintainer, type MaintainerHost } from '../projections/views/live/maintainer.js';
 export type { View } from '../projections/views/view-types.js';

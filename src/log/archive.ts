@@ -4,6 +4,7 @@ import type { Pacer } from '../platform/scheduling/pacer.js';
 import type { Steps } from '../platform/async/steps.js';
 import type { AnyBatch } from './batch.js';
 import type { DiskSpace } from './indexed-log.js';
+import { HistoryStamp } from './history-stamp.js';
 
 /** Reads batches in any order. It reads ahead while they are consecutive, forwards or backwards. */
 export interface BatchReader {
@@ -60,8 +61,8 @@ export interface ArchivedStream {
 export interface ScannedStream extends ArchivedStream {
   /** The newest batch that was searched. */
   readonly to: number;
-  /** The `version` of the retained log at that time. */
-  readonly version: number;
+  /** Of the retained log, from before the search. */
+  readonly stamp: HistoryStamp;
   /** An estimate of its memory. Its batches have only its events. */
   readonly bytes: number;
 }

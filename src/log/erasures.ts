@@ -1,5 +1,6 @@
 import { detached } from '../platform/async/async-context.js';
 import type { AnyBatch, Meta } from './batch.js';
+import type { HistoryChanges } from './history-stamp.js';
 
 /** Removes the values that an erasure has erased from data that were read before it. */
 export interface Erasure {
@@ -21,13 +22,13 @@ interface Link<E> {
  * in memory no longer have the old values.
  */
 export class Erasures<E extends Erasure = Erasure> {
-  readonly #log: { erasures: number };
+  readonly #changes: HistoryChanges;
   #last: Link<E> = {};
   #running: E | undefined;
   #ended: Promise<void> = detached(() => Promise.resolve());
 
-  constructor(log: { erasures: number }) {
-    this.#log = log;
+  constructor(changes: HistoryChanges) {
+    this.#changes = changes;
   }
 
   get isRunning(): boolean {
@@ -39,7 +40,7 @@ export class Erasures<E extends Erasure = Erasure> {
     let resolve: () => void;
     this.#ended = new Promise((ended) => (resolve = ended));
     this.#running = erasure;
-    this.#log.erasures++;
+    this.#changes.erasures++;
     return (isCommitted) => {
       if (isCommitted) {
         const link = {};
@@ -47,7 +48,7 @@ export class Erasures<E extends Erasure = Erasure> {
         this.#last = link;
       }
       this.#running = undefined;
-      this.#log.erasures++;
+      this.#changes.erasures++;
       resolve();
     };
   }

@@ -1,24 +1,18 @@
 import type { AnyBatch } from './batch.js';
+import { HistoryStamp } from './history-stamp.js';
 
 /** Batches at offsets 1, 2, 3 … without gaps. */
 export interface ReadOnlyLog {
   /** A random id of the log. Offsets are only comparable within one lineage. */
   readonly lineage: string;
-  /** The number of resets, each of which replaced the content. */
-  readonly epoch: number;
-  /**
-   * The number of resets that changed the lineage or went back to an earlier offset, so that an offset may now hold
-   * another batch.
-   */
-  readonly discontinuities: number;
-  /** Increases when the batch of an erasure is appended, and when all old values are gone; odd in between. */
-  readonly erasures: number;
   /** The oldest readable batch; `head + 1` if there is none. */
   readonly floor: number;
   /** The newest batch; 0 if there has been none. */
   readonly head: number;
   /** The time of the newest batch, even if that has been truncated; −Infinity if there has been none. */
   readonly lastAt: number;
+  /** Tells later whether what is read from now on is still true. */
+  stamp(): HistoryStamp;
   /** The batch at an offset. @throws `OffsetCompacted`, `OffsetInFuture` */
   at(offset: number): AnyBatch;
   /** The same, but undefined if it cannot be read. */

@@ -5,6 +5,7 @@ import type { AnyBatch } from './batch.js';
 import type { ReadOnlyLog } from './log.js';
 import type { MemoryLog } from './memory/memory-log.js';
 import { compactedError, inFutureError } from './position.js';
+import { HistoryStamp } from './history-stamp.js';
 
 /** All batches that a store retains: the newest in memory, and older ones in the log outside the process. */
 export class RetainedLog implements ReadOnlyLog {
@@ -31,21 +32,19 @@ export class RetainedLog implements ReadOnlyLog {
     return this.memory.lineage;
   }
 
-  get epoch(): number {
-    return this.memory.epoch;
+  stamp(): HistoryStamp {
+    return new HistoryStamp(this.memory.historyChanges, this);
   }
 
-  get discontinuities(): number {
-    return this.memory.discontinuities;
+  /** True while batches may still have the values that a running erasure removes. */
+  get isErasing(): boolean {
+    return this.memory.historyChanges.erasures % 2 === 1;
   }
 
-  get erasures(): number {
-    return this.memory.erasures;
-  }
-
-  /** Changes whenever batches that were read may have been replaced. Each of its terms only grows. */
+  /** For stamps, and for the archives of forks: changes whenever batches may have been replaced. Its terms only grow. */
   get version(): number {
-    return this.epoch + this.erasures + (this.#archive?.version ?? 0);
+    const { restores, erasures } = this.memory.historyChanges;
+    return restores + erasures + (this.#archive?.version ?? 0);
   }
 
   get head(): number {

@@ -50,7 +50,7 @@ export function createFullParts(init: FullPartsInit): FullParts {
   const { settings, engine, log, metadata, pending = metadata } = init;
   metadata.follow(log);
   const encodings = createEncodings(settings, engine, pending);
-  const erasures = new Erasures<StoreErasure>(log);
+  const erasures = new Erasures<StoreErasure>(log.historyChanges);
   const coreInit: StorePartsInit = {
     ...init,
     eventTypes: settings.events.keys(),

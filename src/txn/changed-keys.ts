@@ -1,6 +1,7 @@
 import { compareBounds, type KeyInterval } from '../codecs/keys/key-range.js';
 import { compareKeys, type Key } from '../codecs/keys/key.js';
 import type { Log } from '../log/log.js';
+import { HistoryStamp } from '../log/history-stamp.js';
 import { binarySearch } from '../platform/collections/binary-search.js';
 import { platform } from '../platform/platform.js';
 import { isStackFull } from '../platform/runtime/stack-guard.js';
@@ -34,25 +35,29 @@ interface Block {
  * takes a few binary searches. It is only a cache: a check finds the same batch without it.
  */
 export class ChangedKeys {
-  readonly #log: Pick<Log, 'epoch' | 'erasures'>;
+  readonly #log: Pick<Log, 'stamp'>;
   readonly #committer: Committer;
   /** For each size, by the offset before the block. */
   readonly #levels = SIZES.map((size) => ({ size, blocks: new Map<number, Block>() }));
   #keys = 0;
-  /** Grows whenever batches are replaced. */
-  #replacements = 0;
+  #stamp: HistoryStamp;
+  #reverts = 0;
   #isExpiring = false;
 
-  constructor(log: Pick<Log, 'epoch' | 'erasures'>, committer: Committer) {
+  constructor(log: Pick<Log, 'stamp'>, committer: Committer) {
     this.#log = log;
+    this.#stamp = log.stamp();
     this.#committer = committer;
   }
 
   /** An offset from `after` up to the head, such that the batches in between have changed nothing that was read. */
   skip(after: number, reads: readonly Read[]): number {
-    const replacements = this.#committer.reverts + this.#log.epoch + this.#log.erasures;
-    if (replacements !== this.#replacements || this.#keys > KEYS_MAX) this.#clear();
-    this.#replacements = replacements;
+    const { reverts } = this.#committer;
+    if (!this.#stamp.isValid || reverts !== this.#reverts || this.#keys > KEYS_MAX) {
+      this.#clear();
+      this.#stamp = this.#log.stamp();
+      this.#reverts = reverts;
+    }
     let skipped = after;
     for (;;) {
       const size = this.#unreadAfter(skipped, reads);

@@ -53,10 +53,10 @@ export class NamedConsumers implements ConsumerRegistry {
     // The log may grow beyond a position that it has lost, which would then look valid.
     if (this.#loaded.some(({ status, lineage }) => status === 'invalid' && lineage === log.lineage))
       this.#saver.saveSoon();
-    let { discontinuities } = log;
+    let stamp = log.stamp();
     const reset = (): void => {
-      for (const consumer of this.#consumers.values()) consumer.restore(log.discontinuities !== discontinuities);
-      ({ discontinuities } = log);
+      for (const consumer of this.#consumers.values()) consumer.restore(stamp.hasDiverged);
+      stamp = log.stamp();
       if (this.#consumers.size > 0) this.#saver?.saveSoon();
     };
     feed.add({ deliver: () => undefined, end: () => undefined, reset });

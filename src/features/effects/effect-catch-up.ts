@@ -1,4 +1,5 @@
 import type { AnyBatch } from '../../log/batch.js';
+import { HistoryStamp } from '../../log/history-stamp.js';
 import { detached } from '../../platform/async/async-context.js';
 import { MemoirError } from '../../platform/errors.js';
 import { slicedPacer } from '../../platform/scheduling/pacer.js';
@@ -41,8 +42,7 @@ interface Portion {
   readonly batches: AnyBatch[];
   /** The first batch that was not read. */
   next: number;
-  /** Differs from that of the log if batches were replaced since. */
-  readonly version: number;
+  readonly stamp: HistoryStamp;
 }
 
 /** Adds the deliveries of one effect for the events that older releases have emitted without its handlers. */
@@ -122,7 +122,7 @@ export class EffectCatchUp {
       .filter(({ from }) => from > 0);
     const from = this.missedFrom;
     const start = Math.max(from, retained.retainedFrom);
-    const portion: Portion = { marks, batches: [], next: start, version: retained.version };
+    const portion: Portion = { marks, batches: [], next: start, stamp: retained.stamp() };
     await runSteps(this.#read(portion));
     await writer.commit(definition.name, (tx) => this.#write(tx, portion));
     if (start > from) settings.onError(lostError(definition.name, from, start));
@@ -146,7 +146,7 @@ export class EffectCatchUp {
     const { retained, log } = parts;
     const { marks, batches } = portion;
     // What was read may have values that are erased now.
-    const isReplaced = retained.version !== portion.version || log.erasures % 2 === 1;
+    const isReplaced = !portion.stamp.isValid || retained.isErasing;
     if (isReplaced || marks.some(({ sequence, from }) => tx.storedSequences.get(sequence) !== from))
       throw new MemoirError('Conflict', `the log has changed while the effect ${definition.name} was catching up`);
     while (portion.next >= log.floor && portion.next <= log.head && batches.length < this.#portionMax)

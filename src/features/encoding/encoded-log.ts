@@ -145,10 +145,10 @@ export class EncodedLog extends MemoryLog {
 
   /** Replaces the content: the log continues after another batch, perhaps under another lineage. */
   reset(lineage: string, after: LogOrigin, isReplaced = false): void {
-    if (isReplaced || lineage !== this.lineage || after.head < this.head) this.discontinuities++;
+    if (isReplaced || lineage !== this.lineage || after.head < this.head) this.historyChanges.discontinuities++;
     this.lineage = lineage;
     this.origin = after.head;
-    this.epoch++;
+    this.historyChanges.restores++;
     this.clear(after);
   }
 

@@ -84,7 +84,7 @@ export class LoggedStream {
     const { found, onMissing } = this.#scan ?? {};
     // Later batches can have left the memory since, but this stream may have no events in them.
     const isComplete =
-      found?.version === this.#log.version &&
+      found?.stamp.isValid === true &&
       (found.to >= memory.floor - 1 || found.atOrAfter(this.#firstInMemory - 1, Infinity) !== undefined);
     if (!isComplete) onMissing?.();
     return isComplete ? found : undefined;
@@ -124,12 +124,12 @@ export class LoggedStream {
   *#events({ from, to, reverse, limit }: Span): Generator<AnyStreamEvent, void, undefined> {
     // Decoding an old batch takes time, so it is done only once for consecutive events.
     let batch: AnyBatch | undefined;
-    let { version } = this.#log;
+    let stamp = this.#log.stamp();
     let count = 0;
     for (let next = reverse ? to : from; count < limit && next >= from && next <= to; count++) {
-      if (version !== this.#log.version) {
+      if (!stamp.isValid) {
         batch = undefined;
-        version = this.#log.version;
+        stamp = this.#log.stamp();
       }
       this.#assertAvailable(next);
       const location = this.#locate(next, reverse);

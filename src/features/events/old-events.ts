@@ -2,6 +2,7 @@
 // and run it again.
 
 import type { ScannedStream } from '../../log/archive.js';
+import { HistoryStamp } from '../../log/history-stamp.js';
 import type { Abort } from '../../platform/async/abort.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import type { Steps } from '../../platform/async/steps.js';
@@ -33,12 +34,12 @@ class LoadedStreams implements OldEvents {
   readonly #parts: EventParts;
   readonly #streams = new Map<string, ScannedStream>();
   /** Of the log from which they were loaded. */
-  #version: number;
+  #stamp: HistoryStamp;
   #unpin: (() => void) | undefined;
 
   constructor(parts: EventParts) {
     this.#parts = parts;
-    this.#version = parts.retained.version;
+    this.#stamp = parts.retained.stamp();
   }
 
   provide(tx: object, missing: Set<string>): void {
@@ -78,8 +79,8 @@ class LoadedStreams implements OldEvents {
 
   /** No event outlives an erasure or a restore. */
   #dropIfOutdated(): void {
-    const { version } = this.#parts.retained;
-    if (version !== this.#version) this.release();
-    this.#version = version;
+    if (this.#stamp.isValid) return;
+    this.release();
+    this.#stamp = this.#parts.retained.stamp();
   }
 }

@@ -24,7 +24,8 @@ export async function firstInLog(
   const from = (start?: number) =>
     new SlicedRead(parts, undefined).run((pacer) => firstWhere(parts, condition, start, pacer));
   const { log, retention } = parts;
-  const { epoch, lineage } = log;
+  const { lineage } = log;
+  const stamp = log.stamp();
   const last = retention.oldestState;
   const older = last === 0 || parts.retained.archive !== undefined ? undefined : writer.readOlder(last);
   if (older === undefined) return await from();
@@ -32,10 +33,10 @@ export async function firstInLog(
   const release = retention.pinBatches('firstWhere()', () => last + 1);
   try {
     const found = await runSteps(search(parts, condition, replayed(parts.engine, older, last)));
-    if (log.epoch === epoch) return found ?? (await from(last));
+    if (!stamp.wasRestored) return found ?? (await from(last));
   } catch (error) {
     // A restore removes the entries that are being read.
-    if (log.epoch === epoch) throw error;
+    if (!stamp.wasRestored) throw error;
   } finally {
     release();
   }

@@ -1,4 +1,5 @@
 import { isCompacted, lineageChangedError } from '../../log/position.js';
+import { HistoryStamp } from '../../log/history-stamp.js';
 import type { Abort } from '../../platform/async/abort.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { slicedPacer, type Pacer } from '../../platform/scheduling/pacer.js';
@@ -19,7 +20,7 @@ export class SlicedRead {
   readonly #parts: StoreParts;
   readonly #signal: Abort | undefined;
   readonly #lineage: string;
-  readonly #discontinuities: number;
+  readonly #start: HistoryStamp;
 
   constructor(parts: StoreParts, signal: Abort | undefined) {
     if (signal !== undefined && typeof (signal as Partial<Abort> | null)?.aborted !== 'boolean')
@@ -27,7 +28,8 @@ export class SlicedRead {
     parts.liveQueries.refuseUntrackedRead();
     this.#parts = parts;
     this.#signal = signal;
-    ({ lineage: this.#lineage, discontinuities: this.#discontinuities } = parts.log);
+    this.#lineage = parts.log.lineage;
+    this.#start = parts.log.stamp();
   }
 
   /**
@@ -40,19 +42,19 @@ export class SlicedRead {
     const { retained } = this.#parts;
     for (;;) {
       this.#check();
-      const { version } = retained;
+      const stamp = retained.stamp();
       const floor = retained.archive?.floor;
       try {
         return await runSteps(work(this.pacer), () => {
           this.#check();
-          if (retained.version !== version) throw new Outdated();
+          if (!stamp.isValid) throw new Outdated();
         });
       } catch (error) {
         // An erasure or a restore changes the log before the store knows of it.
         if (error instanceof MemoirError && error.code !== 'WaitAborted')
           await this.#parts.streams.stored?.whenStable();
         const isOvertaken = isCompacted(error) && retained.archive?.floor !== floor;
-        if (retained.version === version && !isOvertaken) throw error;
+        if (stamp.isValid && !isOvertaken) throw error;
       }
     }
   }
@@ -60,6 +62,6 @@ export class SlicedRead {
   #check(): void {
     const { log } = this.#parts;
     if (this.#signal?.aborted === true) throw readAbortedError();
-    if (log.discontinuities !== this.#discontinuities) throw lineageChangedError(log, this.#lineage);
+    if (this.#start.hasDiverged) throw lineageChangedError(log, this.#lineage);
   }
 }

@@ -30,11 +30,11 @@ export function stepsOf(parts: PastStateParts, range: AnyStepsRange): Iterable<A
   const offsets = offsetsOf(parts, range, SYNC);
   return {
     *[Symbol.iterator]() {
-      const { lineage, discontinuities } = parts.log;
+      const { lineage } = parts.log;
+      const stamp = parts.log.stamp();
       const stepTo = stepper(parts, offsets, SYNC);
       for (const offset of each(offsets)) {
-        // After a restore, the offsets may belong to other batches.
-        if (parts.log.discontinuities !== discontinuities) throw lineageChangedError(parts.log, lineage);
+        if (stamp.hasDiverged) throw lineageChangedError(parts.log, lineage);
         yield* closingAfter(runStepsNow(stepTo(offset)));
       }
     },

@@ -1,6 +1,7 @@
 import type { AnyBatch } from '../../log/batch.js';
 import { isCompacted } from '../../log/position.js';
 import type { RetainedLog } from '../../log/retained-log.js';
+import { HistoryStamp } from '../../log/history-stamp.js';
 import { MemoirError } from '../../platform/errors.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
@@ -69,7 +70,7 @@ export class ActorStacks {
   #from: number;
   #next: number;
   /** The state of the store when it was read last. */
-  #read: Pick<RetainedLog, 'head' | 'epoch' | 'erasures'> & Pick<Committer, 'reverts'>;
+  #read: { readonly head: number; readonly stamp: HistoryStamp; readonly reverts: number };
   /** The edits of the batches that were pending then, oldest first. */
   #edits: Edit[] = [];
   /** The floor when `#sweep` ran last. */
@@ -81,7 +82,7 @@ export class ActorStacks {
     this.#rules = rules;
     this.#from = from;
     this.#next = from;
-    this.#read = { head: log.head, epoch: log.epoch, erasures: log.erasures, reverts: committer.reverts };
+    this.#read = { head: log.head, stamp: log.memory.stamp(), reverts: committer.reverts };
   }
 
   of(actor: string): Stacks {
@@ -131,14 +132,14 @@ export class ActorStacks {
 
   /** Takes back the batches that the store no longer has as they were read, and returns the next one to read. */
   #seek(): number {
-    const { head, epoch, erasures } = this.#log;
+    const { head, memory } = this.#log;
     const { reverts } = this.#committer;
-    if (epoch !== this.#read.epoch) this.#from = 0;
+    if (this.#read.stamp.wasRestored) this.#from = 0;
     // An erasure may have changed the actor of any batch.
-    if (epoch !== this.#read.epoch || erasures !== this.#read.erasures) this.#startOver();
+    if (!this.#read.stamp.isValid) this.#startOver();
     else if (reverts !== this.#read.reverts) this.#revertPending();
     else if (head !== this.#read.head) this.#edits = this.#edits.filter(({ offset }) => offset > head);
-    this.#read = { head, epoch, erasures, reverts };
+    this.#read = { head, stamp: memory.stamp(), reverts };
     this.#next = Math.max(this.#next, this.#floor);
     return this.#next;
   }

@@ -94,7 +94,8 @@ export class LoggedCommandStacks implements CommandStacks {
   *#readTop(actor: string, stack: keyof Stacks, pacer: Pacer): Steps<StackTop> {
     const { retained, committer } = this.#parts;
     yield* this.#stacks.catchUp(pacer);
-    const { head: readAt, version } = retained;
+    const readAt = retained.head;
+    const stamp = retained.stamp();
     const erasure = lastErasure({ metadata: this.#parts.pending });
     const offset = this.#stacks.of(actor)[stack].at(-1);
     const read = offset === undefined ? undefined : yield* this.#read(offset, pacer);
@@ -103,7 +104,7 @@ export class LoggedCommandStacks implements CommandStacks {
       batch.offset > readAt && committer.find(batch.offset)?.id !== batch.id;
     const hasChanged = (): boolean => {
       const isErased = lastErasure({ metadata: this.#parts.pending }) > erasure;
-      if (retained.version !== version || isErased || this.#stacks.isFarBehind()) return true;
+      if (!stamp.isValid || isErased || this.#stacks.isFarBehind()) return true;
       return this.#stacks.of(actor)[stack].at(-1) !== offset || (read !== undefined && isReplaced(read.batch));
     };
     return {

@@ -89,10 +89,11 @@ async function readAhead(
   read: (pacer: Pacer) => Steps<readonly BatchToUndo[]>,
 ): Promise<Target> {
   const { retained } = parts;
-  const { head, lineage, discontinuities } = retained;
+  const { head, lineage } = retained;
+  const stamp = retained.stamp();
   const found = await new SlicedRead(parts, undefined).run(read);
   const batches = (): readonly BatchToUndo[] => {
-    if (retained.discontinuities !== discontinuities) throw lineageChangedError(retained, lineage);
+    if (stamp.hasDiverged) throw lineageChangedError(retained, lineage);
     if (lastErasure({ metadata: parts.pending }) > head) throw erasedError(found[0]!.batch.offset);
     return found;
   };

@@ -4,6 +4,7 @@ import { MemoirError } from '../../platform/errors.js';
 import type { AnyBatch } from '../batch.js';
 import type { Log } from '../log.js';
 import { compactedError, inFutureError } from '../position.js';
+import { HistoryStamp, type HistoryChanges } from '../history-stamp.js';
 
 export const SEGMENT_BATCHES = 1024;
 
@@ -32,9 +33,8 @@ export class MemoryLog implements Log {
   protected readonly segments = new Map<number, (Entry | undefined)[]>();
   readonly eventIndex: EventIndex | undefined;
   lineage: string;
-  epoch = 0;
-  discontinuities = 0;
-  erasures = 0;
+  /** For those who change history. Readers take a `stamp`. */
+  readonly historyChanges: HistoryChanges = { restores: 0, discontinuities: 0, erasures: 0 };
   /** The offset of the state with which the log began, or began again. Above 0, that state came from a snapshot. */
   origin: number;
   #floor: number;
@@ -94,6 +94,10 @@ export class MemoryLog implements Log {
     stored[indexInSegment(offset)] = batch;
     this.#head = offset;
     this.#lastAt = at;
+  }
+
+  stamp(): HistoryStamp {
+    return new HistoryStamp(this.historyChanges);
   }
 
   at(offset: number): AnyBatch {

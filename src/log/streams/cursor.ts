@@ -4,6 +4,7 @@ import type { BatchFilter } from './change-filter.js';
 import type { Log } from '../log.js';
 import type { Feed } from '../memory/feed.js';
 import { lineageChangedError, startOffset, type Position } from '../position.js';
+import { HistoryStamp } from '../history-stamp.js';
 
 /** A status item that a change stream with `markers: true` emits between batches. */
 export interface Marker {
@@ -70,8 +71,7 @@ export class Cursor {
   #skipped = 0;
   #caughtUp: boolean;
   #lineage: string;
-  #epoch: number;
-  #discontinuities: number;
+  #stamp: HistoryStamp;
 
   constructor({ log, stored }: StreamSource, plan: StreamPlan) {
     const floor = Math.min(log.floor, stored?.floor ?? Infinity);
@@ -81,8 +81,7 @@ export class Cursor {
     this.#stored = stored?.open(this.#next, () => this.onLoaded?.());
     this.#caughtUp = plan.progressEvery === undefined;
     this.#lineage = log.lineage;
-    this.#epoch = log.epoch;
-    this.#discontinuities = log.discontinuities;
+    this.#stamp = log.stamp();
   }
 
   /** The next offset to read. */
@@ -101,12 +100,12 @@ export class Cursor {
 
   /** False from a restore to other content until `take` has reported it: `next` is then an offset of the old log. */
   get isInCurrentLog(): boolean {
-    return this.#discontinuities === this.#log.discontinuities;
+    return !this.#stamp.hasDiverged;
   }
 
   /** True if `take` is about to report a restore, by a marker or an error. */
   get isReset(): boolean {
-    return this.#plan.progressEvery === undefined ? !this.isInCurrentLog : this.#epoch !== this.#log.epoch;
+    return this.#plan.progressEvery === undefined ? !this.isInCurrentLog : this.#stamp.wasRestored;
   }
 
   /**
@@ -117,7 +116,7 @@ export class Cursor {
    */
   take(upTo = this.#log.head): AnyBatch | Marker | undefined {
     const { narrow, progressEvery } = this.#plan;
-    if (this.#epoch !== this.#log.epoch) {
+    if (this.#stamp.wasRestored) {
       const reset = this.#handleReset();
       if (reset !== undefined) return reset;
     }
@@ -152,11 +151,10 @@ export class Cursor {
   #handleReset(): Marker | undefined {
     this.close();
     const { head, lineage } = this.#log;
-    this.#epoch = this.#log.epoch;
     const previous = this.#lineage;
     const isDiscontinuous = !this.isInCurrentLog;
     this.#lineage = lineage;
-    this.#discontinuities = this.#log.discontinuities;
+    this.#stamp = this.#log.stamp();
     // A stream without markers cannot report a gap, so it fails. If the log only skipped ahead, the next read throws
     // `OffsetCompacted` for the missing batches.
     if (this.#plan.progressEvery === undefined) {

@@ -16,6 +16,7 @@ import { settled, type Steps } from '../../platform/async/steps.js';
 import type { FullParts } from '../full-parts.js';
 import { groupOf, streamKey } from './index-keys.js';
 import { withoutRecording } from '../../log/command-record.js';
+import { HistoryStamp } from '../../log/history-stamp.js';
 
 /** Streams stay in memory up to this size, so that the next load of one reads only its newer events. */
 const CACHED_BYTES_MAX = 2 ** 25;
@@ -38,7 +39,7 @@ export class ScannedStreams {
   readonly #running = new Map<string, Promise<EventList | undefined>>();
   #bytes = 0;
   /** An import has many streams in one batch, which should not be decoded again for each. */
-  #lastRead: { readonly version: number; readonly batch: AnyBatch } | undefined;
+  #lastRead: { readonly stamp: HistoryStamp; readonly batch: AnyBatch } | undefined;
 
   constructor(parts: FullParts, find: Find) {
     this.#parts = parts;
@@ -64,8 +65,9 @@ export class ScannedStreams {
   /** Includes the events in memory, so that the result stays complete when they leave it. */
   *#extend(earlier: EventList | undefined, name: string, pacer: Pacer, onGrowth?: OnGrowth): Steps<EventList> {
     const { retained, metadata, erasures } = this.#parts;
-    const { retainedFrom, head, memory, version } = retained;
-    const known = earlier?.version === version ? earlier : undefined;
+    const { retainedFrom, head, memory } = retained;
+    const stamp = retained.stamp();
+    const known = earlier?.stamp.isValid === true ? earlier : undefined;
     const found = known?.found.filter(({ offset }) => offset >= retainedFrom) ?? [];
     let bytes = found.reduce((sum, event) => sum + event.bytes, OVERHEAD_BYTES + sizeOf(name));
     const next = (known?.found.at(-1)?.position ?? 0) + 1;
@@ -78,21 +80,21 @@ export class ScannedStreams {
     for (const offsets of [older?.offsets ?? offsetsIn(range), newer]) {
       for (const offset of offsets) {
         // A running erasure needs the whole batch to tell what it erases.
-        for (const event of takeEvents(erasures.scrubbed(yield* this.#read(batches, offset, version)), name)) {
+        for (const event of takeEvents(erasures.scrubbed(yield* this.#read(batches, offset, stamp)), name)) {
           found.push(event);
           bytes += event.bytes;
         }
         onGrowth?.(bytes);
       }
     }
-    return new EventList(found, head, version, bytes);
+    return new EventList(found, head, stamp, bytes);
   }
 
-  *#read(batches: BatchReader, offset: number, version: number): Steps<AnyBatch> {
+  *#read(batches: BatchReader, offset: number, stamp: HistoryStamp): Steps<AnyBatch> {
     const last = this.#lastRead;
-    if (last?.version === version && last.batch.offset === offset) return last.batch;
+    if (last?.stamp.isValid === true && last.batch.offset === offset) return last.batch;
     const batch = yield* batches.at(offset);
-    this.#lastRead = { version, batch };
+    this.#lastRead = { stamp, batch };
     return batch;
   }
 
@@ -154,7 +156,7 @@ class EventList implements ScannedStream {
   constructor(
     readonly found: readonly SizedEvent[],
     readonly to: number,
-    readonly version: number,
+    readonly stamp: HistoryStamp,
     readonly bytes: number,
   ) {}
 

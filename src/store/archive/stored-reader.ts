@@ -3,6 +3,7 @@ import type { Log } from '../../log/log.js';
 import type { Feed } from '../../log/memory/feed.js';
 import { compactedError } from '../../log/position.js';
 import type { StoredSource, StoredSourceReader } from '../../log/streams/cursor.js';
+import { HistoryStamp } from '../../log/history-stamp.js';
 import { MemoirError } from '../../platform/errors.js';
 
 /** The batches of a log outside the process. */
@@ -96,8 +97,7 @@ class StoredReader {
   readonly #parts: StoredReaderParts;
   readonly #onLoaded: () => void;
   readonly #stopListening: () => void;
-  readonly #epoch: number;
-  readonly #erasures: number;
+  readonly #stamp: HistoryStamp;
   readonly #last: number;
   #next: number;
   /** Undefined once it is closed. */
@@ -110,8 +110,7 @@ class StoredReader {
     const { log, feed, stored } = parts;
     this.#parts = parts;
     this.#onLoaded = onLoaded;
-    this.#epoch = log.epoch;
-    this.#erasures = log.erasures;
+    this.#stamp = log.stamp();
     this.#next = from;
     this.#last = log.floor - 1;
     this.#cursor = stored.cursor();
@@ -124,8 +123,7 @@ class StoredReader {
 
   /** True if it has returned all its batches, or if a restore or an erasure may have changed them. */
   get isOver(): boolean {
-    const { epoch, erasures } = this.#parts.log;
-    return this.#next > this.#last || epoch !== this.#epoch || erasures !== this.#erasures;
+    return this.#next > this.#last || !this.#stamp.isValid;
   }
 
   /** The next batch if it is loaded; otherwise starts to load it. @throws what the read has failed with */

@@ -11,6 +11,7 @@ import {
 } from '../../log/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { LogEntry } from '../../log/byte-log.js';
+import { HistoryStamp } from '../../log/history-stamp.js';
 import type { MemoirError } from '../../platform/errors.js';
 import { slicedPacer, type Pacer } from '../../platform/scheduling/pacer.js';
 import { platform } from '../../platform/platform.js';
@@ -27,7 +28,7 @@ export class ParentArchive implements Archive, StoredBatches {
   readonly #parent: FullParts;
   readonly #parts: FullParts;
   readonly #origin: number;
-  readonly #epoch: number;
+  readonly #start: HistoryStamp;
   /** Undefined if the fork has the definitions of its parent. */
   readonly #decoders: EntryDecoders | undefined;
   /** The events of a stream are read one by one, often from the same batch. */
@@ -39,7 +40,7 @@ export class ParentArchive implements Archive, StoredBatches {
     this.#parent = parent;
     this.#parts = parts;
     this.#origin = log.head;
-    this.#epoch = log.epoch;
+    this.#start = log.stamp();
     this.#decoders = isConverted ? new EntryDecoders(parts) : undefined;
     retained.archive = this;
     streams.stored = storedSource({ log, feed, stored: this });
@@ -48,7 +49,7 @@ export class ParentArchive implements Archive, StoredBatches {
 
   /** True if the state of the fork was replaced. */
   get isReplaced(): boolean {
-    return this.#parts.log.epoch !== this.#epoch;
+    return this.#start.wasRestored;
   }
 
   /** A log has no gaps, so the parent's batches go before the first one of the fork does. */
@@ -145,10 +146,10 @@ export class ParentArchive implements Archive, StoredBatches {
 
   *scanStream(name: string, pacer: Pacer, onGrowth?: (bytes: number) => void): Steps<ScannedStream> {
     const { memory, archive } = this.#parent.retained;
-    const { version } = this.#parts.retained;
+    const stamp = this.#parts.retained.stamp();
     const older = yield* archive!.scanStream(name, pacer, onGrowth);
     const stream = parentStream({ name, memory, older, convert: this.#convert });
-    return { ...stream, to: this.#origin, version, bytes: older.bytes };
+    return { ...stream, to: this.#origin, stamp, bytes: older.bytes };
   }
 
   *snapshots(pacer: Pacer): Steps<readonly number[]> {

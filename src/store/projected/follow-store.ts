@@ -58,7 +58,7 @@ export async function followStore(
   const { snapshot } = options;
   const keep = options.keep === undefined ? settings.keep : copyGraph(options.keep);
   checkKeep(keep);
-  const { epoch } = log;
+  const stamp = log.stamp();
   const build: ProjectedStart['build'] = (one, signal) =>
     betweenErasures(source, () => buildState(source, older, one, plan, signal));
   const loaded = snapshot === undefined ? undefined : await loadState(source, older, definition, snapshot);
@@ -66,7 +66,7 @@ export async function followStore(
   try {
     // The source may have closed or been restored while the state was built.
     streams.checkOpen();
-    if (log.epoch !== epoch) throw buildAborted(definition.name);
+    if (stamp.wasRestored) throw buildAborted(definition.name);
     return new ProjectionFollower(
       { source, older, ...createProjectionParts(source, start, keep), start, plan, build },
       followStore,
@@ -82,16 +82,16 @@ async function betweenErasures(source: FullParts, build: () => Promise<StartStat
   const { log, erasures, streams } = source;
   for (;;) {
     if (erasures.isRunning) await erasures.whenIdle();
-    const { erasures: before, epoch } = log;
+    const stamp = log.stamp();
     try {
       const built = await build();
-      if (log.erasures === before) return built;
+      if (!stamp.wasErased) return built;
       built.hold.release();
     } catch (error) {
       // An erasure by another process changes the log, or makes the store open it again, before the store knows of it.
       if (error instanceof MemoirError && ['LineageChanged', 'StoreClosed'].includes(error.code))
         await streams.stored?.whenStable();
-      if (log.erasures === before || log.epoch !== epoch) throw error;
+      if (!stamp.wasErased || stamp.wasRestored) throw error;
     }
   }
 }

@@ -1,6 +1,7 @@
 import type { BlockLog } from '../../../log/blocks/block-log.js';
 import type { ConsumerRecord, ConsumerRecords } from '../../../log/blocks/block-positions.js';
 import type { ReadOnlyLog } from '../../../log/log.js';
+import { HistoryStamp } from '../../../log/history-stamp.js';
 
 export type Progress = Pick<ConsumerRecord, 'lineage' | 'generation' | 'offset' | 'status'>;
 
@@ -10,7 +11,7 @@ export class CurrentHistory {
   readonly #blocks: BlockLog;
   /** Oldest first. There are several after restores by this process that have only skipped ahead. */
   #generations: string[] = [];
-  #discontinuities = 0;
+  #stamp: HistoryStamp | undefined;
 
   constructor(log: ReadOnlyLog, blocks: BlockLog) {
     this.#log = log;
@@ -20,8 +21,8 @@ export class CurrentHistory {
 
   /** Call when the state of the store was replaced. */
   reset(): void {
-    if (this.#discontinuities !== this.#log.discontinuities) this.#generations = [];
-    this.#discontinuities = this.#log.discontinuities;
+    if (this.#stamp?.hasDiverged === true) this.#generations = [];
+    this.#stamp = this.#log.stamp();
     this.#generations.push(this.#blocks.newest!.generation);
   }
 

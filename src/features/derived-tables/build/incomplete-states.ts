@@ -2,6 +2,7 @@ import { MemoirError } from '../../../platform/errors.js';
 import { getOrInsert } from '../../../platform/collections/maps.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
 import { RESERVED_PREFIX } from '../../../txn/metadata/reserved-sequences.js';
+import { HistoryStamp } from '../../../log/history-stamp.js';
 
 /** The offset of the newest batch that has recorded a range. */
 const NEWEST = `${RESERVED_PREFIX}incomplete`;
@@ -18,7 +19,7 @@ interface Range {
 type CheckTable = (table: string, offset: number) => void;
 
 export interface IncompleteStatesParts {
-  readonly log: { readonly epoch: number };
+  readonly log: { stamp(): HistoryStamp };
   readonly metadata: { readonly sequences: ReadonlyMap<string, number> };
   readonly projections: readonly ProjectionDefinition[];
   /** Refuses tables for other reasons. */
@@ -31,7 +32,7 @@ export interface IncompleteStatesParts {
  */
 export class IncompleteStates {
   readonly #parts: IncompleteStatesParts;
-  #epoch = NaN;
+  #stamp: HistoryStamp | undefined;
   #newest: number | undefined;
   #ranges: ReadonlyMap<string, readonly Range[]> = new Map();
   #check: CheckTable;
@@ -70,9 +71,9 @@ export class IncompleteStates {
     const { log, metadata, projections, check } = this.#parts;
     if (projections.length === 0) return;
     const newest = metadata.sequences.get(NEWEST);
-    if (newest === this.#newest && log.epoch === this.#epoch) return;
+    if (newest === this.#newest && this.#stamp?.wasRestored === false) return;
     this.#newest = newest;
-    this.#epoch = log.epoch;
+    this.#stamp = log.stamp();
     const ranges = newest === undefined ? new Map<string, Range[]>() : rangesIn(metadata.sequences);
     this.#ranges = ranges;
     this.#check = (table, offset) => {

@@ -2,6 +2,7 @@ import type { RetainedLog } from '../../../log/retained-log.js';
 import { MemoirError } from '../../../platform/errors.js';
 import type { AnyBatch } from '../../../log/batch.js';
 import { compactedError } from '../../../log/position.js';
+import { HistoryStamp } from '../../../log/history-stamp.js';
 import type { Abort } from '../../../platform/async/abort.js';
 import { inSlices, fairScheduler, TimeSlice, type Scheduler } from '../../../platform/scheduling/time-slices.js';
 import type { TableState } from '../../../projections/tables/table-state.js';
@@ -72,8 +73,7 @@ export interface OnlineBuildPlan {
 export class OnlineBuild {
   readonly state: StandaloneProjection;
   readonly #plan: OnlineBuildPlan;
-  readonly #epoch: number;
-  readonly #erasures: number;
+  readonly #stamp: HistoryStamp;
   readonly #retry: FoldRetry | undefined;
   readonly #fold: FoldBatch;
   #backlog: Backlog = EMPTY_BACKLOG;
@@ -81,8 +81,7 @@ export class OnlineBuild {
   constructor(state: StandaloneProjection, plan: OnlineBuildPlan) {
     this.state = state;
     this.#plan = plan;
-    this.#epoch = plan.log.epoch;
-    this.#erasures = plan.log.erasures;
+    this.#stamp = plan.log.memory.stamp();
     const { retryPolicy } = plan;
     this.#retry = retryPolicy && new FoldRetry(state, retryPolicy);
     this.#fold = this.#retry?.fold ?? foldOnce(state);
@@ -207,8 +206,7 @@ export class OnlineBuild {
     const { log, signal, guard } = this.#plan;
     guard();
     // What was read so far may have values that are erased now.
-    const isErasing = log.erasures !== this.#erasures || log.erasures % 2 === 1;
-    if (signal?.aborted === true || log.epoch !== this.#epoch || isErasing)
+    if (signal?.aborted === true || !this.#stamp.isValid || log.isErasing)
       throw buildAborted(this.state.definition.name);
   }
 

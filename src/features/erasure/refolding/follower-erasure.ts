@@ -83,11 +83,11 @@ export class FollowerErasures {
   async foldNext(skipped: readonly number[], fold: (correction: Correction | undefined) => Promise<void>) {
     const { source, parts } = this.#follower;
     await source.erasures.whenIdle();
-    const { erasures, epoch } = source.log;
+    const stamp = source.log.stamp();
     const plans = this.#since().flatMap((erasure) => erasure.plans());
     if (plans.length === 0) return;
     const { scrubbers, correction } = await this.#prepare(plans, skipped);
-    if (source.log.erasures !== erasures || source.log.epoch !== epoch) return;
+    if (!stamp.isValid) return;
     const offset = parts.log.head + 1;
     const later = source.erasures.fromNow();
     const end = parts.erasures.begin(erasureOf(scrubbers));

@@ -5,7 +5,7 @@
 // Histories are read until they have taken as long as a scan would, so the cost is about that of the better choice.
 
 import { idBytes, idOfAll } from '../../../query/facade.js';
-import { platform, type Steps } from '../../../core/facade.js';
+import { HistoryStamp, platform, type Steps } from '../../../core/facade.js';
 import { BatchReader } from '../reads/batch-reader.js';
 import type { ReadParts } from '../reads/read-parts.js';
 import { RowVersions } from '../reads/row-versions.js';
@@ -49,7 +49,8 @@ export class LaterChanges {
   /** The head when the oldest of the present readings began. */
   #firstHead = Infinity;
   /** The readings are valid while this stays the same. */
-  #validity = '';
+  #stamp: HistoryStamp | undefined;
+  #needCounts = '';
 
   constructor(parts: ReadParts, context: RequestContext) {
     this.#parts = parts;
@@ -66,11 +67,10 @@ export class LaterChanges {
 
   /** Sets the offset of the present state. Forgets what an erasure, a restore or further needs have outdated. */
   update(head: number): void {
-    const { store, reader } = this.#parts;
-    const needs = Array.from(this.#needs.values(), ({ size }) => size);
-    const validity = [store.lastErasure, reader.states.restores, ...needs].join();
-    if (validity !== this.#validity) this.#forget();
-    this.#validity = validity;
+    const needCounts = Array.from(this.#needs.values(), ({ size }) => size).join();
+    if (this.#stamp?.isValid !== true || needCounts !== this.#needCounts) this.#forget();
+    this.#stamp = this.#parts.reader.stamp();
+    this.#needCounts = needCounts;
     this.#head = head;
   }
 

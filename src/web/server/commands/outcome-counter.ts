@@ -1,5 +1,5 @@
 import type { SessionTables } from '../../../commands/session-tables.js';
-import type { Steps, View } from '../../../core/facade.js';
+import { HistoryStamp, type Steps, type View } from '../../../core/facade.js';
 import type { StateListener } from '../resources/store-states.js';
 import type { ServerParts } from '../route.js';
 import { OutcomeTally } from './outcome-tally.js';
@@ -17,7 +17,7 @@ export class OutcomeCounter {
   readonly #listener: StateListener = { deliver: (batch) => this.#tally?.addBatch(batch), reset: () => undefined };
   #tally: OutcomeTally | undefined;
   /** Set if the tally is complete. */
-  #countedAt: (Pick<ServerParts['store'], 'lastErasure'> & { readonly restores: number }) | undefined;
+  #countedAt: HistoryStamp | undefined;
   #counting: Promise<void> | undefined;
 
   constructor(parts: ServerParts, idMs: number) {
@@ -30,10 +30,9 @@ export class OutcomeCounter {
 
   /** The tally of the present state. If reading it takes several steps, a promise that says when to ask again. */
   current(): OutcomeTally | Promise<void> {
-    const { store, reader, scheduler, memory, closed } = this.#parts;
+    const { reader, scheduler, memory, closed } = this.#parts;
     if (this.#counting !== undefined) return this.#counting;
-    const counted = this.#countedAt;
-    if (counted?.restores === reader.states.restores && counted.lastErasure === store.lastErasure) return this.#tally!;
+    if (this.#countedAt?.isValid === true) return this.#tally!;
     this.#countedAt = undefined;
     reader.states.listeners.add(this.#listener);
     const nobody = { signal: closed, charge: () => memory.charge() };
@@ -44,9 +43,8 @@ export class OutcomeCounter {
   }
 
   *#count(view: View<SessionTables>): Steps<void> {
-    const { store, reader } = this.#parts;
     this.#tally = new OutcomeTally(view.offset, this.#stepMs);
     yield* this.#tally.addState(view);
-    this.#countedAt = { restores: reader.states.restores, lastErasure: store.lastErasure };
+    this.#countedAt = this.#parts.reader.stamp();
   }
 }

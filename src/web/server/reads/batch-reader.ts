@@ -8,7 +8,7 @@
 //   here until the values are gone.
 // - It prevents no compaction and no write. What it holds is charged.
 
-import { platform, settled, sizeOf, type AnyBatch, type Steps } from '../../../core/facade.js';
+import { HistoryStamp, platform, settled, sizeOf, type AnyBatch, type Steps } from '../../../core/facade.js';
 import { closedError } from '../http/problems.js';
 import type { RequestContext } from '../request-context.js';
 import type { Charge } from '../resources/memory-account.js';
@@ -31,8 +31,8 @@ export class BatchReader {
   #follower: AsyncIterator<AnyBatch> | undefined;
   /** The offset of the follower's next batch. */
   #next = 0;
-  /** The store's `lastErasure` when the follower began. */
-  #lastErasure = 0;
+  /** From before the follower's last read. */
+  #stamp: HistoryStamp | undefined;
 
   constructor(parts: ServerParts, context: RequestContext, lineage = parts.store.lineage) {
     this.#parts = parts;
@@ -43,8 +43,8 @@ export class BatchReader {
   /** The batches from an offset on: at least one, and none after `last`. They are charged until the next call. */
   *group(first: number, last: number): Steps<readonly AnyBatch[]> {
     const { store, reader, scheduler } = this.#parts;
-    if (first !== this.#next || store.lastErasure !== this.#lastErasure) this.#stopFollowing();
-    this.#lastErasure = store.lastErasure;
+    if (first !== this.#next || this.#stamp?.wasErased === true) this.#stopFollowing();
+    this.#stamp = reader.stamp();
     yield* reader.awaitErasure();
     const from = { lineage: this.#lineage, offset: first };
     this.#follower ??= store.follow({ from, label: 'memoir/server' }) as AsyncIterator<AnyBatch>;

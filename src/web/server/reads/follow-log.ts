@@ -8,6 +8,7 @@
 // - No chunk that was written before an erasure is sent after it.
 
 import {
+  HistoryStamp,
   platform,
   startTimer,
   type AnyBatch,
@@ -57,8 +58,8 @@ export class LogStream implements Watcher, AsyncIterable<Chunk> {
   #position: Position;
   /** True once the stream has reached the head. */
   #isLive: boolean;
-  /** The store's `lastErasure` when the output was written. */
-  #lastErasure = 0;
+  /** From when the output was written. */
+  #stamp: HistoryStamp | undefined;
   #erasuresNoted: Promise<unknown> = Promise.resolve();
   #wake: (() => void) | undefined;
 
@@ -117,7 +118,7 @@ export class LogStream implements Watcher, AsyncIterable<Chunk> {
   *#chunks(): Generator<Chunk> {
     const { chunks, charge } = this.#output;
     for (let chunk = chunks.shift(); chunk !== undefined; chunk = chunks.shift()) {
-      if (this.#parts.store.lastErasure !== this.#lastErasure) throw erasedError();
+      if (this.#stamp!.wasErased) throw erasedError();
       yield chunk;
       charge.add(-chunk.length);
     }
@@ -137,10 +138,10 @@ export class LogStream implements Watcher, AsyncIterable<Chunk> {
   }
 
   *#writeNext(last: number): Steps<void> {
-    const { store, reader } = this.#parts;
+    const { reader } = this.#parts;
     const offset = yield* reader.present(this.#context, (present) => this.#writeGroup(present, last));
     this.#position = { lineage: this.#position.lineage, offset };
-    this.#lastErasure = store.lastErasure;
+    this.#stamp = reader.stamp();
     this.#isLive ||= offset === last;
     if (offset === last) this.#batches.rest();
     else this.#batches.releaseGroup();

@@ -1,8 +1,10 @@
 import {
   detached,
+  HistoryStamp,
   MemoirError,
   onAbort,
   settled,
+  type HistoryChanges,
   type Position,
   type Steps,
   type Tables,
@@ -32,6 +34,7 @@ class Outdated extends Error {}
 export class StateReader {
   readonly #store: ServedStore;
   #states: StoreStates | undefined;
+  #changes: Readonly<HistoryChanges> | undefined;
   /** Resolves when the last job that has asked for a rebuilt state is done with it. */
   #lastRebuild = detached(() => Promise.resolve());
   /** The number of jobs that have asked for one and are not done. */
@@ -45,6 +48,11 @@ export class StateReader {
 
   get states(): StoreStates {
     return (this.#states ??= StoreStates.of(this.#store));
+  }
+
+  /** Tells later whether what is read from now on is still true. An erasure counts when its batch commits. */
+  stamp(): HistoryStamp {
+    return new HistoryStamp((this.#changes ??= historyChanges(this.#store, this.states)));
   }
 
   /** Runs work on the present state. After an erasure or a restore, it begins again. */
@@ -83,11 +91,10 @@ export class StateReader {
 
   *#repeated<A>(attempt: (check: () => void) => Steps<A>): Steps<A> {
     for (;;) {
-      const { lastErasure } = this.#store;
-      const { restores } = this.states;
+      const stamp = this.stamp();
       try {
         return yield* attempt(() => {
-          if (this.#store.lastErasure !== lastErasure || this.states.restores !== restores) throw new Outdated();
+          if (!stamp.isValid) throw new Outdated();
         });
       } catch (error) {
         if (!(error instanceof Outdated || isIndexDropped(error))) throw error;
@@ -156,6 +163,21 @@ export class StateReader {
   #rebuiltBytes(): number {
     return REBUILT_ROW_BYTES * Object.values(this.#store.stats().tables).reduce((sum, { rows }) => sum + rows, 0);
   }
+}
+
+/** A served store may be a user's wrapper, or of another copy of memoir, so the counts of its log are out of reach. */
+function historyChanges(store: ServedStore, states: StoreStates): Readonly<HistoryChanges> {
+  return {
+    get restores() {
+      return states.restores;
+    },
+    get discontinuities() {
+      return states.restores;
+    },
+    get erasures() {
+      return store.lastErasure;
+    },
+  };
 }
 
 /** True if a plan has lost its index while the work paused. Another plan does without it. */

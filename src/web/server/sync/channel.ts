@@ -95,7 +95,7 @@ export class Channel {
     if (this.state === undefined) return;
     this.moveOnIfIdle();
     // An update follows.
-    if (this.state.moment.lastErasure !== this.#parts.store.lastErasure) return;
+    if (this.state.moment.stamp.wasErased) return;
     const message = this.#messageOf([], `${this.#writer.head('heartbeat', this.state)}}\n`);
     for (const connection of this.connections) connection.add(message);
     yield* wake([...this.connections]);
@@ -132,7 +132,7 @@ export class Channel {
 
   /** Returns false if the state that it has begun with is lost, or must not be shown. */
   *#attempt(write: (output: Output, to: ClientState) => Steps<boolean | void>): Steps<boolean> {
-    const { feed, memory, store } = this.#parts;
+    const { feed, memory } = this.#parts;
     const { moment, view } = feed.newest;
     const reporting = this.#reporting;
     this.#reporting = new Set();
@@ -147,7 +147,7 @@ export class Channel {
       using charge = memory.charge();
       const output = new Output(charge, () => this.connections.forEach(({ context }) => charge.share(context)));
       const hasChanges = (yield* write(output, to)) !== false;
-      if (moment.lastErasure === store.lastErasure) {
+      if (!moment.stamp.wasErased) {
         charge.release();
         yield* this.#send(output, to, hasChanges ? this.connections : reporting);
         return true;
@@ -173,7 +173,7 @@ export class Channel {
     const chunks = [...first, encoder.encode(end)];
     const charge = this.#parts.memory.charge();
     charge.add(chunks.reduce((sum, { length }) => sum + length, 0));
-    return { chunks, charge, lastErasure: this.state!.moment.lastErasure };
+    return { chunks, charge, stamp: this.state!.moment.stamp };
   }
 
   #startOf(connection: Connection, versions: readonly Version[], tables: SyncStart['versions']): SyncStart {

@@ -5,14 +5,15 @@ import { host } from '../host.js';
 import { erasedError, limitExceeded } from '../http/problems.js';
 import type { RequestContext } from '../request-context.js';
 import type { Charge } from '../resources/memory-account.js';
+import { HistoryStamp } from '../../../core/facade.js';
 
 /** One or more lines of a stream. Connections can share it. */
 export interface Message {
   readonly chunks: readonly Uint8Array[];
   /** Has its size. A connection holds it until its client has taken the message. */
   readonly charge: Charge;
-  /** The store's `lastErasure` in the state of the message. */
-  readonly lastErasure: number;
+  /** Of the state that it shows. */
+  readonly stamp: HistoryStamp;
 }
 
 /** The body of one sync stream: the messages that its client has yet to take. */
@@ -33,10 +34,7 @@ export class Connection implements AsyncIterableIterator<Uint8Array> {
   #bytes = 0;
   #waiting: ((next: IteratorResult<Uint8Array>) => void) | undefined;
 
-  constructor(
-    readonly context: RequestContext,
-    readonly store: { readonly lastErasure: number },
-  ) {}
+  constructor(readonly context: RequestContext) {}
 
   /** Sets the queues on which it reports. The next update has all of them. */
   reportOn(clients: readonly string[], view: object): void {
@@ -91,7 +89,7 @@ export class Connection implements AsyncIterableIterator<Uint8Array> {
     const [message] = this.#queue;
     const waiting = this.#waiting;
     if (message === undefined || waiting === undefined) return;
-    if (message.lastErasure !== this.store.lastErasure) return this.context.abort(erasedError());
+    if (message.stamp.wasErased) return this.context.abort(erasedError());
     this.#waiting = undefined;
     waiting({ value: message.chunks[this.#taken++]! });
     if (this.#taken < message.chunks.length) return;

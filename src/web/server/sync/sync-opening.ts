@@ -46,7 +46,7 @@ export class SyncOpening {
     const interest = await context.run(this.#subscribe());
     if (replaces && (await this.#toItsEnd(this.#change(interest)))) return CHANGED;
     if (resume) await waitForToken(this.#parts.store, resume.token);
-    const connection = new Connection(context, this.#parts.store);
+    const connection = new Connection(context);
     await this.#toItsEnd(this.#open(connection, interest));
     context.check();
     return streamReply(NDJSON, connection);

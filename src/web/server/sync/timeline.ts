@@ -5,7 +5,15 @@
 // - A state is readable from its creation until `keepFrom` gets a later one.
 // - A step has one change for each row that it has written: from the row in its first state to that in its last.
 
-import type { AnyBatch, AnyChange, Position, Steps, Tables, View } from '../../../core/facade.js';
+import {
+  HistoryStamp,
+  type AnyBatch,
+  type AnyChange,
+  type Position,
+  type Steps,
+  type Tables,
+  type View,
+} from '../../../core/facade.js';
 import { each, idOfAll } from '../../../query/facade.js';
 import type { ServerParts } from '../route.js';
 import type { Scheduler } from '../resources/scheduler.js';
@@ -17,6 +25,8 @@ const CHANGE_BYTES = 200;
 /** What a message says about its state. */
 export interface Moment extends Position {
   readonly lastErasure: number;
+  /** Is not sent: tells whether the message may still be. */
+  readonly stamp: HistoryStamp;
 }
 
 export interface State {
@@ -51,9 +61,8 @@ export class Timeline {
 
   /** False while the store has a batch or an erasure that `newest` lacks. */
   get isCurrent(): boolean {
-    const { store, reader } = this.#parts;
-    const { offset, lastErasure } = this.newest.moment;
-    return offset === reader.states.head && lastErasure === store.lastErasure;
+    const { offset, stamp } = this.newest.moment;
+    return offset === this.#parts.reader.states.head && !stamp.wasErased;
   }
 
   /** The memory that is held for the states from the oldest one on. */
@@ -103,7 +112,7 @@ export class Timeline {
   #head(): State {
     const { store, reader } = this.#parts;
     const offset = reader.states.head;
-    const moment = { lineage: store.lineage, offset, lastErasure: store.lastErasure };
+    const moment = { lineage: store.lineage, offset, lastErasure: store.lastErasure, stamp: reader.stamp() };
     return { moment, view: reader.states.viewAt(offset)!, changeCount: this.#changeCount };
   }
 }

@@ -55,7 +55,8 @@ export class UpdateWriter {
 
   /** The start of a message, with a position and its token. */
   head(type: 'state' | 'delta' | 'heartbeat', { moment, versions }: ClientState): string {
-    const { lastErasure, ...position } = moment;
+    const { lineage, offset, lastErasure } = moment;
+    const position = { lineage, offset };
     const failed = versions.flatMap(({ problem }, i) => (problem === undefined ? [] : i));
     const token = this.#tokens.tokenOf(this.digest, { ...position, checksum: checksumOf(rowsOf(versions)), failed });
     return JSON.stringify({ type, position, token, ...(lastErasure > 0 && { lastErasure }) }).slice(0, -1);

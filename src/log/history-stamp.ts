@@ -1,0 +1,48 @@
+/** Counts how often history has changed other than by an append. */
+export interface HistoryChanges {
+  /** Each restore, and each other replacement of the state. */
+  restores: number;
+  /** The restores that changed the lineage or went back, so that an offset may now hold another batch. */
+  discontinuities: number;
+  /** Changes with each erasure. In a log, it does so when the erasure begins, and again when the old values are gone. */
+  erasures: number;
+}
+
+/**
+ * Answers "is what I have read still true?". Work that keeps batches, rows or results across a wait takes a stamp before
+ * it reads, and asks it after each wait, before it uses them. Use `isValid` unless the causes need different reactions.
+ * Appends and retention leave a stamp valid.
+ */
+export class HistoryStamp {
+  readonly #now: Readonly<HistoryChanges>;
+  readonly #then: HistoryChanges;
+  readonly #stored: { readonly version: number } | undefined;
+  readonly #version: number | undefined;
+
+  /** @param stored a log outside the process, whose version also changes before the store knows the cause */
+  constructor(changes: Readonly<HistoryChanges>, stored?: { readonly version: number }) {
+    this.#now = changes;
+    this.#then = { restores: changes.restores, discontinuities: changes.discontinuities, erasures: changes.erasures };
+    this.#stored = stored;
+    this.#version = stored?.version;
+  }
+
+  get isValid(): boolean {
+    return !this.wasRestored && !this.wasErased && this.#stored?.version === this.#version;
+  }
+
+  /** What was read may have values that nobody must see any more. */
+  get wasErased(): boolean {
+    return this.#now.erasures !== this.#then.erasures;
+  }
+
+  /** The state has changed without batches that say how. */
+  get wasRestored(): boolean {
+    return this.#now.restores !== this.#then.restores;
+  }
+
+  /** A restore has done more than skip ahead: offsets may belong to other batches now. */
+  get hasDiverged(): boolean {
+    return this.#now.discontinuities !== this.#then.discontinuities;
+  }
+}
