@@ -1,3 +1,14 @@
+// One queue of pending batches serves four modes:
+// - Group commit: `#write` appends the batches that have gathered during the last append.
+// - Synchronous: if nothing is pending, `prepare` appends the batch before the transaction returns.
+// - Exclusive: a restore or an erasure runs after the pending batches, and later batches wait for it.
+// - Shared: after a conflict or a timeout, pending batches are reverted, and the queue goes on.
+//
+// Invariants:
+// - The pending batches follow the head of the log in memory without a gap. Only `#appended` moves them there.
+// - At most one append or exclusive work runs at a time.
+// - Callers learn their outcomes in the order of their calls.
+
 import type { RetainedLog } from '../../log/retained-log.js';
 import { detached } from '../../platform/async/async-context.js';
 import { Cancellation, type Abort } from '../../platform/async/abort.js';
@@ -49,9 +60,6 @@ export interface CommitQueueParts {
   /** Only for a log that other processes write to, too. */
   readonly sharing?: LogSharing;
 }
-
-/** The largest group of batches that is appended at once, in bytes. A single batch may be larger. */
-const GROUP_BYTES = 1 << 22;
 
 /**
  * Where transactions wait for the disk. Batches are appended to the durable log in groups, in order. Until a batch is
@@ -286,7 +294,7 @@ export class CommitQueue implements Committer {
   }
 
   async #write(): Promise<void> {
-    const { sharing } = this.#parts;
+    const { durableLog, sharing } = this.#parts;
     // Transactions made in the same turn join the first group.
     await Promise.resolve();
     while (this.#canWrite()) {
@@ -294,7 +302,7 @@ export class CommitQueue implements Committer {
         await sharing.turn();
         if (!this.#canWrite()) break;
       }
-      this.#appending = this.#append(this.#nextGroup());
+      this.#appending = this.#append(nextGroup(this.#pending, durableLog.caps.bodyBytesMax, sharing));
       if (!(await this.#appending)) return;
     }
     this.#writing = false;
@@ -332,22 +340,6 @@ export class CommitQueue implements Committer {
     this.#unanswered = timedOutError(ms, this.#parts.sharing!.lastFailure());
     this.#revertFrom(group.length);
     rejectWaiters(this.#waiters.splice(0), group, this.#unanswered);
-  }
-
-  /** As many of the oldest pending batches as share a schema and fit into `GROUP_BYTES`; at least one. */
-  #nextGroup(): readonly Pending[] {
-    const [first] = this.#pending as [Pending];
-    // A group must fit into one block of a shared log: of two blocks, perhaps only the first is stored.
-    const bytesMax = Math.min(GROUP_BYTES, this.#parts.durableLog.caps.bodyBytesMax);
-    let bytes = 0;
-    let count = 0;
-    for (const { batch, body, written } of this.#pending) {
-      bytes += body.length + 8; // with its length, as `BlockLog` counts
-      if (count > 0 && (written !== first.written || bytes > bytesMax)) break;
-      if (this.#parts.sharing?.isSeparate(batch.offset) === true) return this.#pending.slice(0, Math.max(1, count));
-      count++;
-    }
-    return this.#pending.slice(0, count);
   }
 
   /** Makes a durable group visible, delivers it to subscribers, and resolves the callers that waited for it. */
