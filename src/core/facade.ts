@@ -14,6 +14,8 @@ export { platform, startTimer } from '../platform/platform.js';
 export { recognizeAcrossCopies } from '../platform/runtime/copies.js';
 export { purely } from '../platform/runtime/purity-guard.js';
 export { isStackFull } from '../platform/runtime/stack-guard.js';
+export { TimeSlice } from '../platform/scheduling/time-slices.js';
+export { backoffMs, type Backoff } from '../platform/scheduling/backoff.js';
 export { concatBytes } from '../codecs/bytes/byte-arrays.js';
 export { toHex } from '../codecs/bytes/hex.js';
 export type {

@@ -1,7 +1,8 @@
+import type {
+  MachineSetup} from '../store/facade.js';
 import {
   createStore,
   MACHINE,
-  MachineSetup,
   type MachineSettings,
   type Projection,
   type Sampling,

@@ -4,7 +4,7 @@ import type { Pacer } from '../platform/scheduling/pacer.js';
 import type { Steps } from '../platform/async/steps.js';
 import type { AnyBatch } from './batch.js';
 import type { DiskSpace } from './indexed-log.js';
-import { HistoryStamp } from './history-stamp.js';
+import type { HistoryStamp } from './history-stamp.js';
 
 /** Reads batches in any order. It reads ahead while they are consecutive, forwards or backwards. */
 export interface BatchReader {

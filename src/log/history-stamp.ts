@@ -4,14 +4,14 @@ export interface HistoryChanges {
   restores: number;
   /** The restores that changed the lineage or went back, so that an offset may now hold another batch. */
   discontinuities: number;
-  /** Changes with each erasure. In a log, it does so when the erasure begins, and again when the old values are gone. */
+  /** Changes with each erasure. In a log, it does so when the erasure begins, and when the old values are gone. */
   erasures: number;
 }
 
 /**
- * Answers "is what I have read still true?". Work that keeps batches, rows or results across a wait takes a stamp before
- * it reads, and asks it after each wait, before it uses them. Use `isValid` unless the causes need different reactions.
- * Appends and retention leave a stamp valid.
+ * Answers "is what I have read still true?". Work that keeps batches, rows or results across a wait takes a stamp
+ * before it reads, and asks it after each wait, before it uses them. Use `isValid` unless the causes need different
+ * reactions. Appends and retention leave a stamp valid.
  */
 export class HistoryStamp {
   readonly #now: Readonly<HistoryChanges>;

@@ -41,7 +41,7 @@ export class RetainedLog implements ReadOnlyLog {
     return this.memory.historyChanges.erasures % 2 === 1;
   }
 
-  /** For stamps, and for the archives of forks: changes whenever batches may have been replaced. Its terms only grow. */
+  /** For stamps and the archives of forks: changes whenever batches may have been replaced. Its terms only grow. */
   get version(): number {
     const { restores, erasures } = this.memory.historyChanges;
     return restores + erasures + (this.#archive?.version ?? 0);

@@ -12,6 +12,8 @@ export interface Platform {
   readonly steadyClock: () => number;
   /** Creates a unique id, for a log or a batch. */
   readonly lineage: () => string;
+  /** From 0 to below 1, for jitter. */
+  readonly random: () => number;
   readonly onError: (error: unknown) => void;
   readonly reclaimer: Reclaimer;
   /** Monotonic time in milliseconds, from an arbitrary origin. */
@@ -41,6 +43,7 @@ export const platform: Platform = {
   clock: () => Date.now(),
   steadyClock: () => timeOrigin() + performance.now(),
   lineage: randomIds(),
+  random: () => Math.random(),
   onError: (error) => console.error('memoir: unhandled error in a callback or in background work:', error),
   reclaimer: createReclaimer(),
   elapsed: () => performance.now(),

@@ -3,6 +3,7 @@ import type { RestoreBackupOptions } from '../log/file/backup/folder-backups.js'
 import type { LogReport } from '../log/file/repair/verify.js';
 import { checkOptions, MemoirError, show } from '../platform/errors.js';
 import { platform } from '../platform/platform.js';
+import { backoffMs } from '../platform/scheduling/backoff.js';
 import { CatalogPoller } from './catalog-poller.js';
 import type { Catalog, Elsewhere } from './catalog.js';
 import { checkFolderPath, checkImport } from './fleet/copy-checks.js';
@@ -92,9 +93,9 @@ export class NamedStores implements Stores<HostedStore>, HasHosting {
       slot?.end('deleted');
       const deadline = platform.elapsed() + DELETE_MS;
       const purge = async (): Promise<boolean> => slot?.isEmpty !== false && this.#catalog.purge(name);
-      for (let ms = 1; !(await purge()); ms *= 2) {
+      for (let failures = 0; !(await purge()); failures++) {
         if (platform.elapsed() > deadline) throw beingDeletedError(name);
-        await platform.wait(Math.min(ms, DELETE_PAUSE_MS));
+        await platform.wait(backoffMs({ firstMs: 1, maxMs: DELETE_PAUSE_MS }, failures));
       }
       return true;
     });

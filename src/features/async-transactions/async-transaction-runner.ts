@@ -1,13 +1,12 @@
 import type { ScannedStream } from '../../log/archive.js';
 import { MemoirError, show } from '../../platform/errors.js';
-import { slicedPacer } from '../../platform/scheduling/pacer.js';
 import { platform } from '../../platform/platform.js';
 import { TimeSlice } from '../../platform/scheduling/time-slices.js';
+import { backoffMs, type Backoff } from '../../platform/scheduling/backoff.js';
 import { LogMoved } from '../../log/blocks/block.js';
 import type { Position } from '../../log/position.js';
 import type { ErasuresSince } from '../../log/erasures.js';
 import type { StoreWriter } from '../../core/store-writer.js';
-import { seededRandom } from '../../txn/seeded-random.js';
 import type { PublicTransaction } from '../../txn/transaction.js';
 import type { PastStateParts } from '../past-states/past-states-feature.js';
 import { SlicedRead } from '../past-states/sliced-read.js';
@@ -68,10 +67,8 @@ export class AsyncTransactionRunner {
       const outcome = await this.#attemptWithOldEvents(call);
       if (outcome.conflict === undefined) return outcome.committed;
       if (runs > times) throw outOfRuns(outcome.conflict, runs);
-      // Random waits keep transactions that conflict from meeting again: 'full jitter' in
-      // https://aws.amazon.com/blogs/architecture/exponential-backoff-and-jitter/
-      const longest = Math.min(firstMs * 2 ** (runs - 1), Math.max(firstMs, WAIT_MAX_MS));
-      await platform.wait(longest * seededRandom(platform.lineage())(), options.signal);
+      const backoff: Backoff = { firstMs, maxMs: Math.max(firstMs, WAIT_MAX_MS), jitter: 'full' };
+      await platform.wait(backoffMs(backoff, runs - 1), options.signal);
     }
   }
 
@@ -82,9 +79,10 @@ export class AsyncTransactionRunner {
       const name = outcome.conflict?.missingStream;
       if (name === undefined) return outcome;
       const { signal } = call.options;
-      const pacer = slicedPacer(platform, () => {
+      const check = (): void => {
         if (signal?.aborted === true) throw abortedError(signal);
-      });
+      };
+      const pacer = new TimeSlice(platform, { check });
       const read = new SlicedRead(this.#parts, undefined);
       call.scanned.set(name, await read.run(() => this.#parts.retained.archive!.scanStream(name, pacer)));
     }
@@ -112,11 +110,11 @@ export class AsyncTransactionRunner {
     try {
       const result = await tx.run(() => call.body(new (classes.subclassOf(AsyncFacade))(tx)));
       const check = tx.check();
-      const slice = new TimeSlice(CHECK_SLICE_MS, platform);
+      const slice = new TimeSlice(platform, { ms: CHECK_SLICE_MS });
       let conflict: ReadConflict | undefined;
       while (tx.failure === undefined && conflict === undefined && !check.isDone) {
         conflict = check.step();
-        if (slice.isOver()) await slice.pause();
+        if (slice.isDue()) await slice.pause();
       }
       // From here to the commit there is no `await`, so that no other transaction can run.
       expirer.deleteDue();

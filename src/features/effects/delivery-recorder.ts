@@ -1,5 +1,6 @@
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
+import { backoffMs, type Backoff } from '../../platform/scheduling/backoff.js';
 import { DELIVERIES_TABLE } from '../../codecs/schema/table-roles.js';
 import type { OutboxWriter } from './outbox-writer.js';
 
@@ -18,9 +19,8 @@ export interface DeliveryRecorderParts {
   readonly onError: (error: unknown) => void;
 }
 
-/** The waits before the outcomes are written again if the log did not take them, in ms. */
-const FIRST_WAIT_MS = 100;
-const WAIT_MS_MAX = 10_000;
+/** For outcomes that the log did not take. */
+const BACKOFF: Backoff = { firstMs: 100, maxMs: 10_000 };
 
 /**
  * Writes the outcomes of deliveries to the outbox. Those that end while a batch is being written share the next one.
@@ -69,7 +69,7 @@ export class DeliveryRecorder {
   async #commit(outcomes: readonly DeliveryOutcome[]): Promise<boolean> {
     const { effect, writer, isActive, onError } = this.#parts;
     let isReported = false;
-    for (let waitMs = FIRST_WAIT_MS; !this.#isStopped && isActive(); waitMs = Math.min(2 * waitMs, WAIT_MS_MAX)) {
+    for (let failures = 0; !this.#isStopped && isActive(); failures++) {
       try {
         await writer.commit(effect, (tx) => {
           const deliveries = tx.writer(DELIVERIES_TABLE);
@@ -86,7 +86,7 @@ export class DeliveryRecorder {
           onError(error);
           return false;
         }
-        await platform.wait(waitMs, this.#closing.signal);
+        await platform.wait(backoffMs(BACKOFF, failures), this.#closing.signal);
         // A restore aborts what is pending, and the log reports its own failures at the next attempt.
         const isHarmless = error instanceof MemoirError && error.code === 'Aborted';
         if (isReported || isHarmless || !isActive()) continue;

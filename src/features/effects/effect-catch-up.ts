@@ -1,10 +1,11 @@
 import type { AnyBatch } from '../../log/batch.js';
-import { HistoryStamp } from '../../log/history-stamp.js';
+import type { HistoryStamp } from '../../log/history-stamp.js';
 import { detached } from '../../platform/async/async-context.js';
 import { MemoirError } from '../../platform/errors.js';
-import { slicedPacer } from '../../platform/scheduling/pacer.js';
 import { platform } from '../../platform/platform.js';
 import { runSteps, type Steps } from '../../platform/async/steps.js';
+import { backoffMs, type Backoff } from '../../platform/scheduling/backoff.js';
+import { TimeSlice } from '../../platform/scheduling/time-slices.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { EffectDefinition } from './effect.js';
 import type { EffectParts } from './effects-feature.js';
@@ -15,9 +16,7 @@ import type { Outbox } from './outbox.js';
 /** The deliveries for at most this many batches are added in one batch. */
 const PORTION_MAX = 256;
 
-/** The waits before the next attempt after a failure, in ms. */
-const FIRST_WAIT_MS = 100;
-const WAIT_MS_MAX = 10_000;
+const BACKOFF: Backoff = { firstMs: 100, maxMs: 10_000 };
 
 /** Codes of errors after which the log is read again without a report: it has changed meanwhile. */
 const OVERTAKEN = ['Conflict', 'Aborted', 'OffsetCompacted', 'LineageChanged'];
@@ -90,12 +89,12 @@ export class EffectCatchUp {
   async #run(): Promise<void> {
     this.#isRunning = true;
     await platform.pause();
-    let waitMs = FIRST_WAIT_MS;
+    let failures = 0;
     let isReported = false;
     while (this.#isDue()) {
       try {
         await this.#addPortion();
-        waitMs = FIRST_WAIT_MS;
+        failures = 0;
       } catch (error) {
         const code = error instanceof MemoirError ? error.code : '';
         if (code === 'BatchTooLarge' && this.#portionMax > 1) {
@@ -106,8 +105,7 @@ export class EffectCatchUp {
           isReported = true;
           this.#parts.parts.settings.onError(error);
         }
-        await platform.wait(waitMs, this.#closed.signal);
-        waitMs = Math.min(2 * waitMs, WAIT_MS_MAX);
+        await platform.wait(backoffMs(BACKOFF, failures++), this.#closed.signal);
       }
     }
     this.#isRunning = false;
@@ -130,7 +128,7 @@ export class EffectCatchUp {
 
   *#read(portion: Portion): Steps<void> {
     const { retained, streams } = this.#parts.parts;
-    const reader = retained.reader(slicedPacer(platform, () => streams.checkOpen()));
+    const reader = retained.reader(new TimeSlice(platform, { check: () => streams.checkOpen() }));
     while (portion.next <= retained.head && portion.batches.length < this.#portionMax)
       this.#take(portion, yield* reader.at(portion.next));
   }

@@ -1,25 +1,16 @@
 import type { BlockLog } from '../../log/blocks/block-log.js';
+import { SilenceDetector } from '../../log/blocks/silence-detector.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { EFFECTS_TABLE } from '../../codecs/schema/table-roles.js';
 import type { OutboxReader } from './outbox-reader.js';
 import type { OutboxWriter } from './outbox-writer.js';
 
-/** Checks of the process that runs an effect, within the time after which another one takes over. */
-const CHECKS = 6;
-
 export interface EffectLeaseParts {
   readonly log: BlockLog;
   readonly takeoverMs: number;
   readonly reader: OutboxReader;
   readonly writer: OutboxWriter;
-}
-
-/** The last sign of life of the process that runs an effect. */
-interface Sign {
-  readonly text: string;
-  /** The number of checks that have found the same one since. */
-  readonly silentChecks: number;
 }
 
 /**
@@ -32,14 +23,14 @@ interface Sign {
 export class EffectLease {
   readonly #parts: EffectLeaseParts;
   readonly #closed = new AbortController();
-  /** By effect. */
-  readonly #signs = new Map<string, Sign>();
+  readonly #silence: SilenceDetector;
   /** By effect: how many deliveries were left to a newer release when this process last gave it up. */
   readonly #offered = new Map<string, number>();
   #watching: Promise<void> = Promise.resolve();
 
   constructor(parts: EffectLeaseParts) {
     this.#parts = parts;
+    this.#silence = new SilenceDetector(parts.takeoverMs);
   }
 
   start(): void {
@@ -81,22 +72,19 @@ export class EffectLease {
   }
 
   async #watch(): Promise<void> {
-    const { log, takeoverMs } = this.#parts;
-    const checkMs = takeoverMs / CHECKS;
+    const { log } = this.#parts;
     while (!this.#isClosed()) {
       const before = platform.elapsed();
       try {
         if (this.#held.length > 0) await log.sendHeartbeat(log.process);
         for (const effect of this.#effects) await this.#check(effect);
       } catch (error) {
-        // The database does not answer, so the other process may be alive.
-        this.#signs.clear();
+        this.#silence.forget();
         const isOvertaken = error instanceof MemoirError && error.code === 'Conflict';
         if (!isOvertaken && !this.#isClosed()) log.report(error);
       }
-      await log.tick(checkMs, this.#closed.signal);
-      // After a pause of this process, what it saw before says nothing.
-      if (platform.elapsed() - before > 4 * checkMs) this.#signs.clear();
+      await log.tick(this.#silence.intervalMs, this.#closed.signal);
+      this.#silence.noteRound(platform.elapsed() - before);
     }
   }
 
@@ -109,16 +97,13 @@ export class EffectLease {
     if (runner === log.process) return this.#offer(effect);
     const { left } = reader.queueOf(effect);
     if (runner !== undefined || left > 0) {
-      const text = runner === undefined ? '' : `${runner} ${await log.readHeartbeat(runner)}`;
-      const last = this.#signs.get(effect);
-      const silentChecks = last?.text === text ? last.silentChecks + 1 : 0;
-      this.#signs.set(effect, { text, silentChecks });
-      if (silentChecks < CHECKS) return;
+      const heartbeat = runner === undefined ? '' : `${runner} ${await log.readHeartbeat(runner)}`;
+      if (!this.#silence.check(effect, heartbeat)) return;
     }
     // A newer process would have claimed it by now.
     this.#offered.set(effect, runner === undefined ? left : 0);
     await this.#pass(effect, runner, log.process);
-    this.#signs.delete(effect);
+    this.#silence.forget(effect);
     // It does no harm if it stays.
     if (runner !== undefined) await log.endHeartbeat(runner);
   }

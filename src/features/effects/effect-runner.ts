@@ -4,11 +4,11 @@ import { messageOf } from '../../platform/error-message.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { refusePromise } from '../../platform/async/promises.js';
+import { backoffMs } from '../../platform/scheduling/backoff.js';
 import type { AnyEvent } from '../../log/batch.js';
 import type { EffectDefinition } from './effect.js';
 import { storedEvent } from '../events/stored-event.js';
 import type { Erasures, ErasuresSince } from '../../log/erasures.js';
-import { seededRandom } from '../../txn/seeded-random.js';
 import type { DeliveryQueue, QueuedDelivery } from './delivery-queue.js';
 import type { DeliveryRecorder } from './delivery-recorder.js';
 import type { OutboxReader } from './outbox-reader.js';
@@ -203,11 +203,8 @@ export class EffectRunner {
 
   /** The wait before the next attempt, in ms. */
   #waitAfter(attempt: number): number {
-    const { firstMs, maxMs } = this.#parts.definition.retry;
-    // At least half of the time, so that a receiver that is down gets a rest: 'equal jitter' in
-    // https://aws.amazon.com/blogs/architecture/exponential-backoff-and-jitter/
-    const random = seededRandom(platform.lineage())();
-    return Math.min(firstMs * 2 ** (attempt - 1), maxMs) * (0.5 + random / 2);
+    // At least half of the time, so that a receiver that is down gets a rest.
+    return backoffMs({ ...this.#parts.definition.retry, jitter: 'equal' }, attempt - 1);
   }
 
   async #park(key: string, { error }: Failure, attempts: number, erased: ErasuresSince): Promise<void> {

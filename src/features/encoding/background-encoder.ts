@@ -1,5 +1,5 @@
 import { detached } from '../../platform/async/async-context.js';
-import { backgroundTurn } from '../../platform/scheduling/time-slices.js';
+import { backgroundTurn, TimeSlice } from '../../platform/scheduling/time-slices.js';
 import type { Listener } from '../../log/memory/feed.js';
 import type { EncodedLog } from './encoded-log.js';
 import type { SegmentCodec } from './encoded-segment.js';
@@ -48,8 +48,8 @@ export class BackgroundEncoder implements Listener {
       await backgroundTurn(pause);
       if (this.#isClosed) break;
       const current = codec();
-      const end = elapsed() + ENCODING_SLICE_MS;
-      while (log.encodeStep(current) && elapsed() < end);
+      const slice = new TimeSlice({ elapsed, pause }, { dueMs: ENCODING_SLICE_MS, strideMax: 1 });
+      while (log.encodeStep(current) && !slice.isDue());
     }
     this.#isRunning = false;
   }

@@ -2,7 +2,7 @@
 // and run it again.
 
 import type { ScannedStream } from '../../log/archive.js';
-import { HistoryStamp } from '../../log/history-stamp.js';
+import type { HistoryStamp } from '../../log/history-stamp.js';
 import type { Abort } from '../../platform/async/abort.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import type { Steps } from '../../platform/async/steps.js';

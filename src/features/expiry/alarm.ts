@@ -1,6 +1,7 @@
 import type { Listener } from '../../log/memory/feed.js';
 import { platform } from '../../platform/platform.js';
 import { isThenable } from '../../platform/async/promises.js';
+import { backoffMs } from '../../platform/scheduling/backoff.js';
 import { seededRandom } from '../../txn/seeded-random.js';
 import type { StoreWriter } from '../../core/store-writer.js';
 import type { StoreParts } from '../../core/store-parts.js';
@@ -123,13 +124,13 @@ export class Alarm implements Listener {
         if (committer.head === head) pauseMs = this.#pauseWithoutProgress(time);
         this.#failures = 0;
       } catch (error) {
-        pauseMs = Math.min(work.retryMs * 2 ** this.#failures++, CHECK_MS);
+        pauseMs = backoffMs({ firstMs: work.retryMs, maxMs: CHECK_MS }, this.#failures++);
         // Failures of the log are reported elsewhere.
         if (this.#isWritable()) settings.onError(error);
       }
     } else if (settings.clock() === this.#setAt) {
       // A simulated clock may stand still, and would be read all the time. Timers can also end a little too early.
-      pauseMs = Math.min(2 ** this.#standstills++, CHECK_MS);
+      pauseMs = backoffMs({ firstMs: 1, maxMs: CHECK_MS }, this.#standstills++);
     } else {
       this.#standstills = 0;
     }

@@ -1,8 +1,8 @@
 import type { AnyBatch } from '../../log/batch.js';
 import { lineageChangedError } from '../../log/position.js';
-import { slicedPacer } from '../../platform/scheduling/pacer.js';
 import { platform } from '../../platform/platform.js';
 import { runSteps, settled } from '../../platform/async/steps.js';
+import { TimeSlice } from '../../platform/scheduling/time-slices.js';
 import { applyBatch } from '../../projections/tables/apply-batch.js';
 import { trackDuplicates } from '../../projections/tables/duplicate-keys.js';
 import { definitionsOf } from '../../projections/tables/engine-definitions.js';
@@ -49,7 +49,7 @@ function replayed(engine: Engine, batches: AsyncIterable<AnyBatch>, last: number
   // An index may have become unique after these batches.
   trackDuplicates(replay);
   const iterator = batches[Symbol.asyncIterator]();
-  const pacer = slicedPacer(platform);
+  const pacer = new TimeSlice(platform);
   return {
     from: 0,
     to: last,

@@ -1,8 +1,9 @@
 import { isCompacted, lineageChangedError } from '../../log/position.js';
-import { HistoryStamp } from '../../log/history-stamp.js';
+import type { HistoryStamp } from '../../log/history-stamp.js';
 import type { Abort } from '../../platform/async/abort.js';
 import { MemoirError, show } from '../../platform/errors.js';
-import { slicedPacer, type Pacer } from '../../platform/scheduling/pacer.js';
+import type { Pacer } from '../../platform/scheduling/pacer.js';
+import { TimeSlice } from '../../platform/scheduling/time-slices.js';
 import { platform } from '../../platform/platform.js';
 import { runSteps, type Steps } from '../../platform/async/steps.js';
 import type { StoreParts } from '../../core/store-parts.js';
@@ -16,7 +17,7 @@ export function readAbortedError(): MemoirError {
 
 /** Reads the past in time slices, while the store is written to. */
 export class SlicedRead {
-  readonly pacer: Pacer = slicedPacer(platform);
+  readonly pacer: Pacer = new TimeSlice(platform);
   readonly #parts: StoreParts;
   readonly #signal: Abort | undefined;
   readonly #lineage: string;

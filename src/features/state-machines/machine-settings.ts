@@ -7,7 +7,7 @@ import type { Shape } from '../../codecs/shapes/shape.js';
 import { isPlainObject } from '../../codecs/values/plain-data.js';
 import type { Normalize } from '../../codecs/values/validate-and-copy.js';
 import type { HaltCommand } from '../events/stream-state/local-stream.js';
-import { MachineSetup } from './machine-setup.js';
+import type { MachineSetup } from './machine-setup.js';
 
 /** The key of an option that only `memoir/fsm` and its forks pass. Its value is `MachineSettings`. */
 export const MACHINE = Symbol.for('memoir.machine');

@@ -1,12 +1,12 @@
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
+import { backoffMs, type Backoff } from '../../platform/scheduling/backoff.js';
 import { follows, isLost, lostBlockError } from './block-chain.js';
 import type { BlockStore } from './block-store.js';
 import { decodeBlock, encodeBlock, LogMoved, prefixOf, type Block, type BlockHeader } from './block.js';
 
-/** The wait before an append whose answer was lost is repeated, in ms. It doubles each time, up to the maximum. */
-const FIRST_WAIT_MS = 10;
-const WAIT_MS_MAX = 1000;
+/** For an append whose answer was lost. */
+const BACKOFF: Backoff = { firstMs: 10, maxMs: 1000 };
 
 /** What a new block does not take over from the one before. */
 export type BlockChanges = Partial<BlockHeader & Pick<Block, 'bodies'>>;
@@ -70,7 +70,7 @@ export class BlockAppender {
   async #resolve(index: number, append: () => Promise<Uint8Array | undefined>): Promise<Uint8Array | undefined> {
     let unknown: MemoirError | undefined;
     try {
-      for (let waitMs = FIRST_WAIT_MS; ; waitMs = Math.min(WAIT_MS_MAX, 2 * waitMs)) {
+      for (let failures = 0; ; failures++) {
         try {
           return await append();
         } catch (error) {
@@ -82,7 +82,7 @@ export class BlockAppender {
           this.lastFailure = error;
           if (!this.#isRepeating) throw unknown;
         }
-        await platform.wait(waitMs);
+        await platform.wait(backoffMs(BACKOFF, failures));
       }
     } finally {
       if (unknown !== undefined) this.lastFailure = undefined;

@@ -1,7 +1,7 @@
 import { MemoirError } from '../../platform/errors.js';
 import { messageOf } from '../../platform/error-message.js';
 import { platform } from '../../platform/platform.js';
-import { SLICE_MS } from '../../platform/scheduling/time-slices.js';
+import { SLICE_MS, TimeSlice } from '../../platform/scheduling/time-slices.js';
 import type { LogChange, LogRewrite, RewrittenFiles, WrittenSchema } from '../byte-log.js';
 import type { BlockChanges, SendBlock } from './block-appender.js';
 import type { BlockReader } from './block-reader.js';
@@ -193,14 +193,12 @@ export class BlockRewrite implements LogRewrite {
   /** Rewrites the blocks up to the newest one. */
   async #rewriteBlocks(): Promise<void> {
     const { log } = this.#parts;
-    let pausedAt = platform.elapsed();
+    const slice = new TimeSlice(platform, { dueMs: SLICE_MS, strideMax: 1 });
     for await (const block of log.readBlocks(this.#next)) {
       await this.#rewriteBlock(block);
       this.#next = block.index + 1;
       if (this.#unstagedBytes >= STAGED_BYTES) await this.#stage();
-      if (platform.elapsed() - pausedAt < SLICE_MS) continue;
-      await platform.pause();
-      pausedAt = platform.elapsed();
+      if (slice.isDue()) await slice.pause();
     }
   }
 

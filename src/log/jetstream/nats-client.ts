@@ -12,6 +12,7 @@ import type { NatsConnection, NodeConnectionOptions } from '@nats-io/transport-n
 import { unlessAborted } from '../../platform/async/abort.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
+import { backoffMs, type Backoff } from '../../platform/scheduling/backoff.js';
 import {
   codeOf,
   isOverloaded,
@@ -77,8 +78,8 @@ const REPEATABLE_MS = 500;
 const SLOW_FACTOR = 3;
 /** When the library forgets a request. `NatsLink` decides how long to wait for it. */
 const FORGOTTEN_MS = 300_000;
-const RETRY_MS = 50;
-const OVERLOADED_MS_MAX = 1_000;
+/** The wait grows only while the server is overloaded. */
+const BACKOFF: Backoff = { firstMs: 50, maxMs: 1000 };
 
 /** Sends requests to JetStream, and repeats them until they are answered, by whichever server. */
 export class NatsClient {
@@ -204,7 +205,7 @@ export class NatsClient {
   async #repeat<A>(call: NatsCall, attempt: (limitMs: number) => Promise<A>): Promise<A> {
     let endsAt = call.endsAt ?? platform.elapsed() + this.timeoutMs;
     let limitMs = REPEATABLE_MS;
-    let waitMs = RETRY_MS;
+    let overloads = 0;
     let reason: Error | undefined;
     for (;;) {
       if (call.signal.aborted) throw closed();
@@ -218,8 +219,9 @@ export class NatsClient {
         if (cause instanceof NoAnswer) limitMs = Math.min(2 * limitMs, ATTEMPT_MS);
         // What a server has said is worth more than its silence.
         if (reason === undefined || !(cause instanceof NoAnswer)) reason = cause;
-        waitMs = isOverloaded(cause) ? Math.min(2 * waitMs, OVERLOADED_MS_MAX) : RETRY_MS;
+        overloads = isOverloaded(cause) ? overloads + 1 : 0;
       }
+      const waitMs = backoffMs(BACKOFF, overloads);
       if (platform.elapsed() + waitMs >= endsAt) {
         const timeout = timeoutOf(reason, this.#options.servers, this.timeoutMs);
         if (call.endsAt !== undefined) throw timeout;

@@ -4,6 +4,7 @@ import { Cancellation, onAbort } from '../../platform/async/abort.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform, TIMER_MS_MAX } from '../../platform/platform.js';
 import { settlesWithin } from '../../platform/async/settles-within.js';
+import { backoffMs, type Backoff } from '../../platform/scheduling/backoff.js';
 import { addLogPool } from '../log-pools.js';
 import { isServerError, isStandby, isTransient, NoAnswer, postgresError } from './postgres-errors.js';
 import type { PostgresOptions } from './postgres-options.js';
@@ -31,9 +32,7 @@ const NO_TIME_LIMIT = '. Give the pool `connectionTimeoutMillis`, or attempts th
 /** The share of the time limit that the first attempt gets. It doubles after each attempt that takes longer. */
 const FIRST_SHARE = 1 / 6;
 
-/** The wait before the second attempt, in ms. It doubles each time, up to the maximum. */
-const FIRST_WAIT_MS = 10;
-const WAIT_MS_MAX = 500;
+const BACKOFF: Backoff = { firstMs: 10, maxMs: 500 };
 
 /** How long closing waits for connections that are being made, in ms. */
 const CLOSING_MS = 1000;
@@ -129,7 +128,8 @@ export class PostgresClient {
   async repeat<A>(attempt: (limitMs: number) => Promise<A>, call?: PostgresCall): Promise<A> {
     const deadline = platform.elapsed() + this.timeoutMs;
     let limitMs = this.firstLimitMs;
-    for (let waitMs = FIRST_WAIT_MS; ; waitMs = Math.min(WAIT_MS_MAX, 2 * waitMs)) {
+    for (let failures = 0; ; failures++) {
+      const waitMs = backoffMs(BACKOFF, failures);
       try {
         return await attempt(limitMs);
       } catch (error) {

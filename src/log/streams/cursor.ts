@@ -4,7 +4,7 @@ import type { BatchFilter } from './change-filter.js';
 import type { Log } from '../log.js';
 import type { Feed } from '../memory/feed.js';
 import { lineageChangedError, startOffset, type Position } from '../position.js';
-import { HistoryStamp } from '../history-stamp.js';
+import type { HistoryStamp } from '../history-stamp.js';
 
 /** A status item that a change stream with `markers: true` emits between batches. */
 export interface Marker {

@@ -1,3 +1,5 @@
+import type { Pacer } from './pacer.js';
+
 /** How long work may block the event loop at a time, in ms, unless it has a reason for another length. */
 export const SLICE_MS = 8;
 
@@ -51,48 +53,53 @@ export function proportionalScheduler({ elapsed, pause }: Scheduler, maxMs: numb
   return { elapsed, pause: pauseIfDue };
 }
 
-/** The most steps between two readings of the clock. */
-const STEPS_PER_READING = 8;
+export interface SliceOptions {
+  /** How long the work may block the event loop, in ms. */
+  readonly ms?: number;
+  /** When it is told to pause. By default, 60 % are left for a long last step, compilation and garbage collection. */
+  readonly dueMs?: number;
+  /** The clock is read once in up to this many steps, and at each step after some that took longer than `slowMs`. */
+  readonly strideMax?: number;
+  readonly slowMs?: number;
+  /** Is called after each pause, and throws if the work is to end. */
+  readonly check?: () => void;
+}
 
-/** If the steps between two readings took more than this share of a slice, the clock is read after every step. */
-const SLOW_SHARE = 1 / 16;
-
-/** A slice ends after this share of its time, as a reserve for a long last step, compilation and garbage collection. */
-const USABLE_SHARE = 0.4;
-
-/** Tells when work must pause to let other work run. */
-export class TimeSlice {
-  readonly #sliceMs: number;
+/** Tells work when to let other work run: `if (slice.isDue()) await slice.pause()`. */
+export class TimeSlice implements Pacer {
+  readonly isSync = false;
+  /** When the present slice began. */
+  start: number;
   readonly #scheduler: Scheduler;
-  #end: number;
+  readonly #options: Required<Omit<SliceOptions, 'ms'>>;
   #readAt: number;
   /** The steps between two readings of the clock, and those left until the next. */
   #stride = 1;
   #left = 1;
 
-  constructor(sliceMs: number, scheduler: Scheduler) {
-    this.#sliceMs = sliceMs;
+  constructor(scheduler: Scheduler, options: SliceOptions = {}) {
+    const { ms = SLICE_MS, dueMs = 0.4 * ms, strideMax = 8, slowMs = ms / 16, check = () => undefined } = options;
     this.#scheduler = scheduler;
-    this.#readAt = scheduler.elapsed();
-    this.#end = this.#readAt + USABLE_SHARE * sliceMs;
+    this.#options = { dueMs, strideMax, slowMs, check };
+    this.start = this.#readAt = scheduler.elapsed();
   }
 
-  /** Called after each step: true if it is time to pause. `isLong` marks a long step, after which the clock is read. */
-  isOver(isLong = false): boolean {
+  /** Call after each step. @param isLong marks a long step, after which the clock is read */
+  isDue(isLong = false): boolean {
     if (--this.#left > 0 && !isLong) return false;
+    const { dueMs, strideMax, slowMs } = this.#options;
     const now = this.#scheduler.elapsed();
-    const isSlow = now - this.#readAt > SLOW_SHARE * this.#sliceMs;
-    this.#stride = isSlow ? 1 : Math.min(STEPS_PER_READING, 2 * this.#stride);
+    this.#stride = now - this.#readAt > slowMs ? 1 : Math.min(strideMax, 2 * this.#stride);
     this.#left = this.#stride;
     this.#readAt = now;
-    return now >= this.#end;
+    return now >= this.start + dueMs;
   }
 
   /** Lets other work run, then begins the next slice. */
   async pause(): Promise<void> {
     await this.#scheduler.pause();
-    this.#readAt = this.#scheduler.elapsed();
-    this.#end = this.#readAt + USABLE_SHARE * this.#sliceMs;
+    this.start = this.#readAt = this.#scheduler.elapsed();
+    this.#options.check();
   }
 }
 
@@ -121,12 +128,12 @@ export async function* inSlices<A>(
   sliceMs: number,
   scheduler: Scheduler,
 ): AsyncGenerator<A, void, undefined> {
-  const slice = new TimeSlice(sliceMs, scheduler);
+  const slice = new TimeSlice(scheduler, { ms: sliceMs });
   tasks++;
   try {
     for (const value of work) {
       if (value !== undefined) yield value;
-      if (slice.isOver(value !== undefined)) await slice.pause();
+      if (slice.isDue(value !== undefined)) await slice.pause();
     }
   } finally {
     tasks--;

@@ -17,7 +17,8 @@ import { readSnapshotHeader, verifyChecksum } from '../../log/format/snapshot-de
 import type { AsyncIndex, DiskSpace, IndexableLog, IndexedLog, KeySearch } from '../../log/indexed-log.js';
 import { compactedError } from '../../log/position.js';
 import { MemoirError } from '../../platform/errors.js';
-import { slicedPacer, SYNC, type Pacer } from '../../platform/scheduling/pacer.js';
+import { SYNC, type Pacer } from '../../platform/scheduling/pacer.js';
+import { TimeSlice } from '../../platform/scheduling/time-slices.js';
 import { platform } from '../../platform/platform.js';
 import { runSteps, runStepsNow, settled, type Steps } from '../../platform/async/steps.js';
 import type { FullParts } from '../full-parts.js';
@@ -159,7 +160,7 @@ export class LogArchive implements Archive, StoredBatches {
   }
 
   cursor(): StoredCursor {
-    const pacer = slicedPacer(platform);
+    const pacer = new TimeSlice(platform);
     const entries = new EntryCursor(this, pacer);
     return {
       find: (offset) => {

@@ -4,9 +4,9 @@ import { SNAPSHOTS_KEPT } from '../../features/snapshots/newest-snapshot.js';
 import type { ConsumerPosition } from '../../log/byte-log.js';
 import { DEFAULT_KEEP, type Keep } from '../../log/retention-options.js';
 import { invalidDefinition, MemoirError } from '../../platform/errors.js';
-import { slicedPacer } from '../../platform/scheduling/pacer.js';
 import { platform } from '../../platform/platform.js';
 import { runSteps } from '../../platform/async/steps.js';
+import { TimeSlice } from '../../platform/scheduling/time-slices.js';
 import type { FullParts } from '../full-parts.js';
 import type { RecoveredStore } from '../recovery/recover-store.js';
 import { surplusSnapshots, type LogSizes, type SizedSnapshot } from './checkpoint-spacing.js';
@@ -114,7 +114,7 @@ export class LogRetention {
 
   async #firstWithin(limit: Keep): Promise<number> {
     const { parts, archive } = this.#parts;
-    return runSteps(firstWithin(limit, parts, archive.indexed, slicedPacer(platform)));
+    return runSteps(firstWithin(limit, parts, archive.indexed, new TimeSlice(platform)));
   }
 
   /** Oldest first. */

@@ -4,7 +4,8 @@ import { snapshotLayoutFor } from '../../features/encoding/encoding-feature.js';
 import type { ByteLog, LogEntry, ReadableLog } from '../../log/byte-log.js';
 import { binarySearch } from '../../platform/collections/binary-search.js';
 import { MemoirError } from '../../platform/errors.js';
-import { slicedPacer, type Pacer } from '../../platform/scheduling/pacer.js';
+import type { Pacer } from '../../platform/scheduling/pacer.js';
+import { TimeSlice } from '../../platform/scheduling/time-slices.js';
 import { platform } from '../../platform/platform.js';
 import { PinnedView } from '../../projections/views/view.js';
 import { Snapshot } from '../../features/snapshots/snapshot.js';
@@ -42,9 +43,10 @@ export async function buildMissingCheckpoints(
   snapshots: readonly SizedSnapshot[],
 ): Promise<void> {
   const { sizes, isOver } = builder;
-  const pacer = slicedPacer({ elapsed: platform.elapsed, pause: platform.idle }, () => {
+  const check = (): void => {
     if (isOver()) throw new MemoirError('WaitAborted', 'the checkpoint is no longer needed');
-  });
+  };
+  const pacer = new TimeSlice({ elapsed: platform.elapsed, pause: platform.idle }, { check });
   // Each one is built from the state before it.
   const states = [...(sizes.start === 0 ? [{ offset: 0, bytes: 0 }] : []), ...snapshots];
   for (const [i, next] of states.entries()) {

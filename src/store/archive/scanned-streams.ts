@@ -16,7 +16,7 @@ import { settled, type Steps } from '../../platform/async/steps.js';
 import type { FullParts } from '../full-parts.js';
 import { groupOf, streamKey } from './index-keys.js';
 import { withoutRecording } from '../../log/command-record.js';
-import { HistoryStamp } from '../../log/history-stamp.js';
+import type { HistoryStamp } from '../../log/history-stamp.js';
 
 /** Streams stay in memory up to this size, so that the next load of one reads only its newer events. */
 const CACHED_BYTES_MAX = 2 ** 25;

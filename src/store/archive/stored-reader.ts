@@ -3,7 +3,7 @@ import type { Log } from '../../log/log.js';
 import type { Feed } from '../../log/memory/feed.js';
 import { compactedError } from '../../log/position.js';
 import type { StoredSource, StoredSourceReader } from '../../log/streams/cursor.js';
-import { HistoryStamp } from '../../log/history-stamp.js';
+import type { HistoryStamp } from '../../log/history-stamp.js';
 import { MemoirError } from '../../platform/errors.js';
 
 /** The batches of a log outside the process. */

@@ -6,8 +6,8 @@ import type { FiredTimers } from '../../features/timers/timer-types.js';
 import type { LogPlan } from '../../log/byte-log.js';
 import type { Position } from '../../log/position.js';
 import { MemoirError, show } from '../../platform/errors.js';
-import { slicedPacer } from '../../platform/scheduling/pacer.js';
 import { platform } from '../../platform/platform.js';
+import { TimeSlice } from '../../platform/scheduling/time-slices.js';
 import type { FullParts } from '../full-parts.js';
 import { WritableStore, type WritableStoreParts } from '../writable-store.js';
 import { saveFork } from './save-fork.js';
@@ -36,7 +36,7 @@ export class ForkStore extends WritableStore<Tables, Events, false> implements H
     transactions.checkNotNested();
     this.#checkOpen();
     const time = checkedTime(given, transactions.now());
-    const pacer = slicedPacer(platform);
+    const pacer = new TimeSlice(platform);
     const total = { fired: 0, parked: 0 };
     while (timerQueue.next() <= time) {
       this.#link.setTime(Math.max(timerQueue.next(), transactions.now()));

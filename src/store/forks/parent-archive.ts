@@ -11,9 +11,10 @@ import {
 } from '../../log/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { LogEntry } from '../../log/byte-log.js';
-import { HistoryStamp } from '../../log/history-stamp.js';
+import type { HistoryStamp } from '../../log/history-stamp.js';
 import type { MemoirError } from '../../platform/errors.js';
-import { slicedPacer, type Pacer } from '../../platform/scheduling/pacer.js';
+import type { Pacer } from '../../platform/scheduling/pacer.js';
+import { TimeSlice } from '../../platform/scheduling/time-slices.js';
 import { platform } from '../../platform/platform.js';
 import { runSteps, type Steps } from '../../platform/async/steps.js';
 import { EntryDecoders } from '../archive/entry-decoders.js';
@@ -96,7 +97,7 @@ export class ParentArchive implements Archive, StoredBatches {
   }
 
   cursor(): StoredCursor {
-    const batches = this.reader(slicedPacer(platform));
+    const batches = this.reader(new TimeSlice(platform));
     return { find: () => undefined, load: (offset) => runSteps(batches.at(offset)) };
   }
 

@@ -1,6 +1,7 @@
 import { StoredMetadata } from '../../features/encoding/stored-metadata.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
+import { backoffMs, type Backoff } from '../../platform/scheduling/backoff.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { FollowedLog } from '../../log/byte-log.js';
@@ -22,8 +23,8 @@ const ATTEMPTS = 4;
 /** Checks before a log replaces the state: the first may take damage at the end for an append in progress. */
 const LOOKS = 3;
 
-/** The wait before the second attempt, in ms. It doubles with each: replacing a folder takes a moment. */
-const FIRST_WAIT_MS = 50;
+/** Replacing a folder takes a moment. */
+const BACKOFF: Backoff = { firstMs: 50, maxMs: Infinity };
 
 /** Codes of errors that can mean that the writer has moved on, so that reading again may succeed. */
 const MOVED: readonly unknown[] = ['LineageChanged', 'OffsetCompacted', 'OffsetInvalid', 'Damaged'];
@@ -51,17 +52,17 @@ export async function followLog(settings: FullSettings, open: OpenLog): Promise<
  */
 async function attempt<A>(open: OpenLog, read: (source: FollowedLog, compactions: number) => Promise<A>): Promise<A> {
   let compactions = 0;
-  for (let left = ATTEMPTS, waitMs = FIRST_WAIT_MS; ; left--, waitMs *= 2) {
+  for (let failures = 0; ; failures++) {
     let source: FollowedLog | undefined;
     try {
       source = await open();
       return await read(source, compactions);
     } catch (error) {
       await source?.close();
-      if (left === 1 || !hasMoved(error)) throw error;
+      if (failures + 1 === ATTEMPTS || !hasMoved(error)) throw error;
       if ((error as MemoirError).code === 'OffsetCompacted') compactions++;
     }
-    await platform.wait(waitMs);
+    await platform.wait(backoffMs(BACKOFF, failures));
   }
 }
 

@@ -11,6 +11,7 @@ import type { Listener } from '../../log/memory/feed.js';
 import { messageOf } from '../../platform/error-message.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
+import { backoffMs } from '../../platform/scheduling/backoff.js';
 import { versionSequence } from '../../txn/metadata/reserved-sequences.js';
 import type { FullParts } from '../full-parts.js';
 import type { SharedWriter } from './shared-writer.js';
@@ -65,7 +66,7 @@ class ProjectionKeeper implements Listener {
   /** The projections that belong to another release. */
   readonly #yielded = new Map<string, Sign>();
   /** When a projection whose rebuild has failed is tried again, and the pause before that. */
-  readonly #retries = new Map<string, { readonly at: number; readonly pauseMs: number }>();
+  readonly #retries = new Map<string, { readonly at: number; readonly failures: number }>();
   #running: { readonly projection: string; readonly stopping: AbortController } | undefined;
 
   constructor(keeper: ProjectionKeeperParts) {
@@ -186,12 +187,12 @@ class ProjectionKeeper implements Listener {
       // Another process was first, or the store was restored, erased or closed.
       if (this.#isClosed() || (error instanceof MemoirError && ['WaitAborted', 'StoreClosed'].includes(error.code)))
         return;
-      const last = this.#retries.get(name);
-      const pauseMs = last === undefined ? plan.takeoverMs : Math.min(2 * last.pauseMs, RETRY_MS_MAX);
-      this.#retries.set(name, { at: platform.elapsed() + pauseMs, pauseMs });
+      const earlier = this.#retries.get(name)?.failures ?? 0;
+      const pauseMs = backoffMs({ firstMs: plan.takeoverMs, maxMs: Math.max(plan.takeoverMs, RETRY_MS_MAX) }, earlier);
+      this.#retries.set(name, { at: platform.elapsed() + pauseMs, failures: earlier + 1 });
       // Another release may be able to build it.
       this.#held.delete(name);
-      if (last === undefined) parts.settings.onError(rebuildError(name, error));
+      if (earlier === 0) parts.settings.onError(rebuildError(name, error));
     } finally {
       this.#running = undefined;
     }

@@ -3,14 +3,14 @@ import { BehaviorSubject, type Observable } from 'rxjs';
 import { ANY_PROCESS, LogMoved } from '../../log/blocks/block.js';
 import type { BlockLog } from '../../log/blocks/block-log.js';
 import type { SharedLogPlan } from '../../log/blocks/shared-log.js';
+import { SilenceDetector } from '../../log/blocks/silence-detector.js';
 import { detached } from '../../platform/async/async-context.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import type { WriterInfo } from '../types/shared-store.js';
 
-/** Heartbeats that the writer sends, and checks by the others, within the time after which one of them takes over. */
+/** Heartbeats that the writer sends within the time after which another process takes over. */
 const HEARTBEATS = 3;
-const CHECKS = 6;
 
 export interface WriterElectionParts {
   readonly log: BlockLog;
@@ -118,13 +118,12 @@ export class WriterElection {
   async #run(): Promise<void> {
     const { log, plan } = this.#parts;
     const { signal } = this.#closed;
-    const checkMs = plan.takeoverMs / CHECKS;
+    const silence = new SilenceDetector(plan.takeoverMs);
     const heartbeat = () => (this.#isPrepared && log.writer === log.process ? log.nextHeartbeat() : undefined);
-    let silentChecks = 0;
-    let seen = '';
     while (!this.#isClosed()) {
       const before = platform.elapsed();
-      await (log.mayWrite ? log.tick(plan.takeoverMs / HEARTBEATS, signal, heartbeat) : log.tick(checkMs, signal));
+      if (log.mayWrite) await log.tick(plan.takeoverMs / HEARTBEATS, signal, heartbeat);
+      else await log.tick(silence.intervalMs, signal);
       if (this.#isClosed()) return;
       try {
         if (log.mayWrite) {
@@ -134,14 +133,10 @@ export class WriterElection {
         }
         // New blocks are no sign of life: every process appends one when it waits for the others.
         const sign = log.writer === '' ? '' : `${log.writer} ${await log.readHeartbeat()}`;
-        // After a pause of this process, what it saw before says nothing.
-        const wasPaused = platform.elapsed() - before > 4 * checkMs;
-        silentChecks = sign === seen && !wasPaused ? silentChecks + 1 : 0;
-        seen = sign;
-        if (log.writer === '' || silentChecks >= CHECKS) await this.#claim();
+        silence.noteRound(platform.elapsed() - before);
+        if (silence.check('writer', sign) || log.writer === '') await this.#claim();
       } catch (error) {
-        // The database does not answer, so the writer may be alive.
-        silentChecks = 0;
+        silence.forget();
         if (!this.#isClosed()) log.report(error);
       }
     }

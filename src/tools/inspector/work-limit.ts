@@ -1,5 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 
+import { TimeSlice } from '../../core/facade.js';
+
 /** The longest time for which a search blocks the event loop, in ms. */
 const TURN_MS = 5;
 /** How long a request searches before it answers with what it has found, in ms. */
@@ -11,12 +13,12 @@ const REQUEST_MS = 60;
 export class WorkLimit {
   readonly #elapsed: () => number;
   readonly #end: number;
-  #turnEnd: number;
+  readonly #slice: TimeSlice;
 
   /** @param elapsed returns the time in milliseconds, from any origin */
   constructor(elapsed: () => number = () => performance.now()) {
     this.#elapsed = elapsed;
-    this.#turnEnd = elapsed() + TURN_MS;
+    this.#slice = new TimeSlice({ elapsed, pause: () => setImmediate() }, { dueMs: TURN_MS, strideMax: 1 });
     this.#end = elapsed() + REQUEST_MS;
   }
 
@@ -28,10 +30,7 @@ export class WorkLimit {
 
   /** For a search that cannot be continued, and so has to go on. Returns true. */
   async takeTurns(): Promise<true> {
-    if (this.#elapsed() >= this.#turnEnd) {
-      await setImmediate();
-      this.#turnEnd = this.#elapsed() + TURN_MS;
-    }
+    if (this.#slice.isDue()) await this.#slice.pause();
     return true;
   }
 }

@@ -5,10 +5,10 @@ import { warningsOf } from '../../features/merge/replay-warnings.js';
 import type { AnyBatch, AnyChange } from '../../log/batch.js';
 import { handOutBatch } from '../../log/hand-out.js';
 import { MemoirError } from '../../platform/errors.js';
-import { slicedPacer } from '../../platform/scheduling/pacer.js';
 import { platform } from '../../platform/platform.js';
 import { refusePromise } from '../../platform/async/promises.js';
 import { runSteps, settled, type Steps } from '../../platform/async/steps.js';
+import { TimeSlice } from '../../platform/scheduling/time-slices.js';
 import { invalidOption, type ReplaySettings } from './replay-settings.js';
 import type { ReplayDifference, ReplayReport } from './replay-types.js';
 import { Comparison, sameOutcome } from './report/comparison.js';
@@ -58,7 +58,7 @@ export class ReplayRun {
     const from = link.base + 1;
     const to = yield* this.#lastOffset();
     const tellProgress = () => onProgress?.({ from, to, offset: link.base, counts: this.#tally.counts });
-    const pacer = slicedPacer(platform, tellProgress);
+    const pacer = new TimeSlice(platform, { check: tellProgress });
     const batches = link.parentBatches(pacer);
     for (let offset = from; offset <= to; offset++) {
       if (pacer.isDue()) yield pacer.pause();
@@ -78,7 +78,7 @@ export class ReplayRun {
   *#lastOffset(): Steps<number> {
     const { base, parent } = this.#settings.link;
     const { to = parent.retained.head } = this.#settings;
-    const pacer = slicedPacer(platform);
+    const pacer = new TimeSlice(platform);
     const last = to instanceof Date ? yield* parent.retained.offsetAt(to.getTime(), pacer) : to;
     if (last < base) throw invalidOption('to', `is offset ${last}, but the fork has all batches up to ${base} already`);
     parent.retained.checkState(last, pacer);

@@ -1,7 +1,7 @@
 import type { BlockLog } from '../../../log/blocks/block-log.js';
 import type { ConsumerRecord, ConsumerRecords } from '../../../log/blocks/block-positions.js';
 import type { ReadOnlyLog } from '../../../log/log.js';
-import { HistoryStamp } from '../../../log/history-stamp.js';
+import type { HistoryStamp } from '../../../log/history-stamp.js';
 
 export type Progress = Pick<ConsumerRecord, 'lineage' | 'generation' | 'offset' | 'status'>;
 

@@ -1,4 +1,5 @@
 import { MemoirError } from '../../../platform/errors.js';
+import { backoffMs } from '../../../platform/scheduling/backoff.js';
 import type { Tables } from '../../../codecs/definitions/table-types.js';
 import type { AnyBatch, Change } from '../../../log/batch.js';
 import { withParked, type Parked } from './parked-batches.js';
@@ -82,7 +83,7 @@ export function* retry(
   let error: MemoirError | undefined = first;
   // An impure fold would fail again.
   for (let attempt = 0; attempt < times && error?.code === 'ProjectionFailed'; attempt++) {
-    yield Math.min(firstMs * 2 ** attempt, Math.max(firstMs, WAIT_MAX_MS));
+    yield backoffMs({ firstMs, maxMs: Math.max(firstMs, WAIT_MAX_MS) }, attempt);
     error = foldError(fold);
   }
   return error;

@@ -2,7 +2,7 @@ import { MemoirError } from '../../../platform/errors.js';
 import { getOrInsert } from '../../../platform/collections/maps.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
 import { RESERVED_PREFIX } from '../../../txn/metadata/reserved-sequences.js';
-import { HistoryStamp } from '../../../log/history-stamp.js';
+import type { HistoryStamp } from '../../../log/history-stamp.js';
 
 /** The offset of the newest batch that has recorded a range. */
 const NEWEST = `${RESERVED_PREFIX}incomplete`;

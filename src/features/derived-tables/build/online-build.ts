@@ -2,7 +2,7 @@ import type { RetainedLog } from '../../../log/retained-log.js';
 import { MemoirError } from '../../../platform/errors.js';
 import type { AnyBatch } from '../../../log/batch.js';
 import { compactedError } from '../../../log/position.js';
-import { HistoryStamp } from '../../../log/history-stamp.js';
+import type { HistoryStamp } from '../../../log/history-stamp.js';
 import type { Abort } from '../../../platform/async/abort.js';
 import { inSlices, fairScheduler, TimeSlice, type Scheduler } from '../../../platform/scheduling/time-slices.js';
 import type { TableState } from '../../../projections/tables/table-state.js';
@@ -122,12 +122,12 @@ export class OnlineBuild {
       return;
     }
     const { sliceMs } = this.#plan;
-    const slice = new TimeSlice(sliceMs, this.#shared(SHARE_CATCHING_UP));
+    const slice = new TimeSlice(this.#shared(SHARE_CATCHING_UP), { ms: sliceMs });
     for await (const batch of batches) {
       this.check();
       await this.#runAll(backlog.fold(batch));
       // The log reads many batches at once; these arrive without a turn in between.
-      if (slice.isOver()) await slice.pause();
+      if (slice.isDue()) await slice.pause();
     }
   }
 

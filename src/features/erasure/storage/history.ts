@@ -2,7 +2,7 @@ import type { Row } from '../../../codecs/definitions/index-definition.js';
 import type { AnyBatch } from '../../../log/batch.js';
 import { platform } from '../../../platform/platform.js';
 import { isThenable } from '../../../platform/async/promises.js';
-import { SLICE_MS, TimeSlice } from '../../../platform/scheduling/time-slices.js';
+import { TimeSlice } from '../../../platform/scheduling/time-slices.js';
 import { EVERYTHING, type ByteSearch } from '../texts/byte-search.js';
 import type { ErasureParts } from '../erasure-parts.js';
 import { keyId } from '../targets/erasure-plan.js';
@@ -40,11 +40,11 @@ export async function forEachInSlices<A>(
   items: AsyncIterable<A> | Iterable<A>,
   visit: (item: A) => unknown = () => undefined,
 ): Promise<void> {
-  const slice = new TimeSlice(SLICE_MS, platform);
+  const slice = new TimeSlice(platform);
   for await (const item of items) {
     const visited = visit(item);
     if (isThenable(visited)) await visited;
-    if (slice.isOver()) await slice.pause();
+    if (slice.isDue()) await slice.pause();
   }
 }
 

@@ -5,7 +5,8 @@
  * - Any process may store or remove any run at any time. What is missing is built again from the blocks.
  * - A lookup uses runs without a gap between them, or it fails: it never returns too few entries.
  */
-import { slicedPacer, type Pacer } from '../../../platform/scheduling/pacer.js';
+import type { Pacer } from '../../../platform/scheduling/pacer.js';
+import { TimeSlice } from '../../../platform/scheduling/time-slices.js';
 import { platform } from '../../../platform/platform.js';
 import { runSteps, settled, type Steps } from '../../../platform/async/steps.js';
 import type { OffsetRange } from '../../archive.js';
@@ -123,7 +124,7 @@ export class BlockIndex {
         const pages: Uint8Array[] = [];
         for (const run of runs)
           pages.push(...(await this.stored.read([{ run, start: 0, end: run.directory.at(-1) ?? 0 }])));
-        this.#add(await runSteps(mergeRuns(runs, pages, slicedPacer(platform, this.#parts.check))));
+        this.#add(await runSteps(mergeRuns(runs, pages, new TimeSlice(platform, { check: this.#parts.check }))));
       }
     } catch (error) {
       this.#forgetUnreadable(error);
@@ -139,7 +140,7 @@ export class BlockIndex {
     check();
     for (const run of stored) this.#add(run);
     if (this.head > head) return;
-    const pacer = slicedPacer(platform, check);
+    const pacer = new TimeSlice(platform, { check });
     let { builder } = this.#cover();
     for await (const [block, bytes] of log.readWithBytes((this.extents.at(-1)?.last ?? log.firstIndex - 1) + 1)) {
       check();

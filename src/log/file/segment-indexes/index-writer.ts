@@ -1,4 +1,5 @@
-import { slicedPacer, type Pacer } from '../../../platform/scheduling/pacer.js';
+import type { Pacer } from '../../../platform/scheduling/pacer.js';
+import { TimeSlice } from '../../../platform/scheduling/time-slices.js';
 import { platform } from '../../../platform/platform.js';
 import { SerialQueue } from '../../../platform/async/serial-queue.js';
 import { runSteps } from '../../../platform/async/steps.js';
@@ -103,9 +104,10 @@ export class IndexWriter {
   async #run(): Promise<void> {
     this.#isRunning = true;
     await platform.idle();
-    const pacer = slicedPacer({ elapsed: platform.elapsed, pause: platform.idle }, () => {
+    const check = (): void => {
       if (this.#isClosed) throw new Error('the log is closed');
-    });
+    };
+    const pacer = new TimeSlice({ elapsed: platform.elapsed, pause: platform.idle }, { check });
     while (this.#isDue) {
       this.#isDue = false;
       for (const segment of this.#unfinished()) {
@@ -155,7 +157,7 @@ export class IndexWriter {
   }
 
   async #saveAtClose(): Promise<void> {
-    const pacer = slicedPacer(platform);
+    const pacer = new TimeSlice(platform);
     let left = CLOSING_BYTES_MAX;
     for (const segment of this.#unfinished()) {
       const unsavedMin = segment === this.#parts.list.newest ? CLOSING_BYTES_MIN : 1;

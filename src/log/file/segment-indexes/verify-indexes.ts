@@ -1,8 +1,8 @@
 import { ValueError } from '../../../codecs/bytes/value-error.js';
 import { messageOf } from '../../../platform/error-message.js';
-import { slicedPacer } from '../../../platform/scheduling/pacer.js';
 import { platform } from '../../../platform/platform.js';
 import { runSteps } from '../../../platform/async/steps.js';
+import { TimeSlice } from '../../../platform/scheduling/time-slices.js';
 import { removeIfExists } from '../files/atomic-write.js';
 import { indexesIn } from '../files/file-names.js';
 import { hasCode, type Disk } from '../host/disk.js';
@@ -27,7 +27,7 @@ export async function verifyIndexes(disk: Disk, dir: string, names: readonly str
   const reports: IndexReport[] = [];
   for (const [offset, file] of indexesIn(names)) {
     try {
-      await runSteps(new IndexFile(files, file, readHead(files, file)).content(slicedPacer(platform)));
+      await runSteps(new IndexFile(files, file, readHead(files, file)).content(new TimeSlice(platform)));
       reports.push({ file, offset, ...(!matching.has(file) && { fault: 'does not match its segment' }) });
     } catch (error) {
       const fault = error instanceof ValueError ? error.message : messageOf(error);

@@ -2,9 +2,9 @@
 
 import { isPlainObject } from '../../../codecs/values/plain-data.js';
 import { createBatch, type AnyBatch, type AnyChange } from '../../../log/batch.js';
-import { slicedPacer } from '../../../platform/scheduling/pacer.js';
 import { platform } from '../../../platform/platform.js';
 import type { Steps } from '../../../platform/async/steps.js';
+import { TimeSlice } from '../../../platform/scheduling/time-slices.js';
 import { invertChange } from '../../../projections/tables/diff.js';
 import { Comparison } from '../report/comparison.js';
 import { isProgramTable, programChanges } from './program-changes.js';
@@ -21,7 +21,7 @@ export function* batchToMerge(target: ReplayTarget, batch: AnyBatch): Steps<AnyB
   if (typeof undoes !== 'number' || undoes < firstDifference || undoes >= batch.offset) return batch;
   const replayed = target.batchFor(undoes);
   if (replayed === undefined || undoes < link.parent.retained.retainedFrom) return undefined;
-  const original = yield* link.parentBatches(slicedPacer(platform)).at(undoes);
+  const original = yield* link.parentBatches(new TimeSlice(platform)).at(undoes);
 
   const inverseOf = (one: AnyBatch) => programChanges(parts, one).map(invertChange);
   const comparison = new Comparison([]);

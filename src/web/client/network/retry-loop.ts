@@ -1,11 +1,9 @@
-import { detached } from '../../../core/facade.js';
+import { backoffMs, detached, type Backoff } from '../../../core/facade.js';
 import { HEARTBEAT_MS } from '../../protocol/sync.js';
 import type { Problem } from '../../protocol/problem.js';
 import { ServerError, URL_INVALID } from './transport.js';
 
-/** The wait after the first failure, in ms. It doubles with each further one, up to the maximum. */
-const FIRST_WAIT_MS = 100;
-const WAIT_MS_MAX = 10_000;
+const BACKOFF: Backoff = { firstMs: 100, maxMs: 10_000, jitter: 'equal' };
 
 /** A connection that is silent for this long counts as lost: after a sleep, nothing else reports that. */
 export const SILENCE_MS_MAX = 2.5 * HEARTBEAT_MS;
@@ -73,8 +71,7 @@ export class RetryLoop {
     this.stop();
     this.#phase = 'waiting';
     this.problem = problem;
-    // The random part keeps the clients of a restarted server from coming back together.
-    const ms = Math.min(WAIT_MS_MAX, FIRST_WAIT_MS * 2 ** this.#failures++) * (0.5 + Math.random() / 2);
+    const ms = backoffMs(BACKOFF, this.#failures++);
     if (problem !== URL_INVALID) this.#after(Math.max(ms, 1000 * (problem?.retryAfter ?? 0)), () => this.restart());
     this.#onProblem();
   }

@@ -7,8 +7,9 @@
 //   the stream never waits in its user's queue, and holds no history: a client that is too slow gets `OffsetCompacted`.
 // - No chunk that was written before an erasure is sent after it.
 
+import type {
+  HistoryStamp} from '../../../core/facade.js';
 import {
-  HistoryStamp,
   platform,
   startTimer,
   type AnyBatch,

@@ -10,18 +10,15 @@
 // - Jobs run outside the async context of any request.
 // - A job that has started always runs to its end or gets an exception, so its `finally` blocks run.
 
-import { detached, platform, type Steps } from '../../../core/facade.js';
+import { detached, platform, TimeSlice, type Steps } from '../../../core/facade.js';
 import { host } from '../host.js';
 
 /** Length of a time slice, in ms. */
 const SLICE_MS = 3;
+const SLICE = { dueMs: SLICE_MS, strideMax: 16, slowMs: 0.05 };
 
 /** While the event loop is busy with other work, jobs get half as much time as that, but not more than this at once. */
 const TURN_MAX_MS = 10;
-
-/** The clock is read once in this many steps, or at each step after steps that took longer than `FAST_MS`. */
-const STRIDE_MAX = 16;
-const FAST_MS = 0.05;
 
 interface Job {
   readonly steps: Steps<unknown>;
@@ -39,16 +36,17 @@ interface Queue {
 }
 
 export class Scheduler {
-  /** When the present slice began, by `platform.elapsed`. */
-  sliceStart = 0;
   readonly #queues = new Map<unknown, Queue>();
   /** The queues that can go on, in the order of their turns. */
   readonly #ready = new Set<Queue>();
   #isRunning = false;
   #turnEnd = 0;
-  #clockReadAt = 0;
-  #stride = 1;
-  #stepsLeft = 1;
+  #slice = new TimeSlice(platform, SLICE);
+
+  /** When the present slice began, by `platform.elapsed`. */
+  get sliceStart(): number {
+    return this.#slice.start;
+  }
 
   /**
    * Adds a job to the queue with this key, and resolves with its result.
@@ -73,12 +71,7 @@ export class Scheduler {
 
   /** Called by a job between its steps: true if it must yield. */
   isDue(): boolean {
-    if (--this.#stepsLeft > 0) return false;
-    const now = platform.elapsed();
-    this.#stride = now - this.#clockReadAt > FAST_MS ? 1 : Math.min(STRIDE_MAX, 2 * this.#stride);
-    this.#stepsLeft = this.#stride;
-    this.#clockReadAt = now;
-    return now - this.sliceStart >= SLICE_MS;
+    return this.#slice.isDue();
   }
 
   #wake(queue: Queue): void {
@@ -90,8 +83,7 @@ export class Scheduler {
     this.#isRunning = true;
     await this.#pause();
     for (const queue of this.#ready) {
-      this.sliceStart = this.#clockReadAt = platform.elapsed();
-      this.#stride = this.#stepsLeft = 1;
+      this.#slice = new TimeSlice(platform, SLICE);
       do {
         this.#step(queue);
         // What a job has resolved, such as a write to a socket, then counts towards its slice.

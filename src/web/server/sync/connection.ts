@@ -5,7 +5,7 @@ import { host } from '../host.js';
 import { erasedError, limitExceeded } from '../http/problems.js';
 import type { RequestContext } from '../request-context.js';
 import type { Charge } from '../resources/memory-account.js';
-import { HistoryStamp } from '../../../core/facade.js';
+import type { HistoryStamp } from '../../../core/facade.js';
 
 /** One or more lines of a stream. Connections can share it. */
 export interface Message {
