@@ -1,4 +1,4 @@
-import { cpSync, readdirSync, writeFileSync } from 'node:fs';
+import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { fileLogs } from 'memoir/stores';
@@ -6,6 +6,7 @@ import { expect, it } from 'vitest';
 
 import { scratch } from '../../../cli/test/support/memoir.js';
 import { openTeams, until } from '../../support/stores/teams.js';
+import { copyFolder } from '../../support/logs/copy-folder.js';
 
 async function rootWith(...names: string[]) {
   const dir = scratch();
@@ -55,7 +56,7 @@ it('waits once for a silent process, not again for each store that it had open',
   await (await openTeams(logs)).add('a', '1');
   // The locks of a copy get no heartbeats, like those of a container that was killed.
   const copy = scratch();
-  cpSync(dir, copy, { recursive: true });
+  await copyFolder(dir, copy);
   const { ids } = await openTeams(fileLogs({ dir: copy }));
   const start = performance.now();
   expect(await ids('a')).toEqual(['1']);

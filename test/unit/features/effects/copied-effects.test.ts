@@ -1,4 +1,4 @@
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -7,6 +7,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { createStore, openStore, projection, readSnapshot } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { events, mailsTo, tables } from '../../../support/effects/mail-effects.js';
+import { copyFolder } from '../../../support/logs/copy-folder.js';
 
 function withEffects(names: readonly string[]) {
   const sent: string[] = [];
@@ -28,7 +29,7 @@ async function copiedFolder(): Promise<string> {
   const { store } = await open(join(root, 'live'));
   await store.transact((tx) => tx.tickets.put({ id: 't1' }));
   await store.close();
-  cpSync(join(root, 'live'), join(root, 'copy'), { recursive: true });
+  await copyFolder(join(root, 'live'), join(root, 'copy'));
   await (await open(join(root, 'copy'))).store.close();
   return join(root, 'copy');
 }

@@ -1,4 +1,4 @@
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -7,6 +7,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { openStore } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { events, mailsTo, tables, type Handler } from '../../../support/effects/mail-effects.js';
+import { copyFolder } from '../../../support/logs/copy-folder.js';
 
 const errors: unknown[] = [];
 
@@ -28,7 +29,7 @@ it('an effect waits in a copy of the folder, and goes on in the original', async
   });
   await down.transact((tx) => tx.emit('Opened', { id: 'a1' }));
   await down.close();
-  cpSync(dir, copied, { recursive: true });
+  await copyFolder(dir, copied);
 
   const calls: string[] = [];
   const original = await openIn(dir, (id) => void calls.push(`original ${id}`));

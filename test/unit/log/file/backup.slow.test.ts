@@ -1,6 +1,5 @@
 import {
   copyFileSync,
-  cpSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
@@ -23,6 +22,7 @@ import type { Disk, FileIdentity } from '../../../../src/log/file/host/disk.js';
 import { systemDisk } from '../../../../src/log/file/host/node-host.js';
 import { windowsDisk } from '../../../../src/log/file/host/windows-disk.js';
 import { fastDisk } from '../../../support/logs/fast-disk.js';
+import { copyFolder } from '../../../support/logs/copy-folder.js';
 
 const tables = { tasks: table(t.strict({ id: t.Int, text: t.string }), { primaryKey: 'id' }) };
 
@@ -167,7 +167,7 @@ describe('a copy of a folder', () => {
     const store = await open('data', { host });
     await insert(store, 1, 10);
     await store.close();
-    cpSync(join(root, 'data'), join(root, 'copy'), { recursive: true, preserveTimestamps: true });
+    await copyFolder(join(root, 'data'), join(root, 'copy'), { preserveTimestamps: true });
     const original = await open('data', { host });
     await insert(original, 11, 20);
     const position = { lineage: original.lineage, offset: 16 };
@@ -189,7 +189,7 @@ describe('a copy of a folder', () => {
     const store = await open('data');
     await insert(store, 1, 3);
     await store.close();
-    cpSync(join(root, 'data'), join(root, 'moved'), { recursive: true });
+    await copyFolder(join(root, 'data'), join(root, 'moved'));
     const moved = await open('moved', { isCopy: false });
     expect(moved.lineage).toBe(store.lineage);
     await moved.close();

@@ -1,6 +1,5 @@
 import {
   constants,
-  cpSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -21,6 +20,7 @@ import { systemDisk } from '../../../../src/log/file/host/node-host.js';
 import { platform } from '../../../../src/platform/platform.js';
 import { collect } from '../../../support/async/async-iterables.js';
 import { bodiesAfter, schemaOf } from '../../../support/logs/byte-log-contract.js';
+import { copyFolder } from '../../../support/logs/copy-folder.js';
 
 let dir: string;
 beforeEach(() => {
@@ -257,7 +257,7 @@ describe('the lock of a log', () => {
     const log = await fileLog({ dir }).open();
     await log.append(bodiesAfter(0, 3), schemaOf('a'));
     const copy = `${dir}-copy`;
-    cpSync(dir, copy, { recursive: true });
+    await copyFolder(dir, copy);
     const second = await fileLog({ dir: copy, host: { after: quickly } }).open();
     expect(second.head).toBe(3);
     await second.close();
