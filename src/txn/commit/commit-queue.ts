@@ -37,7 +37,7 @@ import {
 import { CommitCounts, type Committer } from './committer.js';
 import { encodeBatch } from './encode-batch.js';
 import type { LogSharing } from './log-sharing.js';
-import { rejectWaiters, type PendingBatch as Pending, type Waiter } from './pending-batch.js';
+import { nextGroup, rejectWaiters, type PendingBatch as Pending, type Waiter } from './pending-batch.js';
 
 export interface CommitQueueParts {
   /** The durable log. */

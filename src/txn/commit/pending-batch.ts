@@ -2,6 +2,7 @@ import type { AnyBatch } from '../../log/batch.js';
 import type { BatchFormat } from '../../log/format/batch-schema.js';
 import type { MemoirError } from '../../platform/errors.js';
 import { abortedError, commitError } from './commit-errors.js';
+import type { LogSharing } from './log-sharing.js';
 
 /** A batch that is not durable yet. */
 export interface PendingBatch {
@@ -16,21 +17,25 @@ export interface PendingBatch {
 /** The largest group of batches that is appended at once, in bytes. A single batch may be larger. */
 const GROUP_BYTES = 1 << 22;
 
-  /** As many of the oldest pending batches as share a schema and fit into `GROUP_BYTES`; at least one. */
-  export function nextGroup(pending: readonly PendingBatch[], bodyBytesMax: number, sharing?: LogSharing): readonly PendingBatch[] {
-    const [first] = pending as [PendingBatch];
-    // A group must fit into one block of a shared log: of two blocks, perhaps only the first is stored.
-    const bytesMax = Math.min(GROUP_BYTES, bodyBytesMax);
-    let bytes = 0;
-    let count = 0;
-    for (const { batch, body, written } of pending) {
-      bytes += body.length + 8; // with its length, as `BlockLog` counts
-      if (count > 0 && (written !== first.written || bytes > bytesMax)) break;
-      if (sharing?.isSeparate(batch.offset) === true) return pending.slice(0, Math.max(1, count));
-      count++;
-    }
-    return pending.slice(0, count);
+/** As many of the oldest pending batches as share a schema and fit into `GROUP_BYTES`; at least one. */
+export function nextGroup(
+  pending: readonly PendingBatch[],
+  bodyBytesMax: number,
+  sharing?: LogSharing,
+): readonly PendingBatch[] {
+  const [first] = pending as [PendingBatch];
+  // A group must fit into one block of a shared log: of two blocks, perhaps only the first is stored.
+  const bytesMax = Math.min(GROUP_BYTES, bodyBytesMax);
+  let bytes = 0;
+  let count = 0;
+  for (const { batch, body, written } of pending) {
+    bytes += body.length + 8; // with its length, as `BlockLog` counts
+    if (count > 0 && (written !== first.written || bytes > bytesMax)) break;
+    if (sharing?.isSeparate(batch.offset) === true) return pending.slice(0, Math.max(1, count));
+    count++;
   }
+  return pending.slice(0, count);
+}
 
 /** A caller that waits for the batches up to an offset. */
 export interface Waiter {
