@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
+import { runs } from '../../../support/setup/runs.js';
 import { connect } from '../../../../src/entries/client.js';
 import { commandOn } from '../../../../src/entries/commands.js';
 import { createStore, table, type View } from '../../../../src/entries/index.js';
@@ -120,7 +121,7 @@ it('a result that is not loading is the true one with the commands that ran loca
       }
       await client.close();
     }),
-    { numRuns: 150 },
+    { numRuns: runs(1500) },
   );
   expect(Math.min(seen.short, seen.loading)).toBeGreaterThan(0);
   expect(seen.changed).toBeGreaterThan(seen.loading);
