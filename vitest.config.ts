@@ -14,7 +14,7 @@ const effort = Math.max(1, Number(process.env['MEMOIR_RUNS'] ?? 100) / 100);
 /** Whether each property test has the same seed every time: see test/support/setup/runs.ts. */
 const hasUsualSeed = (process.env['MEMOIR_RUNS'] ?? process.env['MEMOIR_SEED']) === undefined;
 
-/** Test files that take seconds, or count timers. `npm run test:slow` runs each with a fresh process state. */
+/** Test files that take seconds, or count timers. Each runs with a fresh process state. */
 const slow = ['{test,cli/test}/**/*.slow.test.ts'];
 
 /** The tests in a folder that reach no `node:` module, not even through what they import: they run anywhere. */

@@ -7,7 +7,7 @@ import { report } from './report.js';
 import { measureTransfers } from './transfers.js';
 import { measureWriters } from './writers.js';
 
-const USAGE = `npm run bench:cluster -- [options]
+const USAGE = `npm run bench -- cluster [options]
   --engines etcd,postgres    the databases, on this machine: three nodes of etcd or jetstream, or postgres; default: all
   --parts writers,transfers  one, two and three processes that write; for PostgreSQL, transfers beside an UPDATE
   --synced                   JetStream syncs each message; needs nats-server 2.10 or later

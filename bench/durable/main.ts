@@ -9,7 +9,7 @@ import { PEERS, USUAL } from './kinds.js';
 import { prepare } from './prepare.js';
 import { report } from './report.js';
 
-const USAGE = `npm run bench:durable -- [options]
+const USAGE = `npm run bench -- durable [options]
   --rounds 9              rounds per case
   --writers 1,8,64        concurrent commits
   --peers a,b             some of ${PEERS.join(', ')}

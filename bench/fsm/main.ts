@@ -6,7 +6,7 @@ import { listOf, wholeOf } from '../peers/options.js';
 import { prepareGo } from './prepare.js';
 import { report } from './report.js';
 
-const USAGE = `npm run bench:fsm -- [options]
+const USAGE = `npm run bench -- fsm [options]
   --rows 100000       entries that create a row, and entries that change one
   --rounds 9          rounds per case
   --peers 'a;b'       some of: memoir; memoir, default mode; memoir, Avro; memoir, unhashed; go-memdb

@@ -9,7 +9,7 @@ import { memoryJobs, postgresJobs, storedJobs } from './jobs.js';
 import { POSTGRES } from './postgres.js';
 import { report } from './report.js';
 
-const USAGE = `npm run bench:history -- [options]
+const USAGE = `npm run bench -- history [options]
   --versions 1000000   retained row versions
   --rounds 15          measurements per read; use at least 9
   --transactions 10000000  the length of the log in files

@@ -6,7 +6,7 @@ import { build, originOf, RESULTS, save, type Sample } from '../harness/launch.j
 import { wholeOf } from '../peers/options.js';
 import { measureRound, report } from './rounds.js';
 
-const USAGE = `npm run bench:layers -- [options]
+const USAGE = `npm run bench -- layers [options]
   --rounds 5     rounds of all ways of writing
   --smoke        small sizes: only checks that everything runs`;
 

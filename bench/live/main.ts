@@ -6,7 +6,7 @@ import { wholeOf } from '../peers/options.js';
 import { casesOf } from './cases.js';
 import { report } from './report.js';
 
-const USAGE = `npm run bench:live -- [options]
+const USAGE = `npm run bench -- live [options]
   --rounds 9    rounds per case
   --smoke       small sizes: only checks that everything runs`;
 

@@ -15,7 +15,7 @@ const PAGE = 'docs/network-performance.md';
 const PARTS = ['transfers', 'broadcast', 'users', 'client', 'memory', 'neighbour'];
 const PEERS = ['memoir', 'sqlite'];
 
-const USAGE = `npm run bench:network -- [options]
+const USAGE = `npm run bench -- network [options]
   --only a,b          some of ${PARTS.join(', ')}
   --peers a,b         some of ${PEERS.join(', ')}, for the transfers
   --rounds 5          rounds of the transfers and the client

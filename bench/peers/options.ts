@@ -22,7 +22,7 @@ export interface Options {
   readonly install: boolean;
 }
 
-export const USAGE = `npm run bench:peers -- [options]
+export const USAGE = `npm run bench -- peers [options]
   --rows 100000              rows to load
   --rounds 9                 runs per peer
   --cap 20000                maximum rows per workload that writes; the default is a tenth of the rows

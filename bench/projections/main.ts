@@ -4,7 +4,7 @@ import { print } from '../harness/figures.js';
 import { build, run } from '../harness/launch.js';
 import { FOLDS, report } from './report.js';
 
-const USAGE = `npm run bench:projections -- [options]
+const USAGE = `npm run bench -- projections [options]
   --rows 10000,1000000    rows in the store
   --rounds 5              rounds per case
   --smoke                 small sizes: only checks that everything runs`;

@@ -8,7 +8,7 @@ import { listOf, wholeOf } from '../peers/options.js';
 import { versionIn } from '../peers/prepare.js';
 import { report } from './report.js';
 
-const USAGE = `npm run bench:queries -- [options]
+const USAGE = `npm run bench -- queries [options]
   --rows 100000,1000000   numbers of issues; the goals are for the first
   --peers a,b             some of memoir, tanstack, sqlite
   --rounds 5              rounds per measurement

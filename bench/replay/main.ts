@@ -4,7 +4,7 @@ import { print } from '../harness/figures.js';
 import { build, rotated, run } from '../harness/launch.js';
 import { report } from './report.js';
 
-const USAGE = `npm run bench:replay -- [options]
+const USAGE = `npm run bench -- replay [options]
   --commands 50000     commands per case
   --rows 300000        rows of the store that is forked
   --rounds 6           rounds per case

@@ -5,7 +5,7 @@ import { build, run, type Job } from '../harness/launch.js';
 import { heapFor, memoryJobs } from './jobs.js';
 import { report } from './report.js';
 
-const USAGE = `npm run bench:scale -- [options]
+const USAGE = `npm run bench -- scale [options]
   --rows 10000,100000,1000000,10000000   table sizes for timed operations
   --rounds 5           rounds per size; sizes from 3,000,000 run once
   --load 10000000      rows to load, in one transaction and with 100 per transaction

@@ -4,7 +4,7 @@ import { print } from '../harness/figures.js';
 import { build, run } from '../harness/launch.js';
 import { report } from './report.js';
 
-const USAGE = `npm run bench:snapshots -- [options]
+const USAGE = `npm run bench -- snapshots [options]
   --rows 100000,1000000   rows in the stores
   --rounds 3              rounds per case
   --smoke                 small sizes: only checks that everything runs`;

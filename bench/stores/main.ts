@@ -7,7 +7,7 @@ import { build, RESULTS, run } from '../harness/launch.js';
 import { jobsOn, POSTGRES_URL } from './jobs.js';
 import { report } from './report.js';
 
-const USAGE = `npm run bench:stores -- [options]
+const USAGE = `npm run bench -- stores [options]
   --quick              a tenth of the 100,000 stores, and of the 2,000 open ones
   --only a,b           some of load, costs, commits, waking, estimate
   --logs a,b           some of folders, postgres

@@ -1,5 +1,4 @@
-import type {
-  MachineSetup} from '../store/facade.js';
+import type { MachineSetup } from '../store/facade.js';
 import {
   createStore,
   MACHINE,

@@ -11,7 +11,7 @@ import {
   type Tables,
   type Transaction,
 } from '../core/facade.js';
-import type { MachineSetup} from '../store/facade.js';
+import type { MachineSetup } from '../store/facade.js';
 import { internalsOf, STORED_LAST_BATCH, type Firing, type Store } from '../store/facade.js';
 import { callCoder } from './call-encoding.js';
 import { decodeCommand, encodeCommand, type EncodedCommand } from './command-encoding.js';

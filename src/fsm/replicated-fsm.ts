@@ -11,7 +11,7 @@ import {
   type Events,
   type Tables,
 } from '../core/facade.js';
-import type { MachineSetup} from '../store/facade.js';
+import type { MachineSetup } from '../store/facade.js';
 import { type ReadableStore, type Store, type VerifiedSnapshot } from '../store/facade.js';
 import type { CommandGuard } from './command-guard.js';
 import { metaOf, type EntryApplier } from './entry-applier.js';

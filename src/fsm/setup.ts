@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 
 import type { Codec, Tables, Transaction } from '../core/facade.js';
 import type { Command } from '../commands/command-types.js';
-import type { MachineSetup} from '../store/facade.js';
+import type { MachineSetup } from '../store/facade.js';
 import { type Firing } from '../store/facade.js';
 
 const Settings = t.strict({ streams: t.readonlyArray(t.string), limits: t.record(t.string, t.Int) });

@@ -1,7 +1,7 @@
 import type { FullParts } from '../store/full-parts.js';
 import { measureRows } from '../projections/tables/row-size.js';
 
-// What V8 needs beside the values themselves, in bytes. `npm run bench:stores` compares the estimate with the heap.
+// What V8 needs beside the values themselves, in bytes. `npm run bench -- stores` compares the estimate with the heap.
 const STORE_BYTES = 110_000;
 const INDEX_BYTES = 2000;
 const ROW_BYTES = 60;

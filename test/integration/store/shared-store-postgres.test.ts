@@ -1,6 +1,6 @@
 /**
  * Three processes that share a log in PostgreSQL, while they and the server are killed and paused, and a synchronous
- * standby is promoted. MEMOIR_SECONDS=3600 npm run test:cluster repeats the faults for an hour.
+ * standby is promoted. MEMOIR_SECONDS=3600 npm run test:long -- cluster repeats the faults for an hour.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

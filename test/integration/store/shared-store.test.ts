@@ -1,6 +1,6 @@
 /**
  * Three processes that share a log in a cluster of three nodes, while nodes and processes are killed and paused.
- * MEMOIR_SECONDS=3600 npm run test:cluster runs each combination for an hour.
+ * MEMOIR_SECONDS=3600 npm run test:long -- cluster runs each combination for an hour.
  */
 import { rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -24,7 +24,7 @@ async function simulate(seed: number, options?: SimulationOptions): Promise<void
 it.each([1, 2, randomSeed])(
   'a store keeps its guarantees through random transactions, crashes and disk faults, seed %i',
   async (seed) => {
-    console.info(`to repeat: MEMOIR_SEED=${seed} npm run test:structures`);
+    console.info(`to repeat: MEMOIR_SEED=${seed} npm run test:project -- structures`);
     await expect(simulate(seed)).resolves.toBeUndefined();
   },
   60_000 + STORES * 1000,
@@ -33,7 +33,7 @@ it.each([1, 2, randomSeed])(
 it.each([1, 2, randomSeed])(
   'a store with synchronous transactions keeps the same guarantees, seed %i',
   async (seed) => {
-    console.info(`to repeat: MEMOIR_SEED=${seed} npm run test:structures`);
+    console.info(`to repeat: MEMOIR_SEED=${seed} npm run test:project -- structures`);
     await expect(simulate(seed, { isSync: true })).resolves.toBeUndefined();
   },
   60_000 + STORES * 1000,

@@ -16,7 +16,9 @@ export interface ModelTest {
 
 /** Defines a test for each of three seeds: two fixed ones, and one that is random or given by MEMOIR_SEED. */
 export function testAgainstModel(name: string, create: (random: TestRandom) => ModelTest): void {
-  console.info(`${name}: random seed ${randomSeed}; to repeat: MEMOIR_SEED=${randomSeed} npm run test:structures`);
+  console.info(
+    `${name}: random seed ${randomSeed}; to repeat: MEMOIR_SEED=${randomSeed} npm run test:project -- structures`,
+  );
   for (const seed of new Set([1, 2, randomSeed])) {
     it(`${name} behaves like its model for ${OPERATIONS} random operations, seed ${seed}`, () => {
       const test = create(new TestRandom(seed));

@@ -32,7 +32,7 @@ export async function simulateTabs(
     const journal = world.server.journal.map(({ label, isAccepted }, i) => `${i}:${label}${isAccepted ? '' : '!'}`);
     const lines = [
       `${mode}, seed ${seed}, at ${world.loop.now} ms: ${(error as Error).message}`,
-      `To repeat: MEMOIR_SEED=${seed} MEMOIR_SEEDS=1 npm run test:tabs`,
+      `To repeat: MEMOIR_SEED=${seed} MEMOIR_SEEDS=1 npm run test:long -- tabs`,
       ...world.log,
       `The server's states, each after a command (! if rejected): ${journal.join(' ')}`,
     ];

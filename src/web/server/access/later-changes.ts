@@ -5,7 +5,7 @@
 // Histories are read until they have taken as long as a scan would, so the cost is about that of the better choice.
 
 import { idBytes, idOfAll } from '../../../query/facade.js';
-import type { HistoryStamp} from '../../../core/facade.js';
+import type { HistoryStamp } from '../../../core/facade.js';
 import { platform, type Steps } from '../../../core/facade.js';
 import { BatchReader } from '../reads/batch-reader.js';
 import type { ReadParts } from '../reads/read-parts.js';

@@ -1,5 +1,5 @@
 import type { SessionTables } from '../../../commands/session-tables.js';
-import type { HistoryStamp} from '../../../core/facade.js';
+import type { HistoryStamp } from '../../../core/facade.js';
 import { type Steps, type View } from '../../../core/facade.js';
 import type { StateListener } from '../resources/store-states.js';
 import type { ServerParts } from '../route.js';

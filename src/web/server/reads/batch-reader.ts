@@ -8,7 +8,7 @@
 //   here until the values are gone.
 // - It prevents no compaction and no write. What it holds is charged.
 
-import type { HistoryStamp} from '../../../core/facade.js';
+import type { HistoryStamp } from '../../../core/facade.js';
 import { platform, settled, sizeOf, type AnyBatch, type Steps } from '../../../core/facade.js';
 import { closedError } from '../http/problems.js';
 import type { RequestContext } from '../request-context.js';

@@ -7,8 +7,7 @@
 //   the stream never waits in its user's queue, and holds no history: a client that is too slow gets `OffsetCompacted`.
 // - No chunk that was written before an erasure is sent after it.
 
-import type {
-  HistoryStamp} from '../../../core/facade.js';
+import type { HistoryStamp } from '../../../core/facade.js';
 import {
   platform,
   startTimer,

@@ -5,8 +5,7 @@
 // - A state is readable from its creation until `keepFrom` gets a later one.
 // - A step has one change for each row that it has written: from the row in its first state to that in its last.
 
-import type {
-  HistoryStamp} from '../../../core/facade.js';
+import type { HistoryStamp } from '../../../core/facade.js';
 import {
   type AnyBatch,
   type AnyChange,

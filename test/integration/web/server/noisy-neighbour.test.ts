@@ -7,7 +7,7 @@ import { NOISE } from '../../../support/neighbours/noise.js';
 const HEAP_MB = 512;
 const NOISE_MS = 1200;
 
-/** Far above what `bench:network` measures, since other tests share the machine. Without pauses, it is seconds. */
+/** Far above what the benchmark measures, since other tests share the machine. Without pauses, it is seconds. */
 const MEDIAN_MS_MAX = 1000;
 
 /** For compiled code, and for the caches of the store: two rebuilt states, and blocks of the log. */

@@ -91,7 +91,7 @@ const CASES: readonly (readonly [Script, SimulationOptions])[] = [
 
 type Options = SimulationOptions;
 
-/** `npm run test:crash` checks every case; otherwise, it is one of so many. */
+/** `npm run test:long -- crash` checks every case; otherwise, it is one of so many. */
 const SHARE = process.env['MEMOIR_ROUNDS'] === undefined ? 20 : 1;
 
 /** Runs a script with a fault at one call. */

@@ -32,7 +32,7 @@ describe('the figures in the documentation', () => {
 
   it.each(PAGES)('are those of the published run: %s', (page) => {
     const expected = withSections(textOf(page), published === undefined ? {} : sectionsOf(published));
-    expect(unpadded(textOf(page)), 'Run npm run bench:pages').toBe(unpadded(expected));
+    expect(unpadded(textOf(page)), 'Run npm run bench -- pages').toBe(unpadded(expected));
   });
 
   it.each(PAGES)('have no negative or undefined value: %s', (page) => {
@@ -40,7 +40,7 @@ describe('the figures in the documentation', () => {
   });
 
   it('are those of the chart in the README', () => {
-    expect(textOf(CHART), 'Run npm run bench:pages').toBe(chartOf(published!));
+    expect(textOf(CHART), 'Run npm run bench -- pages').toBe(chartOf(published!));
     expect(textOf('README.md')).toContain(`](${CHART})`);
   });
 

@@ -26,7 +26,9 @@ describe('a simulated cluster', () => {
   it(
     'keeps the guarantees of Raft and gives linearizable answers despite faults',
     async () => {
-      console.info(`random seeds from ${randomSeed}; to repeat: MEMOIR_SEED=${randomSeed} npm run test:structures`);
+      console.info(
+        `random seeds from ${randomSeed}; to repeat: MEMOIR_SEED=${randomSeed} npm run test:project -- structures`,
+      );
       let [answered, restores] = [0, 0];
       const create = () => {
         const machine = createCounters();

@@ -1,0 +1,32 @@
+// `npm run test:long -- crash` runs some tests at a size that is too large for the gate. Variables that are already set
+// replace these sizes, and further arguments go to vitest.
+import { spawnSync } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+
+const CRASH_TESTS = 'file-log-kill store-crash effect-crash store-simulation file-log-crash';
+
+const RUNS = new Map([
+  ['property', { sizes: { MEMOIR_RUNS: 1000 }, args: '--project property' }],
+  ['model', { sizes: { MEMOIR_PROGRAMS: 10_000 }, args: '--project model' }],
+  ['simulation', { sizes: { MEMOIR_SEEDS: 2000 }, args: '--project structures simulated-cluster' }],
+  ['tabs', { sizes: { MEMOIR_SEEDS: 1000 }, args: '--project structures client/tabs' }],
+  ['cluster', { sizes: { MEMOIR_SECONDS: 300 }, args: '--project integration store/shared-store' }],
+  ['consumers', { sizes: { MEMOIR_BATCHES: 10_000_000 }, args: '--project slow consume.slow --testTimeout 900000' }],
+  [
+    'crash',
+    {
+      sizes: { MEMOIR_ROUNDS: 3000, MEMOIR_LIVES: 3000 },
+      args: `--project integration --project structures ${CRASH_TESTS} --testTimeout 3600000`,
+    },
+  ],
+]);
+
+const [name, ...rest] = process.argv.slice(2);
+const run = RUNS.get(name);
+if (run === undefined) {
+  console.error(`usage: npm run test:long -- NAME, where the names are: ${[...RUNS.keys()].join(', ')}`);
+  process.exit(2);
+}
+const vitest = fileURLToPath(new URL('../node_modules/vitest/vitest.mjs', import.meta.url));
+const options = { stdio: 'inherit', env: { ...run.sizes, ...process.env } };
+process.exitCode = spawnSync(process.execPath, [vitest, 'run', ...run.args.split(' '), ...rest], options).status ?? 1;
