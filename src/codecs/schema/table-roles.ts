@@ -30,23 +30,24 @@ export interface TableRole {
   readonly localFields?: readonly string[];
 }
 
-export const ROLES = {
-  program: { owner: 'program', merge: 'fields', undo: 'revert', replay: 'repeat' },
-  // These follow from the rows and events of the program.
-  projection: { owner: 'projection', merge: 'skip', undo: 'skip', replay: 'derive' },
-  streams: { owner: 'streamsAsState', merge: 'skip', undo: 'skip', replay: 'derive' },
-  // These record what was sent, and what clients were told. That cannot be taken back, and must not happen twice.
-  outbox: { owner: 'effects', merge: 'skip', undo: 'skip', replay: 'copy' },
-  sessions: { owner: 'sessions', merge: 'skip', undo: 'skip', replay: 'copy' },
-  timers: {
-    owner: 'timers',
-    merge: 'rows', // the time of one timer with the event of another is a timer that nobody has set
-    undo: 'revert',
-    replay: 'repeat',
-    isUnlisted: true,
-    localFields: ['offset', 'serial'],
-  },
-} as const satisfies Record<string, TableRole>;
+const PROGRAM_ROLE: TableRole = { owner: 'program', merge: 'fields', undo: 'revert', replay: 'repeat' };
+
+// These follow from the rows and events of the program.
+const PROJECTION_ROLE: TableRole = { owner: 'projection', merge: 'skip', undo: 'skip', replay: 'derive' };
+const STREAMS_ROLE: TableRole = { owner: 'streamsAsState', merge: 'skip', undo: 'skip', replay: 'derive' };
+
+// These record what was sent, and what clients were told. That cannot be taken back, and must not happen twice.
+const OUTBOX_ROLE: TableRole = { owner: 'effects', merge: 'skip', undo: 'skip', replay: 'copy' };
+const SESSIONS_ROLE: TableRole = { owner: 'sessions', merge: 'skip', undo: 'skip', replay: 'copy' };
+
+export const TIMERS_ROLE: Required<TableRole> = {
+  owner: 'timers',
+  merge: 'rows', // the time of one timer with the event of another is a timer that nobody has set
+  undo: 'revert',
+  replay: 'repeat',
+  isUnlisted: true,
+  localFields: ['offset', 'serial'],
+};
 
 export interface KeyedTable {
   readonly name: string;
@@ -67,14 +68,14 @@ export interface SystemTable extends KeyedTable {
 
 /** In the order in which an erasure changes them, which its batch stores. */
 export const SYSTEM_TABLES: readonly SystemTable[] = [
-  { name: EFFECTS_TABLE, primaryKey: ['name'], role: ROLES.outbox },
-  { name: DELIVERIES_TABLE, primaryKey: ['key'], role: ROLES.outbox, copies: 'events', keySuffix: 'offset' },
-  { name: EVENTS_TABLE, primaryKey: ['stream', 'position'], role: ROLES.streams, copies: 'events' },
-  { name: STREAMS_TABLE, primaryKey: ['stream'], role: ROLES.streams, copies: 'streamNames' },
-  { name: TIMERS_TABLE, primaryKey: [TIMER_KEY], role: ROLES.timers, copies: 'events', keySuffix: 'serial' },
-  { name: SESSIONS, primaryKey: ['user', 'client'], role: ROLES.sessions, copies: 'outcomes' },
-  { name: OUTCOMES, primaryKey: ['user', 'client', 'sequence'], role: ROLES.sessions, copies: 'outcomes' },
-  { name: COMMAND_IDS, primaryKey: ['user', 'id'], role: ROLES.sessions, copies: 'outcomes' },
+  { name: EFFECTS_TABLE, primaryKey: ['name'], role: OUTBOX_ROLE },
+  { name: DELIVERIES_TABLE, primaryKey: ['key'], role: OUTBOX_ROLE, copies: 'events', keySuffix: 'offset' },
+  { name: EVENTS_TABLE, primaryKey: ['stream', 'position'], role: STREAMS_ROLE, copies: 'events' },
+  { name: STREAMS_TABLE, primaryKey: ['stream'], role: STREAMS_ROLE, copies: 'streamNames' },
+  { name: TIMERS_TABLE, primaryKey: [TIMER_KEY], role: TIMERS_ROLE, copies: 'events', keySuffix: 'serial' },
+  { name: SESSIONS, primaryKey: ['user', 'client'], role: SESSIONS_ROLE, copies: 'outcomes' },
+  { name: OUTCOMES, primaryKey: ['user', 'client', 'sequence'], role: SESSIONS_ROLE, copies: 'outcomes' },
+  { name: COMMAND_IDS, primaryKey: ['user', 'id'], role: SESSIONS_ROLE, copies: 'outcomes' },
 ];
 
 /** For a table of a schema. Undefined if it belongs to the program or to a projection. */
@@ -117,7 +118,7 @@ export interface RoleSource {
 
 export function roleOf({ engine, settings }: RoleSource, name: string): TableRole {
   const role = systemTableOf(engine.tables.get(name))?.role;
-  if (settings.derivedTables.has(name)) return role ?? ROLES.projection;
+  if (settings.derivedTables.has(name)) return role ?? PROJECTION_ROLE;
   // Of the system tables, the program passes only those of `sessionTables`. The store adds the others.
-  return role === ROLES.sessions ? role : ROLES.program;
+  return role === SESSIONS_ROLE ? role : PROGRAM_ROLE;
 }

@@ -1,12 +1,10 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
-import { ROLES, TIMER_KEY } from '../../codecs/schema/table-roles.js';
+import { TIMER_KEY, TIMERS_ROLE } from '../../codecs/schema/table-roles.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import { withNextSerial } from '../timers/timer-writer.js';
 import type { TheirChange } from './merge-changes.js';
 import { changedFields, withFields } from './merge-fields.js';
-
-const LOCAL_FIELDS: readonly string[] = ROLES.timers.localFields;
 
 /** The key of a timer that was set without one. Both sides count the same numbers. */
 export const GENERATED_KEY = /^memoir\.\d+\+*$/;
@@ -33,7 +31,7 @@ export function firedTimersError(): MemoirError {
 
 /** False for a timer that a replay has set again as it was. */
 function changesTimer({ before, after }: TheirChange): boolean {
-  return !before || !after || changedFields(before, after).some((field) => !LOCAL_FIELDS.includes(field));
+  return !before || !after || changedFields(before, after).some((field) => !TIMERS_ROLE.localFields.includes(field));
 }
 
 function renumber(change: TheirChange, timer: Row, offset: number, serial: number): TheirChange {
@@ -42,6 +40,6 @@ function renumber(change: TheirChange, timer: Row, offset: number, serial: numbe
   return {
     ...change,
     key,
-    after: withFields(timer, [TIMER_KEY, ...LOCAL_FIELDS], { [TIMER_KEY]: key, offset, serial }),
+    after: withFields(timer, [TIMER_KEY, ...TIMERS_ROLE.localFields], { [TIMER_KEY]: key, offset, serial }),
   };
 }
