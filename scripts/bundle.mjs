@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
-import { build, esmExternalRequirePlugin } from 'vite';
+import { build, esmExternalRequirePlugin, normalizePath } from 'vite';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const manifest = JSON.parse(readFileSync(`${root}package.json`, 'utf8'));
@@ -20,6 +20,30 @@ const keptApart = [
   ['chunks/schedule', 'src/features/timers/schedule.ts'],
   ['chunks/list-timers', 'src/features/timers/list-timers.ts'],
 ];
+
+// Split by the entries that use each module, the core would be some forty files, and take longer to load. Each of its
+// modules goes into the first of these chunks whose source reaches it. A program without a store needs only early ones.
+const coreChunks = Object.entries({
+  errors: 'platform/errors.ts',
+  values: 'codecs/values/equality.ts',
+  definitions: 'core/table.ts',
+  reads: 'entries/query.ts',
+  engine: 'core/store-parts.ts',
+});
+const reached = new Map();
+
+function modulesOf(source, bundler) {
+  if (reached.has(source)) return reached.get(source);
+  const ids = new Set([normalizePath(`${root}src/${source}`)]);
+  for (const id of ids) for (const imported of bundler.getModuleInfo(id)?.importedIds ?? []) ids.add(imported);
+  reached.set(source, ids);
+  return ids;
+}
+
+function coreChunkOf(id, bundler) {
+  if (!modulesOf('entries/core.ts', bundler).has(id)) return undefined;
+  return coreChunks.find(([, source]) => modulesOf(source, bundler).has(id))?.[0];
+}
 
 await build({
   configFile: false,
@@ -46,6 +70,7 @@ await build({
       external: [/^node:/, ...Object.keys(manifest.peerDependencies), ...Object.keys(manifest.imports)],
       platform: 'neutral',
       output: {
+        codeSplitting: { groups: [{ name: coreChunkOf, debugName: 'core' }], includeDependenciesRecursively: false },
         chunkFileNames: 'chunks/[name]-[hash].js',
         paths: { buffer: 'node:buffer', crypto: 'node:crypto', util: 'node:util' },
         // The package has `src`, and the declarations have the documentation.

@@ -133,7 +133,7 @@ const PROGRAMS = [
   {
     entry: 'memoir/log/shared',
     above: 'memoir',
-    kBMax: 15,
+    kBMax: 14.5,
     prints: [0, 1, 'function'],
     source: `
       import { sharedLog } from 'memoir/log/shared';
