@@ -155,6 +155,8 @@ async function bundle(contents) {
     minify: true,
     platform: 'browser',
     write: false,
+    // A chunk can import another for nothing but an inlined constant. Within node_modules, esbuild does not warn of it.
+    logOverride: { 'ignored-bare-import': 'silent' },
   });
   return outputFiles[0].text;
 }
