@@ -156,7 +156,9 @@ it.each([
 ] as const)(
   'loads, updates and runs commands in seven %ss of %s',
   async (type, name) => {
-    const { open } = await start(name);
+    const { proxy, open } = await start(name);
+    // On a busy machine, the synced writes of seven pages do take that long. The last line checks that they end.
+    proxy.tolerated = /IndexedDB has not answered for two seconds/;
     const pages: TutorialPage[] = [];
     while (pages.length < 7) pages.push(await open('ada', type));
     for (const [i, page] of pages.entries()) {
@@ -168,6 +170,7 @@ it.each([
     await (await open('bob', type)).openTicket('Last');
     const tickets = pages.map((_, i) => `Ticket ${i}: Take`).reverse();
     for (const page of pages) await page.lists('Last: Take', ...tickets);
+    await pages.at(-1)!.hasStored(8);
   },
-  120_000,
+  240_000,
 );

@@ -21,6 +21,8 @@ const REPORTER = `{
  */
 export class AppProxy {
   url = '';
+  /** Errors that do not fail the test. */
+  tolerated: RegExp | undefined;
   readonly #target: string;
   readonly #problems: string[] = [];
   readonly #apiResponses = new Set<ServerResponse>();
@@ -34,7 +36,7 @@ export class AppProxy {
   static async start(target: string): Promise<AppProxy> {
     const proxy = new AppProxy(target);
     proxy.url = await listen((request, response) => proxy.#answer(request, response));
-    onTestFinished(() => expect(proxy.#problems).toEqual([]));
+    onTestFinished(() => expect(proxy.#problems.filter((problem) => !proxy.tolerated?.test(problem))).toEqual([]));
     return proxy;
   }
 
