@@ -1,6 +1,12 @@
 import type { SharedStore } from '../../../store/facade.js';
 import { onAbort, startTimer, type Tables } from '../../../core/facade.js';
-import { foreignAnswerError, problemIn, RETURNED_HEADERS } from '../forwarding/forwarded-answer.js';
+import {
+  ANSWER_MS,
+  foreignAnswerError,
+  noAnswerError,
+  problemIn,
+  RETURNED_HEADERS,
+} from '../forwarding/forwarded-answer.js';
 import { ADDRESSING_HEADERS } from '../forwarding/original-heads.js';
 import { host } from '../host.js';
 import type { Reply } from '../http/exchange.js';
@@ -11,9 +17,6 @@ import type { ServerParts } from '../route.js';
 
 /** Marks a request that was passed on, so that two processes which take each other for the writer do not loop. */
 const FORWARDED = 'memoir-forwarded';
-
-/** The time limit for a writer that hangs, in ms. The client then sends its commands again, and they run once. */
-const ANSWER_MS = 10_000;
 
 /**
  * Headers of one connection (RFC 9110, section 7.6.1), of the body's encoding, and of the check of origins. The writer
@@ -45,7 +48,7 @@ export async function askWriter(
   const added = { ...originalHeads.headersFor(head), 'content-type': 'application/json', [FORWARDED]: '1' };
   const call = new AbortController();
   const stopListening = onAbort(context.signal, () => call.abort());
-  const cancelTimer = startTimer(ANSWER_MS, () => call.abort(new Error(`no answer within ${ANSWER_MS} ms`)));
+  const cancelTimer = startTimer(ANSWER_MS, () => call.abort(noAnswerError()));
   try {
     context.check();
     const headers = { ...Object.fromEntries(kept), ...added };

@@ -1,5 +1,5 @@
 import type { Hosting } from '../../../tenants/hosting.js';
-import { foreignAnswerError, problemIn } from '../forwarding/forwarded-answer.js';
+import { ANSWER_MS, foreignAnswerError, noAnswerError, problemIn } from '../forwarding/forwarded-answer.js';
 import type { Reply } from '../http/exchange.js';
 import { ProblemError } from '../http/problems.js';
 import { PeerCall } from './peer-call.js';
@@ -62,6 +62,11 @@ export class Peers {
       if (this.#parts.closed.aborted) startBackgroundTimer(CLOSING_MS, call.cancel);
       else call.cancel();
     });
+    // The owner may be well and keep its stores, while a proxy before it hangs.
+    const cancelTimer = startBackgroundTimer(ANSWER_MS, () => {
+      this.#parts.forwardFailures.add(address, noAnswerError());
+      call.cancel();
+    });
     let isStream = false;
     try {
       const response = await call.response;
@@ -77,6 +82,7 @@ export class Peers {
       context.onAbort(stopWatching);
       return relayStream(response, format);
     } finally {
+      cancelTimer();
       stopListening();
       if (!isStream) stopWatching();
     }

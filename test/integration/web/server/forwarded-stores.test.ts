@@ -150,6 +150,14 @@ it.each<[string, RequestListener]>([
   expect(front.errors).toHaveLength(1);
 });
 
+it('serves as a guest, and reports it, if the address of a living owner does not answer', async () => {
+  const { front, owner, a } = await setUp();
+  await a.add('1');
+  owner.http.listener = () => undefined;
+  expect((await a.add('2')).status).toBe(200);
+  expect(front.errors.map((error) => String((error as Error).cause))).toEqual([expect.stringContaining('no answer')]);
+});
+
 it('takes over requests and streams from an owner that hangs', async () => {
   const { owner, a } = await setUp();
   const stream = await a.changes();
