@@ -41,7 +41,8 @@ export interface CoreOptions<S extends Tables> extends Partial<Limits> {
   readonly lineage?: string;
   /**
    * Receives errors that no caller can catch, such as errors thrown by subscribers, snapshots that are damaged or
-   * cannot be saved, and failures of the log. Default: `console.error`.
+   * cannot be saved, and failures of the log. It also gets warnings, which have `isWarning`.
+   * Default: `console.error`.
    */
   readonly onError?: (error: unknown) => void;
 }

@@ -6,6 +6,7 @@ import { detached } from '../platform/async/async-context.js';
 import { invalidDefinition as invalid, refuseUnknownOptions, show } from '../platform/errors.js';
 import { platform } from '../platform/platform.js';
 import { ignoreRejection, isThenable } from '../platform/async/promises.js';
+import { warnOnce, type Warn } from '../platform/warnings.js';
 import type { HistorySettings } from '../projections/history/retention.js';
 import type { CoreOptions } from './store-options.js';
 
@@ -19,6 +20,7 @@ export interface StoreSettings extends Required<Omit<CoreOptions<Tables>, 'table
   readonly history: HistorySettings;
   readonly filterRows: number;
   readonly development: boolean;
+  readonly warn: Warn;
 }
 
 export const CORE_OPTIONS = [
@@ -55,6 +57,7 @@ export function coreSettings(options: CoreOptions<Tables>): Omit<StoreSettings, 
   if (typeof onError !== 'function') throw invalid('onError', `must be a function, got ${show(onError)}`);
   if (typeof lineage !== 'string' || lineage === '')
     throw invalid('lineage', `must be a non-empty string, got ${show(lineage)}`);
+  const report = (error: unknown): void => ignoreErrors(() => detached(() => onError(error)));
   return {
     derivedTables: new Set(),
     unlistedTables: [],
@@ -64,7 +67,8 @@ export function coreSettings(options: CoreOptions<Tables>): Omit<StoreSettings, 
     development: mode === 'development',
     clock,
     lineage,
-    onError: (error) => ignoreErrors(() => detached(() => onError(error))),
+    onError: report,
+    warn: warnOnce(report),
     rowBytesMax: limitOrDefault('rowBytesMax', options.rowBytesMax, 2 ** 20),
     batchChangesMax: limitOrDefault('batchChangesMax', options.batchChangesMax, 2 ** 24),
     batchBytesMax: limitOrDefault('batchBytesMax', options.batchBytesMax, 2 ** 32),

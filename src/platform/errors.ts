@@ -31,6 +31,20 @@ export type ErrorCode =
   // at any time
   | 'OptionInvalid' | 'StoreClosed' | 'WaitAborted' | 'Defect';
 
+// prettier-ignore
+/** The reasons of the errors that have `isWarning`. */
+export type WarningReason =
+  // writing
+  | 'DefaultRestored' | 'IdNotRecorded' | 'ImpureCommand'
+  // history
+  | 'StreamsNotRetained' | 'RetentionUnstated' | 'HistoryIncomplete'
+  // releases
+  | 'LikelyRename' | 'NameSuspicious' | 'RowsNotUpgraded'
+  // projections
+  | 'FoldChanged' | 'FoldPending'
+  // stored values and events
+  | 'CodecChanged' | 'EventsSkipped';
+
 /** The details that a {@link MemoirError} can have. Only the fields that apply to the error are present. */
 export interface ErrorFields {
   /** Distinguishes errors that have the same code. */
@@ -48,7 +62,6 @@ export interface ErrorFields {
     | 'ClockJumped'
     | 'AsyncReadNeeded'
     | 'DiskFilling'
-    | 'StreamsNotRetained'
     | 'DependencyChanged'
     | 'ProjectionDiffers'
     | 'LogRewound'
@@ -59,7 +72,10 @@ export interface ErrorFields {
     | 'QueryTooLarge'
     | 'IdReused'
     | 'StoreNotFound'
-    | 'ReleaseTooOld';
+    | 'ReleaseTooOld'
+    | WarningReason;
+  /** Set for a warning that `onError` gets: nothing has failed, but the program may not do what it is meant to. */
+  readonly isWarning?: true;
   readonly table?: string;
   /** The name of the index; `primaryKey` for the primary key. */
   readonly index?: string;

@@ -44,7 +44,13 @@ export const platform: Platform = {
   steadyClock: () => timeOrigin() + performance.now(),
   lineage: randomIds(),
   random: () => Math.random(),
-  onError: (error) => console.error('memoir: unhandled error in a callback or in background work:', error),
+  onError(error) {
+    const isWarning = (error as { readonly isWarning?: unknown } | undefined)?.isWarning === true;
+    console.error(
+      isWarning ? 'memoir: warning:' : 'memoir: unhandled error in a callback or in background work:',
+      error,
+    );
+  },
   reclaimer: createReclaimer(),
   elapsed: () => performance.now(),
   pause,

@@ -1,26 +1,26 @@
 import type { Releases } from '../../codecs/schema-history/releases.js';
 import { findIdentity } from '../../codecs/schema-history/schema-history.js';
-import { MemoirError, releaseTooOld, show } from '../../platform/errors.js';
+import { releaseTooOld, show } from '../../platform/errors.js';
+import type { Warn } from '../../platform/warnings.js';
 import type { SkippedEvents } from '../encoding/skipped-events.js';
 
 export interface SkippedCheckSettings {
   readonly releases: Releases | undefined;
   readonly skippedEvents: SkippedEvents;
-  readonly onError: (error: unknown) => void;
+  readonly warn: Warn;
 }
 
 /** Checks a stream that was read from a position on for events that were skipped. @throws `SchemaIncompatible` */
 export type CheckSkipped = (stream: string, from: number) => void;
 
 /** A decision without the events of a newer release would be wrong. Other types may have been removed on purpose. */
-export function skippedCheck({ releases, skippedEvents, onError }: SkippedCheckSettings): CheckSkipped {
-  const reported = new Set<string>();
+export function skippedCheck({ releases, skippedEvents, warn }: SkippedCheckSettings): CheckSkipped {
   return (stream, from) => {
     if (releases === undefined) return;
     for (const id of skippedEvents.typesIn(stream, from)) {
       const type = findIdentity(releases.of().history.events, id);
       const event = type?.name ?? id;
-      if (type?.dropped !== undefined || reported.has(event)) continue;
+      if (type?.dropped !== undefined) continue;
       const reason = `the stream ${show(stream)} has events of the type ${event}, which this release does not define`;
       if (type !== undefined && releases.isNewer(type)) {
         const message =
@@ -28,11 +28,8 @@ export function skippedCheck({ releases, skippedEvents, onError }: SkippedCheckS
           'release; to ignore such events for good, name the type in `drop`';
         throw releaseTooOld(message, reason, { stream, event });
       }
-      reported.add(event);
       const advice = 'Define it, give its name as an alias, or name it in `drop`';
-      const message = `${reason}, so decisions are made without them. ${advice}`;
-      // Not within the transaction, where `onError` could not use the store.
-      void Promise.resolve(new MemoirError('EventUnknown', message, { stream, event })).then(onError);
+      warn('EventsSkipped', { stream, event }, () => `${reason}, so decisions are made without them. ${advice}`);
     }
   };
 }

@@ -1,0 +1,50 @@
+// A warning is about something that a correct program may mean, but that is more often a mistake. The store goes on,
+// and tells `onError` once. Each message says how the program can state what it means, which ends the warning.
+
+import { MemoirError, type ErrorCode, type ErrorFields, type WarningReason } from './errors.js';
+
+/** The code of each warning, by its reason. docs/errors.md describes them. */
+const CODES: Readonly<Record<WarningReason, ErrorCode>> = {
+  DefaultRestored: 'RowInvalid',
+  IdNotRecorded: 'OptionInvalid',
+  ImpureCommand: 'ImpureFold',
+
+  StreamsNotRetained: 'OptionInvalid',
+  RetentionUnstated: 'OptionInvalid',
+  HistoryIncomplete: 'OffsetCompacted',
+
+  LikelyRename: 'SchemaIncompatible',
+  NameSuspicious: 'SchemaIncompatible',
+  RowsNotUpgraded: 'SchemaIncompatible',
+
+  FoldChanged: 'ProjectionStale',
+  FoldPending: 'ProjectionStale',
+
+  CodecChanged: 'SchemaIncompatible',
+
+  EventsSkipped: 'EventUnknown',
+};
+
+/** The fields that say what a warning is about. Others, such as `key` and `offset`, only give an example. */
+const SUBJECT = ['table', 'path', 'index', 'event', 'projection'] as const;
+
+/** Reports a warning, unless one with this reason and subject was reported. Can be called within a transaction. */
+export type Warn = (reason: WarningReason, fields: ErrorFields, message: () => string) => void;
+
+/** Equal for two warnings if the second one says nothing new. */
+export function warningKey(reason: string | undefined, fields: ErrorFields): string {
+  return [reason, ...SUBJECT.map((name) => fields[name])].join('\n');
+}
+
+/** @param onError must not throw */
+export function warnOnce(onError: (error: unknown) => void): Warn {
+  const reported = new Set<string>();
+  return (reason, fields, message) => {
+    const key = warningKey(reason, fields);
+    if (reported.has(key)) return;
+    reported.add(key);
+    // Created now, so that its stack shows the call. Reported later, so that `onError` can use the store.
+    const warning = new MemoirError(CODES[reason], message(), { ...fields, reason, isWarning: true });
+    void Promise.resolve(warning).then(onError);
+  };
+}

@@ -1,0 +1,27 @@
+import { describe, expect, it, vi } from 'vitest';
+
+import { warnOnce } from '../../../src/platform/warnings.js';
+
+describe('a warning', () => {
+  it('is reported after the call, with its code and fields', async () => {
+    const reported: unknown[] = [];
+    warnOnce((error) => reported.push(error))('EventsSkipped', { event: 'Paid' }, () => 'skipped');
+    expect(reported).toEqual([]);
+    await Promise.resolve();
+    const fields = { code: 'EventUnknown', reason: 'EventsSkipped', isWarning: true, event: 'Paid' };
+    expect(reported).toMatchObject([{ ...fields, message: 'skipped' }]);
+  });
+
+  it('is reported once for each reason and subject, whatever its example is', async () => {
+    const reported: unknown[] = [];
+    const warn = warnOnce((error) => reported.push(error));
+    const message = vi.fn(() => 'text');
+    warn('DefaultRestored', { table: 'tasks', path: 'level', key: [1] }, message);
+    warn('DefaultRestored', { table: 'tasks', path: 'level', key: [2] }, message);
+    warn('DefaultRestored', { table: 'tasks', path: 'owner', key: [3] }, message);
+    warn('CodecChanged', { table: 'tasks', path: 'owner', key: [4] }, message);
+    await Promise.resolve();
+    expect(reported).toMatchObject([{ key: [1] }, { key: [3] }, { key: [4] }]);
+    expect(message).toHaveBeenCalledTimes(3);
+  });
+});
