@@ -11,11 +11,15 @@ import { platform } from '../../platform/platform.js';
 import { isThenable } from '../../platform/async/promises.js';
 import type { StoreWriter } from '../../core/store-writer.js';
 import { PublicTransaction } from '../../txn/transaction.js';
+import { NO_OPTIONS } from '../../txn/transaction-runner.js';
 import { Alarm, type DueWork } from '../expiry/alarm.js';
 import { ExpiryClock } from '../expiry/expiry-clock.js';
 import { fireTimer, firingMeta, parkedError, parkTimer, storedMessage } from './fire-timer.js';
+import { hasDefinitionsFor, LEFT_PREFIX } from './left-timers.js';
 import { nextTimeOf } from './next-time.js';
 import type { TimerRow } from './timer-row.js';
+import { TIMER_STATEMENTS } from './timer-statements.js';
+import type { SchedulingTransaction } from './timer-writer.js';
 import type { FiredTimers } from './timer-types.js';
 import type { TimerParts } from './timers-feature.js';
 
@@ -45,8 +49,8 @@ export class TimerRunner implements DueWork {
   }
 
   next(): number {
-    const { timerQueue, settings } = this.#parts;
-    const next = timerQueue.next();
+    const { timerQueue, leftTimers, settings } = this.#parts;
+    const next = leftTimers.canRetry ? 0 : timerQueue.next();
     if (this.#isIdle && next < Infinity) {
       this.#clock ??= new ExpiryClock({ ...settings, steadyClock: platform.steadyClock }, 'No timers fire');
       this.#clock.follow();
@@ -60,7 +64,9 @@ export class TimerRunner implements DueWork {
   }
 
   runDue(time: number): unknown {
-    return this.#fireGroup(time);
+    if (!this.#parts.leftTimers.canRetry) return this.#fireGroup(time);
+    // Without a pause, in which a process of the other release would park them again.
+    return this.#retryLeft().then(() => this.#fireGroup(time));
   }
 
   /** Lets timers fire by the present time, after the clock has jumped to it. */
@@ -71,7 +77,7 @@ export class TimerRunner implements DueWork {
 
   /** Implements `fireTimers`. */
   async fireAll(): Promise<FiredTimers> {
-    const { transactions, timerQueue, committer } = this.#parts;
+    const { transactions, timerQueue, leftTimers, committer } = this.#parts;
     transactions.checkNotNested();
     this.#writer.checkWritable();
     this.confirmClock();
@@ -79,12 +85,27 @@ export class TimerRunner implements DueWork {
     const counts = { fired: 0, parked: 0, none: 0 };
     // The alarm may have fired timers whose batches are not in the log yet.
     if (committer.pending.length > 0) await this.#writer.commit(() => undefined);
+    while (leftTimers.canRetry) await this.#retryLeft();
     while (timerQueue.next() <= time) {
       this.#writer.checkWritable();
       for (const { kind } of await this.#fireGroup(time)) counts[kind]++;
       if (timerQueue.next() <= time) await platform.pause();
     }
     return { fired: counts.fired, parked: counts.parked };
+  }
+
+  async #retryLeft(): Promise<void> {
+    const { leftTimers, transactions } = this.#parts;
+    const keys = leftTimers.take(GROUP_MAX);
+    const retry = (tx: PublicTransaction): void => {
+      for (const key of keys) (tx as SchedulingTransaction)[TIMER_STATEMENTS].retry(key);
+    };
+    try {
+      await this.#writer.commit(() => transactions.run(retry, NO_OPTIONS));
+    } catch (error) {
+      leftTimers.reset();
+      throw error;
+    }
   }
 
   #notAfterClock(time: number): number {
@@ -106,7 +127,7 @@ export class TimerRunner implements DueWork {
   }
 
   #fireFirst(time: number): Outcome {
-    const { timerQueue, transactions, streams } = this.#parts;
+    const { timerQueue, transactions, streams, settings } = this.#parts;
     // A subscriber of the batch before may have closed the store.
     if (!streams.isOpen) return { kind: 'none' };
     const [row] = timerQueue.due(time, 1);
@@ -115,7 +136,8 @@ export class TimerRunner implements DueWork {
       return this.#fire(row, time);
     } catch (cause) {
       if (cause instanceof MemoirError && STORE_FAILURES.has(cause.code)) throw cause;
-      transactions.append((tx) => parkTimer(tx, row, storedMessage(cause)), { parkedTimer: row.timerKey });
+      const error = (hasDefinitionsFor(row, settings) ? '' : LEFT_PREFIX) + storedMessage(cause);
+      transactions.append((tx) => parkTimer(tx, row, error), { parkedTimer: row.timerKey });
       return { kind: 'parked', error: parkedError(row, cause) };
     }
   }

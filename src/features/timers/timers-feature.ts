@@ -3,6 +3,7 @@ import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import type { StoreParts } from '../../core/store-parts.js';
 import type { EventSettings } from '../events/events-feature.js';
 import type { ExpirySettings } from '../expiry/expiry-feature.js';
+import { LeftTimers } from './left-timers.js';
 import { TimerQueue } from './timer-queue.js';
 import type { NextTime, TimerOptions } from './timer-types.js';
 import { SchedulingTransaction } from './timer-writer.js';
@@ -15,6 +16,7 @@ export interface TimerSettings {
 export type TimerParts = StoreParts & {
   readonly settings: TimerSettings & EventSettings & ExpirySettings;
   readonly timerQueue: TimerQueue;
+  readonly leftTimers: LeftTimers;
 };
 
 /** @throws `DefinitionInvalid` */
@@ -30,7 +32,9 @@ export function timerSettings({ timers = 'automatic', repeats = {} }: TimerOptio
 }
 
 /** Lets transactions set and cancel timers. A `TimerRunner` fires them. */
-export function addTimers(parts: StoreParts): Pick<TimerParts, 'timerQueue'> {
+export function addTimers(
+  parts: StoreParts & Pick<TimerParts, 'settings'>,
+): Pick<TimerParts, 'timerQueue' | 'leftTimers'> {
   parts.classes.extendTransaction(SchedulingTransaction);
-  return { timerQueue: new TimerQueue(parts) };
+  return { timerQueue: new TimerQueue(parts), leftTimers: new LeftTimers(parts) };
 }

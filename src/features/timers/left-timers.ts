@@ -1,0 +1,84 @@
+// A release parks a timer for which it lacks a definition, typically after going back. That says nothing about the timer,
+// so it needs no `retryTimer`: it is left to any release that has the definition, which retries it.
+
+import { TIMERS_TABLE } from '../../codecs/schema/table-roles.js';
+import type { StoreParts } from '../../core/store-parts.js';
+import type { AnyBatch } from '../../log/batch.js';
+import type { Listener } from '../../log/memory/feed.js';
+import type { EventDefinitions } from '../events/emitted-events.js';
+import { ExpiringTable } from '../expiry/expiring-table.js';
+import { eventOfTimer } from './fire-timer.js';
+import { PARKED_INDEX, type TimerRow } from './timer-row.js';
+import { timerTableIn } from './timer-table.js';
+
+/** The stored error of such a timer begins with this. */
+export const LEFT_PREFIX = 'left to another release: ';
+
+export interface TimerDefinitions {
+  readonly events: EventDefinitions;
+  readonly repeats: ReadonlyMap<string, unknown>;
+}
+
+type LeftTimerParts = Pick<StoreParts, 'engine' | 'feed'> & { readonly settings: TimerDefinitions };
+
+export function hasDefinitionsFor(row: TimerRow, { events, repeats }: TimerDefinitions): boolean {
+  if (typeof row.repeat === 'string' && !repeats.has(row.repeat)) return false;
+  try {
+    eventOfTimer(row, events);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Finds the timers that are left to this release. */
+export class LeftTimers implements Listener {
+  readonly #parts: LeftTimerParts;
+  readonly #parked = new ExpiringTable(TIMERS_TABLE, PARKED_INDEX);
+  /** The keys of those that were not taken yet. Undefined until the next search. */
+  #keys: string[] | undefined;
+
+  constructor(parts: LeftTimerParts) {
+    this.#parts = parts;
+    parts.feed.add(this);
+  }
+
+  /** Whether a timer is left to any release, this one or another. */
+  get exist(): boolean {
+    return this.#search().length > 0;
+  }
+
+  /** Call between transactions. */
+  get canRetry(): boolean {
+    return this.#ownKeys().length > 0;
+  }
+
+  /** Removes some of those for which this release has the definitions from the list, and returns their keys. */
+  take(limit: number): readonly string[] {
+    return this.#ownKeys().splice(0, limit);
+  }
+
+  deliver({ meta }: AnyBatch): void {
+    if ('parkedTimer' in meta) this.reset();
+  }
+
+  reset(): void {
+    this.#keys = undefined;
+  }
+
+  end(): void {}
+
+  #ownKeys(): string[] {
+    const { settings } = this.#parts;
+    this.#keys ??= this.#search().flatMap((row) => (hasDefinitionsFor(row, settings) ? row.timerKey : []));
+    return this.#keys;
+  }
+
+  #search(): readonly TimerRow[] {
+    const { tables } = this.#parts.engine;
+    const rows = timerTableIn(tables)?.rows;
+    if (rows === undefined) return [];
+    const parked = this.#parked.due(tables, Number.MAX_SAFE_INTEGER, 0, Infinity).map((slot) => rows.at(slot));
+    return (parked as TimerRow[]).filter((row) => row.parked!.error.startsWith(LEFT_PREFIX));
+  }
+}
