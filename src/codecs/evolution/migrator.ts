@@ -8,6 +8,7 @@ import { cloneData, isPlainObject } from '../values/plain-data.js';
 import { TraversalLimits } from '../values/traversal-limits.js';
 import type { CurrentRowSchema } from './current-schema.js';
 import { fromIds, type ConvertedRow } from './from-ids.js';
+import { addLaterNames } from './later-names.js';
 import type { EventOrigin, MigrationStep } from './migration-steps.js';
 import type { SchemaMapping } from './schema-mapping.js';
 import { asStored, stepInput } from './step-input.js';
@@ -26,7 +27,7 @@ type Migrate = (row: Row, unknown: readonly UnknownValue[], origin?: EventOrigin
  */
 export function migrator(mapping: SchemaMapping, writer: PlacedDefinition, now: CurrentRowSchema): Migrate {
   const reader = mapping.asDefined(now);
-  const { identity } = reader;
+  const { identity, hasFieldHistory } = reader;
   const steps = now.upcasts.slice(writer.version - 1).map((step, i) => {
     const version = writer.version + i;
     const source = i === 0 ? writer : resultOf(identity, version);
@@ -40,6 +41,8 @@ export function migrator(mapping: SchemaMapping, writer: PlacedDefinition, now: 
       const given = (isAsStored ? asStored : input)({ row, unknown });
       // The step may change its argument.
       const before = given.unknown.length === 0 ? undefined : cloneData(given.row);
+      const copy = (): Row => input({ row, unknown }).row;
+      if (hasFieldHistory && !isAsStored) addLaterNames(given.row, identity!, copy, (one) => run(one, origin));
       row = without(run(given.row, origin), given.extras);
       unknown = moveValues(given.unknown, { before, after: row, mayLose: true, isStep: true });
     }
