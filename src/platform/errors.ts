@@ -43,7 +43,9 @@ export type WarningReason =
   // projections
   | 'FoldChanged' | 'FoldPending'
   // stored values and events
-  | 'CodecChanged' | 'EventsSkipped';
+  | 'CodecChanged' | 'EventsSkipped'
+  // many stores
+  | 'UpgradeMissed';
 
 /** The details that a {@link MemoirError} can have. Only the fields that apply to the error are present. */
 export interface ErrorFields {

@@ -14,6 +14,7 @@ import { addProjections } from '../features/derived-tables/projections-feature.j
 import { addQuotas } from '../features/quotas/quotas-feature.js';
 import { addRecording } from '../features/recorded-commands/recording-feature.js';
 import { addReferences } from '../features/references/references-feature.js';
+import { addReleaseOrder } from '../features/release-order/release-order-feature.js';
 import { WriteMetrics } from '../features/statistics/write-metrics.js';
 import { addUpgrades } from '../features/upgrades/upgrades-feature.js';
 import { Erasures } from '../log/erasures.js';
@@ -75,6 +76,7 @@ export function createFullParts(init: FullPartsInit): FullParts {
       writes: new WriteMetrics(),
     };
     addRecording(parts);
+    addReleaseOrder(parts);
     addUpgrades(parts);
     addErasure(parts);
     return full;

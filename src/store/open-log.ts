@@ -4,6 +4,7 @@ import { platform } from '../platform/platform.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import type { ByteLog, LogPlan } from '../log/byte-log.js';
 import { checkKeep } from '../core/store-settings.js';
+import { withReleaseOrder } from '../features/release-order/release-order-feature.js';
 import { resolveStoreOptions, type FullSettings } from './full-settings.js';
 import type { StoreOptions } from './types/options.js';
 
@@ -36,7 +37,8 @@ export function settingsWith(
   isReadOnly = false,
 ): FullSettings {
   const { codec = plan.codec, keep = plan.keep } = options;
-  const settings = resolveStoreOptions({ ...options, codec, ...(keep !== undefined && { keep }) }, isReadOnly);
+  const resolved = resolveStoreOptions({ ...options, codec, ...(keep !== undefined && { keep }) }, isReadOnly);
+  const settings = withReleaseOrder(resolved, plan);
   if (retain === undefined) return { ...settings, retain: typeof keep === 'object' ? 'window' : keep };
   checkKeep(retain, 'retain');
   return { ...settings, retain: retain === 'all' ? retain : { ...retain }, keep: narrower(settings.keep, retain) };

@@ -181,7 +181,7 @@ function notSyncError(): MemoirError {
 }
 
 /** Options that a read-only store would ignore. */
-const WRITE_OPTIONS = [
+export const WRITE_OPTIONS = [
   'sync',
   'snapshot',
   'lineage',

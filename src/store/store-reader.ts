@@ -43,6 +43,9 @@ export interface StoreReaderParts {
   readonly close: () => void | Promise<void>;
 }
 
+/** The key of a method that returns the parts of a store, for `openStores`. */
+export const STORE_PARTS = Symbol('parts');
+
 type From = Pick<HistoryRange, 'from'>;
 
 /** The reading methods of the core, and those of the features. */
@@ -62,6 +65,10 @@ export class StoreReader<S extends Tables, E extends Events>
     this.#project = project;
     this.#openFork = openFork;
     this.#close = close;
+  }
+
+  [STORE_PARTS](): Pick<StoreReaderParts, 'parts'> {
+    return { parts: this.#parts };
   }
 
   get retainedFrom(): number {

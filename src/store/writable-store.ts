@@ -25,7 +25,7 @@ import { eraseRow } from '../features/erasure/erase-row.js';
 import { refusedError } from '../features/erasure/storage/erasure-log.js';
 import type { Appended, Body, DryRun } from '../txn/transaction-types.js';
 import type { FullParts } from './full-parts.js';
-import { StoreReader, type StoreReaderParts } from './store-reader.js';
+import { STORE_PARTS, StoreReader, type StoreReaderParts } from './store-reader.js';
 import { SchemaChanges, type AddIndexOptions } from '../features/schema-changes/schema-changes.js';
 import { insertStoredRows, storedRows } from '../features/schema-changes/stored-rows.js';
 import type { StoreEffects } from '../features/effects/control-types.js';
@@ -39,9 +39,6 @@ import { startExpiryAlarm } from '../features/expiry/expiry-feature.js';
 import { reportStrandedTimers } from '../features/timers/stranded-timers.js';
 import { TimerRunner } from '../features/timers/timer-runner.js';
 import type { FiredTimers } from '../features/timers/timer-types.js';
-
-/** The key of a method that returns the parts of a store, for `openStores`. */
-export const STORE_PARTS = Symbol('parts');
 
 export interface WritableStoreParts extends Omit<StoreReaderParts, 'close'> {
   /** How the store commits. */
@@ -110,7 +107,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
     return mergeFork(this.#parts, this.#writer, fork, options) as Promise<never>;
   }
 
-  [STORE_PARTS](): Pick<WritableStoreParts, 'parts' | 'effects'> {
+  override [STORE_PARTS](): Pick<WritableStoreParts, 'parts' | 'effects'> {
     return { parts: this.#parts, effects: this.#effects };
   }
 

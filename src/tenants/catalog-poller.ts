@@ -52,7 +52,9 @@ export class CatalogPoller {
     const cache = this.#cache;
     cache.sweep();
     const guestIn = cache.openSlots.filter(({ resident }) => !resident!.claim.isOwner).map(({ name }) => name);
-    const request = { hasRoom: cache.hasRoom, time: this.#dueTime(), limit: this.#mayWake ? DUE_MAX : 0, guestIn };
+    const limit = this.#mayWake ? DUE_MAX : 0;
+    const { number: release } = this.#settings.order;
+    const request = { hasRoom: cache.hasRoom, time: this.#dueTime(), limit, guestIn, release };
     const { due, ownerless, deleted } = await this.#catalog.poll(request);
     if (deleted.length === 0) this.#reported = undefined;
     for (const slot of cache.openSlots) if (!slot.resident!.claim.isValid()) slot.reclaim();

@@ -7,6 +7,24 @@ export interface StoreLogs<IsShared extends boolean = boolean> {
   readonly isShared: IsShared;
   /** For `openStores`. The catalog is internal, and can change in any release. */
   open(): Promise<Catalog>;
+  /** The same for `readOnly`. */
+  read(): Promise<CatalogReader>;
+}
+
+/** What can be asked of a catalog without a lock, a lease or a write. */
+export interface CatalogReader extends Pick<Catalog, 'list' | 'close'> {
+  readonly copies: Pick<StoreCopies, 'codec' | 'export'>;
+  readonly releases: Pick<ReleaseRecords, 'load'>;
+  /** Undefined if there is no such store. */
+  find(name: string): Promise<Pick<Claim, 'id' | 'log'> | undefined>;
+}
+
+/** The part of a catalog that keeps a text for each release. A text never changes. */
+export interface ReleaseRecords {
+  /** By number, in any order. */
+  load(): Promise<ReadonlyMap<number, string>>;
+  /** Does nothing if the number is taken. */
+  add(number: number, text: string): Promise<void>;
 }
 
 /**
@@ -20,6 +38,7 @@ export interface Catalog {
   readonly pollMs: number;
   readonly copies: StoreCopies;
   readonly jobs: JobRecords;
+  readonly releases: ReleaseRecords;
   has(name: string): Promise<boolean>;
   /** The names above `after`, in the order of their UTF-8 bytes. */
   list(after: string): AsyncIterable<string>;
@@ -62,12 +81,19 @@ export interface Claim {
   readonly log: LogPlan;
   /** False for a guest, which reads and writes, but leaves effects and requests to the owner. */
   readonly isOwner: boolean;
+  /** The wake-up time that the store had before this claim. */
+  readonly wakeAtBefore: number;
   /** False if other processes may take this one for dead. The store must then be claimed again. */
   isValid(): boolean;
   /** Call when the database has gone back in time: it may have lost this claim, or the whole store. */
   invalidate?(): void;
-  /** Call when the store is closed. @param wakeAt when it must be open again, in ms since 1970; Infinity for never */
-  release(wakeAt: number): Promise<void>;
+  /**
+   * Call when the store is closed.
+   *
+   * @param wakeAt when it must be open again, in ms since 1970; Infinity for never
+   * @param leftBy the number of this process's release, if the store must also wake up as soon as a newer one runs
+   */
+  release(wakeAt: number, leftBy?: number): Promise<void>;
 }
 
 export interface PollRequest {
@@ -76,6 +102,8 @@ export interface PollRequest {
   /** Asks for up to `limit` stores that are due at this time. */
   readonly time: number;
   readonly limit: number;
+  /** The number of this process's release. Stores that older ones have left become due, if `limit` is not 0. */
+  readonly release?: number;
   /** The stores in which this process is a guest. */
   readonly guestIn: readonly string[];
 }

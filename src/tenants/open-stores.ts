@@ -1,13 +1,28 @@
 import type { Events, NoEvents } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import type { Projection, TablesOf } from '../features/derived-tables/definition/projection-types.js';
+import type { FollowingStore } from '../store/types/following-store.js';
 import type { SharedStore } from '../store/types/shared-store.js';
 import type { DurableStore } from '../store/types/writable-store.js';
 import { detached } from '../platform/async/async-context.js';
 import { NamedStores } from './named-stores.js';
+import { readOnlyCatalog } from './read-only-catalog.js';
+import { joinReleases } from './release-list.js';
 import { storesSettings } from './stores-settings.js';
-import type { Stores, StoresOptions } from './stores-types.js';
+import type { AnyStoresOptions, ReadOnlyStores, ReadOnlyStoresOptions, Stores, StoresOptions } from './stores-types.js';
 
+/**
+ * Reads many stores while the program uses them, and changes nothing: no timer fires, and no effect runs.
+ *
+ * @throws (rejects) `DefinitionInvalid`; `LogRefused`, also if no program has used these `logs` yet
+ */
+export function openStores<
+  const S extends Tables,
+  E extends Events = NoEvents,
+  const P extends readonly Projection[] = readonly [],
+>(
+  options: ReadOnlyStoresOptions<S, E> & { readonly projections?: P },
+): Promise<ReadOnlyStores<FollowingStore<S & TablesOf<P>, E>>>;
 /**
  * Gives access to many stores with the same definitions, such as one for each tenant. A store opens when it is used,
  * closes when it is idle, and wakes up for its timers, effects and expiring rows.
@@ -39,7 +54,17 @@ export function openStores<
 >(
   options: StoresOptions<S, E, IsShared> & { readonly projections?: P },
 ): Promise<Stores<[IsShared] extends [true] ? SharedStore<S & TablesOf<P>, E> : DurableStore<S & TablesOf<P>, E>>>;
-export async function openStores(options: StoresOptions<Tables, Events>): Promise<unknown> {
+export async function openStores(options: AnyStoresOptions): Promise<unknown> {
   const settings = storesSettings(options);
-  return detached(async () => new NamedStores(await settings.logs.open(), settings));
+  return detached(async () => {
+    const { logs, readOnly } = settings;
+    const catalog = readOnly ? readOnlyCatalog(await logs.read()) : await logs.open();
+    try {
+      return new NamedStores(catalog, { ...settings, order: await joinReleases(catalog.releases, settings) });
+    } catch (error) {
+      // The caller gets the first error.
+      await catalog.close().catch(() => undefined);
+      throw error;
+    }
+  });
 }

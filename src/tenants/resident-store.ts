@@ -1,11 +1,13 @@
-import { openStore } from '../store/open-store.js';
-import { STORE_PARTS, type WritableStoreParts } from '../store/writable-store.js';
+import { openStore, WRITE_OPTIONS } from '../store/open-store.js';
+import { STORE_PARTS } from '../store/store-reader.js';
+import type { WritableStoreParts } from '../store/writable-store.js';
 import type { SharedStore } from '../store/types/shared-store.js';
 import { MemoirError } from '../platform/errors.js';
 import { platform } from '../platform/platform.js';
 import type { Claim } from './catalog.js';
 import type { HostedStore } from './hosting.js';
 import { estimateMemory } from './memory-estimate.js';
+import { lacksNewestEffects } from './release-list.js';
 import type { StoresSettings } from './stores-settings.js';
 
 /** A store wakes up this long before its work is due, in ms. It is at least the time between two polls. */
@@ -17,29 +19,49 @@ const STUCK_MS = 3000;
 
 type Internals = Pick<WritableStoreParts, 'parts' | 'effects'>;
 
+/** A script may lack the definitions by which the program's work is due, so it does not put off a wake-up. */
+export function latestWakeAt({ wakeAtBefore }: Claim, { wake }: StoresSettings): number {
+  return wake ? Infinity : wakeAtBefore;
+}
+
+/** A timer that a script fires would not reach the effects that the script lacks. */
+function leavesTimers({ wake, order, ofStore }: StoresSettings): boolean {
+  return !wake && ofStore.timers !== 'manual' && lacksNewestEffects(order);
+}
+
+function optionsOf(settings: StoresSettings): StoresSettings['ofStore'] {
+  const { ofStore, readOnly } = settings;
+  if (!readOnly) return leavesTimers(settings) ? { ...ofStore, timers: 'manual' } : ofStore;
+  const forReading = Object.entries(ofStore).filter(([name]) => !WRITE_OPTIONS.includes(name));
+  // `ReadOnlyStores` shows users only the methods that such a store has.
+  return Object.fromEntries([...forReading, ['readOnly', true]]) as typeof ofStore;
+}
+
 /** An open store, with what decides when it closes and wakes up. */
 export class ResidentStore {
   readonly store: HostedStore;
   claim: Claim;
+  readonly #settings: StoresSettings;
   readonly #internals: Internals;
   #measured = { head: -1, floor: -1, bytes: 0 };
   /** When due work was first seen at this offset. */
   #overdue: { readonly head: number; readonly since: number } | undefined;
 
-  private constructor(store: HostedStore, claim: Claim) {
+  private constructor(store: HostedStore, claim: Claim, settings: StoresSettings) {
     this.store = store;
     this.claim = claim;
+    this.#settings = settings;
     this.#internals = (store as unknown as { [STORE_PARTS](): Internals })[STORE_PARTS]();
   }
 
   static async open(name: string, claim: Claim, settings: StoresSettings): Promise<ResidentStore> {
-    const log = { ...claim.log, runsEffects: 'manual' };
+    const log = { ...claim.log, runsEffects: 'manual', listedReleases: settings.order.listed };
     let resident: ResidentStore | undefined = undefined;
     const onError = (error: unknown): void => {
       if (error instanceof MemoirError && error.reason === 'LogRewound') resident?.claim.invalidate?.();
       settings.report(error, name);
     };
-    resident = new ResidentStore(await openStore({ ...settings.ofStore, log, onError }), claim);
+    resident = new ResidentStore(await openStore({ ...optionsOf(settings), log, onError }), claim, settings);
     const { parts, effects } = resident.#internals;
     // Handlers begin in a later turn of the event loop.
     if (parts.settings.outbox !== undefined) parts.settings.outbox.store = name;
@@ -103,16 +125,30 @@ export class ResidentStore {
     const isStuck = !hasFailed && this.#isStuck();
     // After a failure, the state may differ from the log, so only opening it tells what is due.
     let wakeAt = 0;
+    let leftBy: number | undefined;
     try {
       await this.store.close();
       if (hasFailed || parts.committer.pending.length > 0) return;
       const later = now + WAKE_AGAIN_MS;
       const deliverAt = isEvicted && this.claim.isOwner ? later : 0;
       const dueTimes = this.#dueTimes().map((at) => (isStuck && at <= now ? later : at));
-      wakeAt = Math.min(...dueTimes, effects?.hasWork === true ? deliverAt : Infinity);
+      const timerAt = leavesTimers(this.#settings) ? parts.timerQueue.next() : Infinity;
+      wakeAt = Math.min(...dueTimes, timerAt, effects?.hasWork === true ? deliverAt : Infinity);
+      leftBy = this.#leftBy();
     } finally {
-      await this.claim.release(wakeAt);
+      await this.claim.release(Math.min(wakeAt, latestWakeAt(this.claim, this.#settings)), leftBy);
     }
+  }
+
+  /** The number of this release, if a newer one may find work in the store that this one cannot see or do. */
+  #leftBy(): number | undefined {
+    const { number, listed } = this.#settings.order;
+    if (number === Infinity) return undefined;
+    const { settings, leftTimers } = this.#internals.parts;
+    // During a rolling deploy, the store knows of a release that has started after this process.
+    const { release, history } = settings.releases!.of();
+    const isOlder = number < listed.at(-1)!.number || release < history.releases.length - 1;
+    return isOlder || leftTimers.exist ? number : undefined;
   }
 
   #dueAt(): number {
@@ -121,9 +157,12 @@ export class ResidentStore {
 
   /** When the next timer fires, and when the next row expires by itself. */
   #dueTimes(): readonly number[] {
-    const { settings, timerQueue, expirer } = this.#internals.parts;
-    const timerAt = settings.timers === 'automatic' ? timerQueue.next() : Infinity;
-    return [timerAt, settings.expiry === 'timer' ? expirer.next() : Infinity];
+    const { settings, timerQueue, leftTimers, expirer } = this.#internals.parts;
+    const timerAt = leftTimers.canRetry ? 0 : timerQueue.next();
+    return [
+      settings.timers === 'automatic' ? timerAt : Infinity,
+      settings.expiry === 'timer' ? expirer.next() : Infinity,
+    ];
   }
 
   #isDueWithin(ms: number): boolean {

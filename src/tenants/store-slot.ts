@@ -12,7 +12,7 @@ import { SerialQueue } from '../platform/async/serial-queue.js';
 import type { Catalog, Claim, Elsewhere } from './catalog.js';
 import type { Hold, HostedStore, ReachOptions } from './hosting.js';
 import type { OpeningLimit } from './opening-limit.js';
-import { ResidentStore, WAKE_AGAIN_MS } from './resident-store.js';
+import { latestWakeAt, ResidentStore, WAKE_AGAIN_MS } from './resident-store.js';
 import { CallerHold } from './store-hold.js';
 import { beingDeletedError, notFoundError } from './store-names.js';
 import type { StoresSettings } from './stores-settings.js';
@@ -178,7 +178,8 @@ export class StoreSlot {
     } catch (error) {
       counts.failed++;
       this.#failure = { error, until: platform.elapsed() + FAILURE_MS };
-      await claim.release(settings.clock() + (mayPass(error) ? UNAVAILABLE_MS : WAKE_AGAIN_MS)).catch(this.#report);
+      const againAt = settings.clock() + (mayPass(error) ? UNAVAILABLE_MS : WAKE_AGAIN_MS);
+      await claim.release(Math.min(againAt, latestWakeAt(claim, settings))).catch(this.#report);
       throw error;
     }
   }

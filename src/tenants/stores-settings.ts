@@ -3,15 +3,22 @@ import type { Tables } from '../codecs/definitions/table-types.js';
 import { copyGraph } from '../codecs/values/copy-graph.js';
 import { resolveStoreOptions } from '../store/full-settings.js';
 import type { LogOptions, StoreOptions } from '../store/types/options.js';
-import { invalidDefinition as invalid, show } from '../platform/errors.js';
+import { describeRelease, type DescribedRelease } from '../features/release-order/listed-release.js';
+import type { ReleaseOrder } from '../features/release-order/release-order.js';
+import { warningKey } from '../platform/warnings.js';
+import { invalidDefinition as invalid, MemoirError, show } from '../platform/errors.js';
 import { platform } from '../platform/platform.js';
 import { ignoreRejection } from '../platform/async/promises.js';
 import { checkKeep, limitOrDefault } from '../core/store-settings.js';
 import type { StoreLogs } from './catalog.js';
-import type { StoresOptions } from './stores-types.js';
+import type { AnyStoresOptions } from './stores-types.js';
+
+export interface StoresSettings extends CheckedOptions {
+  readonly order: ReleaseOrder;
+}
 
 /** The checked options of `openStores`. */
-export interface StoresSettings {
+export interface CheckedOptions {
   readonly logs: StoreLogs;
   /** For `openStore`, and the part of them that `createStore` takes. */
   readonly ofStore: Omit<LogOptions<Tables, Events>, 'log'>;
@@ -20,29 +27,34 @@ export interface StoresSettings {
   readonly memoryBytesMax: number;
   readonly openMax: number;
   readonly wake: boolean;
+  readonly readOnly: boolean;
+  readonly release: DescribedRelease;
   readonly clock: () => number;
   /** Never throws. */
   readonly report: (error: unknown, store?: string) => void;
 }
 
-const OF_ONE_LOG = ['log', 'snapshot', 'lineage', 'readOnly', 'waitForLock', 'sync'];
+const OF_ONE_LOG = ['log', 'snapshot', 'lineage', 'waitForLock', 'sync'];
 
 /** @throws `DefinitionInvalid` */
-export function storesSettings(options: StoresOptions<Tables, Events>): StoresSettings {
+export function storesSettings(options: AnyStoresOptions): CheckedOptions {
   if (typeof options !== 'object' || (options as unknown) === null)
     throw invalid('options', `must be an object such as { tables, logs }, got ${show(options)}`);
-  const { logs, idleMs, memoryBytesMax, openMax, wake = true, onError = logError, ...rest } = options;
+  const { logs, idleMs, memoryBytesMax, openMax, readOnly = false, wake = true, onError = logError, ...rest } = options;
   if (typeof (logs as Partial<StoreLogs> | undefined)?.isShared !== 'boolean')
     throw invalid('logs', `must be the result of \`fileLogs\` or \`postgresLogs\`, got ${show(logs)}`);
   const single = OF_ONE_LOG.find((name) => name in rest);
   if (single !== undefined) throw invalid(single, 'is an option of openStore, but not of openStores: leave it out');
+  if (typeof readOnly !== 'boolean') throw invalid('readOnly', `must be true or false, got ${show(readOnly)}`);
   if (typeof wake !== 'boolean') throw invalid('wake', `must be true or false, got ${show(wake)}`);
   if (typeof onError !== 'function') throw invalid('onError', `must be a function, got ${show(onError)}`);
   const { retain, pendingBytesMax, ...given } = rest;
   if (retain !== undefined) checkKeep(retain, 'retain');
   limitOrDefault('pendingBytesMax', pendingBytesMax, 0);
   // Stores open later, when the caller may have changed its objects, so they get copies.
-  const { options: inMemory, clock } = resolveStoreOptions(given);
+  const resolved = resolveStoreOptions(given);
+  const { options: inMemory, clock } = resolved;
+  const isNew = newWarnings();
   return {
     logs,
     ofStore: { ...rest, ...inMemory, ...(retain && { retain: copyGraph(retain) }) },
@@ -50,13 +62,35 @@ export function storesSettings(options: StoresOptions<Tables, Events>): StoresSe
     idleMs: limitOrDefault('idleMs', idleMs, 60_000),
     memoryBytesMax: limitOrDefault('memoryBytesMax', memoryBytesMax, 2 ** 29),
     openMax: limitOrDefault('openMax', openMax, 10_000),
-    wake,
+    wake: wake && !readOnly,
+    readOnly,
+    release: describeRelease(resolved),
     clock,
-    // An error of `onError` itself can be reported nowhere.
-    report: (error, store) => ignoreRejection(new Promise((resolve) => resolve(onError(error, store)))),
+    report(error, store) {
+      // An error of `onError` itself can be reported nowhere.
+      if (isNew(error, store)) ignoreRejection(new Promise((resolve) => resolve(onError(error, store))));
+    },
+  };
+}
+
+/** Returns a function that is false for a warning about the program that another store has given already. */
+function newWarnings(): (error: unknown, store: string | undefined) => boolean {
+  const reported = new Set<string>();
+  return (error, store) => {
+    if (!isWarning(error)) return true;
+    const key = [error.reason === 'RowsNotUpgraded' ? store : '', warningKey(error.reason, error)].join('\n');
+    return !reported.has(key) && Boolean(reported.add(key));
   };
 }
 
 function logError(cause: unknown, store: string | undefined): void {
-  platform.onError(store === undefined ? cause : new Error(`in the store ${show(store)}`, { cause }));
+  const inStore = Object.assign(
+    new Error(`in the store ${show(store)}`, { cause }),
+    isWarning(cause) && { isWarning: true },
+  );
+  platform.onError(store === undefined ? cause : inStore);
+}
+
+function isWarning(error: unknown): error is MemoirError {
+  return error instanceof MemoirError && error.isWarning === true;
 }

@@ -22,11 +22,29 @@ export interface StoresOptions<S extends Tables, E extends Events, IsShared exte
   readonly memoryBytesMax?: number;
   /** The same for the number of open stores. Default: 10,000. */
   readonly openMax?: number;
-  /** With false, this process opens no store for its timers, effects or expiring rows. For scripts. Default: true. */
+  /**
+   * With false, this process is a script: it opens no store for its timers, effects or expiring rows, cancels no
+   * wake-up, and does not count as a release. Default: true.
+   */
   readonly wake?: boolean;
+  readonly readOnly?: false;
   /** Gets the errors of background work, with the name of the store if they concern one. Default: `console.error`. */
   readonly onError?: (error: unknown, store: string | undefined) => void;
 }
+
+/** Options of `openStores` for a report. Those that only concern writing, such as `limits`, are ignored. */
+export interface ReadOnlyStoresOptions<S extends Tables, E extends Events> extends Omit<
+  StoresOptions<S, E>,
+  'readOnly'
+> {
+  /** Takes no lock and no lease, and writes nothing, so it works beside the program. */
+  readonly readOnly: true;
+}
+
+export type AnyStoresOptions = StoresOptions<Tables, Events> | ReadOnlyStoresOptions<Tables, Events>;
+
+/** Many stores that were opened with `readOnly`. Neither `create` of `use` nor `job` of `forEach` is possible. */
+export type ReadOnlyStores<Store> = Omit<Stores<Store>, 'create' | 'delete' | 'import'>;
 
 /** Options of `use` and `hold`. */
 export interface UseOptions {

@@ -36,8 +36,7 @@ export function addRelease(before: SchemaHistory, definitions: Definitions, isIn
 }
 
 function withRelease(before: SchemaHistory, definitions: Definitions, isIncomplete: boolean): RecordedRelease {
-  const schema = schemaDigest(definitions);
-  const options = optionsDigest(definitions);
+  const { schema, options } = releaseDigests(definitions);
   const isSame = (one: Release): boolean => one.schema === schema && one.options === options;
   const known = before.releases.findLast(isSame);
   const { drop = [] } = definitions;
@@ -64,6 +63,28 @@ function withRelease(before: SchemaHistory, definitions: Definitions, isIncomple
   if (known === undefined) dropNames(drop, { history, defined: recorder.defined, isIncomplete });
   const firstWithSchema = history.releases.findIndex((one) => one.schema === schema);
   return { history, ids, firstWithSchema, release: history.releases.findIndex(isSame) };
+}
+
+/**
+ * The same for a release that may have upgrades. They read what its `drop` ends, so it is first recorded without that.
+ *
+ * @param withDrop false while its upgrades are running
+ */
+export function addUpgradingRelease(
+  before: SchemaHistory,
+  definitions: Definitions,
+  isIncomplete: boolean,
+  withDrop = true,
+): RecordedRelease {
+  const { hasUpgrades = false, drop = [] } = definitions;
+  if (!hasUpgrades || drop.length === 0) return addRelease(before, definitions, isIncomplete);
+  const beforeDrop = addRelease(before, { ...definitions, drop: [] });
+  return withDrop ? addRelease(beforeDrop.history, definitions, isIncomplete) : beforeDrop;
+}
+
+/** What a history knows a release by. */
+export function releaseDigests(definitions: Definitions) {
+  return { schema: schemaDigest(definitions), options: optionsDigest(definitions) };
 }
 
 /** The history of a log as far as its schemas tell it, oldest first. It goes on from the longest one that they have. */

@@ -28,6 +28,8 @@ export interface Definitions extends StoreSchema {
   readonly tables: readonly (TableSchema & Definition)[];
   readonly events: readonly Definition[] | undefined;
   readonly drop?: Drop | undefined;
+  /** True if it has upgrades, which must have run before its `drop` is recorded. */
+  readonly hasUpgrades?: boolean;
   /** True if these are only what the schema of a file says. */
   readonly isInferred?: boolean;
   /** True to ignore the aliases of a field whose own name is stored, as all versions of a state machine must. */

@@ -1,10 +1,11 @@
 import { releaseTooOld } from '../../platform/errors.js';
 import type { StoreSchema } from '../schema/store-schema.js';
-import { addRelease, inferHistory, type RecordedRelease } from './add-release.js';
+import { addRelease, addUpgradingRelease, inferHistory, type RecordedRelease } from './add-release.js';
 import { rootIdentityOf } from './placed-definition.js';
 import type { Definitions } from './release-recorder.js';
 import { logHistoryApplies } from './restored-history.js';
 import {
+  allIdentities,
   emptyHistory,
   findIdentity,
   type Identity,
@@ -13,11 +14,18 @@ import {
   type SchemaRecord,
 } from './schema-history.js';
 
-/** The definitions that a store was opened with. */
-interface OwnRelease extends Definitions {
-  /** True if it has upgrades, which must have run before its `drop` is recorded. */
-  readonly hasUpgrades?: boolean;
+/** What a log says about its releases. */
+export interface FoundHistory {
+  /** What it has, or what was inferred from it. */
+  readonly history: SchemaHistory;
+  /** How many of these releases it has recorded. */
+  readonly recorded: number;
+  /** The schema that it was written with last; undefined if it is empty. */
+  readonly newest: StoreSchema | undefined;
 }
+
+/** Adds the releases that a log has missed to its history. */
+export type CatchUp = (found: FoundHistory) => SchemaHistory;
 
 /** A schema of a running store. */
 export interface RunningSchema extends StoreSchema {
@@ -28,11 +36,12 @@ export interface RunningSchema extends StoreSchema {
 
 /** The history of a log, as a running store knows it, and the place of the store's own release in it. */
 export class Releases {
-  readonly #own: OwnRelease;
-  /** What the log has, or what was inferred from it. */
-  #stored: SchemaHistory = emptyHistory();
-  /** How many of its releases the log has recorded. */
-  #recorded = 0;
+  /** The definitions that the store was opened with. */
+  readonly own: Definitions;
+  #found: FoundHistory = { history: emptyHistory(), recorded: 0, newest: undefined };
+  #catchUp: CatchUp = ({ history }) => history;
+  /** The history that was found, with the releases that the log has missed. */
+  #stored = this.#found.history;
   /** The schema with the most tables that were added at run time. */
   #widest: RunningSchema | undefined;
   /** By the names of these tables. */
@@ -42,24 +51,36 @@ export class Releases {
   /** Increased whenever stored data are to be read or written in another way. */
   version = 0;
 
-  constructor(own: OwnRelease) {
-    this.#own = own;
+  constructor(own: Definitions) {
+    this.own = own;
+  }
+
+  get found(): FoundHistory {
+    return this.#found;
   }
 
   /** The number of releases that came before this one was opened. */
   get storedCount(): number {
-    return this.#stored.releases.length;
+    return this.#found.history.releases.length;
+  }
+
+  /** For a log that other releases would have opened if it had been in use. */
+  catchUpBy(catchUp: CatchUp): void {
+    this.#catchUp = catchUp;
+    this.#use(this.#found);
   }
 
   /** Begins with the history that the schemas of a log or a snapshot have, oldest first. */
   start(schemas: readonly StoreSchema[]): void {
-    this.#use(inferHistory(schemas), Math.max(0, ...schemas.map(({ record }) => record?.history.releases.length ?? 0)));
+    const recorded = Math.max(0, ...schemas.map(({ record }) => record?.history.releases.length ?? 0));
+    this.#use({ history: inferHistory(schemas), recorded, newest: schemas.at(-1) });
   }
 
   /** The same release, for other data: `start` it, and `adopt` it together with them. */
   fork(): Releases {
-    const forked = new Releases(this.#own);
+    const forked = new Releases(this.own);
     forked.#isOpen = this.#isOpen;
+    forked.#catchUp = this.#catchUp;
     return forked;
   }
 
@@ -67,19 +88,29 @@ export class Releases {
   startInPlaceOf(present: Releases, snapshot: StoreSchema): void {
     this.start([snapshot]);
     const ofLog = present.#place();
-    if (logHistoryApplies({ ofLog, stored: this.#stored, own: this.#place(), record: snapshot.record }))
-      this.#use(ofLog.history, ofLog.history.releases.length);
+    if (logHistoryApplies({ ofLog, stored: this.#found.history, own: this.#place(), record: snapshot.record }))
+      this.#use({ history: ofLog.history, recorded: ofLog.history.releases.length, newest: snapshot });
   }
 
-  /** Other definitions on the data as they are before the `drop` of this release. */
-  forReader(definitions: Definitions): Releases {
+  /**
+   * Other definitions on the data as they are before the `drop` of this release. If they have names that the log does
+   * not know, it has skipped their release, and the aliases of this one are all that is left of it.
+   *
+   * @param catchUp for definitions of a release that the log has missed
+   */
+  forReader(definitions: Definitions, catchUp?: CatchUp): Releases {
     const reader = new Releases({ ...definitions, drop: [] });
-    reader.adopt(this);
+    reader.#found = this.#found;
+    reader.catchUpBy((found) => {
+      const history = catchUp?.(found) ?? (found === this.#found ? this.#stored : found.history);
+      const knowsAll = allIdentities(addRelease(history, reader.own).history).length === allIdentities(history).length;
+      return knowsAll ? history : addRelease(history, { ...this.own, drop: [] }).history;
+    });
     return reader;
   }
 
   adopt(other: Releases): void {
-    this.#use(other.#stored, other.#recorded);
+    this.#use(other.#found, other.#stored);
   }
 
   /** Call when the upgrades have run. */
@@ -93,12 +124,11 @@ export class Releases {
    *
    * @throws `SchemaIncompatible` if the rows in memory are no longer what this release has to show
    */
-  learn({ record }: StoreSchema): void {
-    if (record === undefined) return;
-    const { history } = record;
-    if (history.releases.length <= this.#recorded) return;
+  learn(written: StoreSchema): void {
+    const history = written.record?.history;
+    if (history === undefined || history.releases.length <= this.#found.recorded) return;
     const next = this.fork();
-    next.#use(history, history.releases.length);
+    next.#use({ history, recorded: history.releases.length, newest: written });
     const reason = changeOfMeaning(this.#place(this.#widest), next.#place(this.#widest));
     if (reason === undefined) return this.adopt(next);
     const message = `this process is older than the log: ${reason}. Restart it, with the newer release if you can`;
@@ -113,7 +143,7 @@ export class Releases {
   /** What is stored with the data of a schema; undefined if the schema says all. */
   toStore(schema?: RunningSchema): SchemaRecord | undefined {
     if (schema !== undefined && schema.tables.length > (this.#widest?.tables.length ?? 0)) this.#widest = schema;
-    const record = this.#place(schema, this.#isOpen || this.#own.hasUpgrades !== true);
+    const record = this.#place(schema, this.#isOpen || this.own.hasUpgrades !== true);
     const [first, second] = record.history.releases;
     return second === undefined && first!.options === undefined ? undefined : record;
   }
@@ -125,24 +155,24 @@ export class Releases {
 
   /** By effect, the event types that later releases handle and this one does not, under its own names if it has any. */
   newerEffects(): ReadonlyMap<string, ReadonlySet<string>> {
-    this.#newerEffects ??= newerEffects(this.#own, this.#place());
+    this.#newerEffects ??= newerEffects(this.own, this.#place());
     return this.#newerEffects;
   }
 
-  #use(stored: SchemaHistory, recorded: number): void {
+  #use(found: FoundHistory, stored = this.#catchUp(found)): void {
+    this.#found = found;
     this.#stored = stored;
-    this.#recorded = recorded;
     this.#placed.clear();
     this.#newerEffects = undefined;
     this.version++;
   }
 
   #place(schema?: RunningSchema, withDrop = true): RecordedRelease {
-    const added = schema?.tableOrder.filter((name) => !this.#own.tables.some((own) => own.name === name)) ?? [];
+    const added = schema?.tableOrder.filter((name) => !this.own.tables.some((own) => own.name === name)) ?? [];
     const key = JSON.stringify([withDrop, ...added]);
     let placed = this.#placed.get(key);
     if (placed !== undefined) return placed;
-    placed = this.#placeOwn(withDrop);
+    placed = addUpgradingRelease(this.#stored, this.own, isIncomplete(this.#found), withDrop);
     for (const name of added)
       placed = withTable(
         placed,
@@ -151,14 +181,11 @@ export class Releases {
     this.#placed.set(key, placed);
     return placed;
   }
+}
 
-  #placeOwn(withDrop: boolean): RecordedRelease {
-    const own = this.#own;
-    const isIncomplete = this.#stored.releases.length > this.#recorded;
-    if (own.hasUpgrades !== true || (own.drop ?? []).length === 0) return addRelease(this.#stored, own, isIncomplete);
-    const beforeDrop = addRelease(this.#stored, { ...own, drop: [] });
-    return withDrop ? addRelease(beforeDrop.history, own, isIncomplete) : beforeDrop;
-  }
+/** True if the log has files whose schemas its history may lack. */
+export function isIncomplete({ history, recorded }: FoundHistory): boolean {
+  return history.releases.length > recorded;
 }
 
 /** A table that is added at run time is recorded as a release of its own. */

@@ -1,5 +1,5 @@
 import type { RecordedRelease } from './add-release.js';
-import { precedes, type Identity, type SchemaHistory, type SchemaRecord } from './schema-history.js';
+import { allIdentities, precedes, type SchemaHistory, type SchemaRecord } from './schema-history.js';
 
 /** A snapshot that is about to replace the data of a log. */
 export interface Restoring {
@@ -33,9 +33,4 @@ function onlyAdds({ ofLog, stored, record, own }: Restoring): boolean {
     allIdentities(ofLog.history).every(({ dropped = -1 }) => dropped <= ofLog.release) &&
     JSON.stringify(ofLog.ids) === JSON.stringify(own.ids)
   );
-}
-
-function allIdentities({ tables, events }: SchemaHistory): readonly Identity[] {
-  const withFields = (one: Identity): readonly Identity[] => [one, ...(one.fields ?? []).flatMap(withFields)];
-  return [...tables, ...events].flatMap(withFields);
 }

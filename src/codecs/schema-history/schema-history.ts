@@ -130,3 +130,8 @@ export function findNamed<I extends Identity>(siblings: readonly I[], name: stri
 export function precedes(older: SchemaHistory, newer: SchemaHistory): boolean {
   return older.releases.every(({ schema }, i) => schema === newer.releases[i]?.schema);
 }
+
+export function allIdentities({ tables, events }: SchemaHistory): readonly Identity[] {
+  const withFields = (one: Identity): readonly Identity[] => [one, ...(one.fields ?? []).flatMap(withFields)];
+  return [...tables, ...events].flatMap(withFields);
+}

@@ -1,21 +1,27 @@
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { TablesWithUnknownFields } from '../../codecs/evolution/unknown-fields.js';
+import type { CatchUp } from '../../codecs/schema-history/releases.js';
 import type { ReadableLog } from '../../log/byte-log.js';
 import { MemoirError } from '../../platform/errors.js';
 import { PinnedView, ViewFacade } from '../../projections/views/view.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
+import { loadHistory } from '../encoding/log-history.js';
 import { LoadedState } from '../snapshots/snapshot-loader.js';
 import type { VerifiedSnapshotFile } from '../snapshots/verified-snapshot.js';
 import { Engine } from '../../projections/tables/engine.js';
 import { readState } from '../snapshots/read-state.js';
 import type { UpgradeDefinition } from './upgrade.js';
+import type { UpgradeSettings } from './upgrades-feature.js';
 
-type Settings = EncodingParts['settings'];
+type Settings = EncodingParts['settings'] & UpgradeSettings;
 
 /** A view of an old state, for the user as `facade`. */
 export interface OldView {
   readonly view: PinnedView;
   readonly facade: ViewFacade;
+  readonly engine: Engine;
+  /** True if the store has missed an earlier release with upgrades. It would have run them before this one read. */
+  readonly followsUpgrades?: boolean;
 }
 
 /** Reads the state that a log had at an offset under the old definitions of an upgrade. @throws `SchemaIncompatible` */
@@ -23,13 +29,17 @@ export async function readOldState(
   settings: Settings,
   upgrade: UpgradeDefinition,
   log: ReadableLog,
-  offset: number,
+  { base, isResumed }: { readonly base: number; readonly isResumed: boolean },
 ): Promise<OldView> {
+  const { releaseOrder: order } = settings;
   const old = oldSettings(settings, upgrade);
-  const empty = new Engine(old.definitions);
+  const source = upTo(log, base);
   try {
-    const { engine } = await readState({ settings: old, engine: empty }, upTo(log, offset));
-    return viewOf(engine, offset, log.lineage);
+    // The first batch of the upgrades has recorded the missed releases, with their drops.
+    if (order !== undefined && isResumed) await loadHistory(old.releases, source);
+    const earlier = order?.catchUp(old.releases!.found, order.releaseOf(upgrade.name)).missed ?? [];
+    const { engine } = await readState({ settings: old, engine: new Engine(old.definitions) }, source);
+    return { ...viewOf(engine, base, log.lineage), followsUpgrades: earlier.some(({ hasUpgrades }) => hasUpgrades) };
   } catch (error) {
     throw named(error, upgrade);
   }
@@ -49,7 +59,9 @@ export function loadOldState(settings: Settings, upgrade: UpgradeDefinition, ima
 }
 
 /** The settings of a store that has only the old tables. */
-function oldSettings(settings: Settings, { from, migrate }: UpgradeDefinition): Settings {
+function oldSettings(settings: Settings, { name, from, migrate }: UpgradeDefinition): Settings {
+  const { releases, releaseOrder: order } = settings;
+  const catchUp: CatchUp | undefined = order && ((found) => order.catchUp(found, order.releaseOf(name)).history);
   return {
     ...settings,
     definitions: from,
@@ -59,7 +71,7 @@ function oldSettings(settings: Settings, { from, migrate }: UpgradeDefinition): 
     stateHash: false,
     filterRows: Infinity,
     unknownFields: new TablesWithUnknownFields(),
-    releases: settings.releases?.forReader(currentSchema({ definitions: from, migrate })),
+    releases: releases?.forReader(currentSchema({ definitions: from, migrate }), catchUp),
   };
 }
 
@@ -69,11 +81,11 @@ function upTo(log: ReadableLog, head: number): ReadableLog {
   return { lineage, floor, head, shelf, read: (from) => log.read(from, head) };
 }
 
-function viewOf(engine: Engine, offset: number, lineage: string): OldView {
+export function viewOf(engine: Engine, offset: number, lineage: string): OldView {
   const state = { version: engine.version, offset, tables: engine.tables, release: () => {} };
   const view = new PinnedView(engine, state, lineage);
   const Old = ViewFacade.withTables([...engine.tables.keys()]);
-  return { view, facade: new Old(view) };
+  return { view, facade: new Old(view), engine };
 }
 
 /** Says which upgrade has definitions that do not fit the data. */

@@ -86,7 +86,7 @@ async function runAll(
   const start = await startOf(parts, log);
   const upgrades = pendingUpgrades(parts);
   const olds = new Map<UpgradeDefinition, OldView>();
-  for (const upgrade of upgrades) olds.set(upgrade, await readOldState(parts.settings, upgrade, log, start.base));
+  for (const upgrade of upgrades) olds.set(upgrade, await readOldState(parts.settings, upgrade, log, start));
   const run = new UpgradeRun(parts, start, olds);
   const hasSeveralSteps = upgrades.length > 1 || upgrades[0]?.portions !== undefined;
   try {

@@ -1,4 +1,5 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
+import { getOrInsert } from '../../platform/collections/maps.js';
 import { MemoirError } from '../../platform/errors.js';
 import { isThenable } from '../../platform/async/promises.js';
 import { UPGRADED, UPGRADES_BASE, upgradeSequence } from '../../txn/metadata/reserved-sequences.js';
@@ -6,6 +7,7 @@ import { PublicTransaction } from '../../txn/transaction.js';
 import { NO_OPTIONS, type AnyBody, type AnyTransactOptions } from '../../txn/transaction-runner.js';
 import { checkStoredReferences } from '../references/check-stored-references.js';
 import type { OldView } from './old-state.js';
+import { afterEarlierUpgrades } from './upgraded-state.js';
 import type { UpgradeParts } from './upgrades-feature.js';
 import type { UpgradeDefinition } from './upgrade.js';
 
@@ -50,7 +52,7 @@ export class UpgradeRun {
   *steps(): Generator<UpgradeStep> {
     this.#head = this.#start.head;
     let left = this.#upgrades.size;
-    for (const [upgrade, old] of this.#upgrades) {
+    for (const [upgrade, old] of this.#withOldStates()) {
       this.#current = upgrade;
       left--;
       for (const portion of this.#portions(upgrade, old)) {
@@ -106,6 +108,19 @@ export class UpgradeRun {
       ...(limit !== undefined && { limit }),
       ...(actual !== undefined && { actual }),
     });
+  }
+
+  /** The upgrades of one release share a state, which is taken when those of earlier releases have run. */
+  *#withOldStates(): Generator<readonly [UpgradeDefinition, OldView]> {
+    const { releaseOrder } = this.#parts.settings;
+    const byRelease = new Map<number | undefined, (readonly [UpgradeDefinition, OldView])[]>();
+    for (const entry of this.#upgrades)
+      getOrInsert(byRelease, releaseOrder?.releaseOf(entry[0].name), () => []).push(entry);
+    for (const entries of byRelease.values())
+      yield* entries.map(
+        ([upgrade, old]) =>
+          [upgrade, old.followsUpgrades === true ? afterEarlierUpgrades(old, upgrade, this.#parts) : old] as const,
+      );
   }
 
   *#portions({ name, portions }: UpgradeDefinition, { view }: OldView): Generator<Portion> {

@@ -3,9 +3,10 @@ import { UPGRADED, upgradeSequence } from '../../txn/metadata/reserved-sequences
 import type { ExpiryParts } from '../expiry/expiry-feature.js';
 import type { ProjectionParts } from '../derived-tables/projections-feature.js';
 import type { ReferenceParts } from '../references/references-feature.js';
+import type { ReleaseOrderSettings } from '../release-order/release-order-feature.js';
 import type { UpgradeDefinition } from './upgrade.js';
 
-export interface UpgradeSettings {
+export interface UpgradeSettings extends Pick<ReleaseOrderSettings, 'releaseOrder'> {
   readonly upgrades: readonly UpgradeDefinition[];
 }
 

@@ -13,6 +13,7 @@ import type { StoredMetadata } from '../../features/encoding/stored-metadata.js'
 import { ProjectionGaps } from '../../features/derived-tables/build/projection-gaps.js';
 import { forgetMissingTables } from '../../features/derived-tables/build/projection-versions.js';
 import { knownChanges } from '../../features/derived-tables/build/stored-projections.js';
+import { checkMissedUpgrades } from '../../features/release-order/release-order-feature.js';
 import { loadNewestSnapshot } from '../../features/snapshots/newest-snapshot.js';
 import { checkUniqueKeys } from '../../features/snapshots/read-state.js';
 import type { LoadedState } from '../../features/snapshots/snapshot-loader.js';
@@ -153,6 +154,7 @@ export async function recoverStore(options: RecoverOptions): Promise<RecoveredSt
   consumers?.attach(parts);
   await replay(parts, batches, snapshotHead, head);
   schemas.checkOwner(settings.upgrades);
+  if (head > 0) checkMissedUpgrades(settings, metadata.sequences);
   markChangedProjections(parts, schemas.newest(head > snapshotHead), today);
   if (pending !== metadata) pending.reset({ head: log.head, ...metadata.capture() });
   checkUniqueKeys(engine);

@@ -3,6 +3,7 @@ import { fileLog, type FileLogOptions } from '../../log/file/file-log.js';
 import { checkOptions } from '../../platform/errors.js';
 import type { StoreLogs } from '../catalog.js';
 import { FolderCatalog } from './folder-catalog.js';
+import { folderReader, type RootFolder } from './folder-reader.js';
 
 const OPTIONS = ['dir', 'fsync', 'blockingWrites', 'segmentBytes', 'codec', 'keep', 'snapshotEvery', 'isCopy'];
 
@@ -32,8 +33,6 @@ export function fileLogs(options: FileLogsOptions): StoreLogs<false> {
   const ofLog = { blockingWrites: false, ...options };
   // `fileLog` checks the values.
   const root = resolve(fileLog(ofLog).dir);
-  return {
-    isShared: false,
-    open: () => FolderCatalog.open({ root, logIn: (dir, takeOver = false) => fileLog({ ...ofLog, dir, takeOver }) }),
-  };
+  const folder: RootFolder = { root, logIn: (dir, takeOver = false) => fileLog({ ...ofLog, dir, takeOver }) };
+  return { isShared: false, open: () => FolderCatalog.open(folder), read: () => folderReader(folder) };
 }

@@ -2,55 +2,58 @@
 //
 //   stores/<name>/       an ordinary log; the store exists as long as this folder does
 //   wake/<name>.<time>   when it must wake up; 0 while it is open
+//   left/<name>.<n>      it must wake up when a release after the n-th runs
+//   releases/<n>         the definitions of the n-th release
 //   deleted/<name>       the store is deleted; this file is removed after its folder
 //   imports/             copies that are not stores yet
 //   jobs/<job>           the progress of a `forEach`
 //   lock/                the lock of the one process that uses the root
 
-import { mkdir, readdir, stat, writeFile } from 'node:fs/promises';
+import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { FileLogPlan } from '../../log/file/file-log.js';
 import { toMemoirError } from '../../log/file/files/file-errors.js';
 import { segmentsIn } from '../../log/file/files/file-names.js';
-import { hasCode, listIfExists, type Disk } from '../../log/file/host/disk.js';
+import { listIfExists, type Disk } from '../../log/file/host/disk.js';
 import { nodeHost } from '../../log/file/host/node-host.js';
 import { acquireWriterLock, type WriterLock } from '../../log/file/lock/writer-lock.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 import { SerialQueue } from '../../platform/async/serial-queue.js';
-import type { Catalog, Claim, PollRequest, PollResult } from '../catalog.js';
+import type { Catalog, Claim, PollRequest, PollResult, ReleaseRecords } from '../catalog.js';
 import type { JobRecords } from '../fleet/fleet-types.js';
 import { beingDeletedError } from '../store-names.js';
 import { FolderCopies } from './folder-copies.js';
 import { folderJobs } from './folder-jobs.js';
-import { fromFileName, toFileName } from './folder-names.js';
+import { toFileName } from './folder-names.js';
+import { isFolder, listStores, namesIn, type RootFolder } from './folder-reader.js';
+import { folderReleases } from './folder-releases.js';
 import { removeFolder } from './remove-folder.js';
 import { WakeFiles } from './wake-files.js';
-
-export interface FolderCatalogOptions {
-  readonly root: string;
-  readonly logIn: (dir: string, takeOver?: boolean) => FileLogPlan;
-}
 
 export class FolderCatalog implements Catalog {
   readonly pollMs = 500;
   readonly copies: FolderCopies;
   readonly jobs: JobRecords;
-  readonly #options: FolderCatalogOptions;
+  readonly releases: ReleaseRecords;
+  readonly #options: RootFolder;
   readonly #disk: Disk;
   readonly #lock: WriterLock;
   readonly #wakeFiles: WakeFiles;
+  /** These count releases instead of milliseconds. */
+  readonly #leftFiles: WakeFiles;
   readonly #claimed = new Set<string>();
   /** Stores that a process left open before it fell silent. The root's lock has waited for it, so theirs need not. */
   readonly #abandoned = new Set<string>();
   readonly #deleted = new Set<string>();
   readonly #queues = new Map<string, SerialQueue>();
 
-  private constructor(options: FolderCatalogOptions, disk: Disk, lock: WriterLock) {
+  private constructor(options: RootFolder, disk: Disk, lock: WriterLock) {
     this.#options = options;
     this.#disk = disk;
     this.#lock = lock;
     this.#wakeFiles = new WakeFiles(this.#pathOf('wake'), disk);
+    this.#leftFiles = new WakeFiles(this.#pathOf('left'), disk);
+    this.releases = folderReleases(this.#pathOf('releases'), disk);
     this.jobs = folderJobs(this.#pathOf('jobs'), disk);
     this.copies = new FolderCopies({
       ...options,
@@ -60,20 +63,21 @@ export class FolderCatalog implements Catalog {
   }
 
   /** @throws (rejects) `LogLocked`, `LogNotEmpty`, `LogRefused` */
-  static async open(options: FolderCatalogOptions): Promise<FolderCatalog> {
+  static async open(options: RootFolder): Promise<FolderCatalog> {
     const { root } = options;
     const host = nodeHost();
     let lock: WriterLock | undefined;
     try {
       if (segmentsIn(await listIfExists(host.disk, root)).length > 0)
         throw new MemoirError('LogNotEmpty', `${root} is the log of one store: choose another folder, and import it`);
-      for (const part of ['stores', 'wake', 'deleted', 'lock']) await host.disk.makeDir(join(root, part));
+      for (const part of ['stores', 'wake', 'left', 'deleted', 'lock']) await host.disk.makeDir(join(root, part));
       lock = await acquireWriterLock(host, join(root, 'lock'));
       const catalog = new FolderCatalog(options, host.disk, lock);
       await catalog.#wakeFiles.load();
+      await catalog.#leftFiles.load();
       await catalog.copies.removeUnfinished();
       if (lock.found.hasSilentWriter) for (const name of catalog.#wakeFiles.due(0)) catalog.#abandoned.add(name);
-      for (const name of await catalog.#namesIn('deleted')) catalog.#deleted.add(name);
+      for (const name of await namesIn(root, 'deleted')) catalog.#deleted.add(name);
       return catalog;
     } catch (error) {
       await lock?.release().catch(() => undefined);
@@ -86,10 +90,7 @@ export class FolderCatalog implements Catalog {
   }
 
   async *list(after: string): AsyncIterable<string> {
-    const names = (await this.#namesIn('stores')).map((name) => Buffer.from(name));
-    const start = Buffer.from(after);
-    const sorted = names.filter((name) => name.compare(start) > 0).sort((a, b) => a.compare(b));
-    yield* sorted.map(String).filter((name) => !this.#deleted.has(name));
+    yield* await listStores(this.#options.root, after, this.#deleted);
   }
 
   /** @param imported a folder that becomes the store */
@@ -110,11 +111,13 @@ export class FolderCatalog implements Catalog {
   claim(name: string): Promise<Claim | undefined> {
     return this.#exclusive(name, async () => {
       const exists = await this.#exists(name);
+      const wakeAtBefore = this.#wakeFiles.get(name);
       await this.#wakeFiles.set(name, exists ? 0 : Infinity);
       if (!exists) return undefined;
       this.#claimed.add(name);
       const log = this.#options.logIn(this.#pathOf('stores', name), this.#abandoned.delete(name));
-      return { id: name, log, isOwner: true, isValid: () => true, release: (at) => this.#release(name, at) };
+      const release: Claim['release'] = (wakeAt, leftBy) => this.#release(name, wakeAt, leftBy);
+      return { id: name, log, isOwner: true, wakeAtBefore, isValid: () => true, release };
     });
   }
 
@@ -136,8 +139,9 @@ export class FolderCatalog implements Catalog {
     return this.#exclusive(name, async () => !this.#deleted.has(name) || this.#purge(name));
   }
 
-  async poll({ time, limit }: PollRequest): Promise<PollResult> {
+  async poll({ time, limit, release = 0 }: PollRequest): Promise<PollResult> {
     await this.#lock.assertHeld();
+    for (const name of this.#leftFiles.due(release - 1).slice(0, limit)) await this.#makeDue(name);
     const due = this.#wakeFiles.due(time).filter((name) => !this.#claimed.has(name));
     return { due: due.slice(0, limit), ownerless: [], deleted: [...this.#deleted] };
   }
@@ -154,13 +158,23 @@ export class FolderCatalog implements Catalog {
     return this.#lock.release();
   }
 
-  #release(name: string, wakeAt: number): Promise<void> {
-    return this.#exclusive(name, () => this.#wakeFiles.set(name, wakeAt)).finally(() => this.#claimed.delete(name));
+  #release(name: string, wakeAt: number, leftBy: number | undefined): Promise<void> {
+    return this.#exclusive(name, async () => {
+      if (leftBy !== undefined) await this.#leftFiles.set(name, leftBy);
+      await this.#wakeFiles.set(name, wakeAt);
+    }).finally(() => this.#claimed.delete(name));
+  }
+
+  #makeDue(name: string): Promise<void> {
+    return this.#exclusive(name, async () => {
+      await this.#wakeFiles.set(name, 0);
+      await this.#leftFiles.set(name, Infinity);
+    });
   }
 
   async #purge(name: string): Promise<boolean> {
     if (this.#claimed.has(name) || this.copies.isExporting(name)) return false;
-    await this.#wakeFiles.set(name, Infinity);
+    for (const files of [this.#wakeFiles, this.#leftFiles]) await files.set(name, Infinity);
     for (const part of ['stores', 'deleted']) {
       await removeFolder(this.#pathOf(part, name));
       await this.#disk.syncDir(this.#pathOf(part));
@@ -170,12 +184,7 @@ export class FolderCatalog implements Catalog {
   }
 
   async #exists(name: string): Promise<boolean> {
-    try {
-      return !this.#deleted.has(name) && (await stat(this.#pathOf('stores', name))).isDirectory();
-    } catch (error) {
-      if (hasCode(error, 'ENOENT')) return false;
-      throw error;
-    }
+    return !this.#deleted.has(name) && isFolder(this.#pathOf('stores', name));
   }
 
   /** Runs the work on one name in order, and only while this process has the root. */
@@ -191,10 +200,6 @@ export class FolderCatalog implements Catalog {
     } finally {
       if (queue.size === 0 && this.#queues.get(name) === queue) this.#queues.delete(name);
     }
-  }
-
-  async #namesIn(part: string): Promise<readonly string[]> {
-    return (await readdir(this.#pathOf(part))).flatMap((fileName) => fromFileName(fileName) ?? []);
   }
 
   #pathOf(part: string, name = ''): string {

@@ -4,6 +4,8 @@
 // - While a store has an owner or guests, `wake_at` is 0. So it is due as soon as they have died.
 // - A guest leaves its wake-up time in `guest_wake_at`, because the owner may close before it has read the guest's
 //   batches. A new owner reads the whole log, and resets it.
+// - A store that is left to newer releases has a value in the log `<fleet>/left`. Its name begins with the number of the
+//   release that has left it, so that a newer one finds its work as a range.
 // - A time of null means never: `least` ignores null ("Conditional Expressions" in PostgreSQL's manual).
 
 import type { CatalogTables } from './catalog-tables.js';
@@ -12,6 +14,7 @@ import type { CatalogTables } from './catalog-tables.js';
 export function catalogStatements(tables: CatalogTables) {
   const { stores, processes } = tables;
   const named = 's.fleet = $1 and s.name = $2';
+  const storeOfLeft = `substr(name, ${leftPrefix(0).length + 1})`;
   const liveGuests = `array(select id from ${processes} where id = any (s.guests))`;
   const isClosed = `s.owner is null and (s.guests = '{}' or ${liveGuests} = '{}')`;
   /** $3 is the lease. Its row is locked, so that it cannot end between this check and that of the foreign key. */
@@ -20,9 +23,10 @@ export function catalogStatements(tables: CatalogTables) {
       guest_wake_at = case when owner is not null then guest_wake_at end,
       guests = array_remove(case when owner is null then ${liveGuests} else guests end, $3)
         || case when owner <> $3 then array[$3] end
+    from (select wake_at as wake_at_before from ${stores} s where ${named} for update) as before
     where ${named} and not is_deleted and ${condition}
       and exists (select from ${processes} where id = $3 for key share)
-    returning log, owner = $3`;
+    returning log, owner = $3, wake_at_before`;
   return {
     find: `select is_deleted, owner, address, expires < clock_timestamp(), log
       from ${stores} s left join ${processes} p on p.id = owner where ${named}`,
@@ -37,13 +41,27 @@ export function catalogStatements(tables: CatalogTables) {
         guest_wake_at = case when owner <> $3 then least($4, guest_wake_at) end,
         owner = nullif(owner, $3), guests = array_remove(guests, $3)
       where ${named} and log = $5 returning 1`,
+    /** $3 is the result of `leftPrefix`. */
+    leave: `insert into ${tables.values} (log, name, value) values ($1 || '/left', $3 || $2, '') on conflict do nothing`,
+    /** $2 is the result of `leftPrefix`. A store that is open becomes due when it closes, as after a guest. */
+    takeLeft: `with taken as (
+        delete from ${tables.values} where log = $1 || '/left' and name = any (array(
+          select name from ${tables.values} where log = $1 || '/left' and name < $2 limit 500 for update skip locked))
+        returning ${storeOfLeft} as name)
+      update ${stores} set wake_at = 0, guest_wake_at = 0 where fleet = $1 and name in (select name from taken)`,
     markDeleted: `update ${stores} s set is_deleted = true where ${named} and log = $3`,
     findDeleted: `select log, ${isClosed} from ${stores} s where ${named} and is_deleted`,
-    forget: `delete from ${stores} s where ${named} and log = $3`,
+    forget: `with gone as (delete from ${tables.values} where log = $1 || '/left' and ${storeOfLeft} = $2)
+      delete from ${stores} s where ${named} and log = $3`,
     /** $1 is the log. A portion at a time, so that a large log does not exceed the time limit of a statement. */
     deleteRows: [deleteSome(tables.blocks, 'index', 1000), deleteSome(tables.values, 'name', 100)],
     poll: pollColumn(tables, isClosed),
   };
+}
+
+/** The beginning of the names of the values for the stores that a release has left. */
+export function leftPrefix(release: number): string {
+  return `${String(release).padStart(9, '0')}/`;
 }
 
 function deleteSome(table: string, key: string, limit: number): string {
@@ -51,8 +69,8 @@ function deleteSome(table: string, key: string, limit: number): string {
     where log = $1 and ${key} = any (array(select ${key} from ${table} where log = $1 order by 1 limit ${limit}))`;
 }
 
-/** Part of the renewal of the lease $1. $5 is the fleet; $6 to $8 are `time`, `limit` and `guestIn`. */
-function pollColumn({ stores, processes }: CatalogTables, isClosed: string): string {
+/** Part of the renewal of the lease $1. $5 to $9 are the fleet, `time`, `limit`, `guestIn` and a `leftPrefix`. */
+function pollColumn({ stores, processes, values }: CatalogTables, isClosed: string): string {
   const names = `select name from ${stores} s where fleet = $5`;
   const others = `from ${processes} where fleet = $5 and id <> $1`;
   return `json_build_object(
@@ -60,5 +78,6 @@ function pollColumn({ stores, processes }: CatalogTables, isClosed: string): str
     'ownerless', array(${names} and name = any ($8) and owner is null),
     'deleted', array(${names} and is_deleted),
     'peers', array(select json_build_object('address', address, 'hasRoom', has_room) ${others} and expires >= now()),
+    'hasLeft', exists (select from ${values} where log = $5 || '/left' and name < $9),
     'hasExpired', exists (select ${others} and expires < now()))`;
 }

@@ -9,6 +9,7 @@ import {
   type LogTables,
 } from '../../log/postgres/postgres-tables.js';
 import { checkTimeline } from '../../log/postgres/postgres-timeline.js';
+import { MemoirError } from '../../platform/errors.js';
 
 /** The qualified and quoted names of the tables. */
 export interface CatalogTables extends LogTables {
@@ -21,6 +22,18 @@ export function catalogTablesIn(schema: string): CatalogTables {
   return { ...tablesIn(schema), stores: `${quoted}.memoir_stores`, processes: `${quoted}.memoir_processes` };
 }
 
+/** Finds the tables, and creates nothing. @throws (rejects) `LogRefused` if they are missing */
+export async function findCatalogTables(client: PostgresClient, given: string | undefined): Promise<CatalogTables> {
+  const schema = given ?? (await defaultSchema(client));
+  const tables = catalogTablesIn(schema);
+  if (await hasTable(client, tables.stores)) return tables;
+  throw new MemoirError('LogRefused', `PostgreSQL: the schema ${schema} has no stores: check the URL and \`schema\``);
+}
+
+async function hasTable(client: PostgresClient, table: string): Promise<boolean> {
+  return (await client.query('select to_regclass($1) is not null', [table]))[0]![0] === 't';
+}
+
 /** Finds the tables, and creates them if they are missing. docs/format.md describes their columns. */
 export async function openCatalogTables(client: PostgresClient, given: string | undefined): Promise<CatalogTables> {
   await checkTimeline(client);
@@ -28,9 +41,8 @@ export async function openCatalogTables(client: PostgresClient, given: string | 
   await openTables(client, schema);
   const tables = catalogTablesIn(schema);
   const { stores, processes } = tables;
+  if (await hasTable(client, stores)) return tables;
   await client.run(async (query) => {
-    const [found] = await query('select to_regclass($1) is not null', [stores]);
-    if (found![0] === 't') return;
     await beginExclusive(query, digestOf(schema));
     await query(`
       create table if not exists ${processes} (

@@ -1,12 +1,13 @@
 import type { LogPlan } from '../../log/byte-log.js';
 import type { Row } from '../../log/postgres/postgres-client.js';
 import { platform } from '../../platform/platform.js';
-import type { Catalog, Claim, Elsewhere, Forwarding, PollRequest, PollResult } from '../catalog.js';
+import type { Catalog, Claim, Elsewhere, Forwarding, PollRequest, PollResult, ReleaseRecords } from '../catalog.js';
 import type { JobRecords, StoreCopies } from '../fleet/fleet-types.js';
 import { WAKE_AHEAD_MS } from '../resident-store.js';
 import { beingDeletedError } from '../store-names.js';
-import { catalogStatements } from './catalog-statements.js';
+import { catalogStatements, leftPrefix } from './catalog-statements.js';
 import { postgresJobs } from './postgres-jobs.js';
+import { postgresReleases } from './postgres-releases.js';
 import { ProcessLease, type LeaseParts } from './process-lease.js';
 import { postgresCopies } from './store-copies.js';
 
@@ -25,13 +26,14 @@ interface Peer {
   readonly hasRoom: boolean;
 }
 
-type Polled = PollResult & { readonly peers: readonly Peer[]; readonly hasExpired: boolean };
+type Polled = PollResult & { readonly peers: readonly Peer[]; readonly hasExpired: boolean; readonly hasLeft: boolean };
 
 /** The catalog of stores in PostgreSQL, which also places them on processes. */
 export class PostgresCatalog implements Catalog {
   readonly pollMs: number;
   readonly copies: StoreCopies;
   readonly jobs: JobRecords;
+  readonly releases: ReleaseRecords;
   readonly #parts: PostgresCatalogParts;
   readonly #sql: ReturnType<typeof catalogStatements>;
   readonly #lease: ProcessLease;
@@ -45,6 +47,7 @@ export class PostgresCatalog implements Catalog {
     this.pollMs = Math.min(WAKE_AHEAD_MS, parts.takeoverMs / RENEWALS);
     this.copies = postgresCopies(parts, this, parts.logNamed(parts.fleet).codec);
     this.jobs = postgresJobs(parts);
+    this.releases = postgresReleases(parts);
     this.#parts = parts;
     this.#sql = catalogStatements(parts.tables);
     this.#lease = new ProcessLease(parts);
@@ -52,6 +55,12 @@ export class PostgresCatalog implements Catalog {
 
   async has(name: string): Promise<boolean> {
     return (await this.#find(name))?.isDeleted === false;
+  }
+
+  /** For a process that only reads. */
+  async find(name: string): Promise<Pick<Claim, 'id' | 'log'> | undefined> {
+    const found = await this.#find(name);
+    return found?.isDeleted === false ? { id: found.log, log: this.#parts.logNamed(found.log) } : undefined;
   }
 
   async *list(after: string): AsyncIterable<string> {
@@ -118,17 +127,17 @@ export class PostgresCatalog implements Catalog {
   }
 
   async poll(request: PollRequest): Promise<PollResult> {
-    const { hasRoom, time, limit, guestIn } = request;
+    const { hasRoom, time, limit, guestIn, release = 0 } = request;
     this.#lease.hasRoom = hasRoom && limit > 0;
     await this.#lease.current();
     const leavesWork = !hasRoom && this.#peers.some((peer) => peer.hasRoom);
-    const values = [this.#parts.fleet, storedTime(time), leavesWork ? 0 : limit, guestIn];
+    const ownPrefix = leftPrefix(limit > 0 ? release : 0);
+    const values = [this.#parts.fleet, storedTime(time), leavesWork ? 0 : limit, guestIn, ownPrefix];
     const read = async () => JSON.parse((await this.#lease.renew(this.#sql.poll, values))[0]!) as Polled;
     let polled = await read();
-    if (polled.hasExpired) {
-      await this.#lease.endExpired();
-      polled = await read();
-    }
+    if (polled.hasExpired) await this.#lease.endExpired();
+    if (polled.hasLeft) await this.#query(this.#sql.takeLeft, ownPrefix);
+    if (polled.hasExpired || polled.hasLeft) polled = await read();
     this.#peers = polled.peers;
     return polled;
   }
@@ -159,15 +168,19 @@ export class PostgresCatalog implements Catalog {
       id,
       log: logNamed(id),
       isOwner: row[1] === 't',
+      wakeAtBefore: Number(row[2] ?? Infinity),
       isValid: () => this.#lease.isValid(lease),
       invalidate: () => this.#lease.abandon(lease),
-      release: (wakeAt) => this.#release(name, lease, id, wakeAt),
+      release: (wakeAt, leftBy) => this.#release(name, lease, id, wakeAt, leftBy),
     };
   }
 
-  async #release(name: string, lease: string, log: string, wakeAt: number): Promise<void> {
-    const values = [this.#parts.fleet, name, lease, storedTime(wakeAt), log];
-    const rows = await this.#lease.write(lease, this.#sql.release, values).catch((error: unknown) => {
+  async #release(name: string, lease: string, log: string, wakeAt: number, leftBy?: number): Promise<void> {
+    const release = async (): Promise<readonly Row[]> => {
+      if (leftBy !== undefined) await this.#query(this.#sql.leave, name, leftPrefix(leftBy));
+      return this.#lease.write(lease, this.#sql.release, [this.#parts.fleet, name, lease, storedTime(wakeAt), log]);
+    };
+    const rows = await release().catch((error: unknown) => {
       // Otherwise, the store would keep an owner that never wakes it up.
       this.#lease.abandon(lease);
       throw error;

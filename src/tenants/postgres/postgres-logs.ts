@@ -5,7 +5,7 @@ import { POSTGRES_OPTIONS, type PostgresOptions } from '../../log/postgres/postg
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import type { StoreLogs } from '../catalog.js';
 import { checkStoreName } from '../store-names.js';
-import { openCatalogTables } from './catalog-tables.js';
+import { findCatalogTables, openCatalogTables } from './catalog-tables.js';
 import { PostgresCatalog } from './postgres-catalog.js';
 
 /** Options of `postgresLogs`: how to reach PostgreSQL and this process, and those of `postgresLog` for each store. */
@@ -41,18 +41,17 @@ export function postgresLogs(options: PostgresLogsOptions): StoreLogs<true> {
     const message = `address must be a URL such as http://10.0.0.7:3000, got ${show(address)}`;
     throw new MemoirError('OptionInvalid', message, { path: 'address' });
   }
-  return {
-    isShared: true,
-    async open() {
-      const client = new PostgresClient(given);
-      const tables = await openCatalogTables(client, given.schema).catch(async (error: unknown) => {
-        await client.close();
-        throw error;
-      });
-      client.waitsForPrimary = true;
-      const ofLog = { ...given, connectionString: undefined, pool: client.pool, writers: 'many' } as const;
-      const logNamed = (name: string) => postgresLog({ ...ofLog, name });
-      return new PostgresCatalog({ client, tables, fleet, address, takeoverMs, logNamed });
-    },
+  const open = async (tablesOf: typeof openCatalogTables): Promise<PostgresCatalog> => {
+    const client = new PostgresClient(given);
+    const tables = await tablesOf(client, given.schema).catch(async (error: unknown) => {
+      await client.close();
+      throw error;
+    });
+    client.waitsForPrimary = true;
+    const ofLog = { ...given, connectionString: undefined, pool: client.pool, writers: 'many' } as const;
+    const logNamed = (name: string) => postgresLog({ ...ofLog, name });
+    return new PostgresCatalog({ client, tables, fleet, address, takeoverMs, logNamed });
   };
+  // A catalog takes its lease with the first claim or poll.
+  return { isShared: true, open: () => open(openCatalogTables), read: () => open(findCatalogTables) };
 }

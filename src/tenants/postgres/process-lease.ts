@@ -95,7 +95,7 @@ export class ProcessLease {
   async end(): Promise<void> {
     const { client, tables } = this.#parts;
     this.#isAbandoned = true;
-    await client.query(`delete from ${tables.processes} where id = $1`, [this.#id]);
+    if (this.#id !== '') await client.query(`delete from ${tables.processes} where id = $1`, [this.#id]);
   }
 
   async #restore(): Promise<void> {

@@ -11,6 +11,9 @@ const UPGRADE_PREFIX = `${RESERVED_PREFIX}upgrade.`;
 /** The value of an `upgradeSequence` whose upgrade is complete. */
 export const UPGRADED = 1;
 
+/** The value in a store that an older release has created after the upgrade: it runs if it is deployed again. */
+export const UPGRADE_NOT_MISSED = 0;
+
 /**
  * While upgrades are in progress, each of their batches has this sequence: the offset of the state before the first of
  * them. It is 0 in the last batch.

@@ -76,7 +76,7 @@ it('deletes all rows of a store that another process has open', async () => {
   await hold.store.saveSnapshot();
   hold.signal.addEventListener('abort', hold.release);
   const rows = `select log from (select log from memoir_blocks union all select log from memoir_values
-    union all select log from memoir_stores) logs where starts_with(log, $1)`;
+    union all select log from memoir_stores) logs where starts_with(log, $1) and log <> $1 || '/releases'`;
   expect((await sql(server.url, rows, [name])).length).toBeGreaterThan(3);
   await b.teams.delete('s');
   expect([await sql(server.url, rows, [name]), a.errors]).toEqual([[], []]);

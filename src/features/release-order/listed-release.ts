@@ -1,0 +1,79 @@
+import type { Definition, Definitions } from '../../codecs/schema-history/release-recorder.js';
+import { releaseDigests } from '../../codecs/schema-history/add-release.js';
+import type { Releases } from '../../codecs/schema-history/releases.js';
+import type { TableSchema } from '../../codecs/schema/store-schema.js';
+import { plainFromJson, plainToJson } from '../../codecs/values/plain-json.js';
+import { getOrInsert } from '../../platform/collections/maps.js';
+import { MemoirError } from '../../platform/errors.js';
+
+/** All that a log would have learned from a release, as plain data. Of its code, there are only the names. */
+export interface DescribedRelease extends Definitions {
+  readonly upgrades: readonly string[];
+  readonly repeats: readonly string[];
+}
+
+/** A release in the list of a set of stores. */
+export interface ListedRelease extends DescribedRelease {
+  /** From 1 on, in the order in which the releases first started. */
+  readonly number: number;
+  /** False if its process woke no stores. */
+  readonly wakes: boolean;
+}
+
+export interface ReleaseSettings {
+  readonly releases: Releases | undefined;
+  readonly upgrades: readonly { readonly name: string }[];
+  readonly repeats: ReadonlyMap<string, unknown>;
+}
+
+export function describeRelease({ releases, upgrades, repeats }: ReleaseSettings): DescribedRelease {
+  return { ...releases!.own, upgrades: upgrades.map(({ name }) => name), repeats: [...repeats.keys()].sort() };
+}
+
+const digests = new WeakMap<Definitions, readonly [string, string]>();
+
+/** What the history of a log knows a release by: with its `drop`, and without. */
+export function digestsOf(release: Definitions): readonly [withDrop: string, withoutDrop: string] {
+  const textOf = (definitions: Definitions): string => digestText(releaseDigests(definitions));
+  return getOrInsert(digests, release, () => [textOf(release), textOf({ ...release, drop: [] })]);
+}
+
+export function digestText({ schema, options }: { readonly schema: string; readonly options?: string | undefined }) {
+  return `${schema} ${options ?? ''}`;
+}
+
+/** The history of a log takes releases for the same that differ only in their code. The list tells them apart. */
+export function isSameRelease(a: DescribedRelease, b: DescribedRelease): boolean {
+  const codeOf = ({ upgrades, repeats }: DescribedRelease): string => JSON.stringify([upgrades, repeats]);
+  return digestsOf(a)[0] === digestsOf(b)[0] && codeOf(a) === codeOf(b);
+}
+
+/** The members of a table or an event type that are plain data. */
+const MEMBERS = ['name', 'version', 'aliases', 'primaryKey', 'bare', 'isDerived', 'row'];
+
+/** See "Many stores" in docs/format.md. */
+export function releaseToJson(release: DescribedRelease, wakes: boolean): string {
+  const { tables, events, drop, handlers, upgrades, repeats } = release;
+  const plain = (one: Definition | TableSchema): object =>
+    Object.fromEntries(Object.entries(one).filter(([name]) => MEMBERS.includes(name)));
+  const data = { wakes, drop, handlers, upgrades, repeats, tables: tables.map(plain), events: events?.map(plain) };
+  // A default can have Dates, bytes and bigints.
+  return JSON.stringify(data, function (this: Readonly<Record<string, unknown>>, name, value: unknown) {
+    return name === 'fallback' && value !== undefined ? plainToJson(this[name]) : value;
+  });
+}
+
+/** @throws `Damaged` */
+export function releaseFromJson(number: number, text: string): ListedRelease {
+  try {
+    const revive = (name: string, value: unknown): unknown =>
+      name === 'fallback' ? plainFromJson(JSON.parse(value as string)) : value;
+    const data = JSON.parse(text, revive) as ListedRelease;
+    const release = { ...data, number, hasUpgrades: data.upgrades.length > 0 };
+    digestsOf(release);
+    return release;
+  } catch (cause) {
+    const message = `the record of release ${number} in the catalog of the stores is damaged: restore it, or remove it`;
+    throw new MemoirError('Damaged', message, { cause });
+  }
+}

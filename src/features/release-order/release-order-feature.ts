@@ -1,0 +1,63 @@
+import type { StoreParts } from '../../core/store-parts.js';
+import { MemoirError, show } from '../../platform/errors.js';
+import type { Warn } from '../../platform/warnings.js';
+import { UPGRADED, UPGRADE_NOT_MISSED, upgradeSequence } from '../../txn/metadata/reserved-sequences.js';
+import { describeRelease, digestsOf, type ListedRelease, type ReleaseSettings } from './listed-release.js';
+import { ReleaseOrder } from './release-order.js';
+
+/** The log of one of many stores. The list is plain data, since the command line passes it to another copy of memoir. */
+export interface LogOfSet {
+  readonly listedReleases?: readonly ListedRelease[];
+}
+
+export interface ReleaseOrderSettings extends ReleaseSettings {
+  /** Only for one of many stores. */
+  readonly releaseOrder?: ReleaseOrder;
+}
+
+export function withReleaseOrder<S extends ReleaseOrderSettings>(settings: S, log: object): S {
+  const { listedReleases } = log as LogOfSet;
+  if (listedReleases === undefined) return settings;
+  const releaseOrder = new ReleaseOrder(listedReleases, describeRelease(settings));
+  settings.releases!.catchUpBy((found) => releaseOrder.catchUp(found).history);
+  return { ...settings, releaseOrder };
+}
+
+/** The first batch of a store also records the upgrades of the other releases, so that none counts as missed. */
+export function addReleaseOrder({ transactions, settings }: StoreParts & { readonly settings: ReleaseOrderSettings }) {
+  const order = settings.releaseOrder;
+  if (order === undefined) return;
+  transactions.hooks.add('stamp', (tx) => {
+    if (tx.offset !== 1) return;
+    for (const name of new Set(order.listed.flatMap(({ upgrades }) => upgrades))) {
+      if (order.own.upgrades.includes(name)) continue;
+      tx.setSequence(upgradeSequence(name), order.releaseOf(name) <= order.number ? UPGRADED : UPGRADE_NOT_MISSED);
+    }
+  });
+}
+
+/** Call before a store that has batches is written to. @throws `SchemaIncompatible` if it needs code that is gone */
+export function checkMissedUpgrades(
+  { releases, releaseOrder: order, warn }: ReleaseOrderSettings & { readonly warn: Warn },
+  sequences: ReadonlyMap<string, number>,
+): void {
+  if (order === undefined) return;
+  const isLacking = (name: string): boolean =>
+    !order.own.upgrades.includes(name) &&
+    ![UPGRADED, UPGRADE_NOT_MISSED].includes(sequences.get(upgradeSequence(name))!);
+  const describe = (name: string): string =>
+    `the store has not run the upgrade ${show(name)} of release ${order.releaseOf(name)}, which this release lacks`;
+  const advice = 'Keep it in `upgrades` until all stores have run it. If none needs it, let its `run` do nothing';
+  const { missed, waitsFor } = order.catchUp(releases!.found);
+  const older = missed.filter(({ number }) => number <= order.number);
+  const reasons = [...new Set(older.flatMap(({ upgrades }) => upgrades))].filter(isLacking).map(describe);
+  if (reasons.length > 0)
+    throw new MemoirError('SchemaIncompatible', `${reasons.join('; ')}. ${advice}`, {
+      reason: 'UpgradeMissed',
+      reasons,
+    });
+  // If the upgrade was the only change of its release, removing it looks exactly like going back.
+  if (waitsFor === undefined || digestsOf(waitsFor)[0] !== digestsOf(order.own)[0]) return;
+  for (const name of waitsFor.upgrades.filter(isLacking))
+    warn('UpgradeMissed', { path: name }, () => `${describe(name)}. That is right if you have gone back. ${advice}`);
+}

@@ -1,0 +1,112 @@
+// Lets a store of a set catch up with the releases that it has not seen. See ADR 062.
+//
+// - The history of its log gets each of them, in the order of the list, as if they had opened the log one by one.
+// - That needs no code. A release that would have been refused is left out, as it would have changed nothing.
+// - Upgrades are code, and run in the present release. So a store does not pass an upgrade that is newer than that.
+
+import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
+import { schemaIncompatibilities } from '../../codecs/evolution/incompatibilities.js';
+import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
+import { addRelease, addUpgradingRelease } from '../../codecs/schema-history/add-release.js';
+import { isIncomplete, Releases, type FoundHistory } from '../../codecs/schema-history/releases.js';
+import type { SchemaHistory } from '../../codecs/schema-history/schema-history.js';
+import { schemaText, type StoreSchema } from '../../codecs/schema/store-schema.js';
+import { getOrInsert } from '../../platform/collections/maps.js';
+import { TextCache } from '../../platform/collections/text-cache.js';
+import { MemoirError } from '../../platform/errors.js';
+import { digestsOf, digestText, isSameRelease, type DescribedRelease, type ListedRelease } from './listed-release.js';
+
+export interface CaughtUp {
+  readonly history: SchemaHistory;
+  /** The releases that the log has missed, and would have accepted. */
+  readonly missed: readonly ListedRelease[];
+  /** The newer release before whose upgrades it has stopped. */
+  readonly waitsFor?: ListedRelease;
+}
+
+/** Most stores of a set have one of a few histories. */
+const caches = new WeakMap<readonly ListedRelease[], TextCache<CaughtUp>>();
+
+/** The releases of a set of stores, and the place of the running one among them. */
+export class ReleaseOrder {
+  readonly listed: readonly ListedRelease[];
+  readonly own: DescribedRelease;
+  /** Infinity for a release that is not listed, such as that of a script: it comes after all others. */
+  readonly number: number;
+
+  constructor(listed: readonly ListedRelease[], own: DescribedRelease) {
+    this.listed = listed;
+    this.own = own;
+    const found =
+      listed.findLast((one) => isSameRelease(one, own)) ??
+      listed.findLast((one) => digestsOf(one)[0] === digestsOf(own)[0]);
+    this.number = found?.number ?? Infinity;
+  }
+
+  /** The number of the release that has introduced an upgrade. */
+  releaseOf(upgrade: string): number {
+    return this.listed.find(({ upgrades }) => upgrades.includes(upgrade))?.number ?? Infinity;
+  }
+
+  /** The newest release that a history has; undefined if it has none of the list. */
+  newestIn({ releases }: SchemaHistory): ListedRelease | undefined {
+    const firsts = new Set(releases.map((one) => this.listed.find((it) => digestsOf(it).includes(digestText(one)))));
+    return this.listed.findLast((one) => firsts.has(one));
+  }
+
+  /** @param end the number of the first release to leave out */
+  catchUp(found: FoundHistory, end = Infinity): CaughtUp {
+    const seen = this.newestIn(found.history)?.number ?? 0;
+    const unseen = this.listed.filter(({ number }) => number > seen && number < end);
+    if (unseen.length === 0) return { history: found.history, missed: [] };
+    const { history, recorded, newest } = found;
+    const written = newest && [schemaText(newest), newest.record?.ids];
+    const key = JSON.stringify([this.number, digestsOf(this.own), end, recorded, written, history]);
+    return getOrInsert(caches, this.listed, () => new TextCache()).get(key, () => this.#add(found, unseen, seen > 0));
+  }
+
+  #add(found: FoundHistory, unseen: readonly ListedRelease[], isOfSet: boolean): CaughtUp {
+    const hasData = found.newest !== undefined;
+    const missed: ListedRelease[] = [];
+    let { history } = found;
+    for (const release of unseen) {
+      const isNewer = release.number > this.number;
+      if (hasData && isNewer && release.upgrades.some((name) => this.releaseOf(name) === release.number))
+        return { history, missed, waitsFor: release };
+      // Going back must not itself destroy data. Nor may an import, whose data can be newer than any listed release.
+      const next = this.#withRelease(history, release, found, hasData && (isNewer || !isOfSet));
+      if (next === undefined) continue;
+      missed.push(release);
+      // The store records its own release, in two steps if that has upgrades.
+      if (release.number !== this.number || release !== this.listed.at(-1)) history = next;
+    }
+    return { history, missed };
+  }
+
+  /**
+   * Undefined if the release would have been refused.
+   *
+   * @param keepsOwnNames true to leave out a `drop` that would end something which the running release defines
+   */
+  #withRelease(before: SchemaHistory, release: ListedRelease, found: FoundHistory, keepsOwnNames: boolean) {
+    const ownIds = (history: SchemaHistory): string => JSON.stringify(addRelease(history, this.own).ids);
+    try {
+      if (found.newest !== undefined && !canRead(release, found.newest, before)) return undefined;
+      const { history } = addUpgradingRelease(before, release, isIncomplete(found));
+      if (!keepsOwnNames || (release.drop ?? []).length === 0) return history;
+      const withoutDrop = addRelease(before, { ...release, drop: [] }).history;
+      return ownIds(history) === ownIds(withoutDrop) ? history : withoutDrop;
+    } catch (error) {
+      if (error instanceof MemoirError && error.code === 'SchemaIncompatible') return undefined;
+      throw error;
+    }
+  }
+}
+
+function canRead(release: ListedRelease, written: StoreSchema, history: SchemaHistory): boolean {
+  const releases = new Releases(release);
+  releases.catchUpBy(() => history);
+  // Comparing schemas calls none of the functions that a current schema has.
+  const today = { ...release, tableOrder: [], releases } as unknown as CurrentSchema;
+  return schemaIncompatibilities(SchemaMapping.of(written, today)).length === 0;
+}

@@ -1,0 +1,31 @@
+import { join } from 'node:path';
+import { readIfExists, writeAtomically } from '../../log/file/files/atomic-write.js';
+import { toMemoirError } from '../../log/file/files/file-errors.js';
+import { listIfExists, type Disk } from '../../log/file/host/disk.js';
+import type { ReleaseRecords } from '../catalog.js';
+
+/** Keeps each release in a file that is named by its number. Only the process with the lock of the root adds one. */
+export function folderReleases(dir: string, disk: Disk): ReleaseRecords {
+  return {
+    async load() {
+      try {
+        const texts = new Map<number, string>();
+        for (const name of await listIfExists(disk, dir)) {
+          const bytes = /^[1-9]\d*$/.test(name) ? await readIfExists(disk, join(dir, name)) : undefined;
+          if (bytes !== undefined) texts.set(Number(name), new TextDecoder().decode(bytes));
+        }
+        return texts;
+      } catch (error) {
+        throw toMemoirError(error, `cannot read the releases in ${dir}`);
+      }
+    },
+    async add(number, text) {
+      try {
+        await disk.makeDir(dir);
+        await writeAtomically(disk, dir, String(number), [Buffer.from(text)]);
+      } catch (error) {
+        throw toMemoirError(error, `cannot record a release in ${dir}`);
+      }
+    },
+  };
+}

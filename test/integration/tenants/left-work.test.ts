@@ -1,0 +1,130 @@
+// Work that an older release or a script cannot do is done by the program, without anybody opening the store.
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import { effects, schedule } from 'memoir';
+import { describe, expect, it } from 'vitest';
+import * as z from 'zod';
+
+import { deployer, useSets, write } from '../../support/stores/deployed-stores.js';
+import { rowsWith } from '../../support/stores/releases.js';
+import { until } from '../../support/stores/teams.js';
+
+const { kinds } = useSets();
+
+const HOUR = 3_600_000;
+const tables = { tasks: rowsWith() };
+const events = { Paid: z.object({}), Due: z.object({}) };
+const ago = (hours: number) => ({ clock: () => Date.now() - hours * HOUR });
+const dueInAnHour = write((tx) => schedule(tx, 'Due', {}, { at: tx.at + HOUR }));
+
+function mailing() {
+  const sent: string[] = [];
+  const send = ({ type }: { type: string }, { store }: { store?: string }) => void sent.push(`${type} ${store}`);
+  return {
+    sent,
+    release: { tables, events, effects: [effects({ name: 'mails', events, on: { Paid: send, Due: send } })] },
+  };
+}
+
+describe.each(kinds)('a closed store in %s wakes up when the newer release is back', (_kind, newLogs) => {
+  it('for the events that the older one has emitted, and only then', async () => {
+    const { deploy, start } = deployer(newLogs());
+    const { sent, release } = mailing();
+    await deploy(
+      { tables, events },
+      ['a', 'other'],
+      write((tx) => tx.tasks.insert({ id: 't1' })),
+    );
+    await deploy(release);
+    await deploy(
+      { tables, events },
+      ['a'],
+      write((tx) => tx.emit('Paid', {})),
+    );
+    const older = await start({ tables, events });
+    await sleep(1200);
+    expect(older.stats().opened).toBe(0);
+    await older.close();
+    const newer = await start(release);
+    await until(() => expect(sent).toEqual(['Paid a']));
+    await sleep(1200);
+    expect(newer.stats().opened).toBe(1);
+  });
+
+  it.each([
+    ['has parked', { events: { Paid: events.Paid } }],
+    ['cannot see', {}],
+  ])('for a timer that the older one %s', async (_, older) => {
+    const { deploy, start } = deployer(newLogs());
+    const { sent, release } = mailing();
+    await deploy({ tables, ...older });
+    await deploy({ ...release, ...ago(4) }, ['a'], dueInAnHour);
+    await deploy({ tables, ...older, ...ago(2) }, ['a'], (store) => store.fireTimers());
+    await start(release);
+    await until(() => expect(sent).toEqual(['Due a']));
+  });
+
+  it('for a timer whose function in `repeats` is its only change', async () => {
+    const { deploy, start } = deployer(newLogs());
+    const { sent, release } = mailing();
+    const newer = { ...release, repeats: { never: () => null } };
+    await deploy(release);
+    const body = write((tx) => schedule(tx, 'Due', {}, { at: tx.at + HOUR, repeat: 'never' }));
+    await deploy({ ...newer, ...ago(4) }, ['a'], body);
+    await deploy({ ...release, ...ago(2) }, ['a'], (store) => store.fireTimers());
+    expect(sent).toEqual([]);
+    await start(newer);
+    await until(() => expect(sent).toEqual(['Due a']));
+  });
+});
+
+describe.each(kinds)('a script on stores in %s', (_kind, newLogs) => {
+  it.each([
+    ['the effect', { events }],
+    ['the events', {}],
+  ])('leaves a due timer to the program if it lacks %s', async (_, script) => {
+    const { deploy, start } = deployer(newLogs());
+    const { sent, release } = mailing();
+    await deploy({ ...release, ...ago(2) }, ['a'], dueInAnHour);
+    await deploy({ tables, ...script, wake: false }, ['a'], () => sleep(400));
+    await start(release);
+    await until(() => expect(sent).toEqual(['Due a']));
+  });
+
+  it('sets the wake-up for a timer that it schedules, and for no other store', async () => {
+    const { deploy, start } = deployer(newLogs());
+    const { sent, release } = mailing();
+    await deploy({ ...release, ...ago(3) }, ['a', 'other']);
+    await deploy({ tables, events, wake: false, ...ago(2) }, ['a'], dueInAnHour);
+    await deploy({ tables, events, wake: false }, ['other']);
+    const teams = await start(release);
+    await until(() => expect(sent).toEqual(['Due a']));
+    expect(teams.stats().opened).toBe(1);
+  });
+
+  it('fires timers if it has all effects', async () => {
+    const { deploy } = deployer(newLogs());
+    const { sent, release } = mailing();
+    await deploy({ ...release, ...ago(2) }, ['a'], dueInAnHour);
+    await deploy({ ...release, wake: false }, ['a'], () => until(() => expect(sent).toEqual(['Due a'])));
+  });
+});
+
+it('wakes a store that an old process closes during a rolling deploy', async () => {
+  const { start } = deployer(kinds[1]![1]());
+  const { sent, release } = mailing();
+  const older = await start({ tables, events });
+  const newer = await start({ ...release, idleMs: 0 });
+  await newer.use(
+    'a',
+    write((tx) => tx.tasks.insert({ id: 't1' })),
+    { create: true },
+  );
+  await until(() => expect(newer.stats().open).toBe(0));
+  await older.use(
+    'a',
+    write((tx) => tx.emit('Paid', {})),
+  );
+  await older.close();
+  await until(() => expect(sent).toEqual(['Paid a']));
+});

@@ -1,0 +1,258 @@
+// A store that stays closed during a release ends up as one that was open.
+import { readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { openStore, upgrade } from 'memoir';
+import { fileLog } from 'memoir/log/file';
+import { fileLogs } from 'memoir/stores';
+import { describe, expect, it, vi } from 'vitest';
+import * as z from 'zod';
+
+import { scratch } from '../../../cli/test/support/memoir.js';
+import { deployer, useSets, write, type Untyped } from '../../support/stores/deployed-stores.js';
+import { rowsOf, rowsWith, text } from '../../support/stores/releases.js';
+
+const { kinds } = useSets();
+
+const BOTH = ['busy', 'quiet'];
+const twice = (value: unknown) => [value, value];
+
+const withStreets = { customers: rowsWith({ street: text }) };
+const addAda = write((tx) => tx.customers.insert({ id: 'ada', street: 'Mill Lane' }));
+
+function split(to: Untyped, options: object = {}) {
+  const run = (old: Untyped, tx: Untyped, rows: Untyped[]) => {
+    for (const { id, street } of 'portions' in options ? rows : old.customers.scan())
+      tx.addresses.insert({ id, street });
+  };
+  return upgrade({ name: 'split', from: withStreets, to, run, ...options });
+}
+
+function splitRelease(others: object = {}) {
+  const tables = { customers: rowsWith(), addresses: rowsWith({ street: text }), ...others };
+  return { tables, upgrades: [split(tables)] };
+}
+
+describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newLogs) => {
+  it('gets its aliases and defaults, which the next release has left out', async () => {
+    const { deploy, errors } = deployer(newLogs());
+    const since = new Date(5);
+    await deploy({ tables: withStreets }, BOTH, addAda);
+    const fields = { road: { aliases: ['street'] }, since: { default: since } };
+    await deploy(
+      { tables: { people: rowsWith({ road: text, since: z.date() }, { aliases: ['customers'], fields }) } },
+      ['busy'],
+    );
+    const third = { tables: { people: rowsWith({ road: text, since: z.date(), note: text }) } };
+    expect(await deploy(third, BOTH, rowsOf('people'))).toEqual(twice([{ id: 'ada', road: 'Mill Lane', since }]));
+    expect(errors).toEqual([]);
+  });
+
+  it('shows a later step the names of that release', async () => {
+    const { deploy } = deployer(newLogs());
+    await deploy({ tables: withStreets }, BOTH, addAda);
+    await deploy({ tables: { customers: rowsWith({ road: text }, { fields: { road: { aliases: ['street'] } } }) } });
+    const migrate = { customers: { 2: ({ id, road }: Untyped) => ({ id, words: road.split(' ') }) } };
+    const third = { tables: { customers: rowsWith({ words: z.array(z.string()) }) }, migrate };
+    expect(await deploy(third, BOTH, rowsOf('customers'))).toEqual(twice([{ id: 'ada', words: ['Mill', 'Lane'] }]));
+  });
+
+  it('loses what it has dropped, when a later release uses the name again', async () => {
+    const { deploy } = deployer(newLogs());
+    await deploy({ tables: withStreets }, BOTH, addAda);
+    await deploy({ tables: { customers: rowsWith() }, drop: ['customers.street'] }, ['busy']);
+    const third = { tables: { customers: rowsWith({ street: z.int().optional() }) } };
+    expect(await deploy(third, BOTH, rowsOf('customers'))).toEqual(twice([{ id: 'ada' }]));
+  });
+
+  it('is not harmed by a release that no store could open', async () => {
+    const { deploy } = deployer(newLogs());
+    await deploy({ tables: withStreets }, BOTH, addAda);
+    const tables = { customers: rowsWith({ street: z.int() }), notes: rowsWith() };
+    await expect(deploy({ tables, drop: 'all' }, ['busy'])).rejects.toMatchObject({ code: 'SchemaIncompatible' });
+    const migrate = { customers: { 2: ({ id, street }: Untyped) => ({ id, street: street.length }) } };
+    expect(await deploy({ tables, migrate }, BOTH, rowsOf('customers'))).toEqual(twice([{ id: 'ada', street: 9 }]));
+  });
+
+  it('runs its upgrade on the data from before its drop', async () => {
+    const { deploy } = deployer(newLogs());
+    await deploy({ tables: withStreets }, BOTH, addAda);
+    await deploy({ ...splitRelease(), drop: 'all' }, ['busy']);
+    const third = splitRelease({ customers: rowsWith({ street: z.int().optional() }) });
+    const both = (store: Untyped) => [rowsOf('customers')(store), rowsOf('addresses')(store)];
+    expect(await deploy(third, BOTH, both)).toEqual(twice([[{ id: 'ada' }], [{ id: 'ada', street: 'Mill Lane' }]]));
+  });
+
+  it('goes on with that upgrade after a failure between its portions', async () => {
+    const { deploy } = deployer(newLogs());
+    const addTwo = write((tx) => ['ada', 'bob'].map((id) => tx.customers.insert({ id, street: id })));
+    await deploy({ tables: withStreets }, ['quiet'], addTwo);
+    await deploy({ ...splitRelease(), drop: 'all' });
+    const { tables } = splitRelease({ notes: rowsWith() });
+    const portions = { of: 'customers', rows: 1 };
+    let calls = 0;
+    const run = (_: unknown, tx: Untyped, rows: Untyped[]) => {
+      // The first two calls are the dry run.
+      if (++calls === 4) throw new Error('killed');
+      tx.addresses.insert(rows[0]);
+    };
+    const third = { tables, upgrades: [split(tables, { portions, run })] };
+    await expect(deploy(third, ['quiet'])).rejects.toThrow('killed');
+    const [addresses] = await deploy(third, ['quiet'], rowsOf('addresses'));
+    expect(addresses).toEqual(['ada', 'bob'].map((id) => ({ id, street: id })));
+  });
+
+  it('shows the upgrade of the next release what its upgrade has written', async () => {
+    const { deploy } = deployer(newLogs());
+    await deploy({ tables: withStreets }, BOTH, addAda);
+    const second = splitRelease();
+    await deploy(second, ['busy']);
+    const third = splitRelease({ addresses: rowsWith({ street: text, length: z.int().optional() }) });
+    const run = (old: Untyped, tx: Untyped) => {
+      for (const { id, street } of old.addresses.scan()) tx.addresses.update(id, { length: street.length });
+    };
+    third.upgrades.push(
+      upgrade({ name: 'measure', from: { addresses: second.tables.addresses }, to: third.tables, run }),
+    );
+    expect(await deploy(third, BOTH, rowsOf('addresses'))).toEqual(
+      twice([{ id: 'ada', street: 'Mill Lane', length: 9 }]),
+    );
+  });
+
+  it('is refused by name, and stays as it is, if the upgrade is gone', async () => {
+    const { deploy } = deployer(newLogs());
+    await deploy({ tables: withStreets }, BOTH, addAda);
+    const second = splitRelease();
+    await deploy(second, ['busy']);
+    const third = { tables: second.tables, drop: 'all' };
+    await deploy(
+      third,
+      ['busy', 'new'],
+      write((tx) => tx.customers.put({ id: 'bob' })),
+    );
+    const refusal = { reason: 'UpgradeMissed', message: expect.stringContaining('"split" of release 2') };
+    await expect(deploy(third, ['quiet'])).rejects.toMatchObject(refusal);
+    await expect(deploy({ ...third, readOnly: true }, ['quiet'])).rejects.toMatchObject(refusal);
+    // Going back runs it in the store that needs it, and not in one that was created after it.
+    const moved = [{ id: 'ada', street: 'Mill Lane' }];
+    expect(await deploy(second, [...BOTH, 'new'], rowsOf('addresses'))).toEqual([moved, moved, []]);
+  });
+
+  it('works in an older release without that upgrade, and runs it when it is back', async () => {
+    const { deploy, errors } = deployer(newLogs());
+    await deploy({ tables: withStreets }, ['other']);
+    const second = { ...splitRelease(), drop: 'all' };
+    await deploy(
+      { tables: withStreets },
+      ['quiet'],
+      write((tx) => tx.customers.insert({ id: 'bob' })),
+    );
+    await deploy(second);
+    await deploy({ tables: withStreets }, ['quiet', 'new'], addAda);
+    const [quiet, fresh] = await deploy(second, ['quiet', 'new'], rowsOf('addresses'));
+    const ada = { id: 'ada', street: 'Mill Lane' };
+    expect([quiet, fresh, errors]).toEqual([[ada, { id: 'bob' }], [ada], []]);
+  });
+
+  it('warns if an upgrade is gone that was the only change, and refuses the release after that', async () => {
+    const { deploy, errors } = deployer(newLogs());
+    const first = { tables: withStreets };
+    await deploy(first, BOTH, addAda);
+    const fill = upgrade({ name: 'fill', from: withStreets, to: withStreets, run: () => {} });
+    await deploy({ ...first, upgrades: [fill] }, ['busy']);
+    await deploy(first, ['busy']);
+    await deploy(first, ['new'], addAda);
+    expect(errors).toEqual([]);
+    await deploy(first, ['quiet']);
+    expect(errors).toMatchObject([{ reason: 'UpgradeMissed', isWarning: true, path: 'fill' }]);
+    const next = { tables: { ...withStreets, notes: rowsWith() } };
+    await deploy(next, ['busy', 'new']);
+    await expect(deploy(next, ['quiet'])).rejects.toMatchObject({ reason: 'UpgradeMissed' });
+  });
+
+  it('keeps what a newer release has dropped, if the older one is back first', async () => {
+    const { deploy } = deployer(newLogs());
+    const first = { tables: { ...withStreets, notes: rowsWith() } };
+    await deploy(first, BOTH, addAda);
+    await deploy({ tables: { notes: rowsWith({ body: text }) }, drop: ['customers'] }, ['busy']);
+    const kept = [[], [{ id: 'ada', street: 'Mill Lane' }]];
+    expect(await deploy(first, BOTH, rowsOf('customers'))).toEqual(kept);
+    expect(await deploy({ tables: { ...first.tables, tags: rowsWith() } }, BOTH, rowsOf('customers'))).toEqual(kept);
+  });
+
+  it('can go back to a release from before it was created', async () => {
+    const { deploy } = deployer(newLogs());
+    const first = { tables: withStreets, drop: 'all' };
+    const second = { tables: { ...withStreets, invoices: rowsWith() } };
+    await deploy(first);
+    await deploy(
+      second,
+      ['new'],
+      write((tx) => tx.invoices.insert({ id: 'i1' })),
+    );
+    await deploy(first, ['new'], addAda);
+    expect(await deploy(second, ['new'], rowsOf('invoices'))).toEqual([[{ id: 'i1' }]]);
+  });
+
+  it('does not count a script as a release, unless no process wakes stores', async () => {
+    const renamed = { tables: { customers: rowsWith({ road: text }, { fields: { road: { aliases: ['street'] } } }) } };
+    const last = { tables: { customers: rowsWith({ road: text }) } };
+    for (const wake of [true, false]) {
+      const { deploy } = deployer(newLogs());
+      await deploy({ tables: withStreets, wake }, ['quiet'], addAda);
+      await deploy({ ...renamed, wake: false });
+      const row = wake ? { id: 'ada' } : { id: 'ada', road: 'Mill Lane' };
+      expect(await deploy({ ...last, wake }, ['quiet'], rowsOf('customers'))).toEqual([[row]]);
+    }
+  });
+
+  it('has one order when processes of several releases start at once', async () => {
+    const logs = newLogs();
+    const { deploy } = deployer(logs);
+    const releases = ['a', 'b', 'a', 'c'].map((name) => ({ tables: { [name]: rowsWith() } }));
+    if (logs.isShared) await Promise.all(releases.map((release) => deploy(release)));
+    else for (const release of releases) await deploy(release);
+    const catalog = await logs.read();
+    expect(new Set((await catalog.releases.load()).keys())).toEqual(new Set([1, 2, 3]));
+    await catalog.close();
+  });
+});
+
+it('does not let the drops of old releases destroy an imported store', async () => {
+  const { deploy, start } = deployer(fileLogs({ dir: scratch() }));
+  await deploy({ tables: { notes: rowsWith() }, drop: 'all' });
+  const dir = scratch();
+  const tables = { ...withStreets, notes: rowsWith() };
+  await using single = await openStore({ tables: { ...tables, tags: rowsWith() }, log: fileLog({ dir }) });
+  await addAda(single);
+  const teams = await start({ tables });
+  await teams.import('acme', dir);
+  expect(await teams.use('acme', rowsOf('customers'))).toHaveLength(1);
+});
+
+it('forgets a release whose record is removed, and names one that is damaged', async () => {
+  const dir = scratch();
+  const { deploy } = deployer(fileLogs({ dir }));
+  await deploy({ tables: withStreets }, ['quiet'], addAda);
+  await deploy({ tables: { notes: rowsWith() }, drop: ['customers'] });
+  const mended = { tables: { ...withStreets, notes: rowsWith() } };
+  await deploy(mended);
+  writeFileSync(join(dir, 'releases/2'), '{"tables"');
+  await expect(deploy(mended)).rejects.toMatchObject({
+    code: 'Damaged',
+    message: expect.stringContaining('release 2'),
+  });
+  rmSync(join(dir, 'releases/2'));
+  expect((await deploy(mended, ['quiet'], rowsOf('customers')))[0]).toHaveLength(1);
+  expect(readdirSync(join(dir, 'releases'))).toEqual(['1', '3']);
+});
+
+it('reports a warning about the program for the first store only', async () => {
+  const onError = vi.fn();
+  const { deploy } = deployer(fileLogs({ dir: scratch() }));
+  await deploy({ tables: withStreets }, BOTH, addAda);
+  const fill = upgrade({ name: 'fill', from: withStreets, to: withStreets, run: () => {} });
+  await deploy({ tables: withStreets, upgrades: [fill] });
+  await deploy({ tables: withStreets, onError }, BOTH);
+  expect(onError.mock.calls).toMatchObject([[{ isWarning: true }, 'busy']]);
+});
