@@ -26,7 +26,8 @@ export async function openCompanies(dir: string, send: SendMail) {
     events,
     on: {
       async Hired({ data: { user, company, topics } }, { key }) {
-        const add = (desk: Helpdesk) => desk.transact((tx) => tx.agents.put({ id: user, topics }), { id: key });
+        const add = (desk: Helpdesk) =>
+          desk.transact((tx) => tx.agents.put({ id: user, topics }), { id: key, evenEmpty: true });
         await desks.use(company, add, { create: true });
       },
     },

@@ -76,7 +76,7 @@ export function openCheckout(
   // After a crash, a handler runs again with the same key. As the id, the key makes its transaction run once.
   const once = async (key: string, body: (tx: Tx) => unknown): Promise<void> => {
     const store = await opening;
-    await store.transact(body, { id: key });
+    await store.transact(body, { id: key, evenEmpty: true });
   };
   const provider = effects({
     name: 'provider',

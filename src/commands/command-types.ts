@@ -60,12 +60,17 @@ export interface SchemaCommand<S extends Tables, C extends StandardSchema, A, E 
   readonly schema: C;
 }
 
-/** The version of a command's input, and how to read older versions. */
+/** The version of a command's input, how to read older versions, and whether its handler is deterministic. */
 export interface CommandOptions<I, C = Codec> {
   /** The current version of the input; 1 by default. */
   readonly version?: number;
   /** For each version before the current one, how to convert its inputs to the next version. */
   readonly upcasts?: Readonly<Record<number, Upcast<I, C>>>;
+  /**
+   * `false` states that the handler reads the clock or draws random values on purpose. Otherwise, a served store in
+   * development mode warns of that. A state machine refuses it in any case.
+   */
+  readonly deterministic?: boolean;
 }
 
 /** What a server with the option `record` stores of a command's input. */

@@ -12,10 +12,11 @@ export { messageOf } from '../platform/error-message.js';
 export { checkOptions, MemoirError, show, type ErrorCode, type ErrorFields } from '../platform/errors.js';
 export { platform, startTimer } from '../platform/platform.js';
 export { recognizeAcrossCopies } from '../platform/runtime/copies.js';
-export { purely } from '../platform/runtime/purity-guard.js';
+export { purely, watchPurity } from '../platform/runtime/purity-guard.js';
 export { isStackFull } from '../platform/runtime/stack-guard.js';
 export { TimeSlice } from '../platform/scheduling/time-slices.js';
 export { backoffMs, type Backoff } from '../platform/scheduling/backoff.js';
+export type { Warn } from '../platform/warnings.js';
 export { concatBytes } from '../codecs/bytes/byte-arrays.js';
 export { toHex } from '../codecs/bytes/hex.js';
 export type {

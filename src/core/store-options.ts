@@ -31,8 +31,8 @@ export interface CoreOptions<S extends Tables> extends Partial<Limits> {
   readonly strict?: Strict;
   /**
    * `development` (the default) adds checks that `production` omits. Rows that you read are frozen, and their Dates and
-   * bytes are copies. Rows with accessors or symbol keys are refused. A projection's fold that uses the clock, random
-   * numbers or timers throws `ImpureFold`; see `purely`.
+   * bytes are copies: `onError` is warned if you modify one. Rows with accessors or symbol keys are refused. A
+   * projection's fold that uses the clock, random numbers or timers throws `ImpureFold`; see `purely`.
    */
   readonly mode?: 'development' | 'production';
   /** Returns milliseconds since 1970. Default: `Date.now`. Commit times never go back, even if the clock does. */

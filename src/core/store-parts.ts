@@ -79,6 +79,7 @@ export function createStoreParts<P>(init: StorePartsInit, addFeatures: (parts: S
   const { settings, engine, log, metadata, pending = metadata, retained = new RetainedLog(log) } = init;
   const { clock, onError, development } = settings;
   const { reclaimer, steadyClock, idle } = platform;
+  engine.warn = settings.warn;
   const subscribers = new Subscribers();
   const feed = new Feed(log, subscribers, onError);
   const retention = new Retention(engine, log, { ...settings, steadyClock });

@@ -35,7 +35,7 @@ export type ErrorCode =
 /** The reasons of the errors that have `isWarning`. */
 export type WarningReason =
   // writing
-  | 'DefaultRestored' | 'IdNotRecorded' | 'ImpureCommand'
+  | 'DefaultRestored' | 'IdNotRecorded' | 'ImpureCommand' | 'StoredValueModified'
   // history
   | 'StreamsNotRetained' | 'RetentionUnstated' | 'HistoryIncomplete'
   // releases

@@ -8,6 +8,7 @@ const CODES: Readonly<Record<WarningReason, ErrorCode>> = {
   DefaultRestored: 'RowInvalid',
   IdNotRecorded: 'OptionInvalid',
   ImpureCommand: 'ImpureFold',
+  StoredValueModified: 'RowInvalid',
 
   StreamsNotRetained: 'OptionInvalid',
   RetentionUnstated: 'OptionInvalid',

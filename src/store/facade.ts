@@ -27,6 +27,7 @@ export type { AnyStore, DurableStore, ForkMethod, Store, SyncStore } from './typ
 export {
   COMMAND_STACKS,
   COMPACT,
+  DEVELOPMENT_WARN,
   HISTOGRAMS,
   internalsOf,
   IS_ASYNC,

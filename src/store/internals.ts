@@ -4,6 +4,7 @@
 // releases. So a key keeps its name and its type, and a new need gets a new key.
 
 import type { MemoirError } from '../platform/errors.js';
+import type { Warn } from '../platform/warnings.js';
 import type { DurationHistogram } from '../platform/collections/duration-histogram.js';
 import type { HasWrittenBatches } from '../features/undo/actor-stacks.js';
 import type { CommandNames, CommandStacks } from '../features/undo/command-stacks.js';
@@ -16,6 +17,7 @@ import type { FullParts } from './full-parts.js';
 
 export const COMMAND_STACKS = Symbol.for('memoir.commandStacks');
 export const COMPACT = Symbol.for('memoir.compact');
+export const DEVELOPMENT_WARN = Symbol.for('memoir.developmentWarn');
 export const HISTOGRAMS = Symbol.for('memoir.histograms');
 /** The key of a property of stores, which is true if `transact` returns a promise. */
 export const IS_ASYNC = Symbol.for('memoir.isAsync');
@@ -36,6 +38,8 @@ export interface WriterInternals extends HasWrittenBatches {
   /** As `lastBatch`, without a copy of its changes. */
   [STORED_LAST_BATCH](): AnyBatch | undefined;
   [COMMAND_STACKS](names: CommandNames): CommandStacks;
+  /** Reports the findings of checks that only run in development; undefined in production. */
+  [DEVELOPMENT_WARN](): Warn | undefined;
   [OLD_EVENTS](): OldEvents | undefined;
 }
 

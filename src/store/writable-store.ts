@@ -33,7 +33,15 @@ import type { RestoreOptions } from './types/options.js';
 import type { RebuildOptions, Rebuilt } from '../features/derived-tables/rebuild-types.js';
 import type { AnyStore } from './types/writable-store.js';
 import type { FullWriter } from './writers/full-writer.js';
-import { COMMAND_STACKS, IS_ASYNC, OLD_EVENTS, STORED_LAST_BATCH, type WriterInternals } from './internals.js';
+import {
+  COMMAND_STACKS,
+  DEVELOPMENT_WARN,
+  IS_ASYNC,
+  OLD_EVENTS,
+  STORED_LAST_BATCH,
+  type WriterInternals,
+} from './internals.js';
+import type { Warn } from '../platform/warnings.js';
 import type { Alarm } from '../features/expiry/alarm.js';
 import { startExpiryAlarm } from '../features/expiry/expiry-feature.js';
 import { reportStrandedTimers } from '../features/timers/stranded-timers.js';
@@ -122,6 +130,11 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
 
   [COMMAND_STACKS](names: CommandNames): CommandStacks {
     return new LoggedCommandStacks(this.#parts, names);
+  }
+
+  [DEVELOPMENT_WARN](): Warn | undefined {
+    const { development, warn } = this.#parts.settings;
+    return development ? warn : undefined;
   }
 
   [OLD_EVENTS](): OldEvents | undefined {

@@ -18,6 +18,7 @@ import type { FacadeClasses } from './facade-classes.js';
 import { findBatch } from './metadata/find-batch.js';
 import { checkSameInput, withInputDigest } from './metadata/input-digest.js';
 import type { StoreMetadata } from './metadata/store-metadata.js';
+import { UnrecordedIds } from './metadata/unrecorded-ids.js';
 import type { Committer } from './commit/committer.js';
 import { OpenTransaction, type PublicTransaction } from './transaction.js';
 import type { Limits } from './writes/write-context.js';
@@ -72,6 +73,7 @@ export class TransactionRunner {
   readonly hooks = new TransactionHooks<OpenTransaction>();
   readonly #parts: TransactionRunnerParts;
   readonly #expectations: ExpectationParts;
+  readonly #unrecorded: UnrecordedIds;
   #running = false;
   #latestTime = Infinity;
   /** Kept until the next transaction, for the reason that `keepHiddenClass` gives. */
@@ -79,6 +81,7 @@ export class TransactionRunner {
 
   constructor(parts: TransactionRunnerParts) {
     this.#parts = parts;
+    this.#unrecorded = new UnrecordedIds(parts, parts.engine.warn);
     const { committer, trackReads, changedKeys } = parts;
     this.#expectations = {
       log: parts.retained,
@@ -123,9 +126,14 @@ export class TransactionRunner {
       labels,
       at,
     );
-    if (batch === undefined) return { appended: false, offset: committer.head, changes: [], events: [], result };
+    const watchedId = options.evenEmpty === undefined ? given.id : undefined;
+    if (batch === undefined) {
+      if (watchedId !== undefined) this.#unrecorded.add(watchedId);
+      return { appended: false, offset: committer.head, changes: [], events: [], result };
+    }
 
     this.#commit(batch, bytes);
+    if (watchedId !== undefined) this.#unrecorded.warnIfKnown(watchedId, batch.offset);
     return resultOf(batch, result, this.#parts.development);
   }
 

@@ -99,7 +99,10 @@ export interface TransactOptions<S extends Tables = Tables> {
    * Only a short digest of the input is stored, in `meta`.
    */
   readonly input?: unknown;
-  /** Appends a batch even if nothing changed, so that subscribers see it and its id is remembered. Default: false. */
+  /**
+   * Appends a batch even if nothing changed, so that subscribers see it and its id is remembered. Without this option,
+   * `onError` is warned if such an id comes again and writes; `false` states that it may.
+   */
   readonly evenEmpty?: boolean;
 }
 

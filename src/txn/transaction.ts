@@ -1,4 +1,5 @@
 import { checkOptions, MemoirError, show } from '../platform/errors.js';
+import type { Warn } from '../platform/warnings.js';
 import { stackFull } from '../platform/runtime/stack-guard.js';
 import type { AnyEvent, Meta } from '../log/batch.js';
 import { INSPECT } from '../projections/views/summary.js';
@@ -79,6 +80,10 @@ export class OpenTransaction implements WriteContext {
 
   get filterRows(): number {
     return this.engine.filterRows;
+  }
+
+  get warn(): Warn {
+    return this.engine.warn;
   }
 
   snapshotVersion(): number {

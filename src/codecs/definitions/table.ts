@@ -13,7 +13,7 @@ import { checkField, checkKeyField, isImmutable, rowFields, type RowFields } fro
 import { shapeOf } from '../shapes/shape-from-codec.js';
 import { readSchema, type ReadSchema } from '../standard-schema/read-schema.js';
 import type { Schema } from '../standard-schema/standard-types.js';
-import { hasMutableValues, type Shape } from '../shapes/shape.js';
+import { hasMutableValues, isFlatRecord, type Shape } from '../shapes/shape.js';
 import type { ReferenceDefinition } from './reference-types.js';
 import type { Quota, Table, TableOptions } from './table-types.js';
 import type { TableHistory } from './table-history.js';
@@ -40,6 +40,8 @@ export interface TableDefinition extends TableConstraints {
   readonly isKeyImmutable: boolean;
   /** True if rows may contain Dates or bytes, which cannot be frozen. */
   readonly hasMutableValues: boolean;
+  /** True if rows contain no objects, so that a shallow copy shares nothing. */
+  readonly isFlat: boolean;
   /** True if callers pass the primary key as a single value, not as a tuple. */
   readonly bare: boolean;
   readonly indexes: readonly IndexDefinition[];
@@ -83,6 +85,7 @@ export function defineTable({ codec, schema, validate }: ReadSchema, options: An
     primaryKey,
     isKeyImmutable: primaryKey.every((field) => isImmutable(fields.byName.get(field)!)),
     hasMutableValues: hasMutableValues(shape),
+    isFlat: isFlatRecord(shape),
     bare: !Array.isArray(options.primaryKey),
     indexes,
     references: checkReferences(options.references, fields, primaryKey),

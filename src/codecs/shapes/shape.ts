@@ -73,6 +73,16 @@ export interface FieldShape {
   readonly nested?: readonly (readonly [path: string, options: Pick<FieldShape, 'aliases' | 'fallback'>])[];
 }
 
+/** True for a record whose fields have only primitive values. */
+export function isFlatRecord(shape: Shape): boolean {
+  return shape.kind === 'record' && shape.fields.every((field) => isPrimitive(field.shape));
+}
+
+function isPrimitive(shape: Shape): boolean {
+  if (shape.kind === 'union') return shape.branches.every(isPrimitive);
+  return ['null', 'boolean', 'int', 'number', 'bigint', 'string', 'enum'].includes(shape.kind);
+}
+
 /** True if values of this shape may contain Dates or bytes. A reference names a shape that is visited elsewhere. */
 export function hasMutableValues(shape: Shape): boolean {
   switch (shape.kind) {

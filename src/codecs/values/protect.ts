@@ -1,21 +1,62 @@
+// In development, callers get copies of the Dates and bytes that production shares with them. Neither can be frozen,
+// and a subclass or a proxy would fail comparisons in tests. So a copy is compared with its original: when it is handed
+// out again, and in a microtask after it was handed out.
+
 import { equalPlain } from './equality.js';
+import { warnOfModified, type Watcher } from './modified-copies.js';
 import { setOwn } from './plain-data.js';
 
+interface Copy {
+  readonly value: object;
+  /** Undefined if modifying it is harmless in production, or if it is part of a watched copy. */
+  watcher: Watcher | undefined;
+}
+
 /** By stored object: the copy that callers get, so that reading a row twice gives the same object. */
-const copies = new WeakMap<object, object>();
+const copies = new WeakMap<object, Copy>();
+
+/** The most copies that one microtask compares. A loop that modifies rows mostly does so to all of them. */
+const RECENT_MAX = 64;
+
+/** A ring of the objects whose copies were handed out last, and the number of those since it was emptied. */
+const recent: unknown[] = [];
+let handedOut = 0;
 
 /**
  * Returns stored data in a form through which a caller cannot change them, for development mode: frozen, and with
  * copies of Dates and bytes, which cannot be frozen. Data without those are returned as they are.
  */
 export function protect<A>(value: A): A {
+  return protectWatched(value, undefined);
+}
+
+/** As `protect`, for an object that production shares with callers. Warns whenever its copy is modified. */
+export function protectWatched<A>(value: A, watcher: Watcher | undefined): A {
+  const copy = protectedForm(value, watcher);
+  if (copy === value) return value;
+  // Not `queueMicrotask`, which a fold must not call.
+  if (handedOut === 0) void Promise.resolve().then(compareRecent);
+  recent[handedOut++ % RECENT_MAX] = value;
+  return copy;
+}
+
+function compareRecent(): void {
+  handedOut = 0;
+  for (const value of recent.splice(0)) protectedForm(value);
+}
+
+function protectedForm<A>(value: A, watcher?: Watcher): A {
   if (typeof value !== 'object' || value === null) return value;
   if (value instanceof Date) return new Date(value) as A;
   if (value instanceof Uint8Array) return new Uint8Array(value) as A;
   const known = copies.get(value);
-  if (known !== undefined && equalPlain(known, value)) return known as A;
+  if (known !== undefined) {
+    known.watcher ??= watcher;
+    if (equalPlain(known.value, value)) return known.value as A;
+    if (known.watcher !== undefined) warnOfModified(known.watcher, value, known.value);
+  }
   const copy = Array.isArray(value) ? withProtectedItems(value) : withProtectedFields(value as Record<string, unknown>);
-  if (copy !== value) copies.set(value, copy);
+  if (copy !== value) copies.set(value, { value: copy, watcher: known?.watcher ?? watcher });
   return Object.freeze(copy) as A;
 }
 
@@ -24,7 +65,7 @@ function withProtectedItems(items: readonly unknown[]): readonly unknown[] {
   for (let i = 0; i < items.length; i++) {
     const stored = items[i];
     if (typeof stored !== 'object') continue;
-    const item = protect(stored);
+    const item = protectedForm(stored);
     if (item === stored) continue;
     copy ??= [...items];
     copy[i] = item;
@@ -37,7 +78,7 @@ function withProtectedFields(fields: Readonly<Record<string, unknown>>): object 
   for (const name in fields) {
     const stored = fields[name];
     if (typeof stored !== 'object') continue;
-    const item = protect(stored);
+    const item = protectedForm(stored);
     if (item === stored) continue;
     copy ??= { ...fields };
     setOwn(copy, name, item);

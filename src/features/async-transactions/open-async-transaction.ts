@@ -1,5 +1,6 @@
 import type { ScannedStream } from '../../log/archive.js';
 import { MemoirError, show } from '../../platform/errors.js';
+import type { Warn } from '../../platform/warnings.js';
 import { platform } from '../../platform/platform.js';
 import { ignoreRejection } from '../../platform/async/promises.js';
 import type { AnyEvent, Meta } from '../../log/batch.js';
@@ -52,6 +53,7 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
   readonly offset: number;
   readonly lineage: string;
   readonly filterRows: number;
+  readonly warn: Warn;
   readonly readSet: ReadSet;
   readonly #start: AsyncTransactionStart;
   readonly #state: Engine['tables'];
@@ -82,6 +84,7 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
     this.readSet = start.parts.expirer.guard(this.version) ?? new ReadSet();
     this.lineage = log.lineage;
     this.filterRows = engine.filterRows;
+    this.warn = engine.warn;
     this.#state = engine.tables;
     this.#indexes = indexesOf(engine);
     this.#reverts = committer.head > log.head ? committer.reverts : undefined;
@@ -251,6 +254,7 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
     const { engine, settings, streamState, checkSkipped, committer } = parts;
     const { events: definitions, development, clock } = settings;
     const own = new Engine(new Map());
+    own.warn = engine.warn;
     own.begin();
     const rows: ReadRow = (name, key) => this.table(name, true).get(name === STREAMS_TABLE ? key[0] : key);
     const openStream: OpenStream = (...given) => this.#withOldEvents(parts.openStream(...given));

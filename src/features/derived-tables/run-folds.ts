@@ -1,6 +1,6 @@
 import type { IndexDefinition } from '../../codecs/definitions/index-definition.js';
 import { cloneData } from '../../codecs/values/plain-data.js';
-import { protect } from '../../codecs/values/protect.js';
+import { protect, protectWatched } from '../../codecs/values/protect.js';
 import { tupleOf, type AnyBatch, type AnyChange, type AnyEvent } from '../../log/batch.js';
 import { messageOf } from '../../platform/error-message.js';
 import { MemoirError, show } from '../../platform/errors.js';
@@ -114,7 +114,7 @@ export function foldOne(
   let context: FoldContext | undefined;
   const { offset, at, id, development } = tx;
   const meta = withoutRecording(tx.meta);
-  const batch = { offset, at, id, meta: development ? protect(cloneData(meta)) : meta };
+  const batch = { offset, at, id, meta: development ? watchedCopy(meta, tx, definition) : meta };
   for (const change of changes) {
     const fold = definition.changes.get(change.table);
     if (fold === undefined) continue;
@@ -125,8 +125,13 @@ export function foldOne(
     const fold = definition.events.get(event.type);
     if (fold === undefined) continue;
     context ??= new Context(tx, definition.name);
-    run(definition, fold, context, development ? protect(event) : event, batch);
+    run(definition, fold, context, development ? watchedCopy(event, tx, definition) : event, batch);
   }
+}
+
+/** In production, only folds get the stored `meta` and events. So their copies are not those that other callers get. */
+function watchedCopy<A extends object>(value: A, { warn }: OpenTransaction, { name }: ProjectionDefinition): A {
+  return protectWatched(cloneData(value), { warn, projection: name });
 }
 
 function run(

@@ -188,6 +188,7 @@ export class StateReconstruction implements Listener {
   *#load(source: StateSource, offset: number): Steps<Engine> {
     const { engine: current } = this.#parts;
     const engine = new Engine(definitionsOf(current, offset), current.filterRows);
+    engine.warn = current.warn;
     for (const [name, { registry }] of engine.tables) delegate(registry, current.tables.get(name)!.registry, offset);
     // An index may have become unique after this offset, so rows that share a key are allowed.
     trackDuplicates(engine);

@@ -3,7 +3,8 @@ import { TablesWithUnknownFields } from '../../codecs/evolution/unknown-fields.j
 import type { CatchUp } from '../../codecs/schema-history/releases.js';
 import type { ReadableLog } from '../../log/byte-log.js';
 import { MemoirError } from '../../platform/errors.js';
-import { PinnedView, ViewFacade } from '../../projections/views/view.js';
+import { PinnedView, type ViewFacade } from '../../projections/views/view.js';
+import { FacadeClasses } from '../../txn/facade-classes.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
 import { loadHistory } from '../encoding/log-history.js';
 import { LoadedState } from '../snapshots/snapshot-loader.js';
@@ -39,7 +40,10 @@ export async function readOldState(
     if (order !== undefined && isResumed) await loadHistory(old.releases, source);
     const earlier = order?.catchUp(old.releases!.found, order.releaseOf(upgrade.name)).missed ?? [];
     const { engine } = await readState({ settings: old, engine: new Engine(old.definitions) }, source);
-    return { ...viewOf(engine, base, log.lineage), followsUpgrades: earlier.some(({ hasUpgrades }) => hasUpgrades) };
+    return {
+      ...viewOf(settings, engine, base, log.lineage),
+      followsUpgrades: earlier.some(({ hasUpgrades }) => hasUpgrades),
+    };
   } catch (error) {
     throw named(error, upgrade);
   }
@@ -55,7 +59,7 @@ export function loadOldState(settings: Settings, upgrade: UpgradeDefinition, ima
   } catch (error) {
     throw named(error, upgrade);
   }
-  return viewOf(engine, image.offset, image.lineage);
+  return viewOf(settings, engine, image.offset, image.lineage);
 }
 
 /** The settings of a store that has only the old tables. */
@@ -81,11 +85,12 @@ function upTo(log: ReadableLog, head: number): ReadableLog {
   return { lineage, floor, head, shelf, read: (from) => log.read(from, head) };
 }
 
-export function viewOf(engine: Engine, offset: number, lineage: string): OldView {
+export function viewOf({ development, warn }: Settings, engine: Engine, offset: number, lineage: string): OldView {
+  engine.warn = warn;
   const state = { version: engine.version, offset, tables: engine.tables, release: () => {} };
   const view = new PinnedView(engine, state, lineage);
-  const Old = ViewFacade.withTables([...engine.tables.keys()]);
-  return { view, facade: new Old(view), engine };
+  const { View } = new FacadeClasses(new Set(engine.tables.keys()), [], development);
+  return { view, facade: new View(view), engine };
 }
 
 /** Says which upgrade has definitions that do not fit the data. */

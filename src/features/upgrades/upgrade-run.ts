@@ -1,5 +1,6 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
+import { cloneData } from '../../codecs/values/plain-data.js';
 import { MemoirError } from '../../platform/errors.js';
 import { isThenable } from '../../platform/async/promises.js';
 import { UPGRADED, UPGRADES_BASE, upgradeSequence } from '../../txn/metadata/reserved-sequences.js';
@@ -132,7 +133,8 @@ export class UpgradeRun {
     for (let i = 0; i < done; i++) rows.next();
     do {
       const portion: Row[] = [];
-      while (portion.length < portions.rows && done + portion.length < table.size) portion.push(rows.next().value);
+      while (portion.length < portions.rows && done + portion.length < table.size)
+        portion.push(cloneData(rows.next().value));
       done += portion.length;
       yield { rows: portion, state: done < table.size ? -done : UPGRADED };
     } while (done < table.size);

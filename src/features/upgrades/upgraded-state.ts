@@ -31,7 +31,7 @@ export function afterEarlierUpgrades(old: OldView, { from, migrate }: UpgradeDef
     }
   }
   engine.endTransaction();
-  return viewOf(engine, old.facade.offset, parts.log.lineage);
+  return viewOf(parts.settings, engine, old.facade.offset, parts.log.lineage);
 }
 
 /** Undefined unless the present rows have all that the old definition shows. */

@@ -13,6 +13,10 @@ interface PureCall {
 }
 
 let current: PureCall | undefined;
+/** Set while `watchPurity` runs a function. */
+let onImpure: ((global: string) => void) | undefined;
+/** The number of running functions for which the globals are replaced. */
+let depth = 0;
 
 /**
  * Runs a function that must be pure. Throws if it returns a promise or uses an impure global: `Date.now()`,
@@ -44,10 +48,7 @@ export function purely<A>(name: string, run: () => A): A {
   const outer = current;
   const own: PureCall = { name, violation: undefined };
   current = own;
-  if (outer === undefined) {
-    if (!hasGuardedGetters) guardGetters();
-    for (const property of PROPERTIES) property.replace();
-  }
+  replaceGlobals();
   try {
     const result = run();
     if (isThenable(result)) throw promiseError(own, result);
@@ -56,10 +57,33 @@ export function purely<A>(name: string, run: () => A): A {
     if (own.violation === undefined) throw error;
   } finally {
     current = outer;
-    if (outer === undefined) for (const property of PROPERTIES) property.restore();
+    restoreGlobals();
   }
   if (outer !== undefined) outer.violation ??= own.violation;
   throw own.violation;
+}
+
+/** Runs a function as it is, and passes `listener` the name of each global that it uses and `purely` would refuse. */
+export function watchPurity<A>(run: () => A, listener: (global: string) => void): A {
+  const outer = onImpure;
+  onImpure = listener;
+  replaceGlobals();
+  try {
+    return run();
+  } finally {
+    onImpure = outer;
+    restoreGlobals();
+  }
+}
+
+function replaceGlobals(): void {
+  if (depth++ > 0) return;
+  if (!hasGuardedGetters) guardGetters();
+  for (const property of PROPERTIES) property.replace();
+}
+
+function restoreGlobals(): void {
+  if (--depth === 0) for (const property of PROPERTIES) property.restore();
 }
 
 /** A property that is replaced while a pure function runs. */
@@ -117,7 +141,7 @@ function trapsFor(
 ): ProxyHandler<object> {
   return {
     apply(original, self, args: unknown[]) {
-      if (current !== undefined && !isPure(args)) report(name, instead);
+      if (depth > 0 && !isPure(args)) report(name, instead);
       return Reflect.apply(original as never, self, args);
     },
   };
@@ -182,7 +206,7 @@ function guardGetter(holder: object | undefined, key: string, traps: ProxyHandle
 
 /** @throws `ImpureFold` if a pure function is running */
 function report(name: string, instead: string): void {
-  if (current === undefined) return;
+  if (current === undefined) return onImpure?.(name);
   const error = new MemoirError('ImpureFold', `${current.name} used ${name}: ${instead}`);
   current.violation ??= error;
   throw error;

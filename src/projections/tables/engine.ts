@@ -5,6 +5,7 @@ import { equalRows } from '../../codecs/values/unknown-fields.js';
 import { assert } from '../../platform/assert.js';
 import { MemoirError } from '../../platform/errors.js';
 import { checkStack } from '../../platform/runtime/stack-guard.js';
+import type { Warn } from '../../platform/warnings.js';
 import { RollbackLog } from './rollback-log.js';
 import { TableState } from './table-state.js';
 
@@ -29,6 +30,8 @@ export class Engine {
   #floor = 0;
   /** False during a change of several steps, and from then on if one was interrupted. */
   isIntact = true;
+  /** Reports the warnings of reads and writes. An engine that only repeats the work of a store is silent. */
+  warn: Warn = () => {};
 
   /**
    * @param filterRows how many rows a filter may skip per row returned

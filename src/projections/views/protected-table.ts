@@ -1,8 +1,9 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
+import type { Watcher } from '../../codecs/values/modified-copies.js';
 import { isPlainObject } from '../../codecs/values/plain-data.js';
-import { protect } from '../../codecs/values/protect.js';
+import { protectWatched } from '../../codecs/values/protect.js';
 import { INSPECT } from './summary.js';
-import type { UntypedTableReader } from './table-reader.js';
+import { UntypedTableReader } from './table-reader.js';
 import type { Page } from './view-types.js';
 
 type Method = (...args: readonly unknown[]) => unknown;
@@ -13,13 +14,15 @@ const WITH_RANGE = new Set<unknown>(['scan', 'first', 'last', 'count', 'page', '
 /** A scan that returns protected rows. */
 export class ProtectedScan implements Iterable<Row> {
   readonly #rows: Iterable<Row>;
+  readonly #watcher: Watcher;
 
-  constructor(rows: Iterable<Row>) {
+  constructor(rows: Iterable<Row>, watcher: Watcher) {
     this.#rows = rows;
+    this.#watcher = watcher;
   }
 
   [Symbol.iterator](): ProtectedIterator {
-    return new ProtectedIterator(this.#rows[Symbol.iterator]());
+    return new ProtectedIterator(this.#rows[Symbol.iterator](), this.#watcher);
   }
 
   /** `console.log` shows what this returns in its place. */
@@ -30,9 +33,11 @@ export class ProtectedScan implements Iterable<Row> {
 
 export class ProtectedIterator implements IterableIterator<Row> {
   readonly #rows: Iterator<Row>;
+  readonly #watcher: Watcher;
 
-  constructor(rows: Iterator<Row>) {
+  constructor(rows: Iterator<Row>, watcher: Watcher) {
     this.#rows = rows;
+    this.#watcher = watcher;
   }
 
   [Symbol.iterator](): this {
@@ -41,7 +46,7 @@ export class ProtectedIterator implements IterableIterator<Row> {
 
   next(): IteratorResult<Row> {
     const step = this.#rows.next();
-    return step.done === true ? step : { done: false, value: protect(step.value) };
+    return step.done === true ? step : { done: false, value: protectWatched(step.value, this.#watcher) };
   }
 
   return(): IteratorResult<Row> {
@@ -73,15 +78,21 @@ function protectedMember(table: UntypedTableReader, name: string | symbol): unkn
   const member: unknown = Reflect.get(table, name);
   if (typeof member !== 'function' || name in Object.prototype) return member;
   return (...args: readonly unknown[]): unknown => {
-    const result = (member as Method).apply(table, WITH_RANGE.has(name) ? args.map(withProtectedFilter) : [...args]);
-    if (name === 'scan') return new ProtectedScan(result as Iterable<Row>);
-    if (name === 'page') return { ...(result as Page<Row>), rows: (result as Page<Row>).rows.map(protect) };
-    return name === 'explain' ? result : protect(result);
+    const watcher = UntypedTableReader.watcherOf(table);
+    const given = WITH_RANGE.has(name) ? args.map((one) => withProtectedFilter(one, watcher)) : [...args];
+    const result = (member as Method).apply(table, given);
+    if (name === 'scan') return new ProtectedScan(result as Iterable<Row>, watcher);
+    if (name === 'page') return protectedPage(result as Page<Row>, watcher);
+    return name === 'explain' ? result : protectWatched(result, watcher);
   };
 }
 
-function withProtectedFilter(range: unknown): unknown {
+function protectedPage(page: Page<Row>, watcher: Watcher): Page<Row> {
+  return { ...page, rows: page.rows.map((row) => protectWatched(row, watcher)) };
+}
+
+function withProtectedFilter(range: unknown, watcher: Watcher): unknown {
   if (!isPlainObject(range) || typeof range['filter'] !== 'function') return range;
   const filter = range['filter'] as (row: Row) => unknown;
-  return { ...range, filter: (row: Row) => filter(protect(row)) };
+  return { ...range, filter: (row: Row) => filter(protectWatched(row, watcher)) };
 }

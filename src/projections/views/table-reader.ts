@@ -10,6 +10,7 @@ import {
 } from '../../codecs/keys/key-range.js';
 import { indexError, toKey, type Key } from '../../codecs/keys/key.js';
 import { MemoirError, show } from '../../platform/errors.js';
+import type { Watcher } from '../../codecs/values/modified-copies.js';
 import type { TableIndex } from '../indexes/table-index.js';
 import type { TableState } from '../tables/table-state.js';
 import { explain, type Explanation } from './explain.js';
@@ -93,6 +94,11 @@ export class UntypedTableReader {
   /** True if rows may contain Dates or bytes. */
   get hasMutableValues(): boolean {
     return this.table.definition.hasMutableValues;
+  }
+
+  /** Who is warned if a caller modifies those. */
+  static watcherOf({ table, context }: UntypedTableReader): Watcher {
+    return { warn: context.warn, table: table.name };
   }
 
   /** For the planner of queries. Nothing of it is recorded as read. */

@@ -1,5 +1,6 @@
 import type { TableDefinition } from '../../codecs/definitions/table.js';
 import { MemoirError } from '../../platform/errors.js';
+import type { Warn } from '../../platform/warnings.js';
 import type { Engine } from '../tables/engine.js';
 import type { ReadSet } from './read-set.js';
 import { INSPECT } from './summary.js';
@@ -21,6 +22,7 @@ export class PinnedView implements ReadContext {
   readonly version: number;
   readonly offset: number;
   readonly filterRows: number;
+  readonly warn: Warn;
   readonly readSet: ReadSet | undefined;
   isOpen = true;
   /** Called before a table is read for the first time; throws if the table is not up to date at this offset. */
@@ -40,6 +42,7 @@ export class PinnedView implements ReadContext {
     this.version = state.version;
     this.offset = state.offset;
     this.filterRows = engine.filterRows;
+    this.warn = engine.warn;
     this.readSet = reads;
   }
 

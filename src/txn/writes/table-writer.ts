@@ -14,6 +14,7 @@ import { UntypedTableReader } from '../../projections/views/table-reader.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 import type { WriteContext } from './write-context.js';
 import { deleteRows, removeRow, uniqueViolation, writeRow } from './write-row.js';
+import { reuseUnchanged, warnOfRestoredDefaults } from './updated-row.js';
 import { DEFER_CONSTRAINTS, type DefersConstraints } from './defer-constraints.js';
 
 /**
@@ -77,20 +78,22 @@ export class UntypedTableWriter extends UntypedTableReader implements DefersCons
     this.#tx.readSet?.add(this.table.primary, prefixInterval(own));
     const slot = this.table.slotToWrite(own, false);
     const before = (slot < 0 ? undefined : this.table.rows.at(slot)) ?? this.notFound(PRIMARY, own);
-    const normal =
-      typeof change === 'function'
-        ? this.#normalForm((change as (row: Row) => unknown)(this.#copyOf(before)), before)
-        : this.#patched(before, change);
+    const { definition, name } = this.table;
+    const isFunction = typeof change === 'function';
+    const given = isFunction ? (change as (row: Row) => unknown)(this.#copyOf(before)) : change;
+    const normal = isFunction ? this.#normalForm(given, before) : this.#patched(before, given);
     this.#checkSameKey(own, before, normal);
-    return writeRow(this.#tx, this.table, normal, own, slot);
+    if (isFunction && !definition.isFlat) reuseUnchanged(before, normal);
+    const stored = writeRow(this.#tx, this.table, normal, own, slot);
+    // Only a Standard Schema has defaults.
+    if (definition.validate !== definition.normalize)
+      warnOfRestoredDefaults(this.#tx.warn, name, given as Row, before, stored);
+    return stored;
   }
 
-  /**
-   * The row for the function of an update: if that changed the stored row, the update would seem to change nothing.
-   * Nested values are copied only if freezing them in development would not reveal such a change.
-   */
+  /** The row for the function of an update, which may modify it at any depth. */
   #copyOf(row: Row): Row {
-    return this.table.definition.hasMutableValues ? cloneData(row) : { ...row };
+    return this.table.definition.isFlat ? { ...row } : cloneData(row);
   }
 
   #delete(key: unknown): boolean {

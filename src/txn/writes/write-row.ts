@@ -2,6 +2,7 @@ import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { Key } from '../../codecs/keys/key.js';
 import { equalFields } from '../../codecs/values/equality.js';
 import { cloneData, freezePlain } from '../../codecs/values/plain-data.js';
+import { protectWatched } from '../../codecs/values/protect.js';
 import { keepUnknownFields } from '../../codecs/values/unknown-fields.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import type { TableState } from '../../projections/tables/table-state.js';
@@ -18,7 +19,7 @@ export function writeRow(tx: WriteContext, table: TableState, row: Row, key: Key
   const present = slot < 0 ? undefined : table.rows.at(slot);
   if (present !== undefined && equalFields(present, row)) return present;
   if (present !== undefined) keepUnknownFields(present, row);
-  if (tx.development) freezePlain(row);
+  if (tx.development) guardRow(tx, table, row);
   const { engine } = tx;
   const { savepoint } = engine;
   table.prepare(row);
@@ -32,6 +33,12 @@ export function writeRow(tx: WriteContext, table: TableState, row: Row, key: Key
   engine.put(table, key, own, row);
   tx.rowHooks?.afterWrite(tx, table, present, row);
   return row;
+}
+
+function guardRow({ warn }: WriteContext, table: TableState, row: Row): void {
+  freezePlain(row);
+  // Before the callbacks of indexes get the row itself: if they modify it, it differs from its copy.
+  if (table.definition.hasMutableValues) protectWatched(row, { warn, table: table.name });
 }
 
 /** Deletes the rows with these keys. If this throws, the caller must undo the statement. */

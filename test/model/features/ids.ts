@@ -1,4 +1,5 @@
 // Numbers from a sequence, and transactions that are repeated with the same id.
+import { MemoirError } from '../../../src/entries/index.js';
 import { feature } from '../harness/feature.js';
 import { WRITABLE } from '../harness/kinds.js';
 import { expectMatch } from '../harness/match.js';
@@ -8,6 +9,7 @@ import { drawScript } from './rows.js';
 export const ids = feature({
   name: 'ids',
   start: (world, tookEffect) => ({
+    expectsError: (error) => error instanceof MemoirError && error.reason === 'IdNotRecorded',
     statements: {
       'next id': statement({
         isSyncOnly: true,

@@ -1,4 +1,5 @@
 // A caller that modifies all that it has passed to the store or got from it. Nothing that the store says later changes.
+import { MemoirError } from '../../../src/entries/index.js';
 import { feature } from '../harness/feature.js';
 import { isObject } from '../harness/match.js';
 import { statement } from '../harness/part.js';
@@ -28,6 +29,7 @@ export const modifyingCaller = feature({
       deface(value, what === 'result' && world.mode === 'production');
       tookEffect();
     },
+    expectsError: (error) => error instanceof MemoirError && error.reason === 'StoredValueModified',
     statements: {
       postpone: statement({
         draw: (random) => drawKey(random, world, 'orders'),

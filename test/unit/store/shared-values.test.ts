@@ -9,6 +9,9 @@ import { sharedLog } from '../../../src/entries/log-shared.js';
 import { BlockMedium } from '../../support/logs/memory-block-store.js';
 import { errorOf } from '../../support/assertions/thrown-errors.js';
 
+/** These tests modify Dates and bytes on purpose, which development mode warns of. */
+const onError = (): void => {};
+
 const Loan = t.strict({ shelf: t.string, no: t.number, due: date, scan: bytes, tags: t.array(t.string) });
 const loans = table(Loan, { primaryKey: ['shelf', 'no'] });
 const notes = table(t.strict({ id: t.string, n: t.number }), { primaryKey: 'id' });
@@ -35,7 +38,7 @@ function scribble(value: unknown, isSpared: (value: object) => boolean = () => f
 const isShared = (mode: Mode) => (value: object) => mode === 'production' && 'shelf' in value;
 
 function filled(mode: Mode) {
-  const store = createStore({ tables: { loans, notes }, events, mode, clock: () => 0, lineage: 'one' });
+  const store = createStore({ tables: { loans, notes }, events, mode, clock: () => 0, lineage: 'one', onError });
   const write = (no: number) =>
     store.transact((tx) => [tx.loans.insert(loan(no)), tx.emit('Lent', lent(), { stream: 's' }), tx.nextId('n')], {
       id: `id${no}`,
@@ -177,7 +180,7 @@ describe('in development', () => {
         Lent: (n, given) => (scribble(given), n),
       },
     });
-    const store = createStore({ tables: { loans }, events, projections: [spoiler] });
+    const store = createStore({ tables: { loans }, events, projections: [spoiler], onError });
     store.changes({ where: (change) => scribble(change) === undefined }).subscribe();
     store.transact((tx) => [tx.loans.insert(loan(1)), tx.emit('Lent', lent())], { meta: meta() });
     expect(store.batch(1)).toMatchObject({

@@ -88,7 +88,7 @@ describe('transact with an id', () => {
   it('runs the body again if the first attempt threw or changed nothing', () => {
     const { store } = open();
     expect(() => store.transact(mustNotRun, { id: 'x' })).toThrow('the body ran');
-    expect(store.transact(() => 5, { id: 'x' })).toEqual({
+    expect(store.transact(() => 5, { id: 'x', evenEmpty: false })).toEqual({
       appended: false,
       offset: 0,
       changes: [],

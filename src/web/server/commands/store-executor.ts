@@ -8,11 +8,13 @@ import {
   type Meta,
   type Tables,
   type Transaction,
+  type Warn,
 } from '../../../core/facade.js';
-import { runOf, smallerRecording } from '../../../store/facade.js';
+import { DEVELOPMENT_WARN, internalsOf, runOf, smallerRecording } from '../../../store/facade.js';
 import { ProblemError } from '../http/problems.js';
 import { EventLoader } from './event-loader.js';
 import type { Executed, Job, Work } from './executor.js';
+import { warnIfImpure } from './impure-commands.js';
 
 interface Committed {
   readonly offset: number;
@@ -47,11 +49,13 @@ export class StoreExecutor {
   readonly #store: WritableStore;
   readonly #onError: (error: unknown) => void;
   readonly #loader: EventLoader;
+  readonly #warn: Warn | undefined;
 
   constructor(store: WritableStore, onError: (error: unknown) => void) {
     this.#store = store;
     this.#onError = onError;
     this.#loader = new EventLoader(store, onError);
+    this.#warn = internalsOf(store)[DEVELOPMENT_WARN]?.();
   }
 
   /** A store does not show its `clock`, so this asks a dry run. */
@@ -60,7 +64,7 @@ export class StoreExecutor {
   }
 
   /** @param work by default, the handler of the command */
-  execute(job: Job, work = handlerWork(job)): Promise<Executed> {
+  execute(job: Job, work = handlerWork(job, this.#warn)): Promise<Executed> {
     return this.#loader.execute(job.request, work, (withEvents) => this.#commit(job, withEvents));
   }
 
@@ -119,10 +123,12 @@ function mayBeDueToMeta(error: unknown): boolean {
   return error instanceof MemoirError && (error.code === 'BatchTooLarge' || error.code === 'MetaInvalid');
 }
 
-function handlerWork({ command, input, call, record }: Job): Work {
+/** @param warn undefined in production */
+function handlerWork({ command, input, call, record }: Job, warn: Warn | undefined): Work {
   // A handler can run again after it has changed its input. Each run must get what is recorded.
   const inputOfRun = () => (record === undefined ? input : cloneData(input));
-  return { run: (tx) => command.definition.handler(tx, inputOfRun() as never, infoOfCall(call, tx.at)) };
+  const run: Work['run'] = (tx) => command.definition.handler(tx, inputOfRun() as never, infoOfCall(call, tx.at));
+  return { run: warn === undefined ? run : (tx) => warnIfImpure(warn, command, () => run(tx)) };
 }
 
 /** The outcome stays open, and the client sends the command again. */

@@ -1,0 +1,31 @@
+import type { Row } from '../../codecs/definitions/index-definition.js';
+import { equalPlain } from '../../codecs/values/equality.js';
+import { getOwn, setOwn } from '../../codecs/values/plain-data.js';
+import type { Warn } from '../../platform/warnings.js';
+
+/** Gives a row that is not stored yet the objects of its predecessor where they are equal, to keep each only once. */
+export function reuseUnchanged(before: Row, after: Row): void {
+  for (const name in after) {
+    const value = after[name];
+    if (typeof value !== 'object') continue;
+    const old = getOwn(before, name);
+    if (equalPlain(old, value)) setOwn(after, name, old);
+  }
+}
+
+/** Warns of each stored value that a schema has replaced by its default because `given` has `undefined` for it. */
+export function warnOfRestoredDefaults(warn: Warn, table: string, given: Row, before: Row, after: Row): void {
+  for (const path in given) {
+    if (given[path] !== undefined) continue;
+    const old = getOwn(before, path);
+    const restored = getOwn(after, path);
+    if (old === undefined || restored === undefined || equalPlain(old, restored)) continue;
+    warn(
+      'DefaultRestored',
+      { table, path },
+      () =>
+        `an update of ${table} has undefined for ${path}, which replaces the stored value with the schema's default: ` +
+        'leave the field out to keep the value, or pass the default itself',
+    );
+  }
+}

@@ -1,0 +1,42 @@
+import * as t from 'io-ts';
+import { describe, expect, it } from 'vitest';
+
+import { purely } from '../../../../../src/entries/index.js';
+import { collectWarnings } from '../../../../support/assertions/warnings.js';
+import { command, servedBank } from '../../../../support/servers/served-bank.js';
+
+/** Sends a command twice. */
+async function run(handler: () => unknown, options: { deterministic?: boolean } = {}, mode = 'development') {
+  const { onError, warnings } = collectWarnings();
+  const { post } = servedBank({ commands: { draw: command(t.null, handler, options) } }, { onError, mode });
+  const { body } = await post({ commands: ['1', '2'].map((id) => ({ id, name: 'draw', input: null })) });
+  expect(body.outcomes).toMatchObject([{ status: 'accepted' }, { status: 'accepted' }]);
+  return warnings();
+}
+
+describe('a served command', () => {
+  it.each([
+    ['Date.now', () => Date.now()],
+    ['new Date()', () => new Date().getTime()],
+    ['Math.random', () => Math.random()],
+    ['crypto.randomUUID', () => crypto.randomUUID()],
+  ])('that uses %s is accepted, and reported once', async (global, handler) => {
+    const message = expect.stringContaining(`draw used ${global}`) as unknown;
+    expect(await run(handler)).toMatchObject([{ reason: 'ImpureCommand', path: 'commands.draw', message }]);
+  });
+
+  it('is not reported if it states that, or in production', async () => {
+    expect(await run(() => Math.random(), { deterministic: false })).toEqual([]);
+    expect(await run(() => Math.random(), {}, 'production')).toEqual([]);
+  });
+
+  it('may convert a time, and measure itself', async () => {
+    expect(await run(() => new Date(0).getTime() < performance.now())).toEqual([]);
+  });
+
+  it('is still watched after a pure function, and leaves the globals as they were', async () => {
+    const before = Date;
+    expect(await run(() => purely('inner', () => 1) + Date.now())).toHaveLength(1);
+    expect(Date).toBe(before);
+  });
+});
