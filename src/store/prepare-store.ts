@@ -2,6 +2,7 @@ import { NamedConsumers } from '../features/consumers/named-consumers.js';
 import { recordRelease } from '../features/encoding/log-history.js';
 import { StoredMetadata } from '../features/encoding/stored-metadata.js';
 import { AppendedLog } from '../features/erasure/storage/erasure-log.js';
+import { reportChangedFolds } from '../features/derived-tables/changed-folds.js';
 import { ProjectionRebuilder } from '../features/derived-tables/projection-rebuilder.js';
 import { checkReferencesInSlices } from '../features/references/check-stored-references.js';
 import { runUpgrades } from '../features/upgrades/run-upgrades.js';
@@ -11,6 +12,7 @@ import { CommitQueue, type CommitQueueParts } from '../txn/commit/commit-queue.j
 import { retentionOf } from './archive/retention-limit.js';
 import type { FullParts } from './full-parts.js';
 import type { FullSettings } from './full-settings.js';
+import { recentBatches } from './recovery/recent-batches.js';
 import { recoverStore } from './recovery/recover-store.js';
 import { DurableWriter } from './writers/durable-writer.js';
 import { SnapshotSchedule } from './writers/snapshot-schedule.js';
@@ -48,7 +50,7 @@ export async function prepareStore(
   const metadata = new StoredMetadata(idWindow, stateHash);
   const consumers = durableLog.positions && (await NamedConsumers.load(durableLog.positions, durableLog));
   const schedule = new SnapshotSchedule(plan.snapshotEvery ?? (durableLog.history === undefined ? {} : undefined));
-  const { parts, archive } = await recoverStore({
+  const { parts, archive, schemas } = await recoverStore({
     settings,
     durableLog,
     consumers,
@@ -58,6 +60,7 @@ export async function prepareStore(
     createCommitter: (init) => (queue = new CommitQueue({ ...init, ...queueParts })),
   });
   parts.streamState.checkOption();
+  await reportChangedFolds(parts, recentBatches({ parts, archive, schemas }));
   const writer = new DurableWriter({ parts, archive, queue: queue!, durableLog, appendedLog, schedule, plan });
   await writer.markLog();
   await runUpgrades({ parts, writer, log: durableLog, schedule });

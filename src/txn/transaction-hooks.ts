@@ -25,6 +25,8 @@ export class TransactionHooks<Tx> {
   rows: RowHooks | undefined;
   /** Throws if a table that the transaction cannot write is not up to date. Called before its first read. */
   checkTable: ((tx: Tx, table: string) => void) | undefined;
+  /** Called whenever a body takes such a table from its `tx`, also that of `transactAsync`. */
+  onDerivedTable: ((table: string, writes: BodyWrites) => void) | undefined;
   /** Called when a transaction first needs its events. */
   openEvents: ((tx: Tx) => BatchEvents) | undefined;
   /** Checks the net changes of the body. */
@@ -42,6 +44,12 @@ export class TransactionHooks<Tx> {
   add<P extends 'storeEvents' | 'stamp'>(point: P, hook: NonNullable<TransactionHooks<Tx>[P]>[number]): void {
     this[point] = [...(this[point] ?? []), hook] as this[P];
   }
+}
+
+/** What the body of a transaction has written so far. */
+export interface BodyWrites {
+  readonly events: readonly AnyEvent[] | undefined;
+  hasWritten(table: string): boolean;
 }
 
 /** What a transaction has collected for the field `events` of its batch. */

@@ -11,12 +11,14 @@ import type { BatchEvents, TransactionHooks } from './transaction-hooks.js';
 import { UntypedTableWriter } from './writes/table-writer.js';
 import type { ConstraintChecks, Limits, RowHooks, WriteContext } from './writes/write-context.js';
 
+type BodyHook = 'rows' | 'checkTable' | 'onDerivedTable' | 'openEvents';
+
 export interface TransactionStart {
   readonly engine: Engine;
   readonly limits: Limits;
   readonly sequences: ReadonlyMap<string, number>;
   /** Undefined if it only writes rows. */
-  readonly hooks: Partial<Pick<TransactionHooks<OpenTransaction>, 'rows' | 'checkTable' | 'openEvents'>> | undefined;
+  readonly hooks: Partial<Pick<TransactionHooks<OpenTransaction>, BodyHook>> | undefined;
   readonly development: boolean;
   readonly lineage: string;
   /** The offset that the batch will have. */
@@ -138,6 +140,17 @@ export class OpenTransaction implements WriteContext {
     return reader;
   }
 
+  /** The same, for the body. */
+  derivedTable(name: string): UntypedTableReader {
+    this.#hooks?.onDerivedTable?.(name, this);
+    return this.reader(name);
+  }
+
+  /** True if the body has written to a table. */
+  hasWritten(table: string): boolean {
+    return this.engine.hasWritten(table, this.housekeeping?.writes ?? 0);
+  }
+
   /** The sequences before this transaction. */
   get storedSequences(): ReadonlyMap<string, number> {
     return this.#sequences;
@@ -245,7 +258,7 @@ export class PublicTransaction {
     for (const name of derived) {
       Object.defineProperty(prototype, name, {
         get(this: PublicTransaction): UntypedTableReader {
-          return this.#tx.reader(name);
+          return this.#tx.derivedTable(name);
         },
         enumerable: true,
         configurable: true,

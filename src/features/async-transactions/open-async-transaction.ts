@@ -179,6 +179,7 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
   }
 
   table(name: string, isDerived: boolean): UntypedTableReader {
+    if (isDerived && this.#own !== undefined) this.#start.parts.transactions.hooks.onDerivedTable?.(name, this.#own);
     let table = this.#tables.get(name);
     if (table === undefined) {
       const state = this.#state.get(name)!;

@@ -4,6 +4,7 @@ import type { Key } from '../../codecs/keys/key.js';
 import type { Engine } from '../../projections/tables/engine.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 import type { UntypedTableWriter } from '../../txn/writes/table-writer.js';
+import type { BodyWrites } from '../../txn/transaction-hooks.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { References } from '../references/references.js';
 import { HiddenRanges } from './hidden-ranges.js';
@@ -47,7 +48,7 @@ export class OwnTable {
  * engine has copies of those that its statements need: the row that an `update` changes, or one with the same unique
  * key. So the statements are those of any transaction.
  */
-export class OwnWrites {
+export class OwnWrites implements BodyWrites {
   readonly #tables = new Map<string, OwnTable>();
   /** The tables of the rows that were copied from the view, in order. */
   readonly #loads: OwnTable[] = [];
@@ -65,6 +66,14 @@ export class OwnWrites {
     readonly references: References | undefined,
     readonly definitions: ReadonlyMap<string, TableDefinition>,
   ) {}
+
+  get events(): BodyWrites['events'] {
+    return this.tx.events;
+  }
+
+  hasWritten(name: string): boolean {
+    return this.#tables.has(name) && this.list.some(({ table }) => table === name);
+  }
 
   find(name: string): OwnTable | undefined {
     return this.#tables.get(name);

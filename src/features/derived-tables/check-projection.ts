@@ -82,7 +82,7 @@ function compareWithFold(
 }
 
 /** True if two values are equal except for rounding errors. */
-function isClose(a: unknown, b: unknown): boolean {
+export function isClose(a: unknown, b: unknown): boolean {
   if (equalPlain(a, b)) return true;
   if (typeof a === 'number' && typeof b === 'number') {
     if (Number.isSafeInteger(a) && Number.isSafeInteger(b)) return a === b;

@@ -6,6 +6,7 @@ import { IncompleteStates } from './build/incomplete-states.js';
 import { ProjectionGaps } from './build/projection-gaps.js';
 import { markMissed } from './build/projection-versions.js';
 import type { ProjectionDefinition } from './definition/projection.js';
+import { reportPendingFolds } from './pending-folds.js';
 import { ProjectionGuard } from './projection-guard.js';
 import { Projector } from './projector.js';
 
@@ -45,6 +46,8 @@ export function addProjections(parts: Omit<Needed, 'reconstruction'>, known: Pro
       projector.recordVersions(tx);
       return projector.fold(tx, changes, tx.events ?? []);
     };
+    if (settings.development)
+      hooks.onDerivedTable = (table, writes) => reportPendingFolds(settings.warn, projector.definitions, table, writes);
   }
   // Marks the projections as outdated that the state has and this store does not define, even if it defines none.
   hooks.add('stamp', (tx) => {

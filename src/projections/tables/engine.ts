@@ -139,6 +139,15 @@ export class Engine {
     return this.#rollbackLog.length;
   }
 
+  /** True if the transaction has written to a table since a savepoint. */
+  hasWritten(name: string, from: number): boolean {
+    const table = this.#byName.get(name)!;
+    if (!table.isChanged) return false;
+    for (let position = from; position < this.#rollbackLog.length; position++)
+      if (this.#rollbackLog.tableAt(position) === table) return true;
+    return false;
+  }
+
   rollback(position: number): void {
     const { isIntact } = this;
     this.isIntact = false;

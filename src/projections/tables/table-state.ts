@@ -78,6 +78,11 @@ export class TableState implements KeyMatcher {
     return this.#slotByKey.bytes + this.#numbers.byteLength + this.#newestWrites.byteLength + 8 * this.rows.length;
   }
 
+  /** True if the running transaction has written to it, even if that was undone. */
+  get isChanged(): boolean {
+    return this.#isChanged;
+  }
+
   get retainedVersions(): number {
     return this.#oldVersions.length;
   }

@@ -30,7 +30,7 @@ import { isExpired } from '../../features/merge/expired-changes.js';
 export interface ReleasePlan {
   /** Why the release cannot open the log, read part of its history, or fire a waiting timer; empty if it can. */
   readonly problems: readonly string[];
-  /** Names that look like mistakes, and rows that have expired. They do not affect `goingBack` or `overlapping`. */
+  /** Names that look like mistakes, changed folds, and expired rows. They do not affect the two verdicts below. */
   readonly warnings: readonly string[];
   /** The differences between this release and the release that last wrote the log. */
   readonly changes: readonly ReleaseChange[];
@@ -141,7 +141,8 @@ class Rehearsal {
   }
 
   async #open(): Promise<void> {
-    const { parts, writer } = await prepareStore(this.#settings, this.#log, { plan: this.#plan });
+    const warn: FullSettings['warn'] = (_reason, _fields, message) => void this.#warnings.push(message());
+    const { parts, writer } = await prepareStore({ ...this.#settings, warn }, this.#log, { plan: this.#plan });
     const now = this.#settings.clock();
     for (const [name, table] of parts.engine.tables) {
       this.#tried.rows += table.rowCountAt(Infinity);

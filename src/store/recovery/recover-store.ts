@@ -68,6 +68,7 @@ export interface RecoverOptions {
 export interface RecoveredStore {
   readonly parts: FullParts;
   readonly archive: LogArchive;
+  readonly schemas: StoredSchemas;
 }
 
 /** True if old batches can be read synchronously when somebody asks for them, so that they need not be loaded. */
@@ -161,7 +162,7 @@ export async function recoverStore(options: RecoverOptions): Promise<RecoveredSt
   retention.startAt(Math.max(snapshotHead, firstKept - 1));
   retention.trim();
   parts.feed.reset();
-  return { parts, archive };
+  return { parts, archive, schemas };
 }
 
 /** Marks the projections of which the schema of the newest state shows that they are out of date. */

@@ -6,7 +6,7 @@ import { MemoirError } from '../../platform/errors.js';
 /** The schemas that the data of a log were written with. */
 export class StoredSchemas {
   readonly #today: CurrentSchema;
-  readonly #all: StoreSchema[] = [];
+  readonly #all: { readonly schema: StoreSchema; readonly from: number }[] = [];
   #ofSnapshot: StoreSchema | undefined;
 
   constructor(today: CurrentSchema) {
@@ -15,13 +15,18 @@ export class StoredSchemas {
 
   /** @param from the first batch with this schema; 0 for that of a snapshot */
   add(schema: StoreSchema, from: number): void {
-    this.#all.push(schema);
+    this.#all.push({ schema, from });
     if (from === 0) this.#ofSnapshot = schema;
   }
 
   /** The schema that the newest state was written with; undefined for an empty log. */
   newest(hasBatchesAfterSnapshot: boolean): StoreSchema | undefined {
-    return hasBatchesAfterSnapshot ? this.#all.at(-1) : this.#ofSnapshot;
+    return hasBatchesAfterSnapshot ? this.#all.at(-1)?.schema : this.#ofSnapshot;
+  }
+
+  /** For the schema of a batch that recovery has read. */
+  mappingAt(offset: number): SchemaMapping {
+    return SchemaMapping.of(this.#all.findLast(({ from }) => from <= offset)!.schema, this.#today);
   }
 
   /**
@@ -30,7 +35,7 @@ export class StoredSchemas {
    */
   checkOwner(upgrades: readonly { readonly from: ReadonlyMap<string, unknown> }[]): void {
     const { tables } = this.#today;
-    const mappings = this.#all.map((schema) => SchemaMapping.of(schema, this.#today));
+    const mappings = this.#all.map(({ schema }) => SchemaMapping.of(schema, this.#today));
     const names = new Set(
       mappings.flatMap((mapping) =>
         mapping.written.tables.map(({ name }) => name).filter((name) => !mapping.isDropped('tables', name)),

@@ -1,6 +1,7 @@
 import type { Events } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import { LeasedConsumers } from '../../features/consumers/leases/leased-consumers.js';
+import { reportChangedFolds } from '../../features/derived-tables/changed-folds.js';
 import { StoredMetadata } from '../../features/encoding/stored-metadata.js';
 import type { BlockLog } from '../../log/blocks/block-log.js';
 import { ANY_PROCESS, LogMoved } from '../../log/blocks/block.js';
@@ -19,6 +20,7 @@ import type { FullSettings } from '../full-settings.js';
 import { followStore } from '../projected/follow-store.js';
 import { checkReferencesInSlices } from '../../features/references/check-stored-references.js';
 import { initializeLog } from '../recovery/initialize-log.js';
+import { recentBatches } from '../recovery/recent-batches.js';
 import { recoverStore, type RecoveredStore } from '../recovery/recover-store.js';
 import type { SharedStore } from '../types/shared-store.js';
 import { DurableWriter } from '../writers/durable-writer.js';
@@ -77,7 +79,8 @@ export async function openSharedStore(
       timeoutMs: plan.timeoutMs,
     };
     const queueParts = { durableLog: appendedLog, sharing, pendingBytesMax };
-    const { parts, archive, queue } = await recover(settings, log, schedule, queueParts);
+    const { parts, archive, schemas, queue } = await recover(settings, log, schedule, queueParts);
+    await reportChangedFolds(parts, recentBatches({ parts, archive, schemas }));
     const isOutdated = pendingUpgrades(parts).length > 0;
     if (!isOutdated) settings.releases?.open();
     if (!isOutdated) await checkReferencesInSlices(parts.engine, settings);

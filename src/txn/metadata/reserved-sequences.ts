@@ -70,6 +70,11 @@ export function dependencySequence(projection: string, kind: DependencyKind): st
   return `${DEPENDENCY_PREFIX}${kind}.${projection}`;
 }
 
+/** The sequences with the version and the dependencies of a projection. */
+export function projectionSequences(projection: string): readonly string[] {
+  return [versionSequence(projection), ...DEPENDENCY_KINDS.map((kind) => dependencySequence(projection, kind))];
+}
+
 /** The projections whose tables are up to date, with their versions. */
 export function currentProjections(sequences: ReadonlyMap<string, number>): readonly (readonly [string, number])[] {
   return [...sequences]
@@ -87,12 +92,7 @@ export function withoutUnknownProjections(
   sequences: ReadonlyMap<string, number>,
   projections: readonly { readonly name: string }[],
 ): ReadonlyMap<string, number> {
-  const known = new Set(
-    projections.flatMap(({ name }) => [
-      versionSequence(name),
-      ...DEPENDENCY_KINDS.map((kind) => dependencySequence(name, kind)),
-    ]),
-  );
+  const known = new Set(projections.flatMap(({ name }) => projectionSequences(name)));
   const isOfProjection = (name: string): boolean => name.startsWith(VERSION_PREFIX) || !isHashedSequence(name);
   return new Map([...sequences].filter(([name]) => known.has(name) || !isOfProjection(name)));
 }

@@ -1,0 +1,38 @@
+import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
+import type { WrittenBatch } from '../../features/derived-tables/changed-folds.js';
+import { approximateBytes } from '../../features/encoding/stored-batches.js';
+import { runSteps } from '../../platform/async/steps.js';
+import { platform } from '../../platform/platform.js';
+import { TimeSlice } from '../../platform/scheduling/time-slices.js';
+import { EntryCursor } from '../archive/entry-cursor.js';
+import type { RecoveredStore } from './recover-store.js';
+
+const BATCHES_MAX = 256;
+const BYTES_MAX = 2 ** 19;
+
+/** The newest batches of a store that has just been recovered, from the head backwards, as far as they can be read. */
+export async function* recentBatches({ parts, archive, schemas }: RecoveredStore): AsyncGenerator<WrittenBatch> {
+  const { log } = parts;
+  const entries = new EntryCursor(archive, new TimeSlice(platform));
+  const first = Math.max(Math.min(log.floor, archive.log.floor), log.head + 1 - BATCHES_MAX);
+  let bytes = 0;
+  try {
+    for (let offset = log.head; offset >= first; offset--) {
+      if (offset >= log.floor) {
+        const batch = log.at(offset);
+        bytes += approximateBytes(batch);
+        if (bytes > BYTES_MAX) return;
+        yield { batch, mapping: schemas.mappingAt(offset) };
+      } else {
+        const entry = await runSteps(entries.at(offset));
+        bytes += entry.body.length;
+        if (bytes > BYTES_MAX) return;
+        const { decoders } = archive;
+        const { written } = decoders.schemaOf(entry.schema);
+        yield { batch: decoders.decode(entry), mapping: SchemaMapping.of(written, decoders.today) };
+      }
+    }
+  } catch {
+    // The state does not need these batches: the read that does fails, not the opening.
+  }
+}
