@@ -3,6 +3,7 @@ import type { WrittenBatch } from '../../features/derived-tables/changed-folds.j
 import { approximateBytes } from '../../features/encoding/stored-batches.js';
 import { runSteps } from '../../platform/async/steps.js';
 import { platform } from '../../platform/platform.js';
+import { SYNC } from '../../platform/scheduling/pacer.js';
 import { TimeSlice } from '../../platform/scheduling/time-slices.js';
 import { EntryCursor } from '../archive/entry-cursor.js';
 import type { RecoveredStore } from './recover-store.js';
@@ -13,7 +14,7 @@ const BYTES_MAX = 2 ** 19;
 /** The newest batches of a store that has just been recovered, from the head backwards, as far as they can be read. */
 export async function* recentBatches({ parts, archive, schemas }: RecoveredStore): AsyncGenerator<WrittenBatch> {
   const { log } = parts;
-  const entries = new EntryCursor(archive, new TimeSlice(platform));
+  const entries = new EntryCursor(archive, archive.isSync ? SYNC : new TimeSlice(platform));
   const first = Math.max(Math.min(log.floor, archive.log.floor), log.head + 1 - BATCHES_MAX);
   let bytes = 0;
   try {
