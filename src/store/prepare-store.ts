@@ -2,7 +2,6 @@ import { NamedConsumers } from '../features/consumers/named-consumers.js';
 import { recordRelease } from '../features/encoding/log-history.js';
 import { StoredMetadata } from '../features/encoding/stored-metadata.js';
 import { AppendedLog } from '../features/erasure/storage/erasure-log.js';
-import { reportChangedFolds } from '../features/derived-tables/changed-folds.js';
 import { ProjectionRebuilder } from '../features/derived-tables/projection-rebuilder.js';
 import { checkReferencesInSlices } from '../features/references/check-stored-references.js';
 import { runUpgrades } from '../features/upgrades/run-upgrades.js';
@@ -12,7 +11,6 @@ import { CommitQueue, type CommitQueueParts } from '../txn/commit/commit-queue.j
 import { retentionOf } from './archive/retention-limit.js';
 import type { FullParts } from './full-parts.js';
 import type { FullSettings } from './full-settings.js';
-import { recentBatches } from './recovery/recent-batches.js';
 import { recoverStore } from './recovery/recover-store.js';
 import { DurableWriter } from './writers/durable-writer.js';
 import { SnapshotSchedule } from './writers/snapshot-schedule.js';
@@ -50,17 +48,17 @@ export async function prepareStore(
   const metadata = new StoredMetadata(idWindow, stateHash);
   const consumers = durableLog.positions && (await NamedConsumers.load(durableLog.positions, durableLog));
   const schedule = new SnapshotSchedule(plan.snapshotEvery ?? (durableLog.history === undefined ? {} : undefined));
-  const { parts, archive, schemas } = await recoverStore({
+  const { parts, archive } = await recoverStore({
     settings,
     durableLog,
     consumers,
     schedule,
+    checksFolds: true,
     retainsAll: () => retentionOf(settings, metadata, { log: durableLog, plan }) === 'all',
     allMetadata: [metadata, new StoredMetadata(idWindow, false, metadata)],
     createCommitter: (init) => (queue = new CommitQueue({ ...init, ...queueParts })),
   });
   parts.streamState.checkOption();
-  await reportChangedFolds(parts, recentBatches({ parts, archive, schemas }));
   const writer = new DurableWriter({ parts, archive, queue: queue!, durableLog, appendedLog, schedule, plan });
   await writer.markLog();
   await runUpgrades({ parts, writer, log: durableLog, schedule });

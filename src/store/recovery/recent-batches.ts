@@ -6,14 +6,19 @@ import { platform } from '../../platform/platform.js';
 import { SYNC } from '../../platform/scheduling/pacer.js';
 import { TimeSlice } from '../../platform/scheduling/time-slices.js';
 import { EntryCursor } from '../archive/entry-cursor.js';
-import type { RecoveredStore } from './recover-store.js';
+import type { LogArchive } from '../archive/log-archive.js';
+import type { FullParts } from '../full-parts.js';
+import type { StoredSchemas } from './stored-schemas.js';
 
 const BATCHES_MAX = 256;
 const BYTES_MAX = 2 ** 19;
 
 /** The newest batches of a store that has just been recovered, from the head backwards, as far as they can be read. */
-export async function* recentBatches({ parts, archive, schemas }: RecoveredStore): AsyncGenerator<WrittenBatch> {
-  const { log } = parts;
+export async function* recentBatches(
+  { log }: FullParts,
+  archive: LogArchive,
+  schemas: StoredSchemas,
+): AsyncGenerator<WrittenBatch> {
   const entries = new EntryCursor(archive, archive.isSync ? SYNC : new TimeSlice(platform));
   const first = Math.max(Math.min(log.floor, archive.log.floor), log.head + 1 - BATCHES_MAX);
   let bytes = 0;

@@ -14,6 +14,7 @@ import { ProjectionGaps } from '../../features/derived-tables/build/projection-g
 import { forgetMissingTables } from '../../features/derived-tables/build/projection-versions.js';
 import { knownChanges } from '../../features/derived-tables/build/stored-projections.js';
 import { checkMissedUpgrades } from '../../features/release-order/release-order-feature.js';
+import { reportChangedFolds } from '../../features/derived-tables/changed-folds.js';
 import { loadNewestSnapshot } from '../../features/snapshots/newest-snapshot.js';
 import { checkUniqueKeys } from '../../features/snapshots/read-state.js';
 import type { LoadedState } from '../../features/snapshots/snapshot-loader.js';
@@ -33,6 +34,7 @@ import { addOlderGaps } from '../archive/older-gaps.js';
 import { createFullParts, createLog, type FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
 import type { SnapshotSchedule } from '../writers/snapshot-schedule.js';
+import { recentBatches } from './recent-batches.js';
 import { StoredSchemas } from './stored-schemas.js';
 import { loadHistory } from '../../features/encoding/log-history.js';
 
@@ -62,13 +64,14 @@ export interface RecoverOptions {
   readonly retainsAll?: () => boolean;
   /** False to read only what the present state needs. */
   readonly hasHistory?: boolean;
+  /** True to warn of folds that were changed without their version. */
+  readonly checksFolds?: boolean;
 }
 
 /** A store in the state of a log, and its way to the batches that are not in memory. */
 export interface RecoveredStore {
   readonly parts: FullParts;
   readonly archive: LogArchive;
-  readonly schemas: StoredSchemas;
 }
 
 /** True if old batches can be read synchronously when somebody asks for them, so that they need not be loaded. */
@@ -162,7 +165,8 @@ export async function recoverStore(options: RecoverOptions): Promise<RecoveredSt
   retention.startAt(Math.max(snapshotHead, firstKept - 1));
   retention.trim();
   parts.feed.reset();
-  return { parts, archive, schemas };
+  if (options.checksFolds === true) await reportChangedFolds(parts, recentBatches(parts, archive, schemas));
+  return { parts, archive };
 }
 
 /** Marks the projections of which the schema of the newest state shows that they are out of date. */

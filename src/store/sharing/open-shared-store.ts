@@ -1,7 +1,6 @@
 import type { Events } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import { LeasedConsumers } from '../../features/consumers/leases/leased-consumers.js';
-import { reportChangedFolds } from '../../features/derived-tables/changed-folds.js';
 import { StoredMetadata } from '../../features/encoding/stored-metadata.js';
 import type { BlockLog } from '../../log/blocks/block-log.js';
 import { ANY_PROCESS, LogMoved } from '../../log/blocks/block.js';
@@ -20,7 +19,6 @@ import type { FullSettings } from '../full-settings.js';
 import { followStore } from '../projected/follow-store.js';
 import { checkReferencesInSlices } from '../../features/references/check-stored-references.js';
 import { initializeLog } from '../recovery/initialize-log.js';
-import { recentBatches } from '../recovery/recent-batches.js';
 import { recoverStore, type RecoveredStore } from '../recovery/recover-store.js';
 import type { SharedStore } from '../types/shared-store.js';
 import { DurableWriter } from '../writers/durable-writer.js';
@@ -79,8 +77,7 @@ export async function openSharedStore(
       timeoutMs: plan.timeoutMs,
     };
     const queueParts = { durableLog: appendedLog, sharing, pendingBytesMax };
-    const { parts, archive, schemas, queue } = await recover(settings, log, schedule, queueParts);
-    await reportChangedFolds(parts, recentBatches({ parts, archive, schemas }));
+    const { parts, archive, queue } = await recover(settings, log, schedule, queueParts);
     const isOutdated = pendingUpgrades(parts).length > 0;
     if (!isOutdated) settings.releases?.open();
     if (!isOutdated) await checkReferencesInSlices(parts.engine, settings);
@@ -170,6 +167,7 @@ async function recover(
         settings,
         durableLog: log,
         schedule,
+        checksFolds: true,
         allMetadata: [metadata, new StoredMetadata(idWindow, false, metadata)],
         createCommitter: (init) => (queue = new CommitQueue({ ...init, ...options, randomId: platform.lineage })),
       });

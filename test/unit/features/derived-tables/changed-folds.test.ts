@@ -82,7 +82,7 @@ describe('a fold that was changed without its version', () => {
 
   it('is reported on a shared log', async () => {
     const medium = new BlockMedium();
-    const log = () => sharedLog(() => Promise.resolve(medium.open()), {});
+    const log = () => sharedLog(() => Promise.resolve(medium.open()), { name: 'shop' });
     await run(revenue(), insert(3), { log: log() });
     expect(await run(revenue(), undefined, { log: log() })).toEqual([]);
     expect(await run(revenue(gross), undefined, { log: log() })).toMatchObject(CHANGED);
@@ -187,7 +187,7 @@ describe('the check for changed folds', () => {
   it('does not go back beyond a rebuild', async () => {
     await run(revenue(), async (store) => {
       await insert(3)(store);
-      await store.rebuild(revenue(gross) as never);
+      await store.rebuild(revenue(gross));
       await insert(1)(store);
     });
     expect(await run(revenue(gross))).toEqual([]);
