@@ -263,10 +263,11 @@ describe('the body of transactAsync', () => {
     });
     const store = createStore({ tables: { users }, projections: [total] });
     const { result, changes } = await store.transactAsync(async (tx) => {
-      const before = tx.counts.get('all')?.n;
+      const derived = tx.counts;
+      const before = derived.get('all')?.n;
       tx.users.insert(user('a'));
       await Promise.resolve();
-      return [before, tx.counts.get('all')?.n];
+      return [before, derived.get('all')?.n];
     });
     expect(result).toEqual([undefined, undefined]);
     expect(changes.map(({ table: name }) => name)).toEqual(['users', 'counts']);
