@@ -2,7 +2,7 @@ import { invalidDefinition as invalid, refuseUnknownOptions, show } from '../../
 import { isObject, tagged } from '../values/codec.js';
 import type { CheckedIndexSpec, Row } from './index-definition.js';
 import { branchesOf, checkField, checkKeyField, isImmutable, type RowFields } from './row-fields.js';
-import type { Field } from '../values/validate-and-copy.js';
+import type { Field } from '../values/object-fields.js';
 
 /** The name of the primary key among the indexes. */
 export const PRIMARY = 'primaryKey' as const;

@@ -1,6 +1,6 @@
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import { tagged, type Codec } from '../values/codec.js';
-import { fieldsOf, type Field } from '../values/validate-and-copy.js';
+import { fieldsOf, type Field } from '../values/object-fields.js';
 
 /** The fields of an object codec, by name: for each branch of a union that has it, the field's codec there. */
 export interface RowFields {

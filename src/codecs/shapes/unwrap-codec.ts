@@ -1,7 +1,7 @@
 import { invalidDefinition as invalid } from '../../platform/errors.js';
 import { tagged, type Codec } from '../values/codec.js';
 import { toEnumValue } from './enum-value.js';
-import { fieldsOf, type Fields } from '../values/validate-and-copy.js';
+import { fieldsOf, type Fields } from '../values/object-fields.js';
 import { explicitName } from './avro-names.js';
 import type { EnumValue, ScalarShape } from './shape.js';
 

@@ -2,6 +2,7 @@ import { show } from '../../platform/errors.js';
 import { allowsUndefined, isImmutable, satisfiesRefinement, tagged, type Codec, type Tagged } from './codec.js';
 import { ValueError, atPath, toMemoirError } from '../bytes/value-error.js';
 import { fieldCopier, type PatchFields } from './field-copier.js';
+import { fieldsOf, type Fields } from './object-fields.js';
 import { copyPlain, isPlainObject, setOwn, toSmallInteger } from './plain-data.js';
 import type { TraversalLimits } from './traversal-limits.js';
 
@@ -17,17 +18,6 @@ export interface Normalize {
   readonly patch?: PatchFields | undefined;
   /** Only for a Standard Schema: whether its output for a row in normal form equals that row. */
   readonly returnsUnchanged?: (row: Readonly<Record<string, unknown>>) => boolean;
-}
-
-export interface Field {
-  readonly codec: Codec;
-  readonly optional: boolean;
-}
-
-/** The known fields of an object by name, and the codec of all other fields, if others are allowed. */
-export interface Fields {
-  readonly known: ReadonlyMap<string, Field>;
-  readonly rest: Codec | undefined;
 }
 
 const compiled = new WeakMap<Codec, Normalize>();
@@ -143,53 +133,6 @@ function wellFormed(text: string): string {
   return text;
 }
 
-/** The fields of an object codec, through `exact`, `readonly` and intersections; undefined for other codecs. */
-export function fieldsOf(codec: Codec): Fields | undefined {
-  const tag = tagged(codec);
-  switch (tag?._tag) {
-    case 'InterfaceType':
-    case 'PartialType': {
-      const optional = tag._tag === 'PartialType';
-      const known = Object.entries(tag.props).map(([name, field]) => [name, { codec: field, optional }] as const);
-      return { known: new Map(known), rest: undefined };
-    }
-    case 'DictionaryType':
-      return dictionaryFields(tag);
-    case 'ExactType':
-    case 'ReadonlyType':
-      return fieldsOf(tag.type);
-    case 'IntersectionType':
-      return mergedFields(tag.types);
-    default:
-      return undefined;
-  }
-}
-
-function dictionaryFields(tag: Extract<Tagged, { readonly _tag: 'DictionaryType' }>): Fields {
-  const domain = tagged(tag.domain);
-  if (domain?._tag === 'KeyofType') {
-    const names = Object.keys(domain.keys);
-    return { known: new Map(names.map((name) => [name, { codec: tag.codomain, optional: false }])), rest: undefined };
-  }
-  return { known: new Map(), rest: tag.codomain };
-}
-
-/** Merges the fields of an intersection; undefined if a member is not an object, so that its `is` must decide. */
-function mergedFields(members: readonly Codec[]): Fields | undefined {
-  const known = new Map<string, Field>();
-  let rest: Codec | undefined;
-  for (const member of members) {
-    const fields = fieldsOf(member);
-    if (fields === undefined) return undefined;
-    rest ??= fields.rest;
-    for (const [name, field] of fields.known) {
-      const other = known.get(name);
-      known.set(name, other === undefined || other.optional ? field : other);
-    }
-  }
-  return { known, rest };
-}
-
 /** Like `normalizer`, but an error in the codec names the field. */
 function normalizerAt(name: string, codec: Codec): Normalize {
   try {
@@ -210,13 +153,13 @@ function objectOf(codec: Codec, { known, rest }: Fields): Normalize {
   const { copy: copyFields, patch } = fieldCopier(plan);
   const each = rest === undefined ? undefined : normalizer(rest);
   // Members of an intersection may each restrict the same field or the names of a map, so their own `is` is called.
-  const conditions = conditionsOf(codec);
+  const conditions = conditionsOf(codec).map((member) => ({ member, accepts: acceptsNormalized(member) }));
   const normalize: Normalize = (value, limits, base) => {
     if (!isPlainObject(value)) throw notPlain(codec, value);
     limits.enter();
     const copy = copyFields(value, limits, base);
     if (each !== undefined || hasUnknownFields(value, plan, known)) copyOthers(value, known, each, limits, copy);
-    for (const condition of conditions) if (!condition.is(copy)) throw mismatch(condition, value);
+    for (const { member, accepts } of conditions) if (!accepts(copy)) throw mismatch(member, value);
     limits.leave();
     return copy;
   };
