@@ -6,6 +6,7 @@ import { childPosition, enumShape, namedShape, enterUnnamed, type CodecPosition 
 import { isZeroSize } from './named-shapes.js';
 import { allowsUndefined } from '../values/codec.js';
 import { ROW } from './avro-names.js';
+import { plainShape } from './plain-shapes.js';
 import type { Shape } from './shape.js';
 import { unionShape } from './union-shape.js';
 
@@ -63,6 +64,8 @@ function shapeOfUnwrapped(unwrapped: UnwrappedCodec, position: CodecPosition): S
       }));
     case 'union':
       return unionShape(unwrapped, enterUnnamed(codec, position));
+    case 'plain':
+      return plainShape((value) => codec.is(value));
     default:
       return { kind: type.kind };
   }

@@ -5,8 +5,10 @@ import { tagged, type Codec } from '../values/codec.js';
 import { sortedEnumValues, fromEnumValue } from './enum-value.js';
 import { avroTypeName } from './named-shapes.js';
 import { satisfiesRefinement } from '../values/codec.js';
-import { acceptsNormalized, type Field } from '../values/validate-and-copy.js';
+import type { Field } from '../values/object-fields.js';
+import { acceptsNormalized } from '../values/validate-and-copy.js';
 import { avroName, typeName } from './avro-names.js';
+import { plainShape } from './plain-shapes.js';
 import { enumShape, type CodecPosition } from './shape-context.js';
 import { SCALARS, type EnumValue, type Shape } from './shape.js';
 
@@ -24,7 +26,8 @@ export function unionShape(union: UnwrappedCodec, position: CodecPosition): Shap
   const kinds = new Set(leaves.map(({ type }) => type.kind));
   if (kinds.has('number')) kinds.delete('int');
   // Avro encodes integers, bigints and dates as the same type, so a union could not distinguish them.
-  if (kinds.has('plain') || LONGS.filter((kind) => kinds.has(kind)).length > 1) return { kind: 'plain' };
+  if (kinds.has('plain') || LONGS.filter((kind) => kinds.has(kind)).length > 1)
+    return plainShape((value) => union.codec.is(value));
   const many = leaves.flatMap(({ type }) => (type.kind === 'list' ? ['array'] : type.kind === 'map' ? ['map'] : []));
   refuseDuplicates(union.codec, many, position.path);
   const branches: Shape[] = SCALARS.filter((kind) => kinds.has(kind)).map((kind) => ({ kind }));

@@ -2,6 +2,7 @@ import { checkOptions, invalidDefinition, show } from '../../platform/errors.js'
 import type { TableDefinition } from '../../codecs/definitions/table.js';
 import type { Table } from '../../codecs/definitions/table-types.js';
 import { namedShapes } from '../../codecs/shapes/named-shapes.js';
+import { mayHold, plainElement, plainProperty, sampledTypes } from '../../codecs/shapes/plain-shapes.js';
 import type { Shape } from '../../codecs/shapes/shape.js';
 import type { Path } from '../checked-query.js';
 import { invalidQuery } from './errors.js';
@@ -129,7 +130,7 @@ function elementShapesOf(shape: Shape): readonly Shape[] {
     case 'tuple':
       return shape.items;
     case 'plain':
-      return [shape];
+      return [plainElement(shape)];
     default:
       return [];
   }
@@ -152,6 +153,14 @@ export function typesOf({ shapes }: Scope): readonly string[] {
       default:
         return shape.kind;
     }
+  });
+}
+
+/** As `typesOf`, to check a value: plain data have the types that their codec shows, unless it accepts this value. */
+export function typesFor(scope: Scope, value: unknown): readonly string[] {
+  return scope.shapes.flatMap((shape) => {
+    const isRefused = shape.kind === 'plain' && value !== null && !mayHold(shape, value);
+    return isRefused ? sampledTypes(shape) : typesOf({ ...scope, shapes: [shape] });
   });
 }
 
@@ -185,7 +194,7 @@ function propertyOf({ shapes, named }: Scope, name: string): Scope | undefined {
       case 'record':
         return shape.fields.filter((field) => field.name === name).map((field) => field.shape);
       case 'plain':
-        return hasDot ? [] : [shape];
+        return hasDot ? [] : [plainProperty(shape, name)];
       case 'map':
         // A dot is part of the key, unless it can lead on into the values of the map.
         return hasDot && mayHaveFields(scopeOf([shape.item], named)) ? [] : [shape.item];

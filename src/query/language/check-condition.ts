@@ -8,7 +8,7 @@ import {
   fieldOf,
   hasFields,
   lookUp,
-  typesOf,
+  typesFor,
   unknownName,
   type Field,
   type Relation,
@@ -51,6 +51,9 @@ const FIELD_OPERATORS = [
 
 /** Stands in for a parameter while a template is checked. That form is never run: it is checked again with values. */
 const PLACEHOLDER = '';
+
+const STRINGS: Scope = { shapes: [{ kind: 'string' }], named: new Map() };
+const BOOLEANS: Scope = { shapes: [{ kind: 'boolean' }], named: new Map() };
 
 const not = (of: Condition): Condition => ({ kind: 'not', of });
 const all = (of: readonly Condition[]): Condition => (of.length === 1 ? of[0]! : { kind: 'and', of });
@@ -120,8 +123,7 @@ function checkField(field: Field, data: unknown, at: string, { onParam, ignoreCa
 function checkOperator(field: Field, name: string, operand: unknown, at: string, inherited: Inherited): Condition {
   const { path, scope } = field;
   const { onParam, ignoreCase } = inherited;
-  const types = typesOf(scope);
-  const valueOf = (data: unknown, valueAt: string): Value => checkValue(types, data, valueAt, onParam);
+  const valueOf = (data: unknown, valueAt: string): Value => checkValue(scope, data, valueAt, onParam);
   const list = (): Value[] => (isParam(operand, at, onParam) ? [] : mapList(operand, at, valueOf));
   const element = (): Condition => checkElement(elementsOf(scope), operand, at, inherited);
   const isIn = (values: readonly Value[]): Condition => ({ kind: 'in', path, values, ignoreCase });
@@ -140,8 +142,8 @@ function checkOperator(field: Field, name: string, operand: unknown, at: string,
     case 'startsWith':
     case 'endsWith':
     case 'contains':
-      if (!allows(types, 'string')) throw invalidQuery(at, 'needs a field with strings');
-      return { kind: name, path, value: checkValue(['string'], operand, at, onParam), ignoreCase };
+      if (!allows(typesFor(scope, ''), 'string')) throw invalidQuery(at, 'needs a field with strings');
+      return { kind: name, path, value: checkValue(STRINGS, operand, at, onParam), ignoreCase };
     case 'missing': {
       const isMissing: Condition = { kind: 'in', path, values: [undefined] };
       return checkFlag(operand, at, onParam) ? isMissing : not(isMissing);
@@ -165,15 +167,16 @@ function checkElement(scope: Scope, data: unknown, at: string, inherited: Inheri
   return checkField({ path: [], scope }, data, at, inherited);
 }
 
-function checkValue(types: readonly string[], data: unknown, at: string, onParam: OnParam): Value {
+function checkValue(scope: Scope, data: unknown, at: string, onParam: OnParam): Value {
   if (isParam(data, at, onParam)) return PLACEHOLDER;
   const value = valueFromData(data, at);
+  const types = typesFor(scope, value);
   if (allows(types, typeOf(value))) return value;
   throw invalidQuery(at, `must be of the type ${[...new Set(types)].join(' or ')}, got ${show(value)}`);
 }
 
 function checkFlag(data: unknown, at: string, onParam: OnParam): boolean {
-  return checkValue(['boolean'], data, at, onParam) === true;
+  return checkValue(BOOLEANS, data, at, onParam) === true;
 }
 
 function allows(types: readonly string[], type: string): boolean {

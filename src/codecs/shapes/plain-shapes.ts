@@ -1,0 +1,58 @@
+// The stored shape of a custom codec is `plain`, which says nothing about its values. Only the codec's `is` does, so it
+// is kept beside the shape, and tried on samples.
+
+import type { Shape } from './shape.js';
+
+type Accepts = (value: unknown) => boolean;
+
+const predicates = new WeakMap<Shape, Accepts>();
+
+/** The `none` of fp-ts. */
+const NONE = { _tag: 'None' };
+
+/** By the names of their types in queries. */
+const SAMPLES: Readonly<Record<string, readonly unknown[]>> = {
+  boolean: [true, false],
+  number: [0, 1],
+  bigint: [0n, 1n],
+  date: [new Date(0)],
+  string: ['', 'a'],
+  bytes: [new Uint8Array(1)],
+};
+
+/** A new shape of plain data, whose values are those that a predicate accepts. */
+export function plainShape(accepts: Accepts): Shape {
+  const shape: Shape = { kind: 'plain' };
+  predicates.set(shape, accepts);
+  return shape;
+}
+
+/** The shape of the elements of plain data, as in a `nonEmptyArray`. */
+export function plainElement(shape: Shape): Shape {
+  return plainShape((element) => mayHold(shape, [element]));
+}
+
+/** The shape of a property of plain data. Only the `value` of an `Option` is known. */
+export function plainProperty(shape: Shape, name: string): Shape {
+  if (name !== 'value' || !mayHold(shape, NONE)) return { kind: 'plain' };
+  return plainShape((value) => mayHold(shape, { _tag: 'Some', value }));
+}
+
+/** False if the codec of plain data refuses the value. */
+export function mayHold(shape: Shape, value: unknown): boolean {
+  try {
+    return predicates.get(shape)?.(value) ?? true;
+  } catch {
+    // A predicate may read a property without testing the type first.
+    return false;
+  }
+}
+
+/** The types of the values of plain data, as `typesOf` names them; `plain` if its codec accepts no sample. */
+export function sampledTypes(shape: Shape): readonly string[] {
+  const held = (samples: readonly unknown[]): boolean => samples.some((sample) => mayHold(shape, sample));
+  const types = Object.keys(SAMPLES).filter((type) => held(SAMPLES[type]!));
+  const lists = Object.values(SAMPLES).flatMap((samples) => samples.map((sample) => [sample]));
+  if (held([NONE, ...lists])) types.push('object');
+  return types.length > 0 ? types : ['plain'];
+}
