@@ -18,6 +18,9 @@ const KINDS: Readonly<Partial<Record<Shape['kind'], Kind>>> = {
   bytes: 'bytes',
 };
 
+/** Three numbers with separators, as in `2026-03-01` and `1.3.2026`. No JSON begins like that. */
+const BEGINS_WITH_DAY = /^[+-]?\d+[-./]\d+[-./]\d/;
+
 /** What an empty cell can mean. */
 export type Empty = 'absent' | 'null' | 'text';
 
@@ -34,6 +37,8 @@ export class Column {
   /** What an empty cell can mean here. */
   readonly empties: readonly Empty[];
   readonly #isKey: boolean;
+  /** True for plain data, as of a custom codec. A Date is then written as in a column of dates, which is not JSON. */
+  readonly #isPlain: boolean;
   readonly #values: Pick<JsonValues, 'toJson' | 'fromJson'>;
 
   constructor(field: FieldShape, isKey: boolean, values: JsonValues) {
@@ -43,6 +48,7 @@ export class Column {
     this.name = field.name;
     this.kind = others.length === 1 ? kindOf(others[0]!) : 'json';
     this.#isKey = isKey;
+    this.#isPlain = shape.kind === 'plain';
     this.#values = values.of(field.shape);
     this.empties = [
       ...(field.optional && !isKey ? (['absent'] as const) : []),
@@ -60,6 +66,7 @@ export class Column {
     if (value === undefined) return '';
     // A key is never empty, because a line without any text is no row.
     if (value === null && this.kind !== 'json') return this.#isEmptyOnly('null') && !this.#isKey ? '' : NULL;
+    if (this.#isPlain && value instanceof Date) return mark(value.toISOString());
     const json = this.#values.toJson(value);
     if (this.kind === 'json') return mark(JSON.stringify(json));
     if (typeof value === 'number') return Object.is(value, -0) ? '-0' : String(value);
@@ -86,8 +93,12 @@ export class Column {
       case 'bytes':
         return this.#values.fromJson(unmark(cell));
       default:
-        return this.#values.fromJson(readJson(unmark(cell)));
+        return this.#readOther(unmark(cell), style);
     }
+  }
+
+  #readOther(text: string, style: CellStyle): unknown {
+    return this.#isPlain && BEGINS_WITH_DAY.test(text) ? readDate(text, style) : this.#values.fromJson(readJson(text));
   }
 
   #isEmptyOnly(meaning: Empty): boolean {
@@ -97,6 +108,8 @@ export class Column {
   #readEmpty(chosen: CellStyle['empty']): unknown {
     const choice = chosen.get(this.name) ?? chosen.get('*');
     const meaning = this.empties.length === 1 ? this.empties[0] : this.empties.find((one) => one === choice);
+    // Only the codec knows whether plain data can be null.
+    if (this.empties.length === 0 && this.#isPlain && !this.#isKey) return null;
     if (this.empties.length === 0) throw new ValueProblem('is empty, and every row needs it');
     if (meaning === undefined) {
       const words = { absent: 'no value (absent)', null: 'null', text: 'an empty text (text)' };

@@ -4,7 +4,8 @@
 //   binding/    resolves names and checks types against the schema; the result is a `Select` of statement.ts
 //   execution/  plans that `Select` for a view, and compiles it to functions that produce its rows
 //
-// `prepare` runs the first two, which need no data. Each call of `rows` runs the third.
+// `prepare` runs the first two, which need no data. Each call of `rows` binds the statement again, with the types that
+// the view has in columns of plain data, and runs the third.
 // Importing this file compiles the parser, so import it only when there is a statement to run.
 import { Run } from 'memoir/internal';
 
@@ -14,6 +15,7 @@ import { bind } from './binding/select.js';
 import { Budget } from './execution/budget.js';
 import type { Execution } from './execution/execution.js';
 import { compileSelect } from './execution/select.js';
+import { withStoredTypes } from './execution/stored-types.js';
 import { refusal } from './refusal.js';
 import type { Output, Source, Value } from './statement.js';
 import { parse } from './syntax/parse.js';
@@ -32,10 +34,15 @@ export interface Prepared {
 
 /** Parses a `select`, and checks it against the tables. @throws `Failure`, with the place in the text */
 export async function prepare(text: string, tables: readonly TableSchema[]): Promise<Prepared> {
-  const { select, sources } = bind(await parse(text), tables);
+  const syntax = await parse(text);
+  const checked = bind(syntax, tables);
   return {
-    columns: withDistinctNames(select.outputs),
+    columns: withDistinctNames(checked.select.outputs),
     rows(view, maxSteps) {
+      // Finding the types has a budget of its own: `maxSteps` limits the work that the statement asks for.
+      const typing = startExecution(view, checked.sources, undefined);
+      const typed = tables.map((table) => withStoredTypes(table, typing));
+      const { select, sources } = bind(syntax, typed);
       const runSelect = compileSelect(select, startExecution(view, sources, maxSteps));
       return runSelect();
     },

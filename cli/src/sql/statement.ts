@@ -19,7 +19,14 @@ export type CastType = 'integer' | 'number' | 'text';
 
 export type Operation =
   | { readonly kind: 'constant'; readonly value: Value }
-  | { readonly kind: 'column'; readonly source: Source; readonly path: readonly string[]; readonly shape: Shape }
+  | {
+      readonly kind: 'column';
+      readonly source: Source;
+      readonly path: readonly string[];
+      readonly shape: Shape;
+      /** The types of its values; empty if they are not known. */
+      readonly valueTypes: readonly ValueType[];
+    }
   | { readonly kind: 'arithmetic'; readonly operator: ArithmeticOperator }
   | { readonly kind: 'comparison'; readonly operator: ComparisonOperator }
   | { readonly kind: 'and' | 'or' | 'not' | 'coalesce' | 'nullif' }
@@ -49,11 +56,19 @@ export type ExpressionOf<K extends Operation['kind']> = Expression & { readonly 
 export type Column = ExpressionOf<'column'>;
 export type Subquery = Extract<Expression, { readonly select: Select }>;
 
+/** The type of a value that is not null. `object` is a list or a record. */
+export type ValueType = Exclude<Type, 'null' | 'any'> | 'object';
+
+export interface Table extends TableSchema {
+  /** The types of the values that the rows have at a path. Absent while the rows are not known. */
+  readonly typesAt?: (path: readonly string[], place: Place) => readonly ValueType[];
+}
+
 /** A table reference in `from`. A table that is named twice is two sources. */
 export interface Source {
   /** Its number among all sources of the statement. */
   readonly slot: number;
-  readonly table: TableSchema;
+  readonly table: Table;
   /** Its alias, or else the name of the table. */
   readonly name: string;
   readonly place: Place;

@@ -4,7 +4,7 @@ import { refusal, type Place } from '../refusal.js';
 import type { Column, Source } from '../statement.js';
 import { findByName } from './names.js';
 import { expression } from './nodes.js';
-import { resolveShape, typeOfShape } from './types.js';
+import { resolveShape, typeOfShape, typeOfValues, valueTypesOfShape } from './types.js';
 
 interface Field {
   readonly name: string;
@@ -33,7 +33,12 @@ export function selectFields(column: Column, names: readonly string[]): Column {
 }
 
 function columnAt(source: Source, path: readonly string[], shape: Shape, place: Place): Column {
-  return expression({ kind: 'column', source, path, shape }, typeOfShape(shape, source.table), place) as Column;
+  const { table } = source;
+  // The schema has a custom codec, such as `DateFromISOString`, as plain data. Its values show their type.
+  const isPlain = shape.kind === 'plain';
+  const valueTypes = isPlain ? (table.typesAt?.(path, place) ?? []) : valueTypesOfShape(shape, table);
+  const type = isPlain ? typeOfValues(valueTypes) : typeOfShape(shape, table);
+  return expression({ kind: 'column', source, path, shape, valueTypes }, type, place) as Column;
 }
 
 /** The fields of the objects of a shape. Maps and plain data may have any field, so they have the wanted one. */

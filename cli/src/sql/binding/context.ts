@@ -1,15 +1,14 @@
 import type { SelectStmt } from 'libpg-query';
 
-import type { TableSchema } from '../../data/schema.js';
 import type { Place } from '../refusal.js';
-import type { Select, Source } from '../statement.js';
+import type { Select, Source, Table } from '../statement.js';
 import type { Tokens } from '../syntax/tokens.js';
 import type { Scope } from './scope.js';
 
 /** What is known at a node of the syntax tree. */
 export interface Context {
   readonly tokens: Tokens;
-  readonly tables: readonly TableSchema[];
+  readonly tables: readonly Table[];
   /** The sources of the whole statement that are bound so far, by slot. */
   readonly sources: Source[];
   readonly scope: Scope;

@@ -1,4 +1,4 @@
-// Binding turns the syntax tree into a `Select`. It reads the schema, and no rows.
+// Binding turns the syntax tree into a `Select`. It reads the schema, and asks the tables for the types of plain data.
 //
 // Execution can rely on these rules:
 // - Every column belongs to a source of its own `select` or of an enclosing one. Those of enclosing ones are listed in
@@ -14,7 +14,6 @@
 // Binding does not check that a column outside an aggregate has one value in each group: that depends on the rows.
 import type { Node, SelectStmt, SortBy } from 'libpg-query';
 
-import type { TableSchema } from '../../data/schema.js';
 import { formatCount, LIMITS } from '../limits.js';
 import { refusal, unsupported } from '../refusal.js';
 import {
@@ -29,6 +28,7 @@ import {
   type Select,
   type SortKey,
   type Source,
+  type Table,
 } from '../statement.js';
 import type { Syntax } from '../syntax/parse.js';
 import { startOf } from '../syntax/tree.js';
@@ -49,7 +49,7 @@ export interface Statement {
 }
 
 /** Checks a statement against the tables. @throws `Failure` */
-export function bind({ select, tokens }: Syntax, tables: readonly TableSchema[]): Statement {
+export function bind({ select, tokens }: Syntax, tables: readonly Table[]): Statement {
   const sources: Source[] = [];
   const scope = new Scope(undefined);
   const context = { tokens, tables, sources, scope, depth: 0, location: 0, bindSubquery: bindSelect };

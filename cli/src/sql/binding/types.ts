@@ -3,10 +3,10 @@
 import { namedIn, type Shape, type TableSchema } from '../../data/schema.js';
 import { timeOf } from '../../options/time.js';
 import { refusal } from '../refusal.js';
-import type { Expression, Type } from '../statement.js';
+import type { Expression, Type, ValueType } from '../statement.js';
 import { constant, numberConstant } from './nodes.js';
 
-const DESCRIPTIONS: Readonly<Record<Type, string>> = {
+const DESCRIPTIONS: Readonly<Record<Type | ValueType, string>> = {
   null: 'null',
   boolean: 'a boolean',
   integer: 'a number',
@@ -15,6 +15,7 @@ const DESCRIPTIONS: Readonly<Record<Type, string>> = {
   text: 'text',
   date: 'a time',
   bytes: 'bytes',
+  object: 'a list or an object',
   any: 'a value',
 };
 
@@ -53,7 +54,21 @@ export function typeOfShape(given: Shape, table: TableSchema): Type {
   }
 }
 
-function typeOfEnumValue(value: string | number | boolean | object): Type {
+export function valueTypesOfShape(given: Shape, table: TableSchema): readonly ValueType[] {
+  const shape = resolveShape(given, table);
+  if (shape.kind === 'union') return shape.branches.flatMap((branch) => valueTypesOfShape(branch, table));
+  if (shape.kind === 'enum') return shape.values.map(typeOfEnumValue);
+  const type = typeOfShape(shape, table);
+  if (type === 'null') return [];
+  return [type === 'any' ? 'object' : type];
+}
+
+/** The type of a column whose values have these types. */
+export function typeOfValues([type, ...others]: readonly ValueType[]): Type {
+  return type === undefined || type === 'object' || others.length > 0 ? 'any' : type;
+}
+
+function typeOfEnumValue(value: string | number | boolean | object): Type & ValueType {
   if (typeof value === 'string') return 'text';
   if (typeof value === 'boolean') return 'boolean';
   if (typeof value === 'number') return Number.isInteger(value) ? 'integer' : 'number';
@@ -98,9 +113,38 @@ export function checkType({ type, place }: Expression, allowed: readonly Type[],
 }
 
 export function checkComparable(left: Expression, right: Expression): void {
-  if (left.type === right.type || passesEveryCheck(left.type) || passesEveryCheck(right.type)) return;
-  if (NUMERIC.includes(left.type) && NUMERIC.includes(right.type)) return;
-  throw refusal(right.place, `cannot compare ${DESCRIPTIONS[left.type]} with ${DESCRIPTIONS[right.type]}`);
+  checkNoAmbiguousTime(left, right);
+  checkNoAmbiguousTime(right, left);
+  const lefts = valueTypesOf(left);
+  const rights = valueTypesOf(right);
+  if (lefts.length === 0 || rights.length === 0) return;
+  if (lefts.some((a) => rights.some((b) => a === b || (isNumber(a) && isNumber(b))))) return;
+  throw refusal(right.place, `cannot compare ${describeTypes(lefts)} with ${describeTypes(rights)}`);
+}
+
+/** Empty if the expression can be compared with anything. */
+function valueTypesOf(operand: Expression): readonly ValueType[] {
+  if (operand.type === 'null') return [];
+  if (operand.type !== 'any') return [operand.type];
+  return operand.kind === 'column' ? operand.valueTypes : [];
+}
+
+function isNumber(type: ValueType): boolean {
+  return type !== 'object' && NUMERIC.includes(type);
+}
+
+function describeTypes(types: readonly ValueType[]): string {
+  return [...new Set(types.map((type) => DESCRIPTIONS[type]))].join(' or ');
+}
+
+/** A literal is text for a column of several types, so it would miss the times in that column. */
+function checkNoAmbiguousTime(column: Expression, literal: Expression): void {
+  const value = literal.kind === 'constant' ? literal.value : undefined;
+  if (typeof value !== 'string' || !valueTypesOf(column).includes('date') || Number.isNaN(timeOf(value))) return;
+  throw refusal(
+    column.place,
+    'the column has times and values of another type: compare its date(), or cast it to text',
+  );
 }
 
 function passesEveryCheck(type: Type): boolean {
