@@ -44,6 +44,7 @@ export function createStore<
   if (snapshot !== undefined) {
     runUpgradesNow(parts, writer, snapshot);
     for (const _ of checkStoredReferences(parts.engine.tables, references, onError));
+    for (const _ of settings.codecCheck.checkRows(parts.engine));
   }
   settings.releases?.open();
   new ProjectionRebuilder(parts, writer).rebuildStaleNow();

@@ -24,6 +24,7 @@ import { quotaSettings, type QuotaSettings } from '../features/quotas/quotas-fea
 import { withMeasuredRows } from '../features/quotas/quotas.js';
 import { TableLinker } from '../features/references/link-table.js';
 import type { ReferenceSettings } from '../features/references/references-feature.js';
+import { CodecCheck } from '../features/schema-changes/codec-check.js';
 import { VerifiedSnapshotFile } from '../features/snapshots/verified-snapshot.js';
 import { lineageOfCopy } from '../log/lineage.js';
 import { machineOf, withSortedMaps, type MachineSettings } from '../features/state-machines/machine-settings.js';
@@ -50,7 +51,7 @@ import { systemTable } from '../codecs/schema/table-roles.js';
 export interface FullSettings
   extends
     StoreSettings,
-    Omit<EncodingSettings, 'events' | 'projections'>,
+    Omit<EncodingSettings, 'events' | 'projections' | 'codecCheck'>,
     EventSettings,
     ReferenceSettings,
     QuotaSettings,
@@ -69,6 +70,7 @@ export interface FullSettings
   readonly snapshot: VerifiedSnapshotFile | undefined;
   /** Undefined unless the store is that of a state machine. */
   readonly machine: MachineSettings | undefined;
+  readonly codecCheck: CodecCheck;
 }
 
 const OPTIONS = [
@@ -118,6 +120,7 @@ export function resolveStoreOptions(options: StoreOptions<Tables, Events>, isRea
     options: copyOptions(options),
     definitions: withHistory(defined.definitions, own, releases),
     releases,
+    codecCheck: new CodecCheck(own, defined.events, core.warn),
     isReadOnly,
     snapshot,
     lineage: snapshot === undefined ? core.lineage : (options.lineage ?? lineageOfCopy(core.lineage)),

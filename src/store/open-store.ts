@@ -207,6 +207,7 @@ async function openToRead(options: FollowingOptions<Tables>): Promise<ReadableSt
   try {
     const advice = 'open it once without `readOnly`, which runs the upgrade';
     refuseMissingUpgrades(pendingUpgrades(follower.parts), 'this log', advice);
+    await settings.codecCheck.checkAtOpening(follower.parts);
   } catch (error) {
     await follower.close();
     throw error;

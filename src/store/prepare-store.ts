@@ -65,6 +65,7 @@ export async function prepareStore(
   settings.releases?.open();
   // Those of a snapshot were checked before it was written to the log.
   if (settings.snapshot === undefined) await checkReferencesInSlices(parts.engine, settings);
+  await settings.codecCheck.checkAtOpening(parts);
   await new ProjectionRebuilder(parts, writer).rebuildStale();
   await recordRelease(durableLog, parts.written().schema);
   return { parts, queue: queue!, writer, consumers };

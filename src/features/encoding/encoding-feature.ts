@@ -44,6 +44,8 @@ export interface EncodingSettings extends StoreDefinitions {
   /** Undefined for a state machine, which records no history. */
   readonly releases: Releases | undefined;
   readonly skippedEvents: SkippedEvents;
+  /** Sees each batch that is read from a stored log. */
+  readonly codecCheck?: { checkEvents(batch: AnyBatch, isSampled: boolean): void } | undefined;
   readonly stateHash: boolean;
 }
 

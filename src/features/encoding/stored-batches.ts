@@ -26,6 +26,7 @@ export interface LogReadOptions {
   /** Receives the rows of tables that are not defined. Default: they are ignored. */
   readonly unknown?: Pick<UnknownDataSink, 'changeUnknown'> | undefined;
   readonly skippedEvents?: SkippedEvents;
+  readonly codecCheck?: EncodingParts['settings']['codecCheck'];
   /** Called for each entry before it is decoded. */
   readonly onEntry?: (entry: LogEntry) => void;
   /** Called for the schema of a snapshot, with offset 0, and whenever that of the batches changes. */
@@ -38,8 +39,9 @@ export function logReadOptions(
   today: CurrentSchema,
   unknown?: LogReadOptions['unknown'],
 ): LogReadOptions {
-  const { codec, development, onError, stateHash, skippedEvents } = settings;
-  return { durableLog, codec, development, stateHash, onError, today, scheduler: platform, unknown, skippedEvents };
+  const { codec, development, onError, stateHash, skippedEvents, codecCheck } = settings;
+  const own = { codec, development, stateHash, onError, skippedEvents, codecCheck };
+  return { ...own, durableLog, today, scheduler: platform, unknown };
 }
 
 /**
@@ -156,7 +158,7 @@ interface BatchReader {
 
 function createBatchReader(
   { notes }: WrittenSchema,
-  { codec, today, unknown, skippedEvents, development }: EntryDecoderParts,
+  { codec, today, unknown, skippedEvents, codecCheck, development }: EntryDecoderParts,
 ): BatchReader {
   const found = codecOf(notes, codec);
   try {
@@ -165,12 +167,13 @@ function createBatchReader(
       changeUnknown: (...change) => unknown?.changeUnknown(...change),
       skipEvent: ({ stream, position, id }) => id !== undefined && skippedEvents?.add(stream, position, id),
     });
+    const isCurrent = found === codec && isCurrentSchema(written, today);
     const decode = (body: Uint8Array, offset: number): AnyBatch => {
       const batch = decodeBatch(decoder, body, offset);
       if (development) for (const part of [...batch.changes, ...batch.events]) freezePlain(part);
+      codecCheck?.checkEvents(batch, isCurrent);
       return batch;
     };
-    const isCurrent = found === codec && isCurrentSchema(written, today);
     return { decode, written, isCurrent, historyVersion: today.releases?.version };
   } catch (error) {
     throw toMemoirError(error, 'the header of a log file');

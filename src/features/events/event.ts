@@ -43,6 +43,7 @@ export interface EventOptions<D> {
 }
 
 export interface EventDefinition extends EventSchema {
+  readonly codec: Codec;
   /** Checks and copies data that are being emitted. It is `normalize`, unless a Standard Schema has to run. */
   readonly validate: Normalize;
   /** Undefined if the type does not declare its personal fields. */
@@ -133,6 +134,7 @@ function compile({ codec, validate }: ReadSchema, options: AnyEventOptions = {})
   const known = dataFields(codec, 't.strict, t.type or t.partial');
   try {
     return {
+      codec,
       normalize: normalizer(codec),
       validate: validate ?? normalizer(codec),
       shape: withFieldOptions(shapeOf(codec), fields, known),

@@ -116,7 +116,7 @@ class Rehearsal {
       this.#problems.size > 0 ? 'unsafe' : worstOf(changes.map((change) => change[kind]));
     return {
       problems: [...this.#problems],
-      warnings: this.#warnings,
+      warnings: [...this.#warnings, ...this.#settings.codecCheck.messages],
       changes,
       goingBack: verdict('goingBack'),
       overlapping: verdict('overlapping'),
@@ -152,6 +152,7 @@ class Rehearsal {
         this.#warnings.push(`${due} rows of ${name} have expired, and are deleted when the release opens the log`);
     }
     for (const problem of await timerProblems(parts, PROBLEMS_MAX)) this.#problems.add(problem);
+    await this.#settings.codecCheck.checkAllRows(parts.engine);
     await writer.close();
   }
 
@@ -163,7 +164,9 @@ class Rehearsal {
     await forEachInSlices(log.read(log.floor), (entry) => {
       if (this.#problems.size >= PROBLEMS_MAX) return;
       try {
-        const { offset, events, meta } = decode(entry);
+        const batch = decode(entry);
+        this.#settings.codecCheck.checkEvents(batch);
+        const { offset, events, meta } = batch;
         if (offset > this.#head) return this.#addWork(meta);
         this.#tried.batches++;
         this.#tried.events += events.length;

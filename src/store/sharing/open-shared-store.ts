@@ -86,9 +86,8 @@ export async function openSharedStore(
     await consumers?.load();
     prepareForWrites(parts);
     const writer = new DurableWriter({ parts, archive, queue, durableLog: log, appendedLog, schedule, plan });
-    const { onError } = settings;
     const prepare = async (): Promise<void> => shared.prepare();
-    const election = new WriterElection({ log, plan, prepare, onError });
+    const election = new WriterElection({ log, plan, prepare, onError: settings.onError });
     const shared = new SharedWriter({ parts, queue, writer, log, election, turns, schedule, plan });
     archive.whenStable = () => shared.whenStable();
     parts.projectionGuard.activate();
@@ -96,6 +95,7 @@ export async function openSharedStore(
     shared.start();
     await election.start();
     if (isOutdated) await waitForUpgrades(shared, election, plan);
+    await settings.codecCheck.checkAtOpening(parts);
     await recordOrClose(shared);
     parts.projectionGuard.reset();
     writer.start();

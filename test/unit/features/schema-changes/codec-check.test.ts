@@ -1,0 +1,147 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import * as t from 'io-ts';
+import { BigIntFromString, DateFromISOString, NonEmptyString, nonEmptyArray, optionFromNullable } from 'io-ts-types';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+
+import { avro } from '../../../../src/entries/avro.js';
+import {
+  createStore,
+  event,
+  json,
+  openStore,
+  planRelease,
+  readSnapshot,
+  table,
+} from '../../../../src/entries/index.js';
+import { fileLog } from '../../../../src/entries/log-file.js';
+import { CUSTOM_CODECS, MARCH } from '../../../support/codecs/io-ts-types.js';
+
+const ISO = MARCH.toISOString();
+
+/** A log with one row and one event, both with this value in the field `v`. */
+async function logWith(codec: t.Mixed, v: unknown, bytes = json, more: object = {}) {
+  const dir = mkdtempSync(join(tmpdir(), 'memoir-codecs-'));
+  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+  const warnings: unknown[] = [];
+  const optionsFor = (field: t.Mixed) => ({
+    tables: { users: table(t.strict({ id: t.string, v: field }), { primaryKey: 'id' }) },
+    events: { Seen: t.strict({ v: field }) },
+    log: fileLog({ dir, codec: bytes }),
+    onError: (error: unknown) => warnings.push(error),
+    ...more,
+  });
+  await using store = await openStore(optionsFor(codec));
+  await store.transact((tx) => {
+    tx.users.insert({ id: 'u1', v });
+    tx.emit('Seen', { v }, { stream: 'u1' });
+  });
+  return { optionsFor, warnings };
+}
+
+describe.each([json, avro])('a codec of io-ts-types, in $name', (bytes) => {
+  it('has its values back at any depth, without a warning', async () => {
+    const props = Object.fromEntries(CUSTOM_CODECS.map(([codec], i) => [`f${i}`, codec]));
+    const flat = Object.fromEntries(CUSTOM_CODECS.map(([, value], i) => [`f${i}`, value]));
+    const Flat = t.strict({ ...props, absent: t.union([t.string, t.undefined]) });
+    const Deep = t.strict({ list: t.array(Flat), map: t.record(t.string, t.union([Flat, t.null])) });
+    const v = { list: [flat], map: { a: flat, b: null } };
+    const { optionsFor, warnings } = await logWith(Deep, v, bytes);
+    await using store = await openStore(optionsFor(Deep));
+    expect(store.now().users.get('u1')).toEqual({ id: 'u1', v });
+    expect([...store.stream('u1').read()]).toMatchObject([{ data: { v } }]);
+    expect(warnings).toEqual([]);
+  });
+});
+
+describe('a codec that has changed', () => {
+  const tagged = (at: t.Mixed) =>
+    t.union([t.strict({ kind: t.literal('a'), at: t.string }), t.strict({ kind: t.literal('b'), at })]);
+  const Careless = new t.Type('Careless', (u): u is object => '_tag' in (u as object), t.success, t.identity);
+
+  it.each<[string, t.Mixed, t.Mixed, unknown, string]>([
+    ['a string to a date', t.string, DateFromISOString, ISO, 'v'],
+    ['null to an option', t.union([t.string, t.null]), optionFromNullable(t.string), null, 'v'],
+    ['an array to a non-empty one', t.array(t.string), nonEmptyArray(t.string), [], 'v'],
+    ['a string to a non-empty one', t.string, NonEmptyString, '', 'v'],
+    ['one custom codec to another', BigIntFromString, DateFromISOString, 1n, 'v'],
+    [
+      'a nested field',
+      t.array(t.type({ at: t.string })),
+      t.array(t.type({ at: DateFromISOString })),
+      [{ at: ISO }],
+      'v.0.at',
+    ],
+    ['a field of one branch', tagged(t.string), tagged(DateFromISOString), { kind: 'b', at: ISO }, 'v.at'],
+    ['a predicate that throws', t.string, Careless, 'a', 'v'],
+  ])('is reported by the plan and at opening, for %s', async (_, before, after, v, path) => {
+    const { optionsFor, warnings } = await logWith(before, v);
+    await using store = await openStore(optionsFor(after));
+    expect(store.now().users.get('u1')?.v).toEqual(v);
+    const common = { reason: 'CodecChanged', isWarning: true, path };
+    expect(warnings).toMatchObject([
+      { ...common, event: 'Seen', offset: 1 },
+      { ...common, table: 'users', key: ['u1'] },
+    ]);
+    const messages = warnings.map((warning) => (warning as Error).message);
+    expect(messages[1]).toContain('migrate: { users: { 2: (row) => ({ ...row, v: convert(row.v) }) } }');
+    expect((await planRelease(optionsFor(after))).warnings).toEqual(messages);
+  });
+
+  it.each([
+    ['at opening if the stored schema changes', t.array(t.string), 1],
+    ['after opening if it stays', t.UnknownArray, 0],
+  ])('is reported for the last of many rows, %s', async (_, before, atOpening) => {
+    const { optionsFor, warnings } = await logWith(before, ['a']);
+    const older = await openStore(optionsFor(before));
+    await older.transact((tx) => {
+      for (let i = 3000; i >= 0; i--) tx.users.insert({ id: `m${i}`, v: i === 0 ? [] : ['a'] });
+    });
+    await older.close();
+    const options = optionsFor(nonEmptyArray(t.string));
+    expect((await planRelease({ ...options, onError: () => undefined })).warnings).toHaveLength(1);
+    await using _store = await openStore(options);
+    expect(warnings).toHaveLength(atOpening);
+    await vi.waitFor(() => expect(warnings).toMatchObject([{ key: ['m0'] }]));
+  });
+
+  it('is reported by the plan for the last of many events', async () => {
+    const { optionsFor } = await logWith(t.string, 'a');
+    await using older = await openStore(optionsFor(t.string));
+    await older.transact((tx) => {
+      for (let i = 3000; i >= 0; i--) tx.emit('Seen', { v: i === 0 ? '' : 'a' });
+    });
+    const { warnings } = await planRelease(optionsFor(NonEmptyString));
+    expect(warnings).toEqual([expect.stringContaining('the event Seen at offset 2')]);
+  });
+
+  it('is not reported if all stored values fit', async () => {
+    const { optionsFor, warnings } = await logWith(t.array(t.string), ['a']);
+    await using _ = await openStore(optionsFor(nonEmptyArray(t.string)));
+    expect(warnings).toEqual([]);
+  });
+
+  it('is not reported once a step converts the values', async () => {
+    const { optionsFor, warnings } = await logWith(t.string, ISO);
+    const options = optionsFor(DateFromISOString);
+    await (await openStore(options)).close();
+    expect(warnings.splice(0)).toHaveLength(2);
+    const steps = { 2: (row: { v: string | Date }) => ({ ...row, v: new Date(row.v) }) };
+    const events = { Seen: event(options.events.Seen, { migrate: steps }) };
+    await using store = await openStore({ ...options, events, migrate: { users: steps } });
+    expect(store.now().users.get('u1')?.v).toEqual(MARCH);
+    expect(warnings).toEqual([]);
+  });
+
+  it('is reported by a read-only store, and from a snapshot with streams as state', async () => {
+    const { optionsFor, warnings } = await logWith(t.string, ISO, json, { streamsAsState: true });
+    await using reader = await openStore({ ...optionsFor(DateFromISOString), readOnly: true });
+    expect(warnings.splice(0)).toMatchObject([{ event: 'Seen' }, { table: 'users' }]);
+    const snapshot = await readSnapshot(await reader.snapshot().toBytes());
+    const { log: _, ...options } = optionsFor(DateFromISOString);
+    createStore({ ...options, snapshot }).close();
+    await vi.waitFor(() => expect(warnings).toMatchObject([{ table: 'users' }, { event: 'Seen', offset: 1 }]));
+  });
+});
