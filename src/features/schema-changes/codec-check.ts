@@ -71,7 +71,7 @@ export class CodecCheck {
     }
   }
 
-  /** @param isSampled true to check only the first events of each type, because their stored schema is the present one */
+  /** @param isSampled true to check only the first events of each type, as for a batch of the present schema */
   checkEvents({ events, offset }: AnyBatch, isSampled = false): void {
     for (const { type, data } of events) {
       const count = this.#sampled.get(type) ?? 0;

@@ -14,7 +14,7 @@ import { acceptsNormalized, normalizer } from '../../codecs/values/validate-and-
 /** Tests one field of a row. The error has the path of the value that does not fit. */
 export type FieldTest = (row: Row) => ValueError | undefined;
 
-/** A test for each field with a custom codec or a refinement. Rows that are unions or refined have one for the whole. */
+/** A test for each field with a custom codec or a refinement. A union or refined row is tested as a whole. */
 export function customFieldTests(codec: Codec): readonly FieldTest[] {
   if (!isCustom(codec)) return [];
   const fields = fieldsOf(codec);
