@@ -33,7 +33,7 @@ describe('memoir plan', () => {
       '',
       'warning      this release removes the fiel',
       'tried        rows: 1, batches: 1, events: ',
-      'not compared the unique indexes, reference',
+      'not compared the checks in schemas and the',
       'going back   unsafe',
       'overlapping  unsafe',
       '',

@@ -54,6 +54,7 @@ export interface ErrorFields {
     | 'ReferenceViolation'
     | 'QuotaExceeded'
     | 'RowsChanged'
+    | 'UpgradeCrossed'
     | 'MergeConflict'
     | 'AlreadyMerged'
     | 'ReplayWarning'

@@ -8,6 +8,8 @@ import { createMemoryParts } from './memory-parts.js';
 import { checkStoredReferences } from '../features/references/check-stored-references.js';
 import { ProjectionRebuilder } from '../features/derived-tables/projection-rebuilder.js';
 import { resolveStoreOptions } from './full-settings.js';
+import { checkRelease } from './planning/check-release.js';
+import { pendingUpgrades } from '../features/upgrades/pending-upgrades.js';
 import { runUpgradesNow } from '../features/upgrades/run-upgrades.js';
 import type { StoreOptions } from './types/options.js';
 import type { Store } from './types/writable-store.js';
@@ -42,6 +44,7 @@ export function createStore<
   parts.streamState.checkOption();
   const writer = new MemoryWriter(parts);
   if (snapshot !== undefined) {
+    checkRelease(settings, snapshot.schema, pendingUpgrades(parts));
     runUpgradesNow(parts, writer, snapshot);
     for (const _ of checkStoredReferences(parts.engine.tables, references, onError));
     for (const _ of settings.codecCheck.checkRows(parts.engine));

@@ -25,6 +25,7 @@ import { withMeasuredRows } from '../features/quotas/quotas.js';
 import { TableLinker } from '../features/references/link-table.js';
 import type { ReferenceSettings } from '../features/references/references-feature.js';
 import { CodecCheck } from '../features/schema-changes/codec-check.js';
+import { constraintsOf } from '../features/schema-changes/constraint-changes.js';
 import { VerifiedSnapshotFile } from '../features/snapshots/verified-snapshot.js';
 import { lineageOfCopy } from '../log/lineage.js';
 import { machineOf, withSortedMaps, type MachineSettings } from '../features/state-machines/machine-settings.js';
@@ -112,7 +113,8 @@ export function resolveStoreOptions(options: StoreOptions<Tables, Events>, isRea
   const upgrades = upgradesOf(options.upgrades ?? [], options.tables);
   const effects = defined.outbox?.effects ?? [];
   const handlers = effects.flatMap(({ name, handlers: on }) => Array.from(on.keys(), (type) => [name, type] as const));
-  const own = { ...currentSchema(defined), handlers, hasUpgrades: upgrades.length > 0 };
+  const writer = { constraints: constraintsOf(defined), upgrades: upgrades.map(({ name }) => name) };
+  const own = { ...currentSchema(defined), handlers, writer, hasUpgrades: upgrades.length > 0 };
   const releases = defined.machine === undefined ? new Releases(own) : undefined;
   return {
     ...core,

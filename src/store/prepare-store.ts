@@ -4,6 +4,7 @@ import { StoredMetadata } from '../features/encoding/stored-metadata.js';
 import { AppendedLog } from '../features/erasure/storage/erasure-log.js';
 import { ProjectionRebuilder } from '../features/derived-tables/projection-rebuilder.js';
 import { checkReferencesInSlices } from '../features/references/check-stored-references.js';
+import { LateWrites } from '../features/upgrades/late-writes.js';
 import { runUpgrades } from '../features/upgrades/run-upgrades.js';
 import type { ByteLog, LogPlan } from '../log/byte-log.js';
 import { platform } from '../platform/platform.js';
@@ -11,6 +12,7 @@ import { CommitQueue, type CommitQueueParts } from '../txn/commit/commit-queue.j
 import { retentionOf } from './archive/retention-limit.js';
 import type { FullParts } from './full-parts.js';
 import type { FullSettings } from './full-settings.js';
+import { checkNewRelease } from './planning/check-release.js';
 import { recoverStore } from './recovery/recover-store.js';
 import { DurableWriter } from './writers/durable-writer.js';
 import { SnapshotSchedule } from './writers/snapshot-schedule.js';
@@ -48,7 +50,7 @@ export async function prepareStore(
   const metadata = new StoredMetadata(idWindow, stateHash);
   const consumers = durableLog.positions && (await NamedConsumers.load(durableLog.positions, durableLog));
   const schedule = new SnapshotSchedule(plan.snapshotEvery ?? (durableLog.history === undefined ? {} : undefined));
-  const { parts, archive } = await recoverStore({
+  const { parts, archive, schemas } = await recoverStore({
     settings,
     durableLog,
     consumers,
@@ -59,10 +61,12 @@ export async function prepareStore(
     createCommitter: (init) => (queue = new CommitQueue({ ...init, ...queueParts })),
   });
   parts.streamState.checkOption();
+  await checkNewRelease(parts, durableLog);
   const writer = new DurableWriter({ parts, archive, queue: queue!, durableLog, appendedLog, schedule, plan });
   await writer.markLog();
   await runUpgrades({ parts, writer, log: durableLog, schedule });
   settings.releases?.open();
+  await new LateWrites(parts).checkLog(durableLog, schemas);
   // Those of a snapshot were checked before it was written to the log.
   if (settings.snapshot === undefined) await checkReferencesInSlices(parts.engine, settings);
   await settings.codecCheck.checkAtOpening(parts);

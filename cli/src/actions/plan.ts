@@ -41,7 +41,7 @@ function planText({ problems, warnings, changes, goingBack, overlapping, tried }
     ...warnings.map((warning) => `warning      ${warning}`),
     ...problems.map((problem) => `problem      ${problem}`),
     `tried        rows: ${tried.rows}, batches: ${tried.batches}, events: ${tried.events}`,
-    'not compared the unique indexes, references and checks of the older release, which new rows can violate',
+    'not compared the checks in schemas and the functions of indexes, which new rows can violate',
     ...(problems.length > 0 ? [] : [`going back   ${goingBack}`, `overlapping  ${overlapping}`]),
   ];
   return `${lines.map(printable).join('\n')}\n`;

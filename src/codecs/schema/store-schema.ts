@@ -1,3 +1,4 @@
+import type { WriterNote } from './writer-note.js';
 import { ValueError } from '../bytes/value-error.js';
 import type { SchemaRecord } from '../schema-history/schema-history.js';
 import { isPlainObject } from '../values/plain-data.js';
@@ -27,6 +28,8 @@ export interface StoreSchema {
   readonly events: readonly RowSchema[] | undefined;
   /** The history of the schema as the writer knew it; undefined if it was not stored. `schemaText` leaves it out. */
   readonly record?: SchemaRecord | undefined;
+  /** Undefined in snapshots, and in the batches of memoir 0.4 and earlier. `schemaText` leaves it out. */
+  readonly writer?: WriterNote | undefined;
 }
 
 export function tableNamespace(table: string): string {

@@ -4,7 +4,7 @@ import { ByteReader } from '../../codecs/bytes/byte-reader.js';
 import type { Releases } from '../../codecs/schema-history/releases.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { ByteLog, ReadableLog, WrittenSchema } from '../../log/byte-log.js';
-import { schemaInNotes } from '../../log/format/schema-notes.js';
+import { SCHEMA_NOTE, schemaInNotes, WRITER_NOTE } from '../../log/format/schema-notes.js';
 import type { IndexableLog } from '../../log/indexed-log.js';
 
 type Log = ReadableLog & IndexableLog;
@@ -17,7 +17,7 @@ export async function loadHistory(releases: Releases | undefined, log: Log): Pro
     releases.start(newest === undefined ? [] : [newest]);
     if (newest?.record !== undefined) return;
     // If this release has written the log last, older schemas are not worth reading entries or a snapshot for.
-    const known = new Set(log.schemas?.().map(({ schema }) => schema.fingerprint));
+    const known = new Set(log.schemas?.().map(({ schema }) => schema.notes[SCHEMA_NOTE]));
     if (newest !== undefined && releases.toStore() === undefined && known.size <= 1) return;
     releases.start([...(await olderSchemas(log)), ...(newest === undefined ? [] : [newest])]);
   } catch (error) {
@@ -25,11 +25,13 @@ export async function loadHistory(releases: Releases | undefined, log: Log): Pro
   }
 }
 
-/** Records a release that the log does not know, unless it is empty or can only do that with a batch. */
+/** Records a new release or writer note, unless the log is empty or can only do that with a batch. */
 export async function recordRelease(log: ByteLog, schema: WrittenSchema): Promise<void> {
   const newest = await log.newestSchema?.();
   if (newest === undefined && log.head === 0) return;
-  if (releasesIn(schema) > releasesIn(newest)) await log.recordSchema?.(schema);
+  const added = releasesIn(schema) - releasesIn(newest);
+  const isOtherWriter = schema.notes[WRITER_NOTE] !== newest?.notes[WRITER_NOTE];
+  if (added > 0 || (added === 0 && isOtherWriter)) await log.recordSchema?.(schema);
 }
 
 function releasesIn(schema: WrittenSchema | undefined): number {

@@ -1,57 +1,110 @@
+import type { IndexDefinition } from '../../codecs/definitions/index-definition.js';
 import type { TableDefinition } from '../../codecs/definitions/table.js';
 import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
+import { definedPart } from '../../codecs/schema-history/digests.js';
+import type { PlacedDefinition } from '../../codecs/schema-history/placed-definition.js';
+import type { Constraint } from '../../codecs/schema/writer-note.js';
+import { compareKeys } from '../../codecs/keys/key.js';
 import type { TableReference } from '../references/references.js';
 import { changeOf, type ReleaseChange } from './release-changes.js';
 
-interface Constraints {
+interface ConstrainedTables {
   readonly definitions: ReadonlyMap<string, TableDefinition>;
+  readonly derivedTables: ReadonlySet<string>;
   readonly references: { readonly all: readonly TableReference[] };
 }
 
-const NOTE = 'the older release does not check it, and this one refuses to open a log with rows that violate it';
+const ADDED = 'the older release does not check it, and this one refuses to open a log with rows that violate it';
+const REMOVED = 'this release does not check it, and the older one refuses to open a log with rows that violate it';
+const UNKNOWN = changeOf(
+  'may add or remove unique indexes and references',
+  'limited',
+  'the log does not say which ones the older release has: open it once with that release on memoir 0.5 or later',
+);
+
+/** The unique indexes and references of a program's own tables, in an order that does not depend on the program's. */
+export function constraintsOf({ definitions, derivedTables, references }: ConstrainedTables): Constraint[] {
+  const all: Constraint[] = [];
+  for (const [table, { indexes }] of definitions)
+    for (const index of indexes)
+      if (index.unique) all.push({ table, name: index.name, fields: index.named, rule: ruleOf(index) });
+  for (const { table, name, fields, target, existing } of references.all)
+    all.push({ table, name, fields, target, ...(existing === 'report' && { isLenient: true }) });
+  return all
+    .filter(({ table }) => !derivedTables.has(table))
+    .sort((a, b) => compareKeys([a.table, a.name], [b.table, b.name]));
+}
+
+/** The name stands for the functions, whose text changes with each bundler. */
+function ruleOf({ name, kind, lower, skipsNull, partial }: IndexDefinition): string {
+  const parts = [
+    kind,
+    lower && 'lower',
+    skipsNull && 'skipsNull',
+    partial && 'where',
+    (partial || kind === 'by') && name,
+  ];
+  return parts.filter(Boolean).join(' ');
+}
 
 /**
- * The new references and unique indexes that the older release can violate. The log records neither, so they are known
- * to be new only if they have a new table or field.
+ * The unique indexes and references that one of two releases has, and the other one can violate.
+ *
+ * @param constraints those of the newer release
  */
-export function constraintChanges(mapping: SchemaMapping, { definitions, references }: Constraints): ReleaseChange[] {
-  const tables = storedTables(mapping);
-  const added = references.all
-    .filter(({ table, target, fields, existing }) => {
-      if (existing === 'report') return false;
-      const own = tables.get(table);
-      if (!tables.has(target)) return own !== undefined && fields.every(own.isFilled);
-      return own === undefined || fields.some(own.isNew);
-    })
-    .map(({ table, name }) => `the reference ${table}.${name}`);
-  for (const [table, { isNew, isFilled }] of tables)
-    for (const { name, unique, named } of definitions.get(table)!.indexes)
-      if (unique && named.some(isNew) && named.some(isFilled)) added.push(`the unique index ${table}.${name}`);
-  return added.map((what) => changeOf(`adds ${what}`, 'limited', NOTE));
+export function constraintChanges(mapping: SchemaMapping, constraints: readonly Constraint[]): ReleaseChange[] {
+  const { written, today } = mapping;
+  if (written.writer === undefined) return [UNKNOWN];
+  const older: Side = {
+    constraints: written.writer.constraints,
+    tables: new Map(written.tables.map((one) => [one.name, mapping.asWritten({ ...one, row: definedPart(one.row) })])),
+  };
+  const newer: Side = { constraints, tables: new Map(today.tables.map((one) => [one.name, mapping.asDefined(one)])) };
+  return [
+    ...violable(newer, older).map((one) => changeOf(`adds ${describe(one)}`, 'limited', ADDED)),
+    ...violable(older, newer).map((one) => changeOf(`removes ${describe(one)}`, 'limited', REMOVED)),
+  ];
 }
 
-interface StoredTable {
-  readonly isNew: (field: string) => boolean;
-  /** True if the rows that the older release inserts can have a value in a field. */
-  readonly isFilled: (field: string) => boolean;
+/** One of the two releases. The tables of both are placed in the same history. */
+interface Side {
+  readonly constraints: readonly Constraint[];
+  readonly tables: ReadonlyMap<string, PlacedDefinition>;
 }
 
-/** The tables that the older release writes, by their present names. */
-function storedTables(mapping: SchemaMapping): ReadonlyMap<string, StoredTable> {
-  const tables = new Map<string, StoredTable>();
-  for (const old of mapping.written.tables) {
-    const now = mapping.tableOf(old.name);
-    if (now === undefined || now.isDerived === true) continue;
-    const writer = mapping.asWritten(old);
-    const reader = mapping.asDefined(now);
-    const stored = Array.from(writer.root.fields.values(), (position) => writer.idAt(position));
-    const fields = [...reader.root.fields.values()];
-    const added = fields.filter((position) => !reader.idsAt(position).some((id) => stored.includes(id)));
-    const empty = added.filter((position) => reader.defaultAt(position) === undefined);
-    tables.set(now.name, {
-      isNew: (field) => added.some(({ name }) => name === field),
-      isFilled: (field) => !empty.some(({ name }) => name === field),
-    });
-  }
-  return tables;
+function violable(owner: Side, other: Side): Constraint[] {
+  const checked = new Set(other.constraints.map((one) => meaningOf(one, other)));
+  return owner.constraints.filter(
+    (one) => one.isLenient !== true && !checked.has(meaningOf(one, owner)) && canViolate(other, one, owner),
+  );
+}
+
+/** Equal for constraints that allow the same rows, whatever they and their tables and fields are called. */
+function meaningOf({ table, fields, rule, target }: Constraint, { tables }: Side): string {
+  const placed = tables.get(table);
+  const ids = fields.map((field) => (placed && fieldId(placed, field)) ?? field);
+  const targetId = target === undefined ? undefined : tables.get(target)?.identity?.ids[0];
+  return JSON.stringify([placed?.identity?.ids[0], target === undefined ? ids.toSorted() : ids, rule, targetId]);
+}
+
+function fieldId(table: PlacedDefinition, field: string): string | undefined {
+  const position = table.root.fields.get(field);
+  return position && table.idsAt(position)[0];
+}
+
+function canViolate(writer: Side, { table, fields, target }: Constraint, owner: Side): boolean {
+  const counterpartOf = (name: string): PlacedDefinition | undefined =>
+    [...writer.tables.values()].find(({ identity }) => identity === owner.tables.get(name)?.identity);
+  if (target !== undefined && counterpartOf(target) !== undefined) return true;
+  const own = owner.tables.get(table);
+  const written = counterpartOf(table);
+  if (own === undefined || written === undefined) return false;
+  const writtenIds = Array.from(written.root.fields.keys(), (field) => fieldId(written, field));
+  const isFilled = (field: string): boolean =>
+    writtenIds.includes(fieldId(own, field)) || own.defaultAt(own.root.fields.get(field)!) !== undefined;
+  return target === undefined && fields.length > 0 ? fields.some(isFilled) : fields.every(isFilled);
+}
+
+function describe({ table, name, target }: Constraint): string {
+  return `the ${target === undefined ? 'unique index' : 'reference'} ${table}.${name}`;
 }

@@ -1,54 +1,153 @@
+import type { CurrentRowSchema } from '../../codecs/evolution/current-schema.js';
 import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
-import { notesOf } from '../../codecs/schema-history/field-notes.js';
+import { defaultText, notesOf } from '../../codecs/schema-history/field-notes.js';
 import type { Position } from '../../codecs/schema-history/position.js';
-import { findNamed, hasName, type Identity, type SchemaHistory } from '../../codecs/schema-history/schema-history.js';
+import {
+  findIdentity,
+  findNamed,
+  hasName,
+  type Identity,
+  type Kind,
+  type SchemaHistory,
+} from '../../codecs/schema-history/schema-history.js';
+import type { ErrorFields } from '../../platform/errors.js';
+
+/** Something in a release that looks like a mistake. */
+export interface ReleaseWarning {
+  readonly reason: 'LikelyRename' | 'NameSuspicious';
+  /** Only `plan` shows a `hint`: it is normal in some logs, such as one that began after a rename. */
+  readonly level: 'hint' | 'warning' | 'refusal';
+  /** The table, event type or field, as `drop` would name it. */
+  readonly path: string;
+  readonly fields: ErrorFields;
+  readonly message: string;
+  /** True for an alias that matches nothing. */
+  readonly isUnmatched?: boolean;
+}
+
+/** @param field such as `.address.zip`; empty for the table or event type itself */
+export function fieldsOf(kind: Kind, root: string, field: string): ErrorFields {
+  return { [kind === 'tables' ? 'table' : 'event']: root, ...(field !== '' && { path: field.slice(1) }) };
+}
 
 /**
- * The aliases and the names in `drop` that may not do what they are meant to.
+ * The names, aliases, defaults and names in `drop` that may not do what they are meant to.
  *
  * @param stored the history without this release
+ * @param added the paths that the release before it has not defined
  */
-export function nameWarnings(mapping: SchemaMapping, stored: SchemaHistory): string[] {
+export function nameWarnings(
+  mapping: SchemaMapping,
+  stored: SchemaHistory,
+  added: ReadonlySet<string>,
+): ReleaseWarning[] {
   const { today, history } = mapping;
-  const warnings: string[] = [];
-  const checkAliases = (
-    what: string,
-    name: string,
-    aliases: readonly string[],
-    siblings: readonly Identity[],
-  ): void => {
-    const last = findNamed(siblings, name)?.last ?? Infinity;
-    const isDropped = today.drop !== 'all' && today.drop?.includes(what) === true;
-    for (const alias of aliases.filter((one) => !isDropped && (findNamed(siblings, one)?.last ?? -1) > last))
-      warnings.push(`${what} was removed, and the alias ${alias} brings its old data back: drop it first`);
-    for (const alias of aliases.filter((one) => !siblings.some((sibling) => hasName(sibling, one))))
-      warnings.push(`the alias ${alias} of ${what} matches nothing in the log`);
-  };
-  for (const kind of ['tables', 'events'] as const) {
-    for (const now of today[kind] ?? []) {
-      const reader = mapping.asDefined(now);
-      const notes = notesOf(now.row, now.name);
-      const checkFields = (owner: Position, siblings: readonly Identity[]): void => {
-        const ids = reader.identityAt(owner)?.ids ?? [];
-        const fields = siblings.flatMap((one) => (one.ids.some((id) => ids.includes(id)) ? (one.fields ?? []) : []));
-        for (const position of owner.fields.values()) {
-          const what = now.name + position.path;
-          const aliases = notes.get(position.path)?.aliases ?? [];
-          checkAliases(what, position.name, aliases, fields);
-          if (reader.copiedIdsAt(position).length > 0)
-            for (const alias of aliases.filter((one) => owner.fields.has(one)))
-              warnings.push(`the alias ${alias} of ${what} is still defined, so it is copied, not renamed`);
-          checkFields(position, fields);
-        }
-      };
-      checkAliases(now.name, now.name, now.aliases, stored[kind]);
-      checkFields(reader.root, stored[kind]);
+  const warnings = (['tables', 'events'] as const).flatMap((kind) =>
+    (today[kind] ?? []).flatMap((now) => new NameCheck({ mapping, stored, added }, kind, now).run()),
+  );
+  for (const path of today.drop === 'all' ? [] : (today.drop ?? [])) {
+    if (hasPath([...history.tables, ...history.events], path)) continue;
+    const message = `${path} in \`drop\` matches nothing in the log`;
+    warnings.push({ reason: 'NameSuspicious', level: 'hint', path, fields: { path }, message });
+  }
+  return warnings;
+}
+
+interface NameContext {
+  readonly mapping: SchemaMapping;
+  readonly stored: SchemaHistory;
+  readonly added: ReadonlySet<string>;
+}
+
+/** Checks one table or event type. */
+class NameCheck {
+  readonly #warnings: ReleaseWarning[] = [];
+  readonly #context: NameContext;
+  readonly #kind: Kind;
+  readonly #now: CurrentRowSchema;
+
+  constructor(context: NameContext, kind: Kind, now: CurrentRowSchema) {
+    this.#context = context;
+    this.#kind = kind;
+    this.#now = now;
+  }
+
+  run(): ReleaseWarning[] {
+    const { mapping, stored } = this.#context;
+    const { name, aliases } = this.#now;
+    this.#checkAliases({ name, path: '' }, aliases, stored[this.#kind]);
+    this.#checkFields(mapping.asDefined(this.#now).root, stored[this.#kind]);
+    return this.#warnings;
+  }
+
+  /** @param siblings the stored identities among which that of the owner is */
+  #checkFields(owner: Position, siblings: readonly Identity[]): void {
+    const { mapping, stored, added } = this.#context;
+    const reader = mapping.asDefined(this.#now);
+    const ids = reader.identityAt(owner)?.ids ?? [];
+    const owners = siblings.filter((one) => one.ids.some((id) => ids.includes(id)));
+    const fields = owners.flatMap((one) => one.fields ?? []);
+    const isNewRelease = reader.usedBy >= stored.releases.length;
+    for (const position of owner.fields.values()) {
+      const { path } = position;
+      const what = this.#now.name + path;
+      const notes = notesOf(this.#now.row, this.#now.name).get(path) ?? {};
+      const { aliases = [] } = notes;
+      this.#checkAliases(position, aliases, fields);
+      if (reader.copiedIdsAt(position).length > 0)
+        for (const alias of aliases.filter((one) => owner.fields.has(one)))
+          this.#add('hint', path, `the alias ${alias} of ${what} is still defined, so it is copied, not renamed`);
+      const last = findIdentity(fields, reader.idAt(position))?.last ?? Infinity;
+      if (isNewRelease && added.has(what) && owners.some((one) => (one.last ?? -1) > last))
+        this.#add('warning', path, returnsMessage(what));
+      const given = defaultText(notes);
+      const recorded = reader.defaultAt(position)?.value;
+      if (given !== undefined && recorded !== undefined && given !== recorded)
+        this.#add('warning', path, defaultMessage(what, given, recorded));
+      this.#checkFields(position, fields);
     }
   }
-  for (const path of today.drop === 'all' ? [] : (today.drop ?? []))
-    if (!hasPath([...history.tables, ...history.events], path))
-      warnings.push(`${path} in \`drop\` matches nothing in the log`);
-  return warnings;
+
+  #checkAliases(
+    { name, path }: Pick<Position, 'name' | 'path'>,
+    aliases: readonly string[],
+    siblings: readonly Identity[],
+  ): void {
+    const { drop } = this.#context.mapping.today;
+    const what = this.#now.name + path;
+    const last = findNamed(siblings, name)?.last ?? Infinity;
+    const isDropped = drop !== 'all' && drop?.includes(what) === true;
+    for (const alias of aliases) {
+      if (!isDropped && (findNamed(siblings, alias)?.last ?? -1) > last)
+        this.#add(
+          'warning',
+          path,
+          `${what} was removed, and the alias ${alias} brings its old data back: drop it first`,
+        );
+      if (!siblings.some((sibling) => hasName(sibling, alias)))
+        this.#add('hint', path, `the alias ${alias} of ${what} matches nothing in the log`, true);
+    }
+  }
+
+  #add(level: ReleaseWarning['level'], field: string, message: string, isUnmatched = false): void {
+    const { name } = this.#now;
+    const fields = fieldsOf(this.#kind, name, field);
+    this.#warnings.push({ reason: 'NameSuspicious', level, path: name + field, fields, message, isUnmatched });
+  }
+}
+
+function returnsMessage(field: string): string {
+  return (
+    `an earlier release removed the field ${field}, and this one shows its old values again: if it is a new field, ` +
+    'give it another name, or drop it in a release before this one'
+  );
+}
+
+function defaultMessage(field: string, given: string, recorded: string): string {
+  return (
+    `the default of ${field} is ${given}, but rows without the field keep its first default, ${recorded}: set it ` +
+    'back, and change these rows with `migrate` if they are wrong'
+  );
 }
 
 /** True if a release has defined a path. A name can contain dots. */

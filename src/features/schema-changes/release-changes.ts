@@ -3,7 +3,7 @@ import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { definedPart } from '../../codecs/schema-history/digests.js';
 import { notesOf } from '../../codecs/schema-history/field-notes.js';
 import type { PlacedDefinition } from '../../codecs/schema-history/placed-definition.js';
-import type { Position } from '../../codecs/schema-history/position.js';
+import { allPositions, Position } from '../../codecs/schema-history/position.js';
 import type { Identity, Kind } from '../../codecs/schema-history/schema-history.js';
 import type { RowSchema } from '../../codecs/schema/store-schema.js';
 import { EVENTS_TABLE, systemTable } from '../../codecs/schema/table-roles.js';
@@ -36,19 +36,48 @@ export function changeOf(description: string, safety: Safety = 'safe', note?: st
   return { description, goingBack: safety, overlapping: safety, ...(note !== undefined && { note }) };
 }
 
+/** The tables, the event types, or the fields of one object, that only one of two releases defines. */
+export interface Turnover {
+  readonly kind: Kind;
+  readonly noun: string;
+  readonly removed: readonly Removed[];
+  readonly added: readonly Added[];
+}
+
+/** A table, an event type or a field. */
+export interface Member {
+  /** The name of the table or event type, in the newer release if that has it. */
+  readonly root: string;
+  /** Such as `.address.zip`; empty for the table or event type itself. */
+  readonly field: string;
+  /** With all fields in it. It is only compared for equality. */
+  readonly type: string;
+}
+
+export interface Removed extends Member {
+  /** The same as `root` in the older release. */
+  readonly oldRoot: string;
+  /** The release that drops it. */
+  readonly dropped: number | undefined;
+}
+
+export interface Added extends Member {
+  readonly hasAliases: boolean;
+}
+
 const DROP_NOTE = 'its values are gone for good: the older release finds it empty, and stops if it is running';
 const NEEDED_NOTE = 'the older release needs it, and is refused once a row lacks it';
 const MERGE_NOTE = 'the older release defines both, and is refused';
 
 /**
- * What the current definitions change, compared with the stored ones, and which changes look like renames.
+ * What the current definitions change, compared with the stored ones.
  *
  * @param since the first release of the history that the log does not have yet
  */
 export function releaseChanges(
   mapping: SchemaMapping,
   since: number,
-): { readonly changes: readonly ReleaseChange[]; readonly warnings: readonly string[] } {
+): { readonly changes: readonly ReleaseChange[]; readonly turnovers: readonly Turnover[] } {
   const { written, today } = mapping;
   const hasStreams = ({ tables }: typeof written): boolean =>
     tables.some((one) => systemTable(one)?.name === EVENTS_TABLE);
@@ -62,7 +91,7 @@ export function releaseChanges(
 
 class Comparison {
   readonly changes: ReleaseChange[] = [];
-  readonly warnings: string[] = [];
+  readonly turnovers: Turnover[] = [];
   readonly #mapping: SchemaMapping;
   readonly #since: number;
 
@@ -77,29 +106,33 @@ class Comparison {
       kind === 'events' || !(systemTable(one as CurrentTableSchema) ?? (one as CurrentTableSchema).isDerived);
     const successorOf = ({ name }: RowSchema) => (kind === 'tables' ? mapping.tableOf(name) : mapping.eventOf(name));
     const stored: readonly RowSchema[] = mapping.written[kind] ?? [];
-    const added: string[] = [];
+    const added: Added[] = [];
     for (const now of (mapping.today[kind] ?? []).filter(isOwn)) {
       const olds = stored.filter((old) => successorOf(old) === now);
       const [old] = olds;
-      if (old === undefined && now.aliases.length === 0) added.push(now.name);
+      if (old === undefined) added.push({ ...rootMember(now), hasAliases: now.aliases.length > 0 });
       if (old === undefined && kind === 'tables') this.#add(`adds the table ${now.name}`);
       else if (old === undefined)
         this.#add(`adds the event type ${now.name}`, 'limited', 'the older release does not decide on streams with it');
       else if (olds.length > 1) this.#add(`merges ${namesOf(olds)} into the ${noun} ${now.name}`, 'unsafe', MERGE_NOTE);
-      else this.#definition(old, now, noun);
+      else this.#definition(kind, old, now, noun);
     }
     const gone = stored.filter((old) => isOwn(old) && successorOf(old) === undefined);
     for (const { name } of gone) {
       if (mapping.isDropped(kind, name)) this.#add(`drops the ${noun} ${name}`, 'unsafe', DROP_NOTE);
       else this.#add(`removes the ${noun} ${name}`, 'safe', 'its data are kept; if it is renamed, give `aliases`');
     }
-    const removed = gone.map(({ name }) => name).filter((name) => !mapping.isDropped(kind, name));
-    this.#warnOfRename(noun, removed, added);
+    const removed = gone.map((old) => ({
+      ...rootMember(old),
+      oldRoot: old.name,
+      dropped: mapping.identityOf(kind, old.name)?.dropped,
+    }));
+    this.turnovers.push({ kind, noun, removed, added });
     const listed = new Set(gone.map(({ name }) => mapping.identityOf(kind, name)));
     this.#otherDrops(mapping.history[kind], listed, `the ${noun} `);
   }
 
-  #definition(old: RowSchema, now: CurrentRowSchema, noun: string): void {
+  #definition(kind: Kind, old: RowSchema, now: CurrentRowSchema, noun: string): void {
     if (old.name !== now.name) this.#add(`renames the ${noun} ${old.name} to ${now.name}`);
     if (old.version < now.version) {
       const note = 'the older release is refused once this one has written a batch or a snapshot';
@@ -111,18 +144,19 @@ class Comparison {
     }
     const writer = this.#mapping.asWritten({ ...old, row: definedPart(old.row) });
     const reader = this.#mapping.asDefined(now);
-    const sides = { name: now.name, writer, reader, notes: notesOf(now.row, now.name) };
+    const sides = { kind, name: now.name, oldName: old.name, writer, reader, notes: notesOf(now.row, now.name) };
     if (old.version === now.version) this.#fields(sides, writer.root, reader.root);
   }
 
   #fields(sides: Sides, outer: Position, own: Position): void {
-    const { name, writer, reader, notes } = sides;
-    const added: string[] = [];
+    const { kind, name, oldName, writer, reader, notes } = sides;
+    const added: Added[] = [];
     const left = new Set(outer.fields.values());
     for (const now of own.fields.values()) {
       const olds = [...left].filter((old) => reader.idsAt(now).includes(writer.idAt(old)));
       for (const old of olds) left.delete(old);
-      if (olds.length === 0 && (notes.get(now.path)?.aliases ?? []).length === 0) added.push(name + now.path);
+      const hasAliases = (notes.get(now.path)?.aliases ?? []).length > 0;
+      if (olds.length === 0) added.push({ ...memberAt(name, now), hasAliases });
       if (olds.length === 0) this.#add(`adds the field ${name}${now.path}`);
       else if (olds.length === 1) this.#field(sides, olds[0]!, now);
       else this.#add(`merges ${namesOf(olds)} into the field ${name}${now.path}`, 'unsafe', MERGE_NOTE);
@@ -136,12 +170,12 @@ class Comparison {
     for (const old of lostInBranches(writer, outer, reader, own))
       if (!left.has(old) && isRequired(old, writer))
         this.#add(`no longer requires the field ${name}${old.path} in a branch of its union`, 'limited', NEEDED_NOTE);
-    const removed = [...left].filter((old) => writer.identityAt(old)?.dropped === undefined);
-    this.#warnOfRename(
-      'field',
-      removed.map(({ path }) => name + path),
-      added,
-    );
+    const removed = Array.from(left, (old) => ({
+      ...memberAt(name, old),
+      oldRoot: oldName,
+      dropped: writer.identityAt(old)?.dropped,
+    }));
+    this.turnovers.push({ kind, noun: 'field', removed, added });
     const listed = new Set(Array.from(left, (old) => writer.identityAt(old)));
     this.#otherDrops(reader.identityAt(own)?.fields ?? [], listed, `the field ${name}${own.path}.`);
   }
@@ -158,12 +192,6 @@ class Comparison {
     this.#fields(sides, old, now);
   }
 
-  #warnOfRename(noun: string, removed: readonly string[], added: readonly string[]): void {
-    if (removed.length === 0 || added.length === 0) return;
-    const change = `removes the ${noun} ${removed.join(', ')} and adds ${added.join(', ')}`;
-    this.warnings.push(`this release ${change}: if this is a rename, add an alias`);
-  }
-
   /** Drops of what the release before has not defined either. */
   #otherDrops(siblings: readonly Identity[], listed: ReadonlySet<Identity | undefined>, prefix: string): void {
     const dropped = siblings.filter((one) => (one.dropped ?? -1) >= this.#since && one.version > 0 && !listed.has(one));
@@ -176,10 +204,21 @@ class Comparison {
 }
 
 interface Sides {
+  readonly kind: Kind;
   readonly name: string;
+  readonly oldName: string;
   readonly writer: PlacedDefinition;
   readonly reader: PlacedDefinition;
   readonly notes: ReturnType<typeof notesOf>;
+}
+
+function rootMember({ name, row }: RowSchema): Member {
+  return memberAt(name, Position.ofRow(definedPart(row)));
+}
+
+function memberAt(root: string, position: Position): Member {
+  const types = allPositions(position).map((one) => `${one.path.slice(position.path.length)}: ${typeOf(one)}`);
+  return { root, field: position.path, type: types.sort().join() };
 }
 
 function namesOf(all: readonly { readonly name: string }[]): string {

@@ -18,6 +18,7 @@ import { truncatedStream } from '../events/stream-state/stream-writes.js';
 import { PublicTransaction, type OpenTransaction } from '../../txn/transaction.js';
 import { mergeChanges } from '../merge/merge-changes.js';
 import { refuseChangedRows } from './changed-rows.js';
+import { refuseCrossedUpgrade } from './crossed-upgrades.js';
 import { isFiring } from '../timers/fire-timer.js';
 
 export type UndoParts = EventParts & ReferenceParts & ExpiryParts;
@@ -54,6 +55,7 @@ export function undoableBatch(
   refuseUnknownEvents(parts, stored);
   const batch = parts.erasures.scrubbed(stored);
   const { offset } = batch;
+  refuseCrossedUpgrade(parts, tx, batch);
   if (batch.events.length > 0 && compensate === undefined) throw eventsError(batch);
   const truncated = compensate === undefined ? truncatedStream(batch.changes) : undefined;
   if (truncated !== undefined) throw truncationError(offset, truncated);

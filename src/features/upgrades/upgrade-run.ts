@@ -9,7 +9,7 @@ import { NO_OPTIONS, type AnyBody, type AnyTransactOptions } from '../../txn/tra
 import { checkStoredReferences } from '../references/check-stored-references.js';
 import type { OldView } from './old-state.js';
 import { afterEarlierUpgrades } from './upgraded-state.js';
-import type { UpgradeParts } from './upgrades-feature.js';
+import { recordUpgrade, type UpgradeParts } from './upgrades-feature.js';
 import type { UpgradeDefinition } from './upgrade.js';
 
 /** Arguments of `transact`. */
@@ -140,12 +140,8 @@ export class UpgradeRun {
     } while (done < table.size);
   }
 
-  #bodyOf(
-    { name, run, portions }: UpgradeDefinition,
-    old: OldView,
-    { rows, state }: Portion,
-    isLast: boolean,
-  ): AnyBody {
+  #bodyOf(upgrade: UpgradeDefinition, old: OldView, { rows, state }: Portion, isLast: boolean): AnyBody {
+    const { name, run, portions } = upgrade;
     const { engine, settings } = this.#parts;
     const hasWork = portions === undefined || rows.length > 0;
     return (tx) => {
@@ -155,6 +151,7 @@ export class UpgradeRun {
       const open = PublicTransaction.openOf(tx);
       open.recordSequence(upgradeSequence(name), state);
       open.recordSequence(UPGRADES_BASE, isLast ? 0 : this.#start.base);
+      if (state === UPGRADED) recordUpgrade(open, upgrade, settings.releases!, settings.releases!.storedCount);
       // Rows that break a reference would prevent the store from opening, so they must not be committed.
       if (isLast) for (const _ of checkStoredReferences(engine.tables, settings.references, () => {}));
       return undefined;

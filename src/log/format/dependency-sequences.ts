@@ -3,8 +3,8 @@ import { isPlainObject } from '../../codecs/values/plain-data.js';
 import { parseOrUndefined } from '../../codecs/values/plain-json.js';
 
 /**
- * Sequences with this prefix record what projections depend on. They are not part of the state hash. Snapshots have
- * them in their header, because older versions of memoir verify the hash over all sequences in the body.
+ * Sequences with this prefix record what projections and upgrades depend on. They are not part of the state hash.
+ * Snapshots have them in their header, because older versions of memoir verify the hash over all sequences in the body.
  */
 export const DEPENDENCY_PREFIX = 'memoir.dependency.';
 

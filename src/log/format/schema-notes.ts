@@ -1,5 +1,6 @@
 import { recordFromJson, recordToJson } from '../../codecs/schema-history/history-json.js';
 import { readSchema, schemaText, type StoreSchema } from '../../codecs/schema/store-schema.js';
+import { writerNoteFromJson } from '../../codecs/schema/writer-note.js';
 import { json } from '../../codecs/json/json-codec.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import { MemoirError } from '../../platform/errors.js';
@@ -8,13 +9,18 @@ import { freezePlain } from '../../codecs/values/plain-data.js';
 
 type Notes = Readonly<Record<string, string>>;
 
-const SCHEMA = 'memoir.schema';
+export const SCHEMA_NOTE = 'memoir.schema';
 export const HISTORY_NOTE = 'memoir.history';
+export const WRITER_NOTE = 'memoir.writer';
 
 /** What the header of a file says about a schema. */
 export function schemaNotes(schema: StoreSchema): Notes {
-  const { record } = schema;
-  return { [SCHEMA]: schemaText(schema), ...(record !== undefined && { [HISTORY_NOTE]: recordToJson(record) }) };
+  const { record, writer } = schema;
+  return {
+    [SCHEMA_NOTE]: schemaText(schema),
+    ...(record !== undefined && { [HISTORY_NOTE]: recordToJson(record) }),
+    ...(writer !== undefined && { [WRITER_NOTE]: JSON.stringify(writer) }),
+  };
 }
 
 /** The codec that batches were written with: JSON, or that of the store. @throws `FormatUnknown` */
@@ -29,10 +35,12 @@ const schemas = new TextCache<StoreSchema>();
 
 /** Equal notes share the result. @throws a `ValueError` `Damaged` */
 export function schemaInNotes(notes: Notes): StoreSchema {
-  const text = notes[SCHEMA] ?? '';
+  const text = notes[SCHEMA_NOTE] ?? '';
   const history = notes[HISTORY_NOTE];
-  return schemas.get(`${history?.length ?? -1} ${history ?? ''}${text}`, () => {
-    const schema = readSchema(text);
+  const ofWriter = notes[WRITER_NOTE];
+  return schemas.get(`${history?.length ?? -1} ${text.length} ${history ?? ''}${text}${ofWriter ?? ''}`, () => {
+    const writer = writerNoteFromJson(ofWriter);
+    const schema = writer === undefined ? readSchema(text) : { ...readSchema(text), writer };
     if (history === undefined) return schema;
     const record = recordFromJson(history);
     freezePlain(record);

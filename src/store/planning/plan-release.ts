@@ -8,13 +8,13 @@ import { forEachInSlices } from '../../features/erasure/storage/history.js';
 import type { Projection } from '../../features/derived-tables/definition/projection-types.js';
 import { constraintChanges } from '../../features/schema-changes/constraint-changes.js';
 import { effectChanges } from '../../features/schema-changes/effect-changes.js';
-import { nameWarnings } from '../../features/schema-changes/name-warnings.js';
 import {
   changeOf,
   releaseChanges,
   type ReleaseChange,
   type Safety,
 } from '../../features/schema-changes/release-changes.js';
+import { releaseWarnings } from '../../features/schema-changes/release-warnings.js';
 import type { LogPlan, ReadableLog } from '../../log/byte-log.js';
 import { messageOf } from '../../platform/error-message.js';
 import { invalidDefinition as invalid, MemoirError, show } from '../../platform/errors.js';
@@ -22,6 +22,7 @@ import type { FullSettings } from '../full-settings.js';
 import { checkPlan, settingsWith } from '../open-log.js';
 import { prepareStore } from '../prepare-store.js';
 import type { OpenOptions } from '../types/options.js';
+import { pathsReadBy } from './check-release.js';
 import { RehearsalLog } from './rehearsal-log.js';
 import { timerProblems } from './timer-problems.js';
 import { isExpired } from '../../features/merge/expired-changes.js';
@@ -30,7 +31,7 @@ import { isExpired } from '../../features/merge/expired-changes.js';
 export interface ReleasePlan {
   /** Why the release cannot open the log, read part of its history, or fire a waiting timer; empty if it can. */
   readonly problems: readonly string[];
-  /** Names that look like mistakes, changed folds, and expired rows. They do not affect the two verdicts below. */
+  /** Likely mistakes, and rows that have expired or are not upgraded. They do not affect the verdicts. */
   readonly warnings: readonly string[];
   /** The differences between this release and the release that last wrote the log. */
   readonly changes: readonly ReleaseChange[];
@@ -97,12 +98,12 @@ class Rehearsal {
   /** The head before the rehearsal. */
   readonly #head: number;
   readonly #problems = new Set<string>();
-  readonly #warnings: string[] = [];
+  readonly #warnings = new Set<string>();
   readonly #changes: ReleaseChange[] = [];
   readonly #tried = { rows: 0, batches: 0, events: 0 };
 
   constructor(settings: FullSettings, plan: LogPlan, source: ReadableLog) {
-    this.#settings = settings;
+    this.#settings = { ...settings, warn: (_reason, _fields, message) => void this.#warnings.add(message()) };
     this.#plan = plan;
     this.#log = new RehearsalLog(source);
     this.#head = source.head;
@@ -116,7 +117,7 @@ class Rehearsal {
       this.#problems.size > 0 ? 'unsafe' : worstOf(changes.map((change) => change[kind]));
     return {
       problems: [...this.#problems],
-      warnings: [...this.#warnings, ...this.#settings.codecCheck.messages],
+      warnings: [...this.#warnings],
       changes,
       goingBack: verdict('goingBack'),
       overlapping: verdict('overlapping'),
@@ -125,19 +126,22 @@ class Rehearsal {
   }
 
   async #compare(): Promise<void> {
-    const { releases } = this.#settings;
+    const { releases, upgrades } = this.#settings;
     await loadHistory(releases, this.#log);
     const written = await newestStoredSchema(this.#log);
     if (written === undefined) return;
     const mapping = SchemaMapping.of(written, currentSchema(this.#settings));
-    const { changes, warnings } = releaseChanges(mapping, releases!.storedCount);
     this.#changes.push(
-      ...changes,
-      ...constraintChanges(mapping, this.#settings),
+      ...releaseChanges(mapping, releases!.storedCount).changes,
+      ...constraintChanges(mapping, releases!.writer!.constraints),
       ...effectChanges(releases!.of(), written.record?.release ?? 0),
     );
-    const stored = releases!.forReader({ tables: [], events: undefined }).of().history;
-    this.#warnings.push(...nameWarnings(mapping, stored), ...warnings);
+    // Only opening finds out which upgrades have run. It adds what these seem to explain, and the refusals.
+    for (const { level, message } of releaseWarnings(mapping, {
+      stored: releases!.stored,
+      upgraded: pathsReadBy(upgrades),
+    }))
+      if (level !== 'refusal') this.#warnings.add(message);
   }
 
   async #open(): Promise<void> {
@@ -149,7 +153,7 @@ class Rehearsal {
       let due = 0;
       for (let slot = 0; slot < table.rows.length; slot++) if (isExpired(table, table.rows.at(slot), now)) due++;
       if (due > 0)
-        this.#warnings.push(`${due} rows of ${name} have expired, and are deleted when the release opens the log`);
+        this.#warnings.add(`${due} rows of ${name} have expired, and are deleted when the release opens the log`);
     }
     for (const problem of await timerProblems(parts, PROBLEMS_MAX)) this.#problems.add(problem);
     await this.#settings.codecCheck.checkAllRows(parts.engine);

@@ -14,6 +14,7 @@ import { missingUpgrades } from '../../features/upgrades/pending-upgrades.js';
 import { checkReferencesInSlices } from '../../features/references/check-stored-references.js';
 import type { FullSettings } from '../full-settings.js';
 import { createMemoryParts } from '../memory-parts.js';
+import { checkRelease } from '../planning/check-release.js';
 import { MemoryWriter } from '../writers/memory-writer.js';
 
 /** Writes a snapshot to an empty log. @throws `LogNotEmpty`, and errors for rows that do not fit the tables */
@@ -35,7 +36,9 @@ export async function initializeLog(
   const today = currentSchema(settings);
   const plan = { today, development, stateHash: false, sliceMs: SLICE_MS, scheduler: platform };
   const loaded = await LoadedState.loadInSlices(image, new Engine(definitions, filterRows), plan);
-  if (missingUpgrades(settings.upgrades, loaded).length > 0) {
+  const upgrades = missingUpgrades(settings.upgrades, loaded);
+  checkRelease(settings, image.schema, upgrades);
+  if (upgrades.length > 0) {
     const upgraded = upgradedSnapshot(settings, image);
     return durableLog.begin({ lineage, offset: upgraded.offset, snapshot: upgraded.chunks() });
   }

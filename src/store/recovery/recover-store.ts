@@ -18,6 +18,7 @@ import { reportChangedFolds } from '../../features/derived-tables/changed-folds.
 import { loadNewestSnapshot } from '../../features/snapshots/newest-snapshot.js';
 import { checkUniqueKeys } from '../../features/snapshots/read-state.js';
 import type { LoadedState } from '../../features/snapshots/snapshot-loader.js';
+import type { RecoveredSchema } from '../../features/upgrades/late-writes.js';
 import type { BatchFormat } from '../../log/format/batch-schema.js';
 import type { Feed } from '../../log/memory/feed.js';
 import { RetainedLog } from '../../log/retained-log.js';
@@ -74,6 +75,10 @@ export interface RecoveredStore {
   readonly archive: LogArchive;
 }
 
+export interface Recovery extends RecoveredStore {
+  readonly schemas: readonly RecoveredSchema[];
+}
+
 /** True if old batches can be read synchronously when somebody asks for them, so that they need not be loaded. */
 function readsOnDemand({ settings, durableLog }: RecoverOptions): boolean {
   return settings.retain !== 'window' && durableLog.canIndex === true;
@@ -107,7 +112,7 @@ function needsDecoded({ keep, projections }: FullSettings): boolean {
 }
 
 /** Recovers a store from the newest snapshot of its log and the batches after it. */
-export async function recoverStore(options: RecoverOptions): Promise<RecoveredStore> {
+export async function recoverStore(options: RecoverOptions): Promise<Recovery> {
   const { settings, durableLog, allMetadata, createCommitter, consumers, schedule } = options;
   const [metadata, pending = metadata] = allMetadata;
   await loadHistory(settings.releases, durableLog);
@@ -166,7 +171,7 @@ export async function recoverStore(options: RecoverOptions): Promise<RecoveredSt
   retention.trim();
   parts.feed.reset();
   if (options.checksFolds === true) await reportChangedFolds(parts, recentBatches(parts, archive, schemas));
-  return { parts, archive };
+  return { parts, archive, schemas: schemas.list(snapshotHead) };
 }
 
 /** Marks the projections of which the schema of the newest state shows that they are out of date. */

@@ -1,6 +1,7 @@
 import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
 import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
+import type { RecoveredSchema } from '../../features/upgrades/late-writes.js';
 import { MemoirError } from '../../platform/errors.js';
 
 /** The schemas that the data of a log were written with. */
@@ -17,6 +18,10 @@ export class StoredSchemas {
   add(schema: StoreSchema, from: number): void {
     this.#all.push({ schema, from });
     if (from === 0) this.#ofSnapshot = schema;
+  }
+
+  list(snapshotHead: number): RecoveredSchema[] {
+    return this.#all.map(({ schema, from }) => ({ schema, offset: from || snapshotHead, isSnapshot: from === 0 }));
   }
 
   /** The schema that the newest state was written with; undefined for an empty log. */

@@ -18,6 +18,7 @@ import type { CommitQueue } from '../../txn/commit/commit-queue.js';
 import { MemoryCommitter } from '../../txn/commit/committer.js';
 import { FOREIGN_ERASURE } from '../../features/erasure/targets/erasure-plan.js';
 import { entryDecoder, logReadOptions } from '../../features/encoding/stored-batches.js';
+import { LateWrites } from '../../features/upgrades/late-writes.js';
 import type { FullParts } from '../full-parts.js';
 import { replaceHistory, replaceState } from '../restore.js';
 import { BatchApplier } from '../replication/batch-applier.js';
@@ -55,6 +56,7 @@ export class BlockReceiver {
   readonly #parts: BlockReceiverParts;
   readonly #hasCalls: () => boolean;
   readonly #applier: BatchApplier;
+  readonly #lateWrites: LateWrites;
   readonly #ends = new AbortController();
   /** Called when blocks have been accepted, and when batches have been appended or applied. */
   #waiting = new Set<() => void>();
@@ -77,6 +79,7 @@ export class BlockReceiver {
     this.#parts = receiver;
     this.#hasCalls = hasCalls;
     this.#applier = new BatchApplier({ engine, committer, allMetadata, transactions });
+    this.#lateWrites = new LateWrites(receiver.parts);
     receiver.queue.onConflict = () => void this.#limitConflict();
   }
 
@@ -250,6 +253,7 @@ export class BlockReceiver {
     });
     parts.retention.trim();
     log.accept(block);
+    this.#lateWrites.checkReceived(entries);
     schedule.count(
       batches.length,
       block.bodies.reduce((sum, { length }) => sum + length, 0),

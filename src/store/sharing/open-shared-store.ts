@@ -16,13 +16,15 @@ import type { LogSharing } from '../../txn/commit/log-sharing.js';
 import { AppendedLog } from '../../features/erasure/storage/erasure-log.js';
 import type { FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
+import { checkNewRelease } from '../planning/check-release.js';
 import { followStore } from '../projected/follow-store.js';
 import { checkReferencesInSlices } from '../../features/references/check-stored-references.js';
 import { initializeLog } from '../recovery/initialize-log.js';
-import { recoverStore, type RecoveredStore } from '../recovery/recover-store.js';
+import { recoverStore, type Recovery } from '../recovery/recover-store.js';
 import type { SharedStore } from '../types/shared-store.js';
 import { DurableWriter } from '../writers/durable-writer.js';
 import { SnapshotSchedule, type GrowthLimits } from '../writers/snapshot-schedule.js';
+import { LateWrites } from '../../features/upgrades/late-writes.js';
 import { pendingUpgrades } from '../../features/upgrades/pending-upgrades.js';
 import { AppendTurns } from './append-turns.js';
 import { isOutdatedRead } from './block-receiver.js';
@@ -77,7 +79,7 @@ export async function openSharedStore(
       timeoutMs: plan.timeoutMs,
     };
     const queueParts = { durableLog: appendedLog, sharing, pendingBytesMax };
-    const { parts, archive, queue } = await recover(settings, log, schedule, queueParts);
+    const { parts, archive, queue, schemas } = await recover(settings, log, schedule, queueParts);
     const isOutdated = pendingUpgrades(parts).length > 0;
     if (!isOutdated) settings.releases?.open();
     if (!isOutdated) await checkReferencesInSlices(parts.engine, settings);
@@ -97,6 +99,7 @@ export async function openSharedStore(
     if (isOutdated) await waitForUpgrades(shared, election, plan);
     await settings.codecCheck.checkAtOpening(parts);
     await recordOrClose(shared);
+    await new LateWrites(parts).checkLog(log, schemas);
     parts.projectionGuard.reset();
     writer.start();
     void consumers?.run();
@@ -157,7 +160,7 @@ async function recover(
   log: BlockLog,
   schedule: SnapshotSchedule,
   options: Pick<CommitQueueParts, 'durableLog' | 'sharing' | 'pendingBytesMax'>,
-): Promise<RecoveredStore & { readonly queue: CommitQueue }> {
+): Promise<Recovery & { readonly queue: CommitQueue }> {
   const { idWindow, stateHash } = settings;
   for (let left = ATTEMPTS; ; left--) {
     let queue: CommitQueue | undefined;
@@ -171,6 +174,7 @@ async function recover(
         allMetadata: [metadata, new StoredMetadata(idWindow, false, metadata)],
         createCommitter: (init) => (queue = new CommitQueue({ ...init, ...options, randomId: platform.lineage })),
       });
+      await checkNewRelease(recovered.parts, log);
       return { ...recovered, queue: queue! };
     } catch (error) {
       if (left === 1 || !isOutdatedRead(error)) throw error;

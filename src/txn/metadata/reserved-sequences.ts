@@ -1,5 +1,6 @@
 import { DEPENDENCY_PREFIX, isHashedSequence } from '../../log/format/dependency-sequences.js';
 import { SETTING_PREFIX } from '../../log/format/snapshot-layout.js';
+import { UPGRADE_FACT_PREFIX } from './upgrade-sequences.js';
 
 /** Sequences with this prefix hold internal state; `nextId` refuses them. */
 export const RESERVED_PREFIX = 'memoir.';
@@ -93,7 +94,8 @@ export function withoutUnknownProjections(
   projections: readonly { readonly name: string }[],
 ): ReadonlyMap<string, number> {
   const known = new Set(projections.flatMap(({ name }) => projectionSequences(name)));
-  const isOfProjection = (name: string): boolean => name.startsWith(VERSION_PREFIX) || !isHashedSequence(name);
+  const isOfProjection = (name: string): boolean =>
+    name.startsWith(VERSION_PREFIX) || !(isHashedSequence(name) || name.startsWith(UPGRADE_FACT_PREFIX));
   return new Map([...sequences].filter(([name]) => known.has(name) || !isOfProjection(name)));
 }
 

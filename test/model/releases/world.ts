@@ -7,6 +7,7 @@ import { firstRelease, type Release } from './definitions.js';
 import { afterOpening, emptyHistory, hasLost, hasNewDefault, Undecided, type Bound } from './history.js';
 import { Model } from './model.js';
 import { optionsOf } from './options.js';
+import { checkWarnings } from './warnings.js';
 import { siteOf, type Setup, type Site } from './site.js';
 
 export interface Process {
@@ -38,6 +39,7 @@ export class World {
   readonly refusals: string[] = [];
   readonly closingHooks: ((process: Process) => void)[] = [];
   now = 1_000_000;
+  #hasGoneBack = false;
   readonly #previews = new Map<Release, Bound>();
 
   constructor(
@@ -85,6 +87,7 @@ export class World {
       this.noteRefusal(`a release is refused: for ${reason}`);
       return false;
     }
+    this.#checkWarnings(release, errors);
     this.#record(release, changes);
     const flags = { hasLostNames: false, hasOverlapped: false };
     this.running.push({
@@ -99,6 +102,17 @@ export class World {
       for (const process of this.running) process.hasOverlapped = true;
     await this.settle();
     return true;
+  }
+
+  /** Takes the warnings of an opening out of its errors. */
+  #checkWarnings(release: Release, errors: MemoirError[]): void {
+    const warnings = errors.filter(({ reason }) => reason === 'LikelyRename' || reason === 'NameSuspicious');
+    for (const warning of warnings) errors.splice(errors.indexOf(warning), 1);
+    if (this.releases.includes(release) || this.model.head === 0)
+      return expectMatch('the warnings of a known release, or of an empty log', warnings.map(String), []);
+    this.effects.push(...warnings.map(({ reason }) => `warn of ${reason}`));
+    // After going back, the log compares the release with an older one than it was made from.
+    if (!this.#hasGoneBack) checkWarnings(this.newest, release, this.preview(release)!, warnings);
   }
 
   #optionsOf(release: Release, errors: unknown[]): object {
@@ -165,6 +179,7 @@ export class World {
   #record(release: Release, changes: readonly string[]): void {
     this.history = afterOpening(this.history, release).history;
     this.#previews.clear();
+    if (this.releases.slice(0, -1).includes(release)) this.#hasGoneBack = true;
     if (this.releases.includes(release)) return;
     this.releases.push(release);
     this.effects.push(...changes);

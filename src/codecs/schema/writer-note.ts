@@ -1,0 +1,35 @@
+// What the writer of a batch says about itself besides its schema. It is no part of the digests of a release, or of the
+// history: a version of memoir that does not know it writes none, and so cannot pass on that of another writer.
+
+import * as t from 'io-ts';
+
+import { parseOrUndefined } from '../values/plain-json.js';
+
+export interface WriterNote {
+  readonly constraints: readonly Constraint[];
+  /** The names of its upgrades. */
+  readonly upgrades: readonly string[];
+}
+
+/** A unique index or a reference, under the names of its release. */
+export interface Constraint {
+  readonly table: string;
+  readonly name: string;
+  /** Empty if a function computes the keys. */
+  readonly fields: readonly string[];
+  /** For a unique index: what else decides which rows collide. It is only compared for equality. */
+  readonly rule?: string;
+  /** For a reference: the table that it refers to. */
+  readonly target?: string;
+  /** True if stored rows may violate it. */
+  readonly isLenient?: boolean;
+}
+
+/** Undefined for a note that is missing or cannot be read: no data depend on it. */
+export function writerNoteFromJson(text: string | undefined): WriterNote | undefined {
+  if (text === undefined) return undefined;
+  const data = parseOrUndefined(text);
+  const texts = t.array(t.string);
+  const constraints = t.array(t.type({ table: t.string, name: t.string, fields: texts }));
+  return t.type({ constraints, upgrades: texts }).is(data) ? data : undefined;
+}

@@ -1,0 +1,33 @@
+import { rootIdentityOf } from '../../codecs/schema-history/placed-definition.js';
+import { hasName } from '../../codecs/schema-history/schema-history.js';
+import type { AnyBatch } from '../../log/batch.js';
+import { MemoirError } from '../../platform/errors.js';
+import { upgradedTables } from '../../txn/metadata/upgrade-sequences.js';
+import type { OpenTransaction } from '../../txn/transaction.js';
+import type { EncodingParts } from '../encoding/encoding-feature.js';
+
+/**
+ * What an upgrade has made of some rows would not follow when they get their old values.
+ *
+ * @throws `Conflict` if an upgrade after a batch has read a table that the batch changed
+ */
+export function refuseCrossedUpgrade(
+  { settings }: EncodingParts,
+  tx: OpenTransaction,
+  { offset, changes }: AnyBatch,
+): void {
+  for (const { upgrade, table, offset: upgradedAt } of upgradedTables(tx.storedSequences)) {
+    if (upgradedAt <= offset) continue;
+    const record = settings.releases?.of();
+    const identities = record?.history.tables.filter((one) => hasName(one, table)) ?? [];
+    const isRead = (name: string): boolean =>
+      name === table || identities.some((one) => one === rootIdentityOf(name, 'tables', record!));
+    // A batch does not show its changes of a dropped table.
+    const isHidden = identities.some(({ dropped }) => dropped !== undefined);
+    if (!isHidden && !changes.some((change) => isRead(change.table))) continue;
+    const message =
+      `batch ${offset} cannot be undone, because the upgrade ${upgrade} has read ${table} since, in batch ` +
+      `${upgradedAt}: write the rows that you want back in a transaction`;
+    throw new MemoirError('Conflict', message, { reason: 'UpgradeCrossed', offset, table });
+  }
+}

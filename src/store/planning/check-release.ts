@@ -1,0 +1,54 @@
+import { currentSchema } from '../../codecs/evolution/current-schema.js';
+import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
+import { allPositions, Position } from '../../codecs/schema-history/position.js';
+import type { StoreSchema } from '../../codecs/schema/store-schema.js';
+import { newestStoredSchema } from '../../features/encoding/log-history.js';
+import { releaseWarnings } from '../../features/schema-changes/release-warnings.js';
+import { pendingUpgrades } from '../../features/upgrades/pending-upgrades.js';
+import type { UpgradeDefinition } from '../../features/upgrades/upgrade.js';
+import type { ReadableLog } from '../../log/byte-log.js';
+import { MemoirError } from '../../platform/errors.js';
+import type { FullParts } from '../full-parts.js';
+import type { FullSettings } from '../full-settings.js';
+
+/** Checks a release that a recovered log does not know. Call it before anything is written. @throws as `checkRelease` */
+export async function checkNewRelease(parts: FullParts, log: ReadableLog): Promise<void> {
+  if (log.head === 0 || !isNew(parts.settings)) return;
+  const written = await newestStoredSchema(log);
+  if (written !== undefined) checkRelease(parts.settings, written, pendingUpgrades(parts));
+}
+
+/**
+ * Warns of likely mistakes in a release, unless the history of the data has it.
+ *
+ * @param upgrades those that the data still need
+ * @throws `SchemaIncompatible` if `drop: 'all'` would destroy what is likely renamed
+ */
+export function checkRelease(
+  settings: FullSettings,
+  written: StoreSchema,
+  upgrades: readonly UpgradeDefinition[],
+): void {
+  if (!isNew(settings)) return;
+  const mapping = SchemaMapping.of(written, currentSchema(settings));
+  const found = releaseWarnings(mapping, { stored: settings.releases!.stored, upgraded: pathsReadBy(upgrades) });
+  const refusals = found.filter(({ level }) => level === 'refusal');
+  if (refusals.length > 0) {
+    const reasons = refusals.map(({ message }) => message);
+    const { reason, fields } = refusals[0]!;
+    throw new MemoirError('SchemaIncompatible', reasons.join('; '), { ...fields, reason, reasons });
+  }
+  for (const { level, reason, fields, message } of found)
+    if (level === 'warning') settings.warn(reason, fields, () => message);
+}
+
+/** The old tables of upgrades, and all their fields. */
+export function pathsReadBy(upgrades: readonly UpgradeDefinition[]): string[] {
+  return upgrades
+    .flatMap(({ from }) => [...from])
+    .flatMap(([table, { shape }]) => allPositions(Position.ofRow(shape)).map(({ path }) => table + path));
+}
+
+function isNew({ releases }: FullSettings): boolean {
+  return releases !== undefined && releases.of().release >= releases.storedCount;
+}
