@@ -50,3 +50,7 @@ export function warnOnce(onError: (error: unknown) => void): Warn {
     void Promise.resolve(warning).then(onError);
   };
 }
+
+export function isWarning(error: unknown): error is MemoirError {
+  return error instanceof MemoirError && error.isWarning === true;
+}

@@ -5,8 +5,8 @@ import { resolveStoreOptions } from '../store/full-settings.js';
 import type { LogOptions, StoreOptions } from '../store/types/options.js';
 import { describeRelease, type DescribedRelease } from '../features/release-order/listed-release.js';
 import type { ReleaseOrder } from '../features/release-order/release-order.js';
-import { warningKey } from '../platform/warnings.js';
-import { invalidDefinition as invalid, MemoirError, show } from '../platform/errors.js';
+import { isWarning, warningKey } from '../platform/warnings.js';
+import { invalidDefinition as invalid, show } from '../platform/errors.js';
 import { platform } from '../platform/platform.js';
 import { ignoreRejection } from '../platform/async/promises.js';
 import { checkKeep, limitOrDefault } from '../core/store-settings.js';
@@ -89,8 +89,4 @@ function logError(cause: unknown, store: string | undefined): void {
     isWarning(cause) && { isWarning: true },
   );
   platform.onError(store === undefined ? cause : inStore);
-}
-
-function isWarning(error: unknown): error is MemoirError {
-  return error instanceof MemoirError && error.isWarning === true;
 }

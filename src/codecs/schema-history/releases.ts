@@ -59,16 +59,6 @@ export class Releases {
     return this.#found;
   }
 
-  /** The history of the log, with the releases that it has missed. */
-  get stored(): SchemaHistory {
-    return this.#stored;
-  }
-
-  /** What this release says about itself in its batches. */
-  get writer(): StoreSchema['writer'] {
-    return this.own.writer;
-  }
-
   /** The number of releases that came before this one was opened. */
   get storedCount(): number {
     return this.#found.history.releases.length;

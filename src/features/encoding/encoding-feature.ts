@@ -177,7 +177,7 @@ export function snapshotLayoutFor(codec: ByteCodec, today: CurrentSchema, conten
 }
 
 export function batchFormatFor(codec: ByteCodec, today: CurrentSchema, hasTimers = false): BatchFormat {
-  return batchFormat(codec, { ...storedSchema(today, hasTimers), writer: today.releases?.writer });
+  return batchFormat(codec, { ...storedSchema(today, hasTimers), writer: today.releases?.own.writer });
 }
 
 /** The schema that a store writes its data with. @param hasTimers true from its first timer on */

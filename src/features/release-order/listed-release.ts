@@ -9,6 +9,8 @@ import { MemoirError } from '../../platform/errors.js';
 /** All that a log would have learned from a release, as plain data. Of its code, there are only the names. */
 export interface DescribedRelease extends Definitions {
   readonly upgrades: readonly string[];
+  /** For each upgrade, the tables and fields that it reads. */
+  readonly reads: readonly (readonly string[])[];
   readonly repeats: readonly string[];
 }
 
@@ -22,12 +24,17 @@ export interface ListedRelease extends DescribedRelease {
 
 export interface ReleaseSettings {
   readonly releases: Releases | undefined;
-  readonly upgrades: readonly { readonly name: string }[];
+  readonly upgrades: readonly { readonly name: string; readonly reads: readonly string[] }[];
   readonly repeats: ReadonlyMap<string, unknown>;
 }
 
 export function describeRelease({ releases, upgrades, repeats }: ReleaseSettings): DescribedRelease {
-  return { ...releases!.own, upgrades: upgrades.map(({ name }) => name), repeats: [...repeats.keys()].sort() };
+  return {
+    ...releases!.own,
+    upgrades: upgrades.map(({ name }) => name),
+    reads: upgrades.map(({ reads }) => reads),
+    repeats: [...repeats.keys()].sort(),
+  };
 }
 
 const digests = new WeakMap<Definitions, readonly [string, string]>();
@@ -42,9 +49,9 @@ export function digestText({ schema, options }: { readonly schema: string; reado
   return `${schema} ${options ?? ''}`;
 }
 
-/** The history of a log takes releases for the same that differ only in their code. The list tells them apart. */
+/** Unlike the history of a log, the list tells releases apart that differ only in their code or constraints. */
 export function isSameRelease(a: DescribedRelease, b: DescribedRelease): boolean {
-  const codeOf = ({ upgrades, repeats }: DescribedRelease): string => JSON.stringify([upgrades, repeats]);
+  const codeOf = ({ writer, repeats }: DescribedRelease): string => JSON.stringify([writer, repeats]);
   return digestsOf(a)[0] === digestsOf(b)[0] && codeOf(a) === codeOf(b);
 }
 
@@ -53,10 +60,11 @@ const MEMBERS = ['name', 'version', 'aliases', 'primaryKey', 'bare', 'isDerived'
 
 /** See "Many stores" in docs/format.md. */
 export function releaseToJson(release: DescribedRelease, wakes: boolean): string {
-  const { tables, events, drop, handlers, upgrades, repeats } = release;
+  const { drop, handlers, writer, reads, repeats } = release;
   const plain = (one: Definition | TableSchema): object =>
     Object.fromEntries(Object.entries(one).filter(([name]) => MEMBERS.includes(name)));
-  const data = { wakes, drop, handlers, upgrades, repeats, tables: tables.map(plain), events: events?.map(plain) };
+  const schema = { tables: release.tables.map(plain), events: release.events?.map(plain) };
+  const data = { wakes, drop, handlers, writer, reads, repeats, ...schema };
   // A default can have Dates, bytes and bigints.
   return JSON.stringify(data, function (this: Readonly<Record<string, unknown>>, name, value: unknown) {
     return name === 'fallback' && value !== undefined ? plainToJson(this[name]) : value;
@@ -69,7 +77,8 @@ export function releaseFromJson(number: number, text: string): ListedRelease {
     const revive = (name: string, value: unknown): unknown =>
       name === 'fallback' ? plainFromJson(JSON.parse(value as string)) : value;
     const data = JSON.parse(text, revive) as ListedRelease;
-    const release = { ...data, number, hasUpgrades: data.upgrades.length > 0 };
+    const { upgrades } = data.writer!;
+    const release = { ...data, number, upgrades, hasUpgrades: upgrades.length > 0 };
     digestsOf(release);
     return release;
   } catch (cause) {

@@ -4,22 +4,21 @@
 // - That needs no code. A release that would have been refused is left out, as it would have changed nothing.
 // - Upgrades are code, and run in the present release. So a store does not pass an upgrade that is newer than that.
 
-import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
-import { schemaIncompatibilities } from '../../codecs/evolution/incompatibilities.js';
-import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { addRelease, addUpgradingRelease } from '../../codecs/schema-history/add-release.js';
-import { isIncomplete, Releases, type FoundHistory } from '../../codecs/schema-history/releases.js';
-import type { SchemaHistory } from '../../codecs/schema-history/schema-history.js';
+import { isIncomplete, type FoundHistory } from '../../codecs/schema-history/releases.js';
+import { emptyHistory, type SchemaHistory, type SchemaRecord } from '../../codecs/schema-history/schema-history.js';
 import { schemaText, type StoreSchema } from '../../codecs/schema/store-schema.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 import { TextCache } from '../../platform/collections/text-cache.js';
-import { MemoirError } from '../../platform/errors.js';
 import { digestsOf, digestText, isSameRelease, type DescribedRelease, type ListedRelease } from './listed-release.js';
+import { isRefused } from './refused-release.js';
 
 export interface CaughtUp {
   readonly history: SchemaHistory;
   /** The releases that the log has missed, and would have accepted. */
   readonly missed: readonly ListedRelease[];
+  /** The last of these before the running release, with the history after it. */
+  readonly previous?: { readonly schema: StoreSchema; readonly history: SchemaHistory };
   /** The newer release before whose upgrades it has stopped. */
   readonly waitsFor?: ListedRelease;
 }
@@ -67,46 +66,37 @@ export class ReleaseOrder {
 
   #add(found: FoundHistory, unseen: readonly ListedRelease[], isOfSet: boolean): CaughtUp {
     const hasData = found.newest !== undefined;
-    const missed: ListedRelease[] = [];
-    let { history } = found;
+    let result: CaughtUp = { history: found.history, missed: [] };
+    let written = found.newest;
     for (const release of unseen) {
       const isNewer = release.number > this.number;
-      if (hasData && isNewer && release.upgrades.some((name) => this.releaseOf(name) === release.number))
-        return { history, missed, waitsFor: release };
+      const isNew = (upgrade: string): boolean => this.releaseOf(upgrade) === release.number;
+      if (hasData && isNewer && release.upgrades.some(isNew)) return { ...result, waitsFor: release };
+      const upgraded = release.reads.filter((_, i) => isNew(release.upgrades[i]!)).flat();
+      if (isRefused(release, result.history, { data: found.newest, written, upgraded })) continue;
       // Going back must not itself destroy data. Nor may an import, whose data can be newer than any listed release.
-      const next = this.#withRelease(history, release, found, hasData && (isNewer || !isOfSet));
-      if (next === undefined) continue;
-      missed.push(release);
+      const sparesOwn = hasData && (isNewer || !isOfSet);
+      const { history, ...place } = this.#withRelease(result.history, release, isIncomplete(found), sparesOwn);
+      // With the history, this would count as something that the log has recorded.
+      written = { ...release, record: { ...place, history: emptyHistory() } };
       // The store records its own release, in two steps if that has upgrades.
-      if (release.number !== this.number || release !== this.listed.at(-1)) history = next;
+      const isLeftToStore = release.number === this.number && release === this.listed.at(-1);
+      result = {
+        ...result,
+        missed: [...result.missed, release],
+        ...(!isLeftToStore && { history }),
+        ...(release.number < this.number && { previous: { schema: written, history } }),
+      };
     }
-    return { history, missed };
+    return result;
   }
 
-  /**
-   * Undefined if the release would have been refused.
-   *
-   * @param keepsOwnNames true to leave out a `drop` that would end something which the running release defines
-   */
-  #withRelease(before: SchemaHistory, release: ListedRelease, found: FoundHistory, keepsOwnNames: boolean) {
-    const ownIds = (history: SchemaHistory): string => JSON.stringify(addRelease(history, this.own).ids);
-    try {
-      if (found.newest !== undefined && !canRead(release, found.newest, before)) return undefined;
-      const { history } = addUpgradingRelease(before, release, isIncomplete(found));
-      if (!keepsOwnNames || (release.drop ?? []).length === 0) return history;
-      const withoutDrop = addRelease(before, { ...release, drop: [] }).history;
-      return ownIds(history) === ownIds(withoutDrop) ? history : withoutDrop;
-    } catch (error) {
-      if (error instanceof MemoirError && error.code === 'SchemaIncompatible') return undefined;
-      throw error;
-    }
+  /** @param sparesOwn true to leave out a `drop` that would end something which the running release defines */
+  #withRelease(before: SchemaHistory, release: ListedRelease, lacksFiles: boolean, sparesOwn: boolean): SchemaRecord {
+    const withDrop = addUpgradingRelease(before, release, lacksFiles);
+    if (!sparesOwn || (release.drop ?? []).length === 0) return withDrop;
+    const withoutDrop = addRelease(before, { ...release, drop: [] });
+    const ownIds = ({ history }: SchemaRecord): string => JSON.stringify(addRelease(history, this.own).ids);
+    return ownIds(withDrop) === ownIds(withoutDrop) ? withDrop : withoutDrop;
   }
-}
-
-function canRead(release: ListedRelease, written: StoreSchema, history: SchemaHistory): boolean {
-  const releases = new Releases(release);
-  releases.catchUpBy(() => history);
-  // Comparing schemas calls none of the functions that a current schema has.
-  const today = { ...release, tableOrder: [], releases } as unknown as CurrentSchema;
-  return schemaIncompatibilities(SchemaMapping.of(written, today)).length === 0;
 }

@@ -26,8 +26,6 @@ const EVENTS_SAMPLED = 1024;
  * opens, and events whenever they are read from a log, since opening reads only those after the newest snapshot.
  */
 export class CodecCheck {
-  /** The messages of the warnings so far. */
-  readonly messages: string[] = [];
   readonly #today: CurrentSchema;
   readonly #events: ReadonlyMap<string, EventDefinition>;
   readonly #warn: Warn;
@@ -146,7 +144,6 @@ export class CodecCheck {
     const message =
       `stored values do not fit their codec, and are read as they are. In ${example}, ${path || 'the value'} ` +
       `${error.message}. Convert those that the codec refuses with a step: ${option}`;
-    this.messages.push(message);
     this.#warn('CodecChanged', { ...fields, path }, () => message);
   }
 }

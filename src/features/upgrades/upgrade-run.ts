@@ -151,7 +151,7 @@ export class UpgradeRun {
       const open = PublicTransaction.openOf(tx);
       open.recordSequence(upgradeSequence(name), state);
       open.recordSequence(UPGRADES_BASE, isLast ? 0 : this.#start.base);
-      if (state === UPGRADED) recordUpgrade(open, upgrade, settings.releases!, settings.releases!.storedCount);
+      if (state === UPGRADED) recordUpgrade(open, upgrade, settings.releases!);
       // Rows that break a reference would prevent the store from opening, so they must not be committed.
       if (isLast) for (const _ of checkStoredReferences(engine.tables, settings.references, () => {}));
       return undefined;

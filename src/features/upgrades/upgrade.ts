@@ -4,6 +4,7 @@ import type { Row } from '../../codecs/definitions/index-definition.js';
 import { definitionOf, type TableDefinition } from '../../codecs/definitions/table.js';
 import type { RowOf, Tables } from '../../codecs/definitions/table-types.js';
 import { currentSchema, type Migrate } from '../../codecs/evolution/current-schema.js';
+import { allPositions, Position } from '../../codecs/schema-history/position.js';
 import { isObject } from '../../codecs/values/codec.js';
 import { invalidDefinition as invalid, refuseUnknownOptions, show } from '../../platform/errors.js';
 import { OwnDefinitions } from '../../platform/runtime/own-definitions.js';
@@ -57,6 +58,8 @@ export interface UpgradeOptions<F extends Tables, T extends Tables, N extends ke
 export interface UpgradeDefinition {
   readonly name: string;
   readonly from: ReadonlyMap<string, TableDefinition>;
+  /** These tables and all their fields, such as `users` and `users.address.zip`. */
+  readonly reads: readonly string[];
   readonly to: Tables;
   readonly migrate: unknown;
   readonly portions: Required<UpgradePortions<string>> | undefined;
@@ -117,7 +120,18 @@ export function upgrade<const F extends Tables, const T extends Tables, const N 
   const portions = portionsOf(options.portions, old);
   const definition = Object.freeze({ name, from: Object.freeze({ ...from }), to: Object.freeze({ ...to }) });
   const call = run as unknown as UpgradeDefinition['run'];
-  definitions.set(definition, { name, from: old, to: definition.to, migrate: copyGraph(migrate), portions, run: call });
+  const reads = [...old].flatMap(([table, { shape }]) =>
+    allPositions(Position.ofRow(shape)).map(({ path }) => table + path),
+  );
+  definitions.set(definition, {
+    name,
+    from: old,
+    reads,
+    to: definition.to,
+    migrate: copyGraph(migrate),
+    portions,
+    run: call,
+  });
   return definition;
 }
 

@@ -23,22 +23,19 @@ export function addUpgrades({ transactions, settings: { upgrades, releases } }: 
   if (upgrades.length === 0) return;
   transactions.hooks.add('stamp', (tx) => {
     if (tx.offset !== 1) return;
-    const earlier = releases!.toStore()?.release ?? 0;
+    const hasEarlierReleases = (releases!.toStore()?.release ?? 0) > 0;
     for (const upgrade of upgrades) {
       tx.setSequence(upgradeSequence(upgrade.name), UPGRADED);
-      if (earlier > 0) recordUpgrade(tx, upgrade, releases!, earlier);
+      if (hasEarlierReleases) recordUpgrade(tx, upgrade, releases!);
     }
   });
 }
 
-/** Adds to the last batch of an upgrade what it has read. @param known the releases that may lack it */
-export function recordUpgrade(
-  tx: OpenTransaction,
-  { name, from }: UpgradeDefinition,
-  releases: Releases,
-  known: number,
-): void {
+/** Adds to the last batch of an upgrade what it has read, and which releases may lack it. */
+export function recordUpgrade(tx: OpenTransaction, { name, from }: UpgradeDefinition, releases: Releases): void {
+  const release = releases.toStore()?.release ?? 0;
   for (const table of from.keys()) tx.recordSequence(upgradedTableSequence('read', name, table), tx.offset);
-  tx.recordSequence(upgradeReleaseSequence('release', name), releases.toStore()?.release ?? 0);
-  tx.recordSequence(upgradeReleaseSequence('known', name), known);
+  tx.recordSequence(upgradeReleaseSequence('release', name), release);
+  // Those that the log has missed come before this release, but are not stored yet.
+  tx.recordSequence(upgradeReleaseSequence('known', name), Math.max(release, releases.storedCount));
 }

@@ -1,6 +1,5 @@
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
-import { allPositions, Position } from '../../codecs/schema-history/position.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import { newestStoredSchema } from '../../features/encoding/log-history.js';
 import { releaseWarnings } from '../../features/schema-changes/release-warnings.js';
@@ -30,8 +29,8 @@ export function checkRelease(
   upgrades: readonly UpgradeDefinition[],
 ): void {
   if (!isNew(settings)) return;
-  const mapping = SchemaMapping.of(written, currentSchema(settings));
-  const found = releaseWarnings(mapping, { stored: settings.releases!.stored, upgraded: pathsReadBy(upgrades) });
+  const { mapping, stored } = comparisonOf(settings, written);
+  const found = releaseWarnings(mapping, { stored, upgraded: upgrades.flatMap(({ reads }) => reads) });
   const refusals = found.filter(({ level }) => level === 'refusal');
   if (refusals.length > 0) {
     const reasons = refusals.map(({ message }) => message);
@@ -42,11 +41,14 @@ export function checkRelease(
     if (level === 'warning') settings.warn(reason, fields, () => message);
 }
 
-/** The old tables of upgrades, and all their fields. */
-export function pathsReadBy(upgrades: readonly UpgradeDefinition[]): string[] {
-  return upgrades
-    .flatMap(({ from }) => [...from])
-    .flatMap(([table, { shape }]) => allPositions(Position.ofRow(shape)).map(({ path }) => table + path));
+/**
+ * How a release relates to the one before it, and the history without it. That one has written the log last, or is the
+ * newest one that the log has missed.
+ */
+export function comparisonOf(settings: FullSettings, written: StoreSchema) {
+  const { found } = settings.releases!;
+  const previous = settings.releaseOrder?.catchUp(found).previous ?? { schema: written, history: found.history };
+  return { mapping: SchemaMapping.of(previous.schema, currentSchema(settings)), stored: previous.history };
 }
 
 function isNew({ releases }: FullSettings): boolean {

@@ -1,7 +1,6 @@
 import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
-import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { loadHistory, newestStoredSchema } from '../../features/encoding/log-history.js';
 import { entryDecoder, logReadOptions } from '../../features/encoding/stored-batches.js';
 import { forEachInSlices } from '../../features/erasure/storage/history.js';
@@ -18,11 +17,12 @@ import { releaseWarnings } from '../../features/schema-changes/release-warnings.
 import type { LogPlan, ReadableLog } from '../../log/byte-log.js';
 import { messageOf } from '../../platform/error-message.js';
 import { invalidDefinition as invalid, MemoirError, show } from '../../platform/errors.js';
+import { isWarning } from '../../platform/warnings.js';
 import type { FullSettings } from '../full-settings.js';
 import { checkPlan, settingsWith } from '../open-log.js';
 import { prepareStore } from '../prepare-store.js';
 import type { OpenOptions } from '../types/options.js';
-import { pathsReadBy } from './check-release.js';
+import { comparisonOf } from './check-release.js';
 import { RehearsalLog } from './rehearsal-log.js';
 import { timerProblems } from './timer-problems.js';
 import { isExpired } from '../../features/merge/expired-changes.js';
@@ -82,10 +82,13 @@ export async function planRelease<const S extends Tables, E extends Events = NoE
   checkPlan(plan);
   if (plan.follow === undefined) throw invalid('log', 'cannot be read without opening it for writing');
   if (given.snapshot !== undefined) throw invalid('snapshot', 'is not an option of planRelease: leave it out');
-  const settings = settingsWith(plan, { ...given, onError: given.onError ?? (() => undefined) });
+  const warnings = new Set<string>();
+  const onError = (error: unknown): unknown =>
+    isWarning(error) ? warnings.add(error.message) : given.onError?.(error);
+  const settings = settingsWith(plan, { ...given, onError });
   const source = await plan.follow(settings.onError);
   try {
-    return await new Rehearsal({ ...settings, retain: 'all', keep: { batches: 1 } }, plan, source).run();
+    return await new Rehearsal({ ...settings, retain: 'all', keep: { batches: 1 } }, plan, source, warnings).run();
   } finally {
     await source.close();
   }
@@ -98,12 +101,13 @@ class Rehearsal {
   /** The head before the rehearsal. */
   readonly #head: number;
   readonly #problems = new Set<string>();
-  readonly #warnings = new Set<string>();
+  readonly #warnings: Set<string>;
   readonly #changes: ReleaseChange[] = [];
   readonly #tried = { rows: 0, batches: 0, events: 0 };
 
-  constructor(settings: FullSettings, plan: LogPlan, source: ReadableLog) {
-    this.#settings = { ...settings, warn: (_reason, _fields, message) => void this.#warnings.add(message()) };
+  constructor(settings: FullSettings, plan: LogPlan, source: ReadableLog, warnings: Set<string>) {
+    this.#settings = settings;
+    this.#warnings = warnings;
     this.#plan = plan;
     this.#log = new RehearsalLog(source);
     this.#head = source.head;
@@ -130,23 +134,19 @@ class Rehearsal {
     await loadHistory(releases, this.#log);
     const written = await newestStoredSchema(this.#log);
     if (written === undefined) return;
-    const mapping = SchemaMapping.of(written, currentSchema(this.#settings));
+    const { mapping, stored } = comparisonOf(this.#settings, written);
     this.#changes.push(
-      ...releaseChanges(mapping, releases!.storedCount).changes,
-      ...constraintChanges(mapping, releases!.writer!.constraints),
-      ...effectChanges(releases!.of(), written.record?.release ?? 0),
+      ...releaseChanges(mapping, stored.releases.length).changes,
+      ...constraintChanges(mapping, releases!.own.writer!.constraints),
+      ...effectChanges(releases!.of(), mapping.written.record?.release ?? 0),
     );
     // Only opening finds out which upgrades have run. It adds what these seem to explain, and the refusals.
-    for (const { level, message } of releaseWarnings(mapping, {
-      stored: releases!.stored,
-      upgraded: pathsReadBy(upgrades),
-    }))
-      if (level !== 'refusal') this.#warnings.add(message);
+    const found = releaseWarnings(mapping, { stored, upgraded: upgrades.flatMap(({ reads }) => reads) });
+    for (const { level, message } of found) if (level !== 'refusal') this.#warnings.add(message);
   }
 
   async #open(): Promise<void> {
-    const warn: FullSettings['warn'] = (_reason, _fields, message) => void this.#warnings.push(message());
-    const { parts, writer } = await prepareStore({ ...this.#settings, warn }, this.#log, { plan: this.#plan });
+    const { parts, writer } = await prepareStore(this.#settings, this.#log, { plan: this.#plan });
     const now = this.#settings.clock();
     for (const [name, table] of parts.engine.tables) {
       this.#tried.rows += table.rowCountAt(Infinity);

@@ -74,6 +74,39 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     expect(await deploy({ tables, migrate }, BOTH, rowsOf('customers'))).toEqual(twice([{ id: 'ada', street: 9 }]));
   });
 
+  it("keeps a field that the release would have destroyed by `drop: 'all'` without its alias", async () => {
+    const { deploy } = deployer(newLogs());
+    await deploy({ tables: withStreets }, BOTH, addAda);
+    const renamed = (options?: object) => ({ tables: { customers: rowsWith({ road: text }, options) }, drop: 'all' });
+    await expect(deploy(renamed(), ['busy'])).rejects.toMatchObject({ reason: 'LikelyRename' });
+    const mended = renamed({ fields: { road: { aliases: ['street'] } } });
+    expect(await deploy(mended, BOTH, rowsOf('customers'))).toEqual(twice([{ id: 'ada', road: 'Mill Lane' }]));
+  });
+
+  it('does not take a removal in it and an addition in the next one for a rename', async () => {
+    const { deploy, errors } = deployer(newLogs());
+    await deploy({ tables: withStreets }, BOTH, addAda);
+    await deploy({ tables: { customers: rowsWith() } }, ['busy']);
+    const third = { tables: { customers: rowsWith({ note: text }) }, drop: 'all' };
+    expect([await deploy(third, BOTH, rowsOf('customers')), errors]).toEqual([twice([{ id: 'ada' }]), []]);
+  });
+
+  it('reports the rows that it writes after a later upgrade', async () => {
+    const { deploy, errors } = deployer(newLogs());
+    await deploy({ tables: withStreets }, ['quiet'], addAda);
+    const second = { tables: { ...withStreets, notes: rowsWith() } };
+    await deploy(second);
+    const third = splitRelease({ notes: rowsWith() });
+    await deploy(third, ['quiet']);
+    await deploy(
+      second,
+      ['quiet', 'new'],
+      write((tx) => tx.customers.insert({ id: 'bob', street: 'New Road' })),
+    );
+    await deploy(third, ['quiet', 'new']);
+    expect(errors).toMatchObject([{ reason: 'RowsNotUpgraded', table: 'customers' }]);
+  });
+
   it('runs its upgrade on the data from before its drop', async () => {
     const { deploy } = deployer(newLogs());
     await deploy({ tables: withStreets }, BOTH, addAda);

@@ -1,0 +1,43 @@
+import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
+import { schemaIncompatibilities } from '../../codecs/evolution/incompatibilities.js';
+import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
+import { Releases } from '../../codecs/schema-history/releases.js';
+import type { SchemaHistory } from '../../codecs/schema-history/schema-history.js';
+import type { StoreSchema } from '../../codecs/schema/store-schema.js';
+import { MemoirError } from '../../platform/errors.js';
+import { releaseWarnings } from '../schema-changes/release-warnings.js';
+import type { ListedRelease } from './listed-release.js';
+
+/** What a release would have found in a log. */
+export interface Opening {
+  /** The schema of the newest data; undefined for an empty log. */
+  readonly data: StoreSchema | undefined;
+  /** That of the release before it. */
+  readonly written: StoreSchema | undefined;
+  /** The tables and fields that its upgrades read. */
+  readonly upgraded: readonly string[];
+}
+
+/** True if a log with this history would have refused a release for its definitions, and so stayed as it was. */
+export function isRefused(
+  release: ListedRelease,
+  stored: SchemaHistory,
+  { data, written, upgraded }: Opening,
+): boolean {
+  const releases = new Releases(release);
+  releases.catchUpBy(() => stored);
+  // Comparing schemas calls none of the functions that a current schema has.
+  const today = { ...release, tableOrder: [], releases } as unknown as CurrentSchema;
+  try {
+    const isKnown = releases.of().release < stored.releases.length;
+    if (data === undefined) return false;
+    if (schemaIncompatibilities(SchemaMapping.of(data, today)).length > 0) return true;
+    if (isKnown) return false;
+    return releaseWarnings(SchemaMapping.of(written!, today), { stored, upgraded }).some(
+      ({ level }) => level === 'refusal',
+    );
+  } catch (error) {
+    if (error instanceof MemoirError && error.code === 'SchemaIncompatible') return true;
+    throw error;
+  }
+}
