@@ -1,7 +1,7 @@
 import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { openStore } from 'memoir';
+import { openStore, type MemoirError } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { expect, it } from 'vitest';
 
@@ -125,6 +125,43 @@ it('upgrades the data before it deletes old batches, which an upgrade may need',
   await store.close();
   expect((await memoir('compact', dir, '--keep', '0', '--definitions', upgradedModule)).code).toBe(0);
   expect(valuesIn(await memoir('rows', dir, 'notes', '--json'))).toEqual([{ id: '1', text: 'aa' }]);
+});
+
+/** The reasons of the warnings that a program with `keep` alone gets. */
+async function warningsWithKeep(dir: string): Promise<readonly unknown[]> {
+  const reasons: unknown[] = [];
+  const onError = (error: unknown) => void reasons.push((error as MemoirError).reason);
+  await using _store = await openStore({ tables: notes, log: fileLog({ dir }), keep: { batches: 1 }, onError });
+  return reasons;
+}
+
+async function addNote(dir: string, options: object): Promise<void> {
+  await using store = await openStore({ tables: notes, log: fileLog({ dir }), ...options });
+  await store.transact((tx) => tx.notes.insert({ id: `${store.head}`, text: 'a' }));
+}
+
+it('does not record the limit of `compact` as what the log retains', async () => {
+  const dir = join(scratch(), 'data');
+  await addNote(dir, {});
+  // The upgrade appends a batch.
+  expect((await memoir('compact', dir, '--keep', '1', '--definitions', upgradedModule)).code).toBe(0);
+  const headers = readdirSync(dir).filter((name) => name.startsWith('log-'));
+  expect(headers.map((name) => readFileSync(join(dir, name), 'latin1')).join()).not.toContain('{"batches":1}');
+});
+
+it('carries what a log retains into an updated backup, and into a restored moment', async () => {
+  const [dir, backup] = [join(scratch(), 'data'), join(scratch(), 'backup')];
+  const restoredAt = async (at: string): Promise<string> => {
+    const to = join(scratch(), 'restored');
+    expect((await memoir('restore', backup, to, '--at', at)).code).toBe(0);
+    return to;
+  };
+  await addNote(dir, { keep: { batches: 1 } });
+  await fileLog({ dir }).updateBackup(backup);
+  expect(await warningsWithKeep(await restoredAt('1'))).toEqual([]);
+  await addNote(dir, { retain: 'all' });
+  await fileLog({ dir }).updateBackup(backup);
+  expect(await warningsWithKeep(await restoredAt('2'))).toEqual(['RetentionUnstated']);
 });
 
 it('names the damaged file of the original when a backup is refused', async () => {

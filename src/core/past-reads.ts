@@ -4,7 +4,7 @@ import type { AnyChange } from '../log/batch.js';
 import { MemoirError, show } from '../platform/errors.js';
 import type { Pacer } from '../platform/scheduling/pacer.js';
 import type { Steps } from '../platform/async/steps.js';
-import { historyOf, type AnyRowChange } from '../projections/history/row-history.js';
+import { historyOf, isKnownAt, type AnyRowChange } from '../projections/history/row-history.js';
 import { diff } from '../projections/tables/diff.js';
 import type { StoreParts } from './store-parts.js';
 import type { HistoryRange } from './store-types.js';
@@ -38,6 +38,35 @@ export function* readRowHistory(
     to: to === undefined ? retained.head : offsetOf(retained, to),
   };
   if (to !== undefined) retained.checkState(range.to, pacer);
-  const changes = yield* historyOf(parts, { table, key: table.toPrimaryKey(row.key) }, range, pacer);
+  const ref = { table, key: table.toPrimaryKey(row.key) };
+  const changes = yield* historyOf(parts, ref, range, pacer);
+  // The changes of a row that was inserted in the range are taken to be complete.
+  const isOlder = changes.length === 0 ? isKnownAt(parts, ref, range.to) : changes[0]!.kind !== 'insert';
+  if (from === undefined && isOlder) warnOfMissingHistory(parts, 'history', pacer, row.table);
   return handOutHistory(changes, parts.settings.development);
+}
+
+/** Reports that a call without `from` has not seen the first batches, if that is so. */
+export function warnOfMissingHistory(
+  { retained, settings }: Pick<StoreParts, 'retained' | 'settings'>,
+  method: 'history' | 'steps' | 'firstWhere',
+  pacer: Pacer,
+  table?: string,
+): void {
+  const floor = retained.floorFor(pacer);
+  if (floor === 1) return;
+  settings.warn('HistoryIncomplete', { path: method, floor, ...(table !== undefined && { table }) }, () => {
+    const [call, start] = pacer.isSync ? [method, 'store.floor'] : [`${method}Async`, 'store.retainedFrom'];
+    const subject = table === undefined ? '' : ` of a row of ${show(table)}`;
+    const advice =
+      retained.retainedFrom < floor
+        ? `this log cannot be read synchronously. Use \`${method}Async\``
+        : 'the store does not have them. Keep more with `keep` or `retain`';
+    // `firstWhere` begins with a state, which is the one before the oldest batch.
+    const from = method === 'firstWhere' ? `${start} - 1` : start;
+    return (
+      `\`${call}\`${subject} leaves out the batches before ${floor}: ${advice}, or pass \`{ from: ${from} }\` if you ` +
+      'mean only the later ones'
+    );
+  });
 }

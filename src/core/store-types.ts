@@ -89,7 +89,8 @@ export interface CoreReadableStore<S extends Tables, E extends Events = NoEvents
    * Returns the changes of one row, oldest first, each with its batch's time and metadata. For changes older than the
    * row versions in memory, a `fileLog` uses its index; other stores read every older batch.
    *
-   * @param range Default: from `floor` to the head. With `{ from: 1 }`, the result is complete or the call throws.
+   * @param range Default: from `floor` to the head, with the warning `HistoryIncomplete` if the row is older. With
+   *   `{ from: 1 }`, the result is complete or the call throws.
    * @throws `OffsetCompacted`, `OffsetInFuture`, `LineageChanged`
    *
    * @example

@@ -112,11 +112,6 @@ export class RetainedLog implements ReadOnlyLog {
   }
 }
 
-/** Where work that reads every batch begins if it is not told: a synchronous call must not block for minutes. */
-export function defaultStart(log: RetainedLog, { isSync }: Pacer): number {
-  return isSync ? log.windowFloor : log.retainedFrom;
-}
-
 class RetainedReader implements BatchReader {
   readonly #log: RetainedLog;
   readonly #pacer: Pacer;

@@ -8,6 +8,8 @@ export type Keep = 'all' | { readonly batches?: number; readonly ageMs?: number;
 
 export const DEFAULT_KEEP = { batches: 100_000 } as const;
 
+const LIMITS = ['batches', 'ageMs', 'bytes'] as const;
+
 /** Validates `keep` or `retain`; returns the invalid option and what is wrong with it, or undefined. */
 export function keepOptionError(
   keep: unknown,
@@ -28,11 +30,18 @@ export function keepOptionError(
   return undefined;
 }
 
+/** Whether a limit drops batches that another one would retain. */
+export function isNarrower(one: Keep, other: Keep): boolean {
+  const limitOf = (keep: Keep, name: (typeof LIMITS)[number]): number =>
+    keep === 'all' ? Infinity : (keep[name] ?? Infinity);
+  return LIMITS.some((name) => limitOf(one, name) < limitOf(other, name));
+}
+
 /** The limits of both. */
 export function narrower(one: Keep, other: Keep): Keep {
   if (one === 'all' || other === 'all') return one === 'all' ? other : one;
-  const limits = (['batches', 'ageMs', 'bytes'] as const)
-    .filter((name) => name in one || name in other)
-    .map((name) => [name, Math.min(one[name] ?? Infinity, other[name] ?? Infinity)] as const);
+  const limits = LIMITS.filter((name) => name in one || name in other).map(
+    (name) => [name, Math.min(one[name] ?? Infinity, other[name] ?? Infinity)] as const,
+  );
   return Object.fromEntries(limits);
 }

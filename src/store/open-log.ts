@@ -30,7 +30,10 @@ export function checkPlan(plan: LogPlan): void {
     throw invalid('log', `must be a log such as \`fileLog({ dir })\` from memoir/log/file, got ${show(plan)}`);
 }
 
-/** The log provides the defaults of `codec` and `keep`. Without `retain`, a given `keep` limits the log, too. */
+/**
+ * The log provides the defaults of `codec` and `keep`. Without `retain`, a given `keep` limits the log, too, unless
+ * `recordRetention` finds that the log was set to retain more.
+ */
 export function settingsWith(
   plan: LogPlan,
   { retain, ...options }: StoreOptions<Tables> & { readonly retain?: Keep },

@@ -9,6 +9,7 @@ import type { LogPlan } from '../log/byte-log.js';
 import { limitOrDefault } from '../core/store-settings.js';
 import type { ReadableStore } from './types/readable-store.js';
 import { SyncWriter } from './writers/sync-writer.js';
+import { recordRetention } from './archive/recorded-retention.js';
 import { checkPlan, openLog, settingsWith } from './open-log.js';
 import { readOnlyStore, durableStore } from './compose-store.js';
 import type { Projection, TablesOf } from '../features/derived-tables/definition/projection-types.js';
@@ -153,13 +154,14 @@ async function openToWrite(options: OpenOptions<Tables> | SyncOptions<Tables>): 
   if (typeof rest.tables === 'object') refuseStoredTables(rest.tables);
   if (rest.lineage !== undefined && rest.snapshot === undefined)
     throw invalid('lineage', 'can be set only together with `snapshot`: without one, the log has its own');
-  const settings = settingsWith(plan, rest);
+  const given = settingsWith(plan, rest);
   const pendingLimit = limitOrDefault('pendingBytesMax', pendingBytesMax, 2 ** 26);
   if (sync && 'join' in plan) throw notSyncError();
-  if ('join' in plan) return openSharedStore(settings, plan as LogPlan as SharedLogPlan, pendingLimit);
+  if ('join' in plan) return openSharedStore(given, plan as LogPlan as SharedLogPlan, pendingLimit);
   const durableLog = await openLog(plan, limitOrDefault('waitForLock', waitForLock, 0));
   try {
     if (sync && durableLog.appendSync === undefined) throw notSyncError();
+    const settings = recordRetention(given, durableLog, plan);
     if (settings.snapshot !== undefined) await initializeLog(settings.snapshot, settings, durableLog);
     if (durableLog.warning !== undefined) settings.onError(durableLog.warning);
     await dropSnapshotsAfterHead(durableLog);

@@ -81,7 +81,8 @@ async function intactSnapshots({ shelf, head }: ByteLog): Promise<readonly numbe
 /** Saves a snapshot, after which the store itself deletes what it does not need. */
 async function compactWith(module: string, dir: string, keep: number): Promise<void> {
   const { library, toWrite } = await loadDefinitions(module);
-  const log = library.files.fileLog({ dir });
+  // The limit applies this once.
+  const log = { ...library.files.fileLog({ dir }), recordsRetention: false };
   const opened = await log.open();
   await opened.close();
   // `retain` keeps the checkpoints of what is left, but would lift the bound of a folder that has one.

@@ -40,7 +40,8 @@ export class Folder implements StoredLog {
 
   async openToWrite({ library, toWrite }: Program): Promise<WritingStore> {
     // A store deletes old batches when it saves a snapshot, and only the program knows how many it keeps.
-    const log = library.files.fileLog({ dir: this.dir, snapshotEvery: { batches: Number.MAX_SAFE_INTEGER } });
+    const plan = library.files.fileLog({ dir: this.dir, snapshotEvery: { batches: Number.MAX_SAFE_INTEGER } });
+    const log = { ...plan, recordsRetention: false };
     try {
       return await library.memoir.openStore({ ...toWrite, log, mode: 'production' });
     } catch (error) {

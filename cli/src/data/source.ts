@@ -111,7 +111,11 @@ export class Source {
 
   /** All changes of a row, oldest first. */
   async history(table: string, key: unknown): Promise<readonly RowChange<Row>[]> {
-    return this.reading(async (store) => (await store.historyAsync(table, key as never)) as readonly RowChange<Row>[]);
+    return this.reading(async (store) => {
+      const from = store.retainedFrom;
+      if (from > 1) this.#terminal.warn(`memoir: the log begins with batch ${from}, so earlier changes are not shown`);
+      return (await store.historyAsync(table, key as never, { from })) as readonly RowChange<Row>[];
+    });
   }
 
   /**

@@ -130,7 +130,7 @@ export class PostgresLog implements StoredLog {
       // A program without that codec could not read the new batches.
       ...(this.#exists && needsAvro(await this.inspect()) && { codec: library.avro }),
     });
-    const log = { ...plan, runsEffects: false };
+    const log = { ...plan, runsEffects: false, recordsRetention: false };
     const definitions = plan.writers === 'many' ? toPlan : toWrite;
     const store = await library.memoir.openStore({ ...definitions, log, mode: 'production', expiry: 'transactions' });
     if (store.role === 'writer') return store;

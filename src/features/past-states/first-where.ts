@@ -1,7 +1,7 @@
+import { warnOfMissingHistory } from '../../core/past-reads.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { handOutBatch } from '../../log/hand-out.js';
 import { offsetOf, type Position } from '../../log/position.js';
-import { defaultStart } from '../../log/retained-log.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import type { Steps } from '../../platform/async/steps.js';
@@ -35,8 +35,9 @@ export function* firstWhere(
   pacer: Pacer,
 ): Steps<AnyFirstState | undefined> {
   const { retained } = parts;
-  const from = start === undefined ? defaultStart(retained, pacer) - 1 : offsetOf(retained, start);
+  const from = start === undefined ? retained.floorFor(pacer) - 1 : offsetOf(retained, start);
   retained.checkState(from, pacer);
+  if (start === undefined) warnOfMissingHistory(parts, 'firstWhere', pacer);
   const batches = retained.reader(pacer);
   const states = new StateCursor(parts, true, 'firstWhere()', pacer);
   return yield* search(parts, condition, {

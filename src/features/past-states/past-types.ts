@@ -8,7 +8,7 @@ import type { HistoryRange, RowChange } from '../../core/store-types.js';
 
 /** The batches to step through. If `from` is after `to`, they come newest first. */
 export interface StepsRange {
-  /** The offset of the first batch. Default: the oldest batch that `keep` retains in memory. */
+  /** The offset of the first batch. Default: `floor`, with the warning `HistoryIncomplete` if that is above 1. */
   readonly from?: number | Position;
   /** The offset of the last batch, inclusive. Default: the head at the time of the call. */
   readonly to?: number | Position;
@@ -70,8 +70,8 @@ export interface PastMethods<S extends Tables, E extends Events> {
    * every batch from `from` on, but re-evaluates the condition only after batches that changed data the condition read.
    *
    * @param condition a query that reads only the view passed to it; any truthy result counts as true
-   * @param options `from`: the first state to search. Default: the state before the oldest batch that `keep` retains in
-   *   memory
+   * @param options `from`: the first state to search. Default: the state before `floor`, with the warning
+   *   `HistoryIncomplete` if that is not the empty state
    * @returns the offset and its batch; undefined if the condition is false in every state up to the head
    * @throws `OffsetCompacted`, `OffsetInFuture`, `LineageChanged`, `LazyResult`, `UntrackedRead`
    */

@@ -1,8 +1,8 @@
+import { warnOfMissingHistory } from '../../core/past-reads.js';
 import type { OffsetRange } from '../../log/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { handOutBatch } from '../../log/hand-out.js';
 import { lineageChangedError, offsetOf, type Position } from '../../log/position.js';
-import { defaultStart } from '../../log/retained-log.js';
 import type { Abort } from '../../platform/async/abort.js';
 import { checkOptions } from '../../platform/errors.js';
 import { SYNC, type Pacer } from '../../platform/scheduling/pacer.js';
@@ -58,12 +58,13 @@ export function stepsInSlices(
 }
 
 /** Returns undefined if there are no steps. */
-function offsetsOf({ retained }: PastStateParts, range: AnyStepsRange, pacer: Pacer): OffsetRange | undefined {
+function offsetsOf(parts: PastStateParts, range: AnyStepsRange, pacer: Pacer): OffsetRange | undefined {
+  const { retained } = parts;
   const { head } = retained;
   // As in `changes`, offset 0 means the first batch.
   const to = Math.max(1, offsetOf(retained, range.to ?? head));
-  const usual = defaultStart(retained, pacer);
-  const from = Math.max(1, offsetOf(retained, range.from ?? (to < usual ? retained.floorFor(pacer) : usual)));
+  const from = Math.max(1, offsetOf(retained, range.from ?? retained.floorFor(pacer)));
+  if (range.from === undefined) warnOfMissingHistory(parts, 'steps', pacer);
   // There is nothing after the head yet, and no batch at the head of a store that was started from a snapshot.
   if (from === head + 1 || (from === head && retained.retainedFrom > head)) return undefined;
   retained.checkBatch(from, pacer);

@@ -359,10 +359,11 @@ export class BlockLog extends BlockReader implements ByteLog {
       try {
         const timeline = newest?.timeline ?? this.#timeline;
         const copy = newest === undefined ? copyChanges(this.#store, newest, timeline) : undefined;
-        const { block, isOwn } = await this.#appender.append(newest, { ...copy, ...changes, timeline }, send);
+        const header = { ...copy, ...changes, timeline, retain: this.retention.text };
+        const { block, isOwn } = await this.#appender.append(newest, header, send);
         if (!isOwn && !isMarker(block, newest)) throw new LogMoved(block.index);
         this.accept(block);
-        if (isOwn) return;
+        if (isOwn) return this.retention.onStored();
       } catch (error) {
         if (!isLineageChanged(error)) throw error;
         if (this.newest === newest) this.markOutdated(error);

@@ -4,6 +4,7 @@ import { platform } from '../../platform/platform.js';
 import type { LogEntry, ReadableLog, WrittenSchema } from '../byte-log.js';
 import type { AsyncIndex, Indexer } from '../indexed-log.js';
 import { isCompacted } from '../position.js';
+import { RetentionRecord } from '../retention-record.js';
 import { follows, isLost, lostBlockError, missingBlockError, readBlock, rewoundError } from './block-chain.js';
 import { LogIndexes } from './block-indexes/log-indexes.js';
 import { BlockLocator } from './block-locator.js';
@@ -20,6 +21,7 @@ const VERIFY_MS = 1000;
 export class BlockReader implements ReadableLog {
   readonly shelf: BlockSnapshots;
   readonly values: LargeValues;
+  readonly retention = new RetentionRecord(() => this.newest?.retain);
   readonly #store: BlockStore;
   readonly #schemas = new Map<string, WrittenSchema>();
   /** Undefined if the log is empty. */

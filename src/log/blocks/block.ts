@@ -41,6 +41,8 @@ export interface BlockHeader {
   readonly erasure?: number;
   /** The entries of the log so far, and their size. Older releases do not count theirs. */
   readonly counted?: { readonly entries: number; readonly bytes: number };
+  /** What the log was set to retain, as in `RetentionRecord`. */
+  readonly retain?: string | undefined;
 }
 
 /** A group of entries in a replicated log. */

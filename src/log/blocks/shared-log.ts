@@ -35,7 +35,7 @@ export interface SharedLogOptions {
   /** How rows are encoded. Default: `json`. */
   readonly codec?: ByteCodec;
   /**
-   * How much history the store keeps in memory and in the log. The store's options `keep` and `retain` take precedence.
+   * The default of the store's option `keep`: how much history stays in memory. For the log, set the store's `retain`.
    */
   readonly keep?: Keep;
   /**

@@ -3,6 +3,7 @@ import { ValueError } from '../../codecs/bytes/value-error.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { LogEntry, FollowedLog, ReadableSnapshotStore, WrittenSchema } from '../byte-log.js';
 import type { IndexableLog, IndexedLog, Indexer } from '../indexed-log.js';
+import { RetentionRecord } from '../retention-record.js';
 import { contentsId } from './backup/contents-id.js';
 import { FolderIndexes } from './segment-indexes/folder-indexes.js';
 import type { IndexHead } from './segment-indexes/index-head.js';
@@ -25,10 +26,7 @@ import { openIfExists, readRange } from './files/atomic-write.js';
 /** How often the folder is read again if the writer removes files in the meantime. */
 const REREADS = 10;
 
-/**
- * The longest wait between polls for new entries: file system notifications are not available everywhere, and never
- * reliable.
- */
+/** The longest wait between polls for new entries: file system notifications can be missing or unreliable. */
 const POLL_INTERVAL_MS = 100;
 
 /** Bytes at the end of the last read block that are compared: they include the checksum of its last entry. */
@@ -62,6 +60,7 @@ class FileFollower implements FollowedLog, IndexableLog {
   readonly #dir: string;
   readonly #list: SegmentList;
   readonly shelf: ReadableSnapshotStore;
+  readonly retention = new RetentionRecord(() => this.#list.retain);
   #indexed: IndexedSegments | undefined;
   #lineage = '';
   /** The marker of the last reset that was seen, and the number of resets. */

@@ -14,6 +14,7 @@ import type {
 } from '../byte-log.js';
 import { BODY_BYTES_MAX } from '../format/frame.js';
 import type { DiskSpace, IndexableLog, IndexedLog, Indexer } from '../indexed-log.js';
+import { RetentionRecord } from '../retention-record.js';
 import { FolderRewrite } from './erasure/log-rewrite.js';
 import type { FileLogSettings } from './file-log-settings.js';
 import { LogFailure } from './log-failure.js';
@@ -25,7 +26,7 @@ import { outcomeUnknownError, toMemoirError } from './files/file-errors.js';
 import { accessTo, syncAccessTo, type Access } from './lock/fenced-disk.js';
 import type { WriterLock } from './lock/writer-lock.js';
 import type { RecoveredLog } from './recovery/crash-recovery.js';
-import { nextSegment } from './segments/next-segment.js';
+import { nextSegment, type NextEntry } from './segments/next-segment.js';
 import { headerBytes, parseDigest } from './segments/segment-header.js';
 import { SegmentList } from './segments/segment-list.js';
 import type { Segment } from './segments/segment.js';
@@ -46,6 +47,7 @@ export class FileLog implements ByteLog, IndexableLog {
   readonly #list: SegmentList;
   readonly warning: MemoirError | undefined;
   readonly positions: PositionStore;
+  readonly retention: RetentionRecord;
   readonly appendSync?: NonNullable<ByteLog['appendSync']>;
   readonly #lock: WriterLock;
   readonly #access: Access;
@@ -92,6 +94,9 @@ export class FileLog implements ByteLog, IndexableLog {
     lock.onLost = (error) => this.#failure.loseFolder(error);
     this.#lineage = found.lineage;
     this.#old = new OldSegments(settings, this.#list);
+    // A reset removes the segments, but does not change what the log retains.
+    const { retain } = this.#list;
+    this.retention = new RetentionRecord(() => retain);
     this.checkpointBytesMin = settings.segmentBytes;
     this.caps = { bodyBytesMax: BODY_BYTES_MAX, durability: policy === 'always' ? 'fsync' : 'os' };
     this.shelf = new FileSnapshotStore(host.disk, dir, () => this.#beforeSave());
@@ -248,15 +253,13 @@ export class FileLog implements ByteLog, IndexableLog {
   }
 
   async #replaceNow(rewrite: FolderRewrite, body: Uint8Array, schema: WrittenSchema): Promise<RewrittenFiles> {
-    const { policy, segmentBytes } = this.#settings;
-    const { lineage } = this;
+    const { segmentBytes } = this.#settings;
     let files: RewrittenFiles | undefined;
     try {
       this.#assertUsable();
       checkBodies([body], this.head);
       await runSteps(this.#closeTail());
-      const { obsolete, isKept } = this.#old;
-      const entry = { body, schema, lineage, policy, segmentBytes, last: this.#last, obsolete, isKept };
+      const entry = { ...this.#nextEntry(schema), body, segmentBytes, obsolete: this.#old.obsolete };
       await this.#old.erase(async () => {
         const done = await rewrite.commit(entry);
         ({ files } = done);
@@ -280,14 +283,19 @@ export class FileLog implements ByteLog, IndexableLog {
     if (this.#failure.first !== undefined) throw this.#failure.refusal();
   }
 
+  #nextEntry(schema: WrittenSchema): NextEntry {
+    const { lineage, retention } = this;
+    const { policy } = this.#settings;
+    return { lineage, policy, schema, last: this.#last, isKept: this.#old.isKept, retain: retention.text };
+  }
+
   /** Opens the newest segment, or a new one if that is full or has another schema, lineage or policy. */
   *#tailFor(access: Access, schema: WrittenSchema): Steps<SegmentWriter> {
-    const { policy, segmentBytes } = this.#settings;
+    const { segmentBytes } = this.#settings;
     const { newest } = this.#list;
     const isFull = this.#startsSegment || (newest?.size ?? 0) >= segmentBytes;
-    const { isKept } = this.#old;
     try {
-      const segment = nextSegment(newest, isFull, { lineage: this.lineage, policy, schema, last: this.#last, isKept });
+      const segment = nextSegment(newest, isFull, this.#nextEntry(schema));
       return this.#tail?.segment === segment ? this.#tail : yield* this.#openTail(access, segment);
     } catch (error) {
       // earlier entries may be in doubt, but the next ones were certainly not written

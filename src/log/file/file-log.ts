@@ -48,7 +48,7 @@ export interface FileLogOptions {
   /** How rows are encoded; Avro by default. */
   readonly codec?: ByteCodec;
   /**
-   * How much history the store keeps in memory and in the log. The store's options `keep` and `retain` take precedence.
+   * The default of the store's option `keep`: how much history stays in memory. For the log, set the store's `retain`.
    */
   readonly keep?: Keep;
   /**

@@ -26,10 +26,15 @@ export interface RowHistoryParts {
   readonly retention: Retention;
 }
 
+interface RowRef {
+  readonly table: TableState;
+  readonly key: Key;
+}
+
 /** The changes of a row in the batches between two offsets, which must be readable, oldest first. */
 export function* historyOf(
   { retained, retention }: RowHistoryParts,
-  { table, key }: { readonly table: TableState; readonly key: Key },
+  { table, key }: RowRef,
   { from, to }: OffsetRange,
   pacer: Pacer,
 ): Steps<AnyRowChange[]> {
@@ -49,6 +54,14 @@ export function* historyOf(
     if (change !== undefined) older.push(changeOf(batch, change.before, change.after));
   }
   return older.concat(newer.filter(({ offset }) => offset <= to));
+}
+
+/** Whether the row versions in memory show that a row exists after a batch. */
+export function isKnownAt({ retention }: RowHistoryParts, { table, key }: RowRef, offset: number): boolean {
+  const slot = table.slotOf(key);
+  if (slot < 0 || offset < Math.max(retention.oldestInMemory, retention.oldestState)) return false;
+  const newest = retention.versions.at(offset);
+  return table.versionsOf(slot).findLast(([version]) => version <= newest)?.[1] !== undefined;
 }
 
 /** Finds the changes after an offset by the versions of the row. */

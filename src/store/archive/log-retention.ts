@@ -3,7 +3,7 @@ import { STREAMS_TABLE } from '../../codecs/schema/table-roles.js';
 import { SNAPSHOTS_KEPT } from '../../features/snapshots/newest-snapshot.js';
 import type { ConsumerPosition } from '../../log/byte-log.js';
 import { DEFAULT_KEEP, type Keep } from '../../log/retention-options.js';
-import { invalidDefinition, MemoirError } from '../../platform/errors.js';
+import { invalidDefinition } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { runSteps } from '../../platform/async/steps.js';
 import { TimeSlice } from '../../platform/scheduling/time-slices.js';
@@ -12,6 +12,7 @@ import type { RecoveredStore } from '../recovery/recover-store.js';
 import { surplusSnapshots, type LogSizes, type SizedSnapshot } from './checkpoint-spacing.js';
 import { DiskWatch } from './disk-watch.js';
 import { buildMissingCheckpoints } from './missing-checkpoints.js';
+import { isKeepOverruled } from './recorded-retention.js';
 import { firstWithin, retentionOf, type LogDefaults } from './retention-limit.js';
 
 export interface LogRetentionParts extends RecoveredStore, LogDefaults {}
@@ -46,7 +47,8 @@ export class LogRetention {
 
   /** False if the log has the bound that it gets by default, or by `keep`: that leaves no room for checkpoints. */
   get #isChosen(): boolean {
-    return this.#limit === 'all' || typeof this.#parts.parts.settings.retain === 'object';
+    const { retain, keep } = this.#parts.parts.settings;
+    return this.#limit === 'all' || typeof retain === 'object' || (retain === undefined && this.#limit !== keep);
   }
 
   /** True if `compact` has dropped batches that the log still has. */
@@ -65,8 +67,7 @@ export class LogRetention {
     this.#alone = alone;
     // With its default bound, a shared log has little more than memory has.
     if (this.#isChosen || this.#parts.archive.isSync) log.startIndexing?.();
-    if (parts.settings.retain === undefined && this.#limit !== 'all' && 'join' in this.#parts.plan)
-      warnOfStreams(parts);
+    if (parts.settings.retain === undefined && !this.#isChosen && 'join' in this.#parts.plan) warnOfStreams(parts);
     void this.#disk.check(this.#limit === 'all');
     void this.#buildCheckpoints();
   }
@@ -94,13 +95,20 @@ export class LogRetention {
   async #compact(): Promise<void> {
     const { parts, log } = this.#parts;
     const { retention } = parts;
-    const limit = this.#limit;
     // Batches go only when enough snapshots have them: with fewer, the log itself is the fallback.
     const fallback = (await log.shelf.list())[SNAPSHOTS_KEPT - 1] ?? 0;
-    const first = limit === 'window' ? Infinity : await this.#firstWithin(limit);
+    const first = await this.#firstRetained();
     const retained = Math.min(Math.max(first, retention.compactedBefore), parts.log.floor);
     await retention.storedFollowers?.applyLimits((position) => this.#isOverHoldLimit(position, retained));
     await log.compact(Math.min(retained, retention.oldestUnread, fallback + 1));
+  }
+
+  async #firstRetained(): Promise<number> {
+    const { parts, log } = this.#parts;
+    const limit = this.#limit;
+    if (limit !== 'window') return this.#firstWithin(limit);
+    // Another process may have set `retain` since this one opened the log.
+    return isKeepOverruled(parts.settings, log) ? log.floor : Infinity;
   }
 
   /** @param retained the oldest batch that the log would retain without consumers */
@@ -182,7 +190,7 @@ function warnOfStreams({ engine, metadata, feed, settings, erasures }: FullParts
     const asState = settings.streamPrefixes && engine.tables.get(STREAMS_TABLE)?.rowCountAt(Infinity);
     if (metadata.streams.size <= (asState ?? 0)) return;
     leave();
-    settings.onError(new MemoirError('OptionInvalid', message, { reason: 'StreamsNotRetained', path: 'retain' }));
+    settings.warn('StreamsNotRetained', { path: 'retain' }, () => message);
   };
   const leave =
     settings.events.size === 0 ? () => undefined : feed.add({ deliver: warn, reset: warn, end: () => undefined });

@@ -6,6 +6,7 @@ import { binarySearch } from '../../platform/collections/binary-search.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import type { Steps } from '../../platform/async/steps.js';
 import type { FullParts } from '../full-parts.js';
+import { recordBeyond } from './recorded-retention.js';
 
 /** What decides the retention of a log if the options of the store do not. */
 export interface LogDefaults {
@@ -22,7 +23,8 @@ export function retentionOf(
   if (retain !== undefined) return retain;
   if (log.history === 'all' || (log.history === 'kept' && plan.snapshotEvery === undefined)) return 'all';
   // A folder of an older release loses its bound once it has event streams: a decider needs all events.
-  return log.markKept !== undefined && streams.size > 0 ? 'all' : keep;
+  if (log.markKept !== undefined && streams.size > 0) return 'all';
+  return recordBeyond(keep, log) ?? keep;
 }
 
 /**

@@ -14,6 +14,7 @@ import { prepareForWrites } from '../../core/store-parts.js';
 import { CommitQueue, type CommitQueueParts } from '../../txn/commit/commit-queue.js';
 import type { LogSharing } from '../../txn/commit/log-sharing.js';
 import { AppendedLog } from '../../features/erasure/storage/erasure-log.js';
+import { recordRetention } from '../archive/recorded-retention.js';
 import type { FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
 import { checkNewRelease } from '../planning/check-release.js';
@@ -52,11 +53,12 @@ const SNAPSHOT_LIMITS: GrowthLimits = {
 };
 
 export async function openSharedStore(
-  settings: FullSettings,
+  given: FullSettings,
   plan: SharedLogPlan,
   pendingBytesMax: number,
 ): Promise<SharedStore<Tables, Events>> {
-  const log = await plan.join(settings.onError, true);
+  const log = await plan.join(given.onError, true);
+  const settings = recordRetention(given, log, plan);
   let keeper: ReturnType<typeof keepProjections>;
   try {
     if (log.warning !== undefined) settings.onError(log.warning);
@@ -104,7 +106,7 @@ export async function openSharedStore(
     writer.start();
     void consumers?.run();
     const effects = startSharedEffects(parts, shared, { log, plan, election });
-    const project: SharedStoreParts['project'] = (...given) => followStore(parts, shared, ...given);
+    const project: SharedStoreParts['project'] = (...args) => followStore(parts, shared, ...args);
     return new SharedLogStore({ parts, writer: shared, election, consumers, effects, openFork, project });
   } catch (error) {
     keeper?.end();

@@ -117,9 +117,9 @@ export interface LogOptions<S extends Tables, E extends Events = NoEvents> exten
    */
   readonly log: LogPlan;
   /**
-   * How much history the log retains in its storage, which can be more than `keep` retains in memory. Default: the
-   * value of `keep`, if you set it. Otherwise, a new `fileLog` and a PostgreSQL log retain everything, and etcd and
-   * JetStream logs the last 100,000 batches.
+   * How much history the log retains in its storage, which can be more than `keep` retains in memory. By default, a new
+   * `fileLog` and a PostgreSQL log retain everything, and etcd and JetStream logs the last 100,000 batches. A log that
+   * begins with `keep` alone retains only that. Once a log retains more, only `retain` and `compact` shorten it.
    */
   readonly retain?: Keep;
   /**

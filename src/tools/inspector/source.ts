@@ -11,9 +11,10 @@ export interface Source {
   readonly lineage: string;
   readonly head: number;
   readonly floor: number;
+  readonly retainedFrom: number;
   asOfAsync(point: number | Date, options: { readonly label: string }): Promise<Moment>;
   batch(offset: number): AnyBatch;
-  historyAsync(table: string, key: unknown): Promise<readonly AnyRowChange[]>;
+  historyAsync(table: string, key: unknown, range: { readonly from: number }): Promise<readonly AnyRowChange[]>;
   stats(): StoreStats;
   waitFor(offset: number, options: { readonly signal: AbortSignal }): Promise<void>;
   /** Only in stores that can be written. */

@@ -18,7 +18,7 @@ function pastOf(store: Store, isAsync: boolean, keptFrom: number) {
     steps: () => (isAsync ? store.stepsAsync(range) : store.steps(range)),
     diff: (from: number, to: number) => (isAsync ? store.diffAsync(from, to) : store.diff(from, to)),
     history: (table: string, key: string) =>
-      isAsync ? store.historyAsync(table, key, range) : store.history(table, key),
+      isAsync ? store.historyAsync(table, key, range) : store.history(table, key, range),
   };
 }
 

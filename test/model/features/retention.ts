@@ -1,4 +1,5 @@
 // The log retains everything, and memory next to nothing, so that the past is read from the log.
+import { MemoirError } from '../../../src/entries/index.js';
 import { feature } from '../harness/feature.js';
 import { IN_FILES, ON_A_LOG } from '../harness/kinds.js';
 import { expectTrue } from '../harness/match.js';
@@ -7,9 +8,18 @@ import { statement } from '../harness/part.js';
 export const retention = feature({
   name: 'history on disk',
   kinds: ON_A_LOG,
-  settings: (random) => ({ keep: random.pick([1, 4]), snapshotEvery: random.pick([3, 10]) }),
-  start: (world, tookEffect, { keep, snapshotEvery }) => ({
-    options: () => ({ retain: 'all', keep: { batches: keep } }),
+  settings: (random) => ({
+    keep: random.pick([1, 4]),
+    snapshotEvery: random.pick([3, 10]),
+    dropsRetain: random.bool(0.5),
+  }),
+  start: (world, tookEffect, { keep, snapshotEvery, dropsRetain }) => ({
+    options() {
+      // Once a log has batches, it has recorded `retain`. Many stores open again with the options that they had.
+      const hasRecord = world.model.head > 0 && world.model.keptFrom === 1 && world.kind !== 'one of many';
+      return { keep: { batches: keep }, ...(!(dropsRetain && hasRecord) && { retain: 'all' }) };
+    },
+    expectsError: (error) => dropsRetain && error instanceof MemoirError && error.reason === 'RetentionUnstated',
     logOptions: () => ({ snapshotEvery: { batches: snapshotEvery } }),
     statements: {
       'read old events': statement({

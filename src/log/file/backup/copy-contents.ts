@@ -5,12 +5,13 @@ import { MemoirError } from '../../../platform/errors.js';
 import type { ByteLog, ConsumerPosition, LogEntry, ReadableLog, WrittenSchema } from '../../byte-log.js';
 import { batchFormat } from '../../format/batch-schema.js';
 import { codecOf, schemaInNotes } from '../../format/schema-notes.js';
+import type { RetentionRecorder } from '../../retention-record.js';
 import type { BackupRecord } from './backup-record.js';
 import { missingStateError, readIntactSnapshot, usableSnapshots } from './verify-contents.js';
 
 /** A log as it was at one moment, whatever its program appends, compacts or erases afterwards. */
 export interface FrozenLog {
-  readonly log: ReadableLog & { readonly erasure: number };
+  readonly log: ReadableLog & RetentionRecorder & { readonly erasure: number };
   readonly positions: readonly ConsumerPosition[];
   /** True if consumers continue from their positions in the copy. Otherwise, these become invalid. */
   readonly movesConsumers?: boolean;
@@ -25,7 +26,8 @@ export function originOf({ log, record }: FrozenLog): BackupRecord {
 }
 
 /** The part of a log that a copy writes to. */
-export interface CopyTarget extends Pick<ByteLog, 'lineage' | 'append' | 'recordSchema' | 'shelf' | 'positions'> {
+export interface CopyTarget
+  extends Pick<ByteLog, 'lineage' | 'append' | 'recordSchema' | 'shelf' | 'positions'>, RetentionRecorder {
   readonly caps: { readonly bodyBytesMax: number };
 }
 
@@ -58,13 +60,14 @@ export async function copyContents(settings: CopySettings, source: FrozenLog, to
   if (positions.length > 0) await to.positions!.save(positions);
 }
 
-/** Copies the entries from the offset `first` on, and the newest schema. */
+/** Copies the entries from the offset `first` on, the newest schema, and what the log was set to retain. */
 export async function copyEntries(
   { codecs, onRead }: CopySettings,
-  from: ReadableLog,
+  from: ReadableLog & RetentionRecorder,
   to: CopyTarget,
   first: number,
 ): Promise<void> {
+  to.retention?.replace(from.retention?.text);
   const schemas = new Map<string, WrittenSchema>();
   for await (const group of inGroups(from.read(first))) {
     const { schema } = group[0]!;

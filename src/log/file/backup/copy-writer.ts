@@ -1,6 +1,7 @@
 import { runSteps } from '../../../platform/async/steps.js';
 import type { PositionStore, WrittenSchema } from '../../byte-log.js';
 import { BODY_BYTES_MAX } from '../../format/frame.js';
+import { RetentionRecord } from '../../retention-record.js';
 import { readIfExists, writeAtomically } from '../files/atomic-write.js';
 import { filePositionStore } from '../files/file-position-store.js';
 import type { Host } from '../host/host.js';
@@ -29,6 +30,7 @@ export class CopyWriter implements CopyTarget {
   readonly lineage: string;
   readonly shelf: FileSnapshotStore;
   readonly positions: PositionStore;
+  readonly retention = new RetentionRecord(() => this.#segment?.header.retain);
   readonly #host: Host;
   readonly #dir: string;
   #segment: Segment | undefined;
@@ -79,8 +81,8 @@ export class CopyWriter implements CopyTarget {
     const newest = this.#segment;
     const isFull = (newest?.size ?? 0) >= (this.#chunks.length > 0 ? SEGMENT_BYTES : CONTINUED_BYTES_MAX);
     const isKept = newest?.header.isKept ?? true;
-    const { lineage } = this;
-    const segment = nextSegment(newest, isFull, { lineage, policy: 'always', schema, last: this.#last, isKept });
+    const fields = { lineage: this.lineage, schema, isKept, retain: this.retention.text };
+    const segment = nextSegment(newest, isFull, { ...fields, policy: 'always', last: this.#last });
     if (segment === newest) return segment;
     await this.#writeSegment();
     this.#segment = segment;

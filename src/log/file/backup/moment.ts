@@ -21,7 +21,7 @@ export async function logUntil(
   at: number | Date,
   laterReleases?: 'keep' | 'forget',
 ): Promise<LogUntil> {
-  const { lineage, floor, erasure } = log;
+  const { lineage, floor, erasure, retention } = log;
   const usable = await usableSnapshots(log);
   const oldest = floor === 1 ? 0 : usable[0];
   if (oldest === undefined) throw missingStateError(log);
@@ -36,6 +36,7 @@ export async function logUntil(
       floor,
       head,
       erasure,
+      retention,
       read: (from, to = head) => log.read(from, Math.min(to, head)),
       ...(kept !== undefined && { newestSchema: () => Promise.resolve(kept) }),
       shelf: { list: () => Promise.resolve(snapshots), open: (offset) => log.shelf.open(offset) },

@@ -47,6 +47,7 @@ export interface AppendedEntry {
   /** The entry before. */
   readonly last: EntryRef;
   readonly isKept: boolean;
+  readonly retain: string | undefined;
   readonly segmentBytes: number;
   /** The names of files that the log no longer needs. */
   readonly obsolete: readonly string[];
@@ -199,10 +200,10 @@ export class FolderRewrite {
   }
 
   async #addSegment(entry: AppendedEntry): Promise<void> {
-    const { lineage, policy, schema, last, isKept } = entry;
+    const { lineage, policy, schema, last, isKept, retain } = entry;
     const base = last.offset + 1;
     const previous = last.digest;
-    const fields = { base, previous, lineage, policy, schema, format: SALTED_FORMAT, erasure: base, isKept };
+    const fields = { base, previous, lineage, policy, schema, format: SALTED_FORMAT, erasure: base, isKept, retain };
     const made = new Segment(this.#headerFor({ ...fields, size: 0, syncMarker: previous }, base));
     const block = this.#append(made, entry);
     await this.#write(made.name, [headerBytes(made.header), block]);
@@ -220,8 +221,8 @@ export class FolderRewrite {
     });
   }
 
-  #continues(old: SegmentHeader, { schema, lineage, policy, isKept }: AppendedEntry): boolean {
-    const next = { format: SALTED_FORMAT, schema: sealed(schema), lineage, policy, isKept };
+  #continues(old: SegmentHeader, { schema, lineage, policy, isKept, retain }: AppendedEntry): boolean {
+    const next = { format: SALTED_FORMAT, schema: sealed(schema), lineage, policy, isKept, retain };
     return canContinue(this.#headerFor(old, old.erasure), next);
   }
 

@@ -21,14 +21,15 @@ export interface NextEntry {
   readonly last: EntryRef;
   /** As in the header. */
   readonly isKept: boolean;
+  readonly retain: string | undefined;
 }
 
 /** The newest segment if the next entry fits into it, or else a new one. */
 export function nextSegment(newest: Segment | undefined, isFull: boolean, entry: NextEntry): Segment {
-  const { lineage, policy, last, isKept } = entry;
+  const { lineage, policy, last, isKept, retain } = entry;
   const isSalted = newest?.header.format === SALTED_FORMAT;
   const schema = isSalted ? sealed(entry.schema) : entry.schema;
-  const fields = { format: isSalted ? SALTED_FORMAT : SEGMENT_FORMAT, lineage, policy, schema, isKept };
+  const fields = { format: isSalted ? SALTED_FORMAT : SEGMENT_FORMAT, lineage, policy, schema, isKept, retain };
   if (newest !== undefined && !isFull && canContinue(newest.header, fields)) return newest;
   const position = { base: last.offset + 1, previous: last.digest, erasure: newest?.header.erasure ?? 0 };
   return new Segment(encodeSegmentHeader({ ...fields, ...position }));

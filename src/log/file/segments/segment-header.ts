@@ -28,6 +28,8 @@ export interface SegmentHeaderFields {
   readonly erasure: number;
   /** True if the log retains all entries unless it is told otherwise. */
   readonly isKept: boolean;
+  /** What the log was set to retain, as in `RetentionRecord`. */
+  readonly retain: string | undefined;
 }
 
 export interface SegmentHeader extends SegmentHeaderFields {
@@ -57,7 +59,7 @@ const MAGIC_BYTES = 4;
 const FIRST_READ_BYTES = 2 ** 14;
 
 /** Header fields of the segment itself; all others belong to the schema. */
-const SEGMENT_FIELDS = ['kind', 'format', 'lineage', 'base', 'previous', 'fsync', 'erasure', 'keep'].map(
+const SEGMENT_FIELDS = ['kind', 'format', 'lineage', 'base', 'previous', 'fsync', 'erasure', 'keep', 'retain'].map(
   (name) => `memoir.${name}`,
 );
 
@@ -90,6 +92,7 @@ function encodeFields(head: SegmentHeaderFields): ReturnType<typeof containerHea
     'memoir.fsync': head.policy,
     ...(head.erasure > 0 && { 'memoir.erasure': String(head.erasure) }),
     ...(head.isKept && { 'memoir.keep': 'all' }),
+    ...(head.retain !== undefined && { 'memoir.retain': head.retain }),
   });
 }
 
@@ -99,7 +102,7 @@ function formatName({ format, schema }: SegmentHeaderFields): string {
 }
 
 /** The fields that all entries of a segment share. */
-type SharedFields = Pick<SegmentHeaderFields, 'format' | 'lineage' | 'policy' | 'schema' | 'isKept'>;
+type SharedFields = Pick<SegmentHeaderFields, 'format' | 'lineage' | 'policy' | 'schema' | 'isKept' | 'retain'>;
 
 /** True if entries of a segment with the one header can be appended to a segment with the other. */
 export function canContinue(present: SharedFields, next: SharedFields): boolean {
@@ -108,6 +111,7 @@ export function canContinue(present: SharedFields, next: SharedFields): boolean 
     present.lineage === next.lineage &&
     present.policy === next.policy &&
     present.isKept === next.isKept &&
+    present.retain === next.retain &&
     present.schema.fingerprint === next.schema.fingerprint &&
     // The Avro schema of entries that were written in format 1 lacks generated ids.
     present.schema.avro === next.schema.avro
@@ -167,6 +171,7 @@ export function parseSegmentHeader(bytes: Uint8Array): SegmentHeader {
     policy: fsync === 'always' || fsync === 'timed' ? fsync : 'never',
     erasure: Number(notes.get('memoir.erasure') ?? 0),
     isKept: notes.get('memoir.keep') === 'all',
+    retain: notes.get('memoir.retain'),
     schema: internSchema({
       avro: schema,
       notes: Object.fromEntries([...notes].filter(([name]) => !SEGMENT_FIELDS.includes(name))),

@@ -68,6 +68,11 @@ export class SegmentList {
     return this.newest?.header.erasure ?? 0;
   }
 
+  /** What the log was set to retain. Older versions of memoir write segments that do not say. */
+  get retain(): string | undefined {
+    return this.#segments.findLast(({ header }) => header.retain !== undefined)?.header.retain;
+  }
+
   get schemas(): readonly SchemaRange[] {
     const filled = this.#segments.filter(({ base, last }) => last.offset >= base);
     return filled.map(({ base, last, header }) => ({ from: base, to: last.offset, schema: header.schema }));

@@ -30,7 +30,7 @@ export const rowAnswer: Answer<'row'> = async (inspected, parameters) => {
     const row = table.get(key);
     const near = changesNear(source, name, key, offset);
     const isHot = near.length === CHANGES_MAX;
-    const all = isHot ? near : (await source.historyAsync(name, key)).toReversed();
+    const all = isHot ? near : (await source.historyAsync(name, key, { from: source.retainedFrom })).toReversed();
     const later = all.filter((change) => change.offset > offset).length;
     const start = isHot ? 0 : Math.max(0, Math.min(later - LATER_MAX, all.length - CHANGES_MAX));
     const history = all.slice(start, start + CHANGES_MAX);

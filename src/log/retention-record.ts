@@ -1,0 +1,36 @@
+/** A log that records what it was set to retain. It stores the text, and the store gives it a meaning. */
+export interface RetentionRecorder {
+  readonly retention?: RetentionRecord | undefined;
+}
+
+/** The record is part of the header of a segment or a block, so a change is stored with the next append. */
+export class RetentionRecord {
+  readonly #stored: () => string | undefined;
+  #replacement: string | undefined;
+  #default: string | undefined;
+
+  /** @param stored returns the newest record that this process has read from the log */
+  constructor(stored: () => string | undefined) {
+    this.#stored = stored;
+  }
+
+  /** What the next header says; undefined if the log has no record. */
+  get text(): string | undefined {
+    return this.#replacement ?? this.#stored() ?? this.#default;
+  }
+
+  /** Undefined changes nothing. */
+  replace(text: string | undefined): void {
+    this.#replacement = text;
+  }
+
+  /** Applies unless the log has a record, or gets one from another process first. */
+  setDefault(text: string | undefined): void {
+    this.#default = text;
+  }
+
+  /** Call when `text` has been stored, if other processes can replace it. */
+  onStored(): void {
+    this.#replacement = undefined;
+  }
+}
