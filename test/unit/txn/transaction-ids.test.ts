@@ -73,7 +73,7 @@ describe('a snapshot', () => {
 
 describe('a generated id', () => {
   it.each(['all', { batches: 0 }, { bytes: 0 }] as const)('is found after reopening with keep %j', async (keep) => {
-    const store = await open();
+    const store = await open({ keep });
     const batches = [await put(store, 'a', 'one'), await put(store, 'a', 'two')];
     await store.close();
     await using again = await open({ keep });

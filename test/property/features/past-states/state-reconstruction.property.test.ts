@@ -109,7 +109,7 @@ class Model {
     const { checkpoints } = store.stats().history;
     expect(checkpoints).toBeLessThanOrEqual((head - floor + 1) / checkpointEvery + 2);
     for (const key of ['i0', 'i3']) {
-      const changes = store.history('items', key).map(({ offset, after }) => [offset, after]);
+      const changes = store.history('items', key, { from: store.floor }).map(({ offset, after }) => [offset, after]);
       const expected = [...this.states.keys()].filter(
         (offset) =>
           offset >= floor && !isSame(this.states.get(offset)!.get(key), this.states.get(offset - 1)?.get(key)),

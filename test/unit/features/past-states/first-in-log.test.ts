@@ -9,7 +9,7 @@ const tables = { items: table(t.strict({ id: t.string, n: t.number }), { primary
 /** A store that keeps 3 of 20 batches in memory, and all of them in its log. */
 async function open() {
   const medium = new MemoryMedium();
-  const store = await openStore({ tables, log: medium.plan(), keep: { batches: 3 } });
+  const store = await openStore({ tables, log: medium.plan(), keep: { batches: 3 }, onError: () => undefined });
   for (let n = 1; n <= 20; n++) await store.transact((tx) => tx.items.put({ id: `i${n % 2}`, n }));
   return { medium, store };
 }

@@ -26,7 +26,7 @@ describe('store.firstWhere', () => {
   });
 
   it('returns no batch if the condition holds in the first state that is searched', () => {
-    const store = open({}, { keep: { batches: 5 } });
+    const store = open({}, { keep: { batches: 5 }, onError: () => undefined });
     expect(store.firstWhere((db) => db.items.size === 0)).toEqual({ offset: 0, batch: undefined });
     fill(store, 20);
     expect(store.firstWhere((db) => db.items.has('i1'))).toEqual({ offset: 15, batch: undefined });
@@ -52,7 +52,7 @@ describe('store.firstWhere', () => {
   });
 
   it('refuses conditions that it cannot rely on, and offsets that cannot be read', () => {
-    const store = open({}, { keep: { batches: 3 } });
+    const store = open({}, { keep: { batches: 3 }, onError: () => undefined });
     fill(store, 10);
     expect(errorOf(() => store.firstWhere(() => store.now().items.size > 3)).code).toBe('UntrackedRead');
     expect(errorOf(() => store.firstWhere((db) => db.items.scan())).code).toBe('LazyResult');

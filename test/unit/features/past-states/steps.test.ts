@@ -98,7 +98,7 @@ describe('store.steps', () => {
     fill(store, 10);
     expect(errorOf(() => store.steps({ from: 7 }))).toMatchObject({ code: 'OffsetCompacted', requested: 7, floor: 8 });
     expect(errorOf(() => store.steps({ from: 9, to: 2 })).code).toBe('OffsetCompacted');
-    expect(errorOf(() => store.steps({ to: 11 })).code).toBe('OffsetInFuture');
+    expect(errorOf(() => store.steps({ from: 8, to: 11 })).code).toBe('OffsetInFuture');
     expect(errorOf(() => store.steps({ from: { lineage: 'there', offset: 9 } })).code).toBe('LineageChanged');
     expect(errorOf(() => store.steps({ from: -1 })).code).toBe('OffsetInvalid');
     expect(errorOf(() => store.steps({ reverse: true } as never)).code).toBe('OptionInvalid');
@@ -114,7 +114,7 @@ describe('store.steps', () => {
     };
     expect(errorOf(overtaken).code).toBe('OffsetCompacted');
     expect(store.holders()).toEqual([]);
-    const steps = store.steps()[Symbol.iterator]();
+    const steps = store.steps({ from: store.floor })[Symbol.iterator]();
     steps.next();
     await store.restore(image);
     expect(errorOf(() => steps.next()).code).toBe('LineageChanged');

@@ -56,7 +56,7 @@ describe('store.history', () => {
   });
 
   it('starts at the oldest batch, whose change includes the row before it', () => {
-    const { store, put } = open({ keep: { batches: 2 } });
+    const { store, put } = open({ keep: { batches: 2 }, onError: () => undefined });
     for (let n = 1; n <= 5; n++) put('a', n);
     expect(store.history('items', 'a').map(({ offset, before, after }) => [offset, before?.n, after?.n])).toEqual([
       [4, 3, 4],

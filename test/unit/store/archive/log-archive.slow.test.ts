@@ -54,14 +54,12 @@ describe('a stream that begins in the window of a store that was opened again', 
 });
 
 describe('calls without a start', () => {
-  it('reach as far back as `keep` if they are synchronous, and otherwise to the first batch', async () => {
+  it('reach back to the first batch, whatever `keep` is', async () => {
     const folder = await new LedgerFolder().write(300);
     const store = await folder.open(SMALL);
     const first = (steps: ReturnType<Ledger['steps']>) => Array.from(steps, ({ batch }) => batch.offset)[0];
     const hasRow = (db: View<typeof tables>) => db.accounts.has(3);
-    expect([first(store.steps()), first(store.steps({ to: 20 })), store.firstWhere(hasRow)?.offset]).toEqual([
-      291, 1, 290,
-    ]);
+    expect([first(store.steps()), first(store.steps({ to: 20 })), store.firstWhere(hasRow)?.offset]).toEqual([1, 1, 3]);
     expect((await store.stepsAsync()[Symbol.asyncIterator]().next()).value?.batch.offset).toBe(1);
     expect((await store.firstWhereAsync(hasRow))?.offset).toBe(3);
     expect((await store.firstWhere(hasRow, { from: 'log' }))?.offset).toBe(3);

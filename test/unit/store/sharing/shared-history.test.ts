@@ -128,7 +128,7 @@ describe('after another process has removed the oldest batches', () => {
   }
 
   it.each([false, true])('reads begin with those that are left, with readOnly: %s', async (readOnly) => {
-    const store = await behind({ readOnly });
+    const store = await behind({ readOnly, onError: () => undefined });
     expect([(await store.historyAsync('people', 'ada-id')).length, store.retainedFrom]).toEqual([8, 13]);
   });
 
