@@ -12,7 +12,7 @@ import type { RecoveredStore } from '../recovery/recover-store.js';
 import { surplusSnapshots, type LogSizes, type SizedSnapshot } from './checkpoint-spacing.js';
 import { DiskWatch } from './disk-watch.js';
 import { buildMissingCheckpoints } from './missing-checkpoints.js';
-import { isKeepOverruled } from './recorded-retention.js';
+import { isKeepOverruled, recordBeyond } from './recorded-retention.js';
 import { firstWithin, retentionOf, type LogDefaults } from './retention-limit.js';
 
 export interface LogRetentionParts extends RecoveredStore, LogDefaults {}
@@ -48,7 +48,8 @@ export class LogRetention {
   /** False if the log has the bound that it gets by default, or by `keep`: that leaves no room for checkpoints. */
   get #isChosen(): boolean {
     const { retain, keep } = this.#parts.parts.settings;
-    return this.#limit === 'all' || typeof retain === 'object' || (retain === undefined && this.#limit !== keep);
+    if (retain !== undefined) return retain !== 'window';
+    return this.#limit === 'all' || recordBeyond(keep, this.#parts.log) !== undefined;
   }
 
   /** True if `compact` has dropped batches that the log still has. */

@@ -36,7 +36,7 @@ export function recordSavedRetention(log: RecordingLog, { keep }: LogPlan): void
 
 /** What a log without a record is taken to retain; undefined if that cannot be told. */
 function firstRecord({ floor, head, history }: ByteLog, hasKeep: boolean): string | undefined {
-  // With `keep`, nothing tells whether the log began with that option, so one that has its first batch keeps it.
+  // A log that still has its first batch may never have been meant to lose it.
   if (hasKeep) return floor === 1 && head > 0 ? 'all' : WINDOW;
   if (history === 'all') return 'all';
   return head === 0 ? WINDOW : undefined;
