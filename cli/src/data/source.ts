@@ -114,7 +114,7 @@ export class Source {
     return this.reading(async (store) => {
       const from = store.retainedFrom;
       if (from > 1) this.#terminal.warn(`memoir: the log begins with batch ${from}, so earlier changes are not shown`);
-      return (await store.historyAsync(table, key as never, { from })) as readonly RowChange<Row>[];
+      return (await store.historyAsync(table, key, { from })) as readonly RowChange<Row>[];
     });
   }
 

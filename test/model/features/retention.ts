@@ -5,6 +5,9 @@ import { IN_FILES, ON_A_LOG } from '../harness/kinds.js';
 import { expectTrue } from '../harness/match.js';
 import { statement } from '../harness/part.js';
 
+/** A read-only store with `keep` alone reads only its window, and many stores open again with their first options. */
+const NEED_RETAIN = ['read-only', 'one of many'] as const;
+
 export const retention = feature({
   name: 'history on disk',
   kinds: ON_A_LOG,
@@ -15,9 +18,10 @@ export const retention = feature({
   }),
   start: (world, tookEffect, { keep, snapshotEvery, dropsRetain }) => ({
     options() {
-      // Once a log has batches, it has recorded `retain`. Many stores open again with the options that they had.
-      const hasRecord = world.model.head > 0 && world.model.keptFrom === 1 && world.kind !== 'one of many';
-      return { keep: { batches: keep }, ...(!(dropsRetain && hasRecord) && { retain: 'all' }) };
+      // Once a log has batches, it has recorded `retain`.
+      const hasRecord = world.model.head > 0 && world.model.keptFrom === 1;
+      const isLeftOut = dropsRetain && hasRecord && !world.is(NEED_RETAIN);
+      return { keep: { batches: keep }, ...(!isLeftOut && { retain: 'all' }) };
     },
     expectsError: (error) => dropsRetain && error instanceof MemoirError && error.reason === 'RetentionUnstated',
     logOptions: () => ({ snapshotEvery: { batches: snapshotEvery } }),

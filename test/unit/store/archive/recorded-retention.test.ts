@@ -174,7 +174,7 @@ it('retains the whole history of a saved fork that begins after the first batch'
   const parent = createStore({ tables, ...KEEP });
   for (let id = 1; id <= 10; id++) parent.transact((tx) => tx.accounts.put({ id, cents: 0 }));
   const folder = new LedgerFolder();
-  await using fork = await parent.fork({ keep: 'all' });
+  using fork = await parent.fork({ keep: 'all' });
   await fork.save(folder.plan());
   expect(await inFolder(folder).run(KEEP)).toEqual({ floor: 6, reasons: UNSTATED });
 });
