@@ -1,6 +1,7 @@
 // A backup that is updated now and then, while the store runs. Each of its moments restores to the model's state there.
 import { openStore, type Projection } from '../../../src/entries/index.js';
 import { fileLog, type RestoredLog } from '../../../src/entries/log-file.js';
+import { isSameLog } from '../../../src/log/lineage.js';
 import { feature } from '../harness/feature.js';
 import { IN_FILES } from '../harness/kinds.js';
 import { anyOf, expectMatch, expectTrue } from '../harness/match.js';
@@ -12,6 +13,7 @@ import { expectNotInFiles } from './erased-texts.js';
 interface Backup {
   readonly dir: string;
   readonly head: number;
+  readonly lineage: string;
   /** The oldest state that it must have. */
   readonly oldest: number;
   /** What has happened to the source since the update. The model then no longer has the states of the backup. */
@@ -34,6 +36,8 @@ export const backups = feature({
     }
 
     async function update(): Promise<Backup> {
+      // The restore of a snapshot at the head keeps the lineage, so the backup may be able to go on. The model cannot.
+      if (backup?.source === 'restored' && isSameLog(backup.lineage, world.writer.lineage)) backup = undefined;
       const dir = backup?.dir ?? world.newDir();
       const { code, value } = await attemptAsync(() => logIn(world.dir()).updateBackup(dir));
       expectMatch('the error of updating a backup', code, expectedRefusal());
@@ -49,7 +53,7 @@ export const backups = feature({
       expectNotInFiles(world, dir);
       const oldest = backup === undefined || isReplaced ? world.oldestCertain() - 1 : backup.oldest;
       if (head > 0) tookEffect();
-      return (backup = { dir, head, oldest });
+      return (backup = { dir, head, oldest, lineage: world.writer.lineage });
     }
 
     async function restore({ dir: from, head, oldest }: Backup, back: number): Promise<void> {
