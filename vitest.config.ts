@@ -128,6 +128,7 @@ export default defineConfig({
           'test/support/setup/runs.ts',
           'test/support/setup/check-stores.ts',
           'test/support/setup/check-waits.ts',
+          'test/support/setup/check-warnings.ts',
         ],
         testTimeout: 60_000 * effort,
       }),
@@ -135,7 +136,7 @@ export default defineConfig({
         include: unitTests,
         exclude: slow,
         isolate: false,
-        setupFiles: ['test/support/setup/check-stores.ts', 'test/support/setup/check-waits.ts'],
+        setupFiles: ['check-stores', 'check-waits', 'check-warnings'].map((name) => `test/support/setup/${name}.ts`),
         testTimeout: 10_000,
       }),
       project('slow', {
@@ -152,6 +153,7 @@ export default defineConfig({
           'test/support/setup/runs.ts',
           'test/support/setup/check-stores.ts',
           'test/support/setup/check-waits.ts',
+          'test/support/setup/check-warnings.ts',
         ],
         testTimeout: 60_000 * effort,
       }),
@@ -169,7 +171,7 @@ export default defineConfig({
         include: portableTests,
         exclude: [...slow, ...generating],
         isolate: false,
-        setupFiles: ['no-code-generation', 'runs', 'check-stores', 'check-waits'].map(
+        setupFiles: ['no-code-generation', 'runs', 'check-stores', 'check-waits', 'check-warnings'].map(
           (name) => `test/support/setup/${name}.ts`,
         ),
         env: hasUsualSeed ? { MEMOIR_SEED: '2' } : {}, // other cases than those of the project `property`

@@ -128,6 +128,7 @@ function runAll(folder: string): ReadonlyMap<DocBlock, Report> {
     timeout: 180_000,
   });
   if (status !== 0) throw new Error(`the blocks failed: ${stderr}`);
+  if (stderr.includes('memoir: warning')) throw new Error(`a block causes a warning: ${stderr}`);
   const reports = JSON.parse(readFileSync(results, 'utf8')) as Report[];
   return new Map(run.map((block, i) => [block, reports[i]!]));
 }

@@ -107,6 +107,7 @@ export function createStoreParts<P>(init: StorePartsInit, addFeatures: (parts: S
     development,
     metadata: pending,
     limits: settings,
+    deliverWarnings: settings.deliverWarnings,
     lineage: init.tokenLineage,
     trackReads: readTracker({ ...shared, liveQueries }, classes),
   });

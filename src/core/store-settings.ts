@@ -6,12 +6,12 @@ import { detached } from '../platform/async/async-context.js';
 import { invalidDefinition as invalid, refuseUnknownOptions, show } from '../platform/errors.js';
 import { platform } from '../platform/platform.js';
 import { ignoreRejection, isThenable } from '../platform/async/promises.js';
-import { warnOnce, type Warn } from '../platform/warnings.js';
+import { warnOnce, type Warnings } from '../platform/warnings.js';
 import type { HistorySettings } from '../projections/history/retention.js';
 import type { CoreOptions } from './store-options.js';
 
 /** The checked options that every store has, with defaults filled in. */
-export interface StoreSettings extends Required<Omit<CoreOptions<Tables>, 'tables' | 'mode' | 'strict'>> {
+export interface StoreSettings extends Required<Omit<CoreOptions<Tables>, 'tables' | 'mode' | 'strict'>>, Warnings {
   readonly definitions: ReadonlyMap<string, TableDefinition>;
   /** The tables that only the store writes, for example those of projections. Transactions can read them. */
   readonly derivedTables: ReadonlySet<string>;
@@ -20,7 +20,6 @@ export interface StoreSettings extends Required<Omit<CoreOptions<Tables>, 'table
   readonly history: HistorySettings;
   readonly filterRows: number;
   readonly development: boolean;
-  readonly warn: Warn;
 }
 
 export const CORE_OPTIONS = [
@@ -68,7 +67,7 @@ export function coreSettings(options: CoreOptions<Tables>): Omit<StoreSettings, 
     clock,
     lineage,
     onError: report,
-    warn: warnOnce(report),
+    ...warnOnce(report),
     rowBytesMax: limitOrDefault('rowBytesMax', options.rowBytesMax, 2 ** 20),
     batchChangesMax: limitOrDefault('batchChangesMax', options.batchChangesMax, 2 ** 24),
     batchBytesMax: limitOrDefault('batchBytesMax', options.batchBytesMax, 2 ** 32),

@@ -9,20 +9,15 @@ const CODES: Readonly<Record<WarningReason, ErrorCode>> = {
   IdNotRecorded: 'OptionInvalid',
   ImpureCommand: 'ImpureFold',
   StoredValueModified: 'RowInvalid',
-
   StreamsNotRetained: 'OptionInvalid',
   RetentionUnstated: 'OptionInvalid',
   HistoryIncomplete: 'OffsetCompacted',
-
   LikelyRename: 'SchemaIncompatible',
   NameSuspicious: 'SchemaIncompatible',
   RowsNotUpgraded: 'SchemaIncompatible',
-
   FoldChanged: 'ProjectionStale',
   FoldPending: 'ProjectionStale',
-
   CodecChanged: 'SchemaIncompatible',
-
   EventsSkipped: 'EventUnknown',
   UpgradeMissed: 'SchemaIncompatible',
 };
@@ -38,17 +33,28 @@ export function warningKey(reason: string | undefined, fields: ErrorFields): str
   return [reason, ...SUBJECT.map((name) => fields[name])].join('\n');
 }
 
+export interface Warnings {
+  readonly warn: Warn;
+  /** Call when a transaction has ended, so that a program which never waits gets its warnings, too. */
+  readonly deliverWarnings: () => void;
+}
+
 /** @param onError must not throw */
-export function warnOnce(onError: (error: unknown) => void): Warn {
+export function warnOnce(onError: (error: unknown) => void): Warnings {
   const reported = new Set<string>();
-  return (reason, fields, message) => {
+  const waiting: MemoirError[] = [];
+  const deliverWarnings = (): void => {
+    while (waiting.length > 0) onError(waiting.shift());
+  };
+  const warn: Warn = (reason, fields, message) => {
     const key = warningKey(reason, fields);
     if (reported.has(key)) return;
     reported.add(key);
-    // Created now, so that its stack shows the call. Reported later, so that `onError` can use the store.
-    const warning = new MemoirError(CODES[reason], message(), { ...fields, reason, isWarning: true });
-    void Promise.resolve(warning).then(onError);
+    // Created now, so that its stack shows the call. Delivered later, so that `onError` can use the store.
+    waiting.push(new MemoirError(CODES[reason], message(), { ...fields, reason, isWarning: true }));
+    void Promise.resolve().then(deliverWarnings);
   };
+  return { warn, deliverWarnings };
 }
 
 export function isWarning(error: unknown): error is MemoirError {

@@ -24,6 +24,7 @@ import { OpenTransaction, type PublicTransaction } from './transaction.js';
 import type { Limits } from './writes/write-context.js';
 
 export interface TransactionRunnerParts {
+  readonly deliverWarnings: () => void;
   readonly engine: Engine;
   readonly log: Log;
   readonly retained: RetainedLog;
@@ -134,7 +135,9 @@ export class TransactionRunner {
 
     this.#commit(batch, bytes);
     if (watchedId !== undefined) this.#unrecorded.warnIfKnown(watchedId, batch.offset);
-    return resultOf(batch, result, this.#parts.development);
+    const appended = resultOf(batch, result, this.#parts.development);
+    this.#parts.deliverWarnings();
+    return appended;
   }
 
   /**

@@ -1,6 +1,6 @@
 // A log that has skipped the release with a rename learns of it only together with a later step, which expects the new
-// name. The history is the same if one release has both, and that step expects the old name, and can rely on the new one
-// being absent. So the step is asked: it gets the new name of a field unless it reads the old one.
+// name. The history is the same if one release has both. Then the step expects the old name, and can rely on the new
+// one being absent. So the step is tried first: it gets the new name of a field unless it reads the old one.
 
 import type { Row } from '../definitions/index-definition.js';
 import { findNamed, nameOfId, type Identity } from '../schema-history/schema-history.js';

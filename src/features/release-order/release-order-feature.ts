@@ -5,7 +5,7 @@ import { UPGRADED, UPGRADE_NOT_MISSED, upgradeSequence } from '../../txn/metadat
 import { describeRelease, digestsOf, type ListedRelease, type ReleaseSettings } from './listed-release.js';
 import { ReleaseOrder } from './release-order.js';
 
-/** The log of one of many stores. The list is plain data, since the command line passes it to another copy of memoir. */
+/** The log of one of many stores. The list is plain data, which the command line can pass to any copy of memoir. */
 export interface LogOfSet {
   readonly listedReleases?: readonly ListedRelease[];
 }

@@ -1,5 +1,5 @@
-// A release parks a timer for which it lacks a definition, typically after going back. That says nothing about the timer,
-// so it needs no `retryTimer`: it is left to any release that has the definition, which retries it.
+// A release parks a timer for which it lacks a definition, typically after going back. Nothing is wrong with the
+// timer, so it needs no `retryTimer`: it is left to any release that has the definition, which retries it.
 
 import { TIMERS_TABLE } from '../../codecs/schema/table-roles.js';
 import type { StoreParts } from '../../core/store-parts.js';

@@ -10,7 +10,7 @@ import { MemoirError } from '../../platform/errors.js';
 import type { FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
 
-/** Checks a release that a recovered log does not know. Call it before anything is written. @throws as `checkRelease` */
+/** Checks a release that a recovered log does not know. Call it before any write. @throws as `checkRelease` */
 export async function checkNewRelease(parts: FullParts, log: ReadableLog): Promise<void> {
   if (log.head === 0 || !isNew(parts.settings)) return;
   const written = await newestStoredSchema(log);

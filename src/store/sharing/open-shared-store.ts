@@ -68,18 +68,7 @@ export async function openSharedStore(
     log.onAppend = () => turns.recordStart();
     const schedule = new SnapshotSchedule(plan.snapshotEvery, SNAPSHOT_LIMITS);
     const appendedLog = new AppendedLog(log, false);
-    const sharing: LogSharing = {
-      turn: async () => (log.writer === ANY_PROCESS ? turns.next() : undefined),
-      revert: (batches) => {
-        turns.recordConflict();
-        appendedLog.revertFrom(batches[0]!.offset);
-        revertPending(parts, batches);
-      },
-      readAgain: (cause) => log.markOutdated(new MemoirError('LineageChanged', 'the log may have changed', { cause })),
-      isSeparate: (offset) => appendedLog.isErasure(offset),
-      lastFailure: () => log.lastFailure,
-      timeoutMs: plan.timeoutMs,
-    };
+    const sharing = sharingOf({ log, plan, turns, appendedLog }, (): FullParts => parts);
     const queueParts = { durableLog: appendedLog, sharing, pendingBytesMax };
     const { parts, archive, queue, schemas } = await recover(settings, log, schedule, queueParts);
     const isOutdated = pendingUpgrades(parts).length > 0;
@@ -114,6 +103,29 @@ export async function openSharedStore(
     await log.close().catch(() => undefined);
     throw error;
   }
+}
+
+interface SharingParts {
+  readonly log: BlockLog;
+  readonly plan: SharedLogPlan;
+  readonly turns: AppendTurns;
+  readonly appendedLog: AppendedLog;
+}
+
+/** @param recovered returns the parts of the store, which exist before the first append */
+function sharingOf({ log, plan, turns, appendedLog }: SharingParts, recovered: () => FullParts): LogSharing {
+  return {
+    turn: async () => (log.writer === ANY_PROCESS ? turns.next() : undefined),
+    revert: (batches) => {
+      turns.recordConflict();
+      appendedLog.revertFrom(batches[0]!.offset);
+      revertPending(recovered(), batches);
+    },
+    readAgain: (cause) => log.markOutdated(new MemoirError('LineageChanged', 'the log may have changed', { cause })),
+    isSeparate: (offset) => appendedLog.isErasure(offset),
+    lastFailure: () => log.lastFailure,
+    timeoutMs: plan.timeoutMs,
+  };
 }
 
 /**

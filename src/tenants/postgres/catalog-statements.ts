@@ -4,8 +4,8 @@
 // - While a store has an owner or guests, `wake_at` is 0. So it is due as soon as they have died.
 // - A guest leaves its wake-up time in `guest_wake_at`, because the owner may close before it has read the guest's
 //   batches. A new owner reads the whole log, and resets it.
-// - A store that is left to newer releases has a value in the log `<fleet>/left`. Its name begins with the number of the
-//   release that has left it, so that a newer one finds its work as a range.
+// - A store that is left to newer releases has a value in the log `<fleet>/left`. Its name begins with the number of
+//   the release that has left it, so that a newer one finds its work as a range.
 // - A time of null means never: `least` ignores null ("Conditional Expressions" in PostgreSQL's manual).
 
 import type { CatalogTables } from './catalog-tables.js';
@@ -42,7 +42,8 @@ export function catalogStatements(tables: CatalogTables) {
         owner = nullif(owner, $3), guests = array_remove(guests, $3)
       where ${named} and log = $5 returning 1`,
     /** $3 is the result of `leftPrefix`. */
-    leave: `insert into ${tables.values} (log, name, value) values ($1 || '/left', $3 || $2, '') on conflict do nothing`,
+    leave: `insert into ${tables.values} (log, name, value) values ($1 || '/left', $3 || $2, '')
+      on conflict do nothing`,
     /** $2 is the result of `leftPrefix`. A store that is open becomes due when it closes, as after a guest. */
     takeLeft: `with taken as (
         delete from ${tables.values} where log = $1 || '/left' and name = any (array(

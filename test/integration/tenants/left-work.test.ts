@@ -1,11 +1,11 @@
 // Work that an older release or a script cannot do is done by the program, without anybody opening the store.
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { effects, schedule } from 'memoir';
+import { effects } from 'memoir';
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
-import { deployer, useSets, write } from '../../support/stores/deployed-stores.js';
+import { deployer, scheduleIn, useSets, write } from '../../support/stores/deployed-stores.js';
 import { rowsWith } from '../../support/stores/releases.js';
 import { until } from '../../support/stores/teams.js';
 
@@ -15,7 +15,7 @@ const HOUR = 3_600_000;
 const tables = { tasks: rowsWith() };
 const events = { Paid: z.object({}), Due: z.object({}) };
 const ago = (hours: number) => ({ clock: () => Date.now() - hours * HOUR });
-const dueInAnHour = write((tx) => schedule(tx, 'Due', {}, { at: tx.at + HOUR }));
+const dueInAnHour = scheduleIn(HOUR);
 
 function mailing() {
   const sent: string[] = [];
@@ -33,13 +33,13 @@ describe.each(kinds)('a closed store in %s wakes up when the newer release is ba
     await deploy(
       { tables, events },
       ['a', 'other'],
-      write((tx) => tx.tasks.insert({ id: 't1' })),
+      write((tx) => tx['tasks']!.insert({ id: 't1' })),
     );
     await deploy(release);
     await deploy(
       { tables, events },
       ['a'],
-      write((tx) => tx.emit('Paid', {})),
+      write((tx) => tx.emit('Paid', {}, {})),
     );
     const older = await start({ tables, events });
     await sleep(1200);
@@ -69,7 +69,7 @@ describe.each(kinds)('a closed store in %s wakes up when the newer release is ba
     const { sent, release } = mailing();
     const newer = { ...release, repeats: { never: () => null } };
     await deploy(release);
-    const body = write((tx) => schedule(tx, 'Due', {}, { at: tx.at + HOUR, repeat: 'never' }));
+    const body = scheduleIn(HOUR, { repeat: 'never' });
     await deploy({ ...newer, ...ago(4) }, ['a'], body);
     await deploy({ ...release, ...ago(2) }, ['a'], (store) => store.fireTimers());
     expect(sent).toEqual([]);
@@ -117,13 +117,13 @@ it('wakes a store that an old process closes during a rolling deploy', async () 
   const newer = await start({ ...release, idleMs: 0 });
   await newer.use(
     'a',
-    write((tx) => tx.tasks.insert({ id: 't1' })),
+    write((tx) => tx['tasks']!.insert({ id: 't1' })),
     { create: true },
   );
   await until(() => expect(newer.stats().open).toBe(0));
   await older.use(
     'a',
-    write((tx) => tx.emit('Paid', {})),
+    write((tx) => tx.emit('Paid', {}, {})),
   );
   await older.close();
   await until(() => expect(sent).toEqual(['Paid a']));

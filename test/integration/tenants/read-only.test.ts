@@ -2,7 +2,6 @@ import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { schedule } from 'memoir';
 import { fileLogs } from 'memoir/stores';
 import { postgresLogs } from 'memoir/stores/postgres';
 import pg from 'pg';
@@ -10,7 +9,8 @@ import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
 import { scratch } from '../../../cli/test/support/memoir.js';
-import { deployer, useSets, write, type Untyped } from '../../support/stores/deployed-stores.js';
+import type { Store } from '../../model/harness/store-types.js';
+import { deployer, scheduleIn, useSets, write } from '../../support/stores/deployed-stores.js';
 import { rowsOf, rowsWith } from '../../support/stores/releases.js';
 import { until } from '../../support/stores/teams.js';
 
@@ -18,7 +18,7 @@ const { kinds, url } = useSets();
 
 const program = { tables: { tasks: rowsWith() }, events: { Due: z.object({}) }, limits: { rows: 100 } };
 const report = { ...program, readOnly: true };
-const add = (id: string) => write((tx) => tx.tasks.insert({ id }));
+const add = (id: string) => write((tx) => tx['tasks']!.insert({ id }));
 
 describe.each(kinds)('stores in %s with readOnly', (_kind, newLogs) => {
   it('are read and followed while the program has them open', async () => {
@@ -28,7 +28,7 @@ describe.each(kinds)('stores in %s with readOnly', (_kind, newLogs) => {
     await teams.create('empty');
     const reader = await start(report);
     const found: unknown[] = [];
-    const result = await reader.forEach((store: Untyped, name: string) => found.push([name, store.now().tasks.size]), {
+    const result = await reader.forEach((store, name) => found.push([name, store.now()['tasks']!.size]), {
       concurrency: 1,
     });
     expect([result, found]).toEqual([
@@ -71,7 +71,7 @@ describe.each(kinds)('stores in %s with readOnly', (_kind, newLogs) => {
   });
 });
 
-const overdue = write((tx) => schedule(tx, 'Due', {}, { at: tx.at + 60_000 }));
+const overdue = scheduleIn(60_000);
 const yesterday = { ...program, clock: () => Date.now() - 86_400_000 };
 const newerReport = { ...report, tables: { tasks: rowsWith({ note: z.string().optional() }) } };
 
@@ -80,7 +80,8 @@ it('changes no file of a root folder', async () => {
   const { deploy } = deployer(fileLogs({ dir }));
   await expect(deploy(report)).rejects.toThrow('has no stores');
   await deploy(yesterday, ['a'], overdue);
-  const files = () => readdirSync(dir, { recursive: true }).map((name) => [name, statSync(join(dir, name)).mtimeMs]);
+  const files = () =>
+    readdirSync(dir, { recursive: true, encoding: 'utf8' }).map((name) => [name, statSync(join(dir, name)).mtimeMs]);
   const before = files();
   await deploy(newerReport, ['a'], () => sleep(300));
   expect(files()).toEqual(before);
@@ -96,6 +97,6 @@ it('needs no right to write in PostgreSQL', async () => {
   await client.end();
   await expect(reading.deploy(report)).rejects.toThrow('has no stores');
   await deployer(postgresLogs({ connectionString: url(), schema: 'reports' })).deploy(yesterday, ['a'], overdue);
-  const waiting = (store: Untyped) => sleep(1200).then(() => store.stats().timers.waiting);
+  const waiting = (store: Store) => sleep(1200).then(() => store.stats().timers!.waiting);
   expect([await reading.deploy(newerReport, ['a'], waiting), reading.errors]).toEqual([[1], []]);
 });

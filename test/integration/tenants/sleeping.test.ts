@@ -2,14 +2,15 @@
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { openStore, upgrade } from 'memoir';
+import { openStore } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { fileLogs } from 'memoir/stores';
 import { describe, expect, it, vi } from 'vitest';
 import * as z from 'zod';
 
 import { scratch } from '../../../cli/test/support/memoir.js';
-import { deployer, useSets, write, type Untyped } from '../../support/stores/deployed-stores.js';
+import type { Row, Store } from '../../model/harness/store-types.js';
+import { deployer, upgradeOf, useSets, write, type UpgradeRun } from '../../support/stores/deployed-stores.js';
 import { rowsOf, rowsWith, text } from '../../support/stores/releases.js';
 
 const { kinds } = useSets();
@@ -18,19 +19,15 @@ const BOTH = ['busy', 'quiet'];
 const twice = (value: unknown) => [value, value];
 
 const withStreets = { customers: rowsWith({ street: text }) };
-const addAda = write((tx) => tx.customers.insert({ id: 'ada', street: 'Mill Lane' }));
+const addAda = write((tx) => tx['customers']!.insert({ id: 'ada', street: 'Mill Lane' }));
 
-function split(to: Untyped, options: object = {}) {
-  const run = (old: Untyped, tx: Untyped, rows: Untyped[]) => {
-    for (const { id, street } of 'portions' in options ? rows : old.customers.scan())
-      tx.addresses.insert({ id, street });
-  };
-  return upgrade({ name: 'split', from: withStreets, to, run, ...options });
-}
+const moveStreets: UpgradeRun = (old, tx) => {
+  for (const row of old['customers']!.scan()) tx['addresses']!.insert(row);
+};
 
 function splitRelease(others: object = {}) {
   const tables = { customers: rowsWith(), addresses: rowsWith({ street: text }), ...others };
-  return { tables, upgrades: [split(tables)] };
+  return { tables, upgrades: [upgradeOf('split', withStreets, tables, moveStreets)] };
 }
 
 describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newLogs) => {
@@ -52,7 +49,7 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     const { deploy } = deployer(newLogs());
     await deploy({ tables: withStreets }, BOTH, addAda);
     await deploy({ tables: { customers: rowsWith({ road: text }, { fields: { road: { aliases: ['street'] } } }) } });
-    const migrate = { customers: { 2: ({ id, road }: Untyped) => ({ id, words: road.split(' ') }) } };
+    const migrate = { customers: { 2: ({ id, road }: Row) => ({ id, words: String(road).split(' ') }) } };
     const third = { tables: { customers: rowsWith({ words: z.array(z.string()) }) }, migrate };
     expect(await deploy(third, BOTH, rowsOf('customers'))).toEqual(twice([{ id: 'ada', words: ['Mill', 'Lane'] }]));
   });
@@ -70,7 +67,7 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     await deploy({ tables: withStreets }, BOTH, addAda);
     const tables = { customers: rowsWith({ street: z.int() }), notes: rowsWith() };
     await expect(deploy({ tables, drop: 'all' }, ['busy'])).rejects.toMatchObject({ code: 'SchemaIncompatible' });
-    const migrate = { customers: { 2: ({ id, street }: Untyped) => ({ id, street: street.length }) } };
+    const migrate = { customers: { 2: ({ id, street }: Row) => ({ id, street: String(street).length }) } };
     expect(await deploy({ tables, migrate }, BOTH, rowsOf('customers'))).toEqual(twice([{ id: 'ada', street: 9 }]));
   });
 
@@ -101,7 +98,7 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     await deploy(
       second,
       ['quiet', 'new'],
-      write((tx) => tx.customers.insert({ id: 'bob', street: 'New Road' })),
+      write((tx) => tx['customers']!.insert({ id: 'bob', street: 'New Road' })),
     );
     await deploy(third, ['quiet', 'new']);
     expect(errors).toMatchObject([{ reason: 'RowsNotUpgraded', table: 'customers' }]);
@@ -112,24 +109,24 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     await deploy({ tables: withStreets }, BOTH, addAda);
     await deploy({ ...splitRelease(), drop: 'all' }, ['busy']);
     const third = splitRelease({ customers: rowsWith({ street: z.int().optional() }) });
-    const both = (store: Untyped) => [rowsOf('customers')(store), rowsOf('addresses')(store)];
+    const both = (store: Store) => [rowsOf('customers')(store), rowsOf('addresses')(store)];
     expect(await deploy(third, BOTH, both)).toEqual(twice([[{ id: 'ada' }], [{ id: 'ada', street: 'Mill Lane' }]]));
   });
 
   it('goes on with that upgrade after a failure between its portions', async () => {
     const { deploy } = deployer(newLogs());
-    const addTwo = write((tx) => ['ada', 'bob'].map((id) => tx.customers.insert({ id, street: id })));
+    const addTwo = write((tx) => ['ada', 'bob'].map((id) => tx['customers']!.insert({ id, street: id })));
     await deploy({ tables: withStreets }, ['quiet'], addTwo);
     await deploy({ ...splitRelease(), drop: 'all' });
     const { tables } = splitRelease({ notes: rowsWith() });
     const portions = { of: 'customers', rows: 1 };
     let calls = 0;
-    const run = (_: unknown, tx: Untyped, rows: Untyped[]) => {
+    const run: UpgradeRun = (_, tx, rows) => {
       // The first two calls are the dry run.
       if (++calls === 4) throw new Error('killed');
-      tx.addresses.insert(rows[0]);
+      tx['addresses']!.insert(rows[0]!);
     };
-    const third = { tables, upgrades: [split(tables, { portions, run })] };
+    const third = { tables, upgrades: [upgradeOf('split', withStreets, tables, run, { portions })] };
     await expect(deploy(third, ['quiet'])).rejects.toThrow('killed');
     const [addresses] = await deploy(third, ['quiet'], rowsOf('addresses'));
     expect(addresses).toEqual(['ada', 'bob'].map((id) => ({ id, street: id })));
@@ -141,12 +138,11 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     const second = splitRelease();
     await deploy(second, ['busy']);
     const third = splitRelease({ addresses: rowsWith({ street: text, length: z.int().optional() }) });
-    const run = (old: Untyped, tx: Untyped) => {
-      for (const { id, street } of old.addresses.scan()) tx.addresses.update(id, { length: street.length });
+    const run: UpgradeRun = (old, tx) => {
+      for (const { id, street } of old['addresses']!.scan())
+        tx['addresses']!.update(String(id), { length: String(street).length });
     };
-    third.upgrades.push(
-      upgrade({ name: 'measure', from: { addresses: second.tables.addresses }, to: third.tables, run }),
-    );
+    third.upgrades.push(upgradeOf('measure', { addresses: second.tables.addresses }, third.tables, run));
     expect(await deploy(third, BOTH, rowsOf('addresses'))).toEqual(
       twice([{ id: 'ada', street: 'Mill Lane', length: 9 }]),
     );
@@ -161,7 +157,7 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     await deploy(
       third,
       ['busy', 'new'],
-      write((tx) => tx.customers.put({ id: 'bob' })),
+      write((tx) => tx['customers']!.put({ id: 'bob' })),
     );
     const refusal = { reason: 'UpgradeMissed', message: expect.stringContaining('"split" of release 2') };
     await expect(deploy(third, ['quiet'])).rejects.toMatchObject(refusal);
@@ -178,7 +174,7 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     await deploy(
       { tables: withStreets },
       ['quiet'],
-      write((tx) => tx.customers.insert({ id: 'bob' })),
+      write((tx) => tx['customers']!.insert({ id: 'bob' })),
     );
     await deploy(second);
     await deploy({ tables: withStreets }, ['quiet', 'new'], addAda);
@@ -191,7 +187,7 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     const { deploy, errors } = deployer(newLogs());
     const first = { tables: withStreets };
     await deploy(first, BOTH, addAda);
-    const fill = upgrade({ name: 'fill', from: withStreets, to: withStreets, run: () => {} });
+    const fill = upgradeOf('fill', withStreets, withStreets, () => {});
     await deploy({ ...first, upgrades: [fill] }, ['busy']);
     await deploy(first, ['busy']);
     await deploy(first, ['new'], addAda);
@@ -221,7 +217,7 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     await deploy(
       second,
       ['new'],
-      write((tx) => tx.invoices.insert({ id: 'i1' })),
+      write((tx) => tx['invoices']!.insert({ id: 'i1' })),
     );
     await deploy(first, ['new'], addAda);
     expect(await deploy(second, ['new'], rowsOf('invoices'))).toEqual([[{ id: 'i1' }]]);
@@ -257,7 +253,7 @@ it('does not let the drops of old releases destroy an imported store', async () 
   const dir = scratch();
   const tables = { ...withStreets, notes: rowsWith() };
   await using single = await openStore({ tables: { ...tables, tags: rowsWith() }, log: fileLog({ dir }) });
-  await addAda(single);
+  await addAda(single as unknown as Store);
   const teams = await start({ tables });
   await teams.import('acme', dir);
   expect(await teams.use('acme', rowsOf('customers'))).toHaveLength(1);
@@ -284,7 +280,7 @@ it('reports a warning about the program for the first store only', async () => {
   const onError = vi.fn();
   const { deploy } = deployer(fileLogs({ dir: scratch() }));
   await deploy({ tables: withStreets }, BOTH, addAda);
-  const fill = upgrade({ name: 'fill', from: withStreets, to: withStreets, run: () => {} });
+  const fill = upgradeOf('fill', withStreets, withStreets, () => {});
   await deploy({ tables: withStreets, upgrades: [fill] });
   await deploy({ tables: withStreets, onError }, BOTH);
   expect(onError.mock.calls).toMatchObject([[{ isWarning: true }, 'busy']]);

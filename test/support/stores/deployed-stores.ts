@@ -1,16 +1,14 @@
 // Deploys releases on a set of stores, one after the other.
 import { randomUUID } from 'node:crypto';
 
-import { fileLogs, openStores, type StoreLogs } from 'memoir/stores';
+import { schedule, upgrade } from 'memoir';
+import { fileLogs, openStores, type StoreLogs, type Stores } from 'memoir/stores';
 import { postgresLogs } from 'memoir/stores/postgres';
 import { afterAll, beforeAll, onTestFinished } from 'vitest';
 
 import { scratch } from '../../../cli/test/support/memoir.js';
+import type { Db, Row, Store, Tx } from '../../model/harness/store-types.js';
 import { PostgresServer } from '../databases/postgres-server.js';
-
-// The tables differ from release to release.
-// oxlint-disable-next-line typescript/no-explicit-any
-export type Untyped = any;
 
 /** Starts PostgreSQL for the tests of a file. Returns a function for a new, empty set of each kind. */
 export function useSets() {
@@ -25,14 +23,14 @@ export function useSets() {
 }
 
 export function deployer(logs: StoreLogs) {
-  const errors: Untyped[] = [];
-  const start = async (release: object): Promise<Untyped> => {
-    const teams = await openStores({ logs, onError: (error) => errors.push(error), ...release } as Untyped);
+  const errors: unknown[] = [];
+  const start = async (release: object): Promise<Stores<Store>> => {
+    const teams = await openStores({ logs, onError: (error: unknown) => errors.push(error), ...release } as never);
     onTestFinished(() => teams.close());
-    return teams;
+    return teams as unknown as Stores<Store>;
   };
   /** Runs a release while it uses some stores, and returns the result for each. */
-  const deploy = async (release: object, names: string[] = [], work: (store: Untyped) => unknown = () => {}) => {
+  const deploy = async (release: object, names: string[] = [], work: (store: Store) => unknown = () => {}) => {
     await using teams = await start(release);
     const results = [];
     for (const name of names) results.push(await teams.use(name, work, { create: !('readOnly' in release) }));
@@ -41,4 +39,14 @@ export function deployer(logs: StoreLogs) {
   return { start, deploy, errors };
 }
 
-export const write = (body: (tx: Untyped) => unknown) => (store: Untyped) => store.transact(body);
+export const write = (body: (tx: Tx) => unknown) => (store: Store) => store.transact(body);
+
+export const scheduleIn = (ms: number, options: object = {}) =>
+  write((tx) =>
+    schedule(tx as never, 'Due' as never, {} as never, { at: (tx['at'] as unknown as number) + ms, ...options }),
+  );
+
+export type UpgradeRun = (old: Db, tx: Tx, rows: readonly Row[]) => void;
+
+export const upgradeOf = (name: string, from: object, to: object, run: UpgradeRun, options: object = {}): unknown =>
+  upgrade({ name, from, to, run, ...options } as never);

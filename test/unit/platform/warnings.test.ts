@@ -1,20 +1,31 @@
 import { describe, expect, it, vi } from 'vitest';
+import * as z from 'zod';
 
+import { createStore, table } from '../../../src/entries/index.js';
 import { warnOnce } from '../../../src/platform/warnings.js';
 
 describe('a warning', () => {
   it('is reported after the call, with its code and fields', async () => {
     const reported: unknown[] = [];
-    warnOnce((error) => reported.push(error))('EventsSkipped', { event: 'Paid' }, () => 'skipped');
+    warnOnce((error) => reported.push(error)).warn('EventsSkipped', { event: 'Paid' }, () => 'skipped');
     expect(reported).toEqual([]);
     await Promise.resolve();
     const fields = { code: 'EventUnknown', reason: 'EventsSkipped', isWarning: true, event: 'Paid' };
     expect(reported).toMatchObject([{ ...fields, message: 'skipped' }]);
   });
 
+  it('about a transaction arrives before that returns, when onError can write', () => {
+    const tables = { tasks: table(z.object({ id: z.int(), level: z.int().default(1) }), { primaryKey: 'id' }) };
+    const onError = (): void => void store.transact((tx) => tx.tasks.insert({ id: 2 }));
+    const store = createStore({ tables, onError });
+    store.transact((tx) => tx.tasks.insert({ id: 1, level: 5 }));
+    store.transact((tx) => tx.tasks.update(1, { level: undefined as never }));
+    expect(store.now().tasks.size).toBe(2);
+  });
+
   it('is reported once for each reason and subject, whatever its example is', async () => {
     const reported: unknown[] = [];
-    const warn = warnOnce((error) => reported.push(error));
+    const { warn } = warnOnce((error) => reported.push(error));
     const message = vi.fn(() => 'text');
     warn('DefaultRestored', { table: 'tasks', path: 'level', key: [1] }, message);
     warn('DefaultRestored', { table: 'tasks', path: 'level', key: [2] }, message);

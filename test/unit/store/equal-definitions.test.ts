@@ -4,6 +4,9 @@ import * as z from 'zod';
 import { avro } from '../../../src/entries/avro.js';
 import { createStore, json, table } from '../../../src/entries/index.js';
 import { openRelease, put, releaseFolder, rowsOf, rowsWith, text } from '../../support/stores/releases.js';
+import { allowWarnings } from '../../support/assertions/warnings.js';
+
+allowWarnings('LikelyRename');
 
 const itemsWith = (...given: Parameters<typeof rowsWith>) => ({ tables: { items: rowsWith(...given) } });
 const items = rowsOf('items');

@@ -16,6 +16,9 @@ import { openStore, readSnapshot, table, type DurableStore } from '../../../../s
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { fastDisk } from '../../../support/logs/fast-disk.js';
 import { runs } from '../../../support/setup/runs.js';
+import { allowWarnings } from '../../../support/assertions/warnings.js';
+
+allowWarnings('NameSuspicious');
 
 type Row = Readonly<Record<string, unknown>>;
 

@@ -13,6 +13,9 @@ import {
   text,
 } from '../../../support/stores/releases.js';
 import type { Row } from '../../../model/harness/store-types.js';
+import { allowWarnings } from '../../../support/assertions/warnings.js';
+
+allowWarnings('NameSuspicious');
 
 const users = (fields: z.ZodRawShape, options?: object) => ({ tables: { users: rowsWith(fields, options) } });
 const toCents = { users: { 2: ({ euros, ...rest }: Row) => ({ ...rest, cents: 100 * Number(euros) }) } };

@@ -5,6 +5,9 @@ import * as z from 'zod';
 import { createStore, table, type StandardSchema } from '../../../../src/entries/index.js';
 import { userSchemas } from '../../../support/codecs/schema-libraries.js';
 import { errorOf } from '../../../support/assertions/thrown-errors.js';
+import { allowWarnings } from '../../../support/assertions/warnings.js';
+
+allowWarnings('DefaultRestored');
 
 interface Row {
   readonly id: string;

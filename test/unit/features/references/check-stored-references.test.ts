@@ -101,15 +101,16 @@ describe('stored rows that break a new reference', () => {
 });
 
 describe('a log', () => {
-  it('says nothing about references, so that any release can read it', async () => {
+  it('has no references in its schema, so that any release can read it', async () => {
     const schemas = [];
     for (const tables of [before, after()]) {
       const medium = new MemoryMedium();
       const store = await openStore({ tables, log: medium.plan() });
       await store.transact((tx) => void tx.customers.insert({ id: 'c1' }));
       await store.close();
-      schemas.push(medium.entries[0]!.schema.notes);
+      schemas.push(medium.entries[0]!.schema.notes['memoir.schema']);
     }
+    expect(schemas[0]).toContain('tickets');
     expect(schemas[0]).toEqual(schemas[1]);
   });
 });

@@ -4,6 +4,9 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { createStore, openStore, projection, readSnapshot, table, upgrade } from '../../../../src/entries/index.js';
 import type { OpenOptions, Tables, Upgrade } from '../../../../src/entries/index.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
+import { allowWarnings } from '../../../support/assertions/warnings.js';
+
+allowWarnings('LikelyRename', 'NameSuspicious');
 
 const oldCustomers = table(t.strict({ id: t.string, name: t.string, street: t.string }), { primaryKey: 'id' });
 const oldTables = { customers: oldCustomers, notes: table(t.strict({ no: t.Int }), { primaryKey: 'no' }) };

@@ -7,6 +7,9 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { expectNoErrors, resultsOf, valuesOf } from '../../../support/assertions/live-results.js';
 import { board, query, tables, teams, tracker } from '../../../support/queries/live-tracker.js';
 import { TestRandom } from '../../../support/random/test-random.js';
+import { allowWarnings } from '../../../support/assertions/warnings.js';
+
+allowWarnings('StoredValueModified');
 
 afterEach(expectNoErrors);
 

@@ -15,6 +15,9 @@ import { valueProjection } from '../../../../../src/entries/index.js';
 import { sharedLog } from '../../../../../src/entries/log-shared.js';
 import { BlockMedium } from '../../../../support/logs/memory-block-store.js';
 import { errorOf } from '../../../../support/assertions/thrown-errors.js';
+import { allowWarnings } from '../../../../support/assertions/warnings.js';
+
+allowWarnings('NameSuspicious');
 
 const Order = t.strict({ id: t.string, shop: t.string, price: t.number, tax: t.number });
 const ordersBy = (field: 'price' | 'tax') =>

@@ -17,6 +17,9 @@ import { BlockMedium } from '../../../../support/logs/memory-block-store.js';
 import { MemoryMedium } from '../../../../support/logs/memory-byte-log.js';
 import { account, events, tables } from '../../../../support/state-machines/paying-machine.js';
 import { errorOf, rejectionOf } from '../../../../support/assertions/thrown-errors.js';
+import { allowWarnings } from '../../../../support/assertions/warnings.js';
+
+allowWarnings('LikelyRename');
 
 const base = { tables, events, stateHash: true };
 const on = { ...base, streamsAsState: true };
