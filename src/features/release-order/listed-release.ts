@@ -2,6 +2,7 @@ import type { Definition, Definitions } from '../../codecs/schema-history/releas
 import { releaseDigests } from '../../codecs/schema-history/add-release.js';
 import type { Releases } from '../../codecs/schema-history/releases.js';
 import type { TableSchema } from '../../codecs/schema/store-schema.js';
+import { systemTable } from '../../codecs/schema/table-roles.js';
 import { plainFromJson, plainToJson } from '../../codecs/values/plain-json.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 import { MemoirError } from '../../platform/errors.js';
@@ -53,6 +54,23 @@ export function digestText({ schema, options }: { readonly schema: string; reado
 export function isSameRelease(a: DescribedRelease, b: DescribedRelease): boolean {
   const codeOf = ({ writer, repeats }: DescribedRelease): string => JSON.stringify([writer, repeats]);
   return digestsOf(a)[0] === digestsOf(b)[0] && codeOf(a) === codeOf(b);
+}
+
+/** True if definitions are those of a release, but lack its `drop` or effects, as those of a script often do. */
+export function isPartOf(release: DescribedRelease, part: DescribedRelease): boolean {
+  const handlers = new Set(release.handlers?.map(String));
+  const lacksOnly = (part.drop ?? []).length === 0 && (part.handlers ?? []).every((one) => handlers.has(String(one)));
+  return lacksOnly && dataDigest(release) === dataDigest(part);
+}
+
+const dataDigests = new WeakMap<Definitions, string>();
+
+/** Of the program's tables and event types, with their aliases and defaults. */
+function dataDigest(release: Definitions): string {
+  return getOrInsert(dataDigests, release, () => {
+    const tables = release.tables.filter((table) => systemTable(table) === undefined);
+    return digestText(releaseDigests({ tables, events: release.events }));
+  });
 }
 
 /** The members of a table or an event type that are plain data. */

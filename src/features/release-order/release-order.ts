@@ -10,7 +10,14 @@ import { emptyHistory, type SchemaHistory, type SchemaRecord } from '../../codec
 import { schemaText, type StoreSchema } from '../../codecs/schema/store-schema.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 import { TextCache } from '../../platform/collections/text-cache.js';
-import { digestsOf, digestText, isSameRelease, type DescribedRelease, type ListedRelease } from './listed-release.js';
+import {
+  digestsOf,
+  digestText,
+  isPartOf,
+  isSameRelease,
+  type DescribedRelease,
+  type ListedRelease,
+} from './listed-release.js';
 import { isRefused } from './refused-release.js';
 
 export interface CaughtUp {
@@ -30,7 +37,7 @@ const caches = new WeakMap<readonly ListedRelease[], TextCache<CaughtUp>>();
 export class ReleaseOrder {
   readonly listed: readonly ListedRelease[];
   readonly own: DescribedRelease;
-  /** Infinity for a release that is not listed, such as that of a script: it comes after all others. */
+  /** That of the listed release which it is, or is part of. Otherwise Infinity: it comes after all others. */
   readonly number: number;
 
   constructor(listed: readonly ListedRelease[], own: DescribedRelease) {
@@ -38,7 +45,9 @@ export class ReleaseOrder {
     this.own = own;
     const found =
       listed.findLast((one) => isSameRelease(one, own)) ??
-      listed.findLast((one) => digestsOf(one)[0] === digestsOf(own)[0]);
+      listed.findLast((one) => digestsOf(one)[0] === digestsOf(own)[0]) ??
+      listed.findLast((one) => isPartOf(one, own) && String(one.upgrades) === String(own.upgrades)) ??
+      listed.findLast((one) => isPartOf(one, own));
     this.number = found?.number ?? Infinity;
   }
 
@@ -47,15 +56,9 @@ export class ReleaseOrder {
     return this.listed.find(({ upgrades }) => upgrades.includes(upgrade))?.number ?? Infinity;
   }
 
-  /** The newest release that a history has; undefined if it has none of the list. */
-  newestIn({ releases }: SchemaHistory): ListedRelease | undefined {
-    const firsts = new Set(releases.map((one) => this.listed.find((it) => digestsOf(it).includes(digestText(one)))));
-    return this.listed.findLast((one) => firsts.has(one));
-  }
-
   /** @param end the number of the first release to leave out */
   catchUp(found: FoundHistory, end = Infinity): CaughtUp {
-    const seen = this.newestIn(found.history)?.number ?? 0;
+    const seen = newestIn(this.listed, found.history)?.number ?? 0;
     const unseen = this.listed.filter(({ number }) => number > seen && number < end);
     if (unseen.length === 0) return { history: found.history, missed: [] };
     const { history, recorded, newest } = found;
@@ -80,7 +83,8 @@ export class ReleaseOrder {
       // With the history, this would count as something that the log has recorded.
       written = { ...release, record: { ...place, history: emptyHistory() } };
       // The store records its own release, in two steps if that has upgrades.
-      const isLeftToStore = release.number === this.number && release === this.listed.at(-1);
+      const isOwn = release.number === this.number && digestsOf(release)[0] === digestsOf(this.own)[0];
+      const isLeftToStore = isOwn && release === this.listed.at(-1);
       result = {
         ...result,
         missed: [...result.missed, release],
@@ -99,4 +103,10 @@ export class ReleaseOrder {
     const ownIds = ({ history }: SchemaRecord): string => JSON.stringify(addRelease(history, this.own).ids);
     return ownIds(withDrop) === ownIds(withoutDrop) ? withDrop : withoutDrop;
   }
+}
+
+/** The newest release that a history has; undefined if it has none of the list. */
+export function newestIn(listed: readonly ListedRelease[], { releases }: SchemaHistory): ListedRelease | undefined {
+  const firsts = new Set(releases.map((one) => listed.find((it) => digestsOf(it).includes(digestText(one)))));
+  return listed.findLast((one) => firsts.has(one));
 }
