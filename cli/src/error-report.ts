@@ -1,4 +1,4 @@
-import { messageOf } from 'memoir';
+import { messageOf, type MemoirError } from 'memoir';
 
 import { EXIT, Failure, isMemoirError } from './failure.js';
 
@@ -19,7 +19,7 @@ export function failureOf(error: unknown): Failure {
     case 'FormatUnknown':
       return new Failure(EXIT.unreadable, error.message);
     case 'SchemaIncompatible':
-      return new Failure(EXIT.unreadable, `${error.message}. Pass them with --definitions`);
+      return new Failure(EXIT.unreadable, withAdvice(error));
     // `undo` is refused if rows have changed since.
     case 'Conflict':
       return new Failure(EXIT.refused, error.message);
@@ -32,6 +32,13 @@ export function failureOf(error: unknown): Failure {
     default:
       return new Failure(EXIT.failed, error.message);
   }
+}
+
+function withAdvice({ message, reason }: MemoirError): string {
+  if (reason === 'UpgradeMissed') return `${message}. The module of --definitions must export them`;
+  const [missing, advice] = message.split(': open it once without `readOnly`');
+  if (advice === undefined) return `${message}. Pass them with --definitions`;
+  return `${missing}: let the program open it, or leave out --definitions to see it as it is stored`;
 }
 
 /** The message without advice to call functions of the library. */

@@ -40,6 +40,13 @@ export class Failure extends Error {
   }
 }
 
+/** The data are a set of stores, and the command has not named one. */
+export class ManyStores extends Failure {
+  constructor(message: string) {
+    super(EXIT.usage, message);
+  }
+}
+
 /** An error of memoir. The program's own copy of memoir throws other classes, so the name decides. */
 export function isMemoirError(error: unknown): error is MemoirError {
   return error instanceof Error && error.name === 'MemoirError' && 'code' in error;

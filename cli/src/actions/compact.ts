@@ -16,18 +16,14 @@ import { claimStore } from '../stores/claim-store.js';
 
 interface Options extends DataOptions {
   readonly keep: number;
-  readonly definitions?: string;
   readonly json?: boolean;
 }
 
 /** A log keeps two snapshots, in case that one is damaged. */
 const SNAPSHOTS_KEPT = 2;
 
-export async function runCompact(
-  terminal: Terminal,
-  data: string,
-  { keep, definitions, json = false, ...options }: Options,
-): Promise<void> {
+export async function runCompact(terminal: Terminal, data: string, options: Options): Promise<void> {
+  const { keep, definitions, json = false } = options;
   await using _claim = await claimStore(data, options);
   const stored = await locate(data, options);
   const before = await sizeOf(stored);
@@ -35,7 +31,7 @@ export async function runCompact(
     if (definitions !== undefined) await saveSnapshot(await stored.openToWrite(await loadDefinitions(definitions)));
     await compactLog(await stored.join(), stored.label, keep);
   } else if (definitions === undefined) await compactLog(await fileLog({ dir: stored.dir }).open(), stored.label, keep);
-  else await compactWith(definitions, stored.dir, keep);
+  else await compactWith(definitions, stored, keep);
   const { floor, head } = await stored.inspect();
   const bytes = await sizeOf(stored);
   if (json) return await terminal.write(`${JSON.stringify({ floor, head, before, bytes })}\n`);
@@ -79,7 +75,7 @@ async function intactSnapshots({ shelf, head }: ByteLog): Promise<readonly numbe
 }
 
 /** Saves a snapshot, after which the store itself deletes what it does not need. */
-async function compactWith(module: string, dir: string, keep: number): Promise<void> {
+async function compactWith(module: string, { dir, ofSet }: Folder, keep: number): Promise<void> {
   const { library, toWrite } = await loadDefinitions(module);
   // The limit applies this once.
   const log = { ...library.files.fileLog({ dir }), recordsRetention: false };
@@ -87,7 +83,7 @@ async function compactWith(module: string, dir: string, keep: number): Promise<v
   await opened.close();
   // `retain` keeps the checkpoints of what is left, but would lift the bound of a folder that has one.
   const limit = opened.history === 'all' ? { retain: { batches: keep } } : { keep: { batches: keep } };
-  await saveSnapshot(await library.memoir.openStore({ ...toWrite, log, ...limit }));
+  await saveSnapshot(await library.memoir.openStore({ ...toWrite, log: { ...log, ...ofSet }, ...limit }));
 }
 
 /** Also closes the store. */

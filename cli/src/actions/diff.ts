@@ -2,10 +2,11 @@ import { equalPlain } from 'memoir/internal';
 
 import { changesOf, ChangeJson, changeText, keyId, type AnyChange } from '../output/changes.js';
 import { EXIT, Failure } from '../failure.js';
-import { Source, type SourceOptions } from '../data/source.js';
+import type { DataOptions } from '../data/locate.js';
+import { Source } from '../data/source.js';
 import { LineWriter, printable, type Terminal } from '../output/terminal.js';
 
-interface Options extends SourceOptions {
+interface Options extends DataOptions {
   readonly table?: string;
   readonly json?: boolean;
 }

@@ -1,8 +1,9 @@
-import { Source, type SourceOptions } from '../data/source.js';
+import type { DataOptions } from '../data/locate.js';
+import { Source } from '../data/source.js';
 import { writeTable, type Format } from '../output/table-file.js';
 import type { Terminal } from '../output/terminal.js';
 
-interface Options extends SourceOptions {
+interface Options extends DataOptions {
   readonly format: Format;
   readonly at?: string;
   readonly bom?: boolean;

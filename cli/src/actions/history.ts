@@ -1,10 +1,11 @@
 import { ChangeJson, changeText } from '../output/changes.js';
 import { encodePlain } from '../output/json-values.js';
 import { parseKey } from '../options/key-arguments.js';
-import { Source, type SourceOptions } from '../data/source.js';
+import type { DataOptions } from '../data/locate.js';
+import { Source } from '../data/source.js';
 import { LineWriter, printable, type Terminal } from '../output/terminal.js';
 
-interface Options extends SourceOptions {
+interface Options extends DataOptions {
   readonly json?: boolean;
 }
 

@@ -2,7 +2,13 @@ import { basename } from 'node:path';
 
 import type { AnyStore, Events, Tables } from 'memoir';
 
-import { loadDefinitions, type Definitions, type Library, type Program } from '../data/definitions.js';
+import {
+  definitionsToRead,
+  loadDefinitions,
+  type Definitions,
+  type Library,
+  type Program,
+} from '../data/definitions.js';
 import { EXIT, Failure } from '../failure.js';
 import { Folder } from '../data/folder.js';
 import { locate, type DataOptions } from '../data/locate.js';
@@ -108,17 +114,14 @@ async function readRows(
 }
 
 /** A copy of the store, so that a dry run needs no lock and can write nothing. */
-async function copyInMemory(
-  { library, definitions, toWrite }: Program,
-  stored: StoredLog,
-  hasLog: boolean,
-): Promise<AnyStore<Tables, Events>> {
+async function copyInMemory(program: Program, stored: StoredLog, hasLog: boolean): Promise<AnyStore<Tables, Events>> {
+  const { library, toWrite } = program;
   const { memoir } = library;
   const settings = { ...toWrite, mode: 'production' } as const;
   if (!hasLog) return memoir.createStore(settings);
   const log = await stored.toRead(library);
   const reader = await memoir.openStore({
-    ...definitions,
+    ...definitionsToRead(program, stored),
     log,
     readOnly: true,
     mode: 'production',

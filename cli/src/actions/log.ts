@@ -2,11 +2,12 @@ import { recordedCommand } from 'memoir';
 import { withoutRecording } from 'memoir/internal';
 
 import { changesOf, ChangeJson, changeText, type AnyChange } from '../output/changes.js';
-import { Source, type SourceOptions, type AnyBatch } from '../data/source.js';
+import type { DataOptions } from '../data/locate.js';
+import { Source, type AnyBatch } from '../data/source.js';
 import { LineWriter, printable, type Terminal } from '../output/terminal.js';
 import { shownText } from '../output/text-table.js';
 
-interface Options extends SourceOptions {
+interface Options extends DataOptions {
   readonly from?: string;
   readonly last?: number;
   readonly limit?: number;

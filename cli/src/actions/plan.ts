@@ -1,11 +1,14 @@
 import type { ReleaseChange, ReleasePlan } from 'memoir';
 
-import { isBefore04, loadDefinitions } from '../data/definitions.js';
-import { locate, type DataOptions } from '../data/locate.js';
+import { isBefore04, loadDefinitions, type Program } from '../data/definitions.js';
+import { locate, locateStores, type DataOptions } from '../data/locate.js';
 import type { StoredLog } from '../data/stored-log.js';
-import { EXIT, Failure } from '../failure.js';
+import { EXIT, Failure, ManyStores, type ExitCode } from '../failure.js';
 import { ReadProgress } from '../output/read-progress.js';
 import { printable, type Terminal } from '../output/terminal.js';
+import { findingText } from '../stores/findings.js';
+import { planSet, type SetPlan } from '../stores/set-plan.js';
+import type { StoreSet } from '../stores/store-set.js';
 
 interface Options extends DataOptions {
   readonly definitions: string;
@@ -13,24 +16,50 @@ interface Options extends DataOptions {
   readonly json?: boolean;
 }
 
-export async function runPlan(
-  terminal: Terminal,
-  data: string,
-  { definitions, requireSafe = false, json = false, ...options }: Options,
-): Promise<void> {
-  const stored: StoredLog = await locate(data, options);
-  const summary = await stored.inspect();
-  const { library, toPlan } = await loadDefinitions(definitions);
-  if (isBefore04(library))
-    throw new Failure(EXIT.usage, `${definitions} uses an older version of memoir, which cannot plan: update it`);
-  const { bytes } = new ReadProgress(terminal, `reading ${stored.label}`, summary.bytes);
+export async function runPlan(terminal: Terminal, data: string, options: Options): Promise<void> {
+  const stored = await locate(data, options).catch((error: unknown) => {
+    if (error instanceof ManyStores) return locateStores(data, options);
+    throw error;
+  });
+  const program = await loadDefinitions(options.definitions);
+  if (isBefore04(program.library))
+    throw new Failure(
+      EXIT.usage,
+      `${options.definitions} uses an older version of memoir, which cannot plan: update it`,
+    );
+  const {
+    plan,
+    text,
+    exitCode = EXIT.unreadable,
+  } = await ('logs' in stored ? planAll(terminal, stored, program) : planOne(terminal, stored, program));
+  await terminal.write(options.json === true ? `${JSON.stringify(plan)}\n` : text);
+  if (plan.problems.length > 0) throw new Failure(exitCode, `this release cannot read all data of ${stored.label}`);
+  if (options.requireSafe === true && (plan.goingBack !== 'safe' || plan.overlapping !== 'safe'))
+    throw new Failure(EXIT.unsafe, `going back is ${plan.goingBack}, and overlapping is ${plan.overlapping}`);
+}
+
+interface Planned {
+  readonly plan: ReleasePlan | SetPlan;
+  readonly text: string;
+  /** For its problems, if they are not about the release. */
+  readonly exitCode?: ExitCode | undefined;
+}
+
+async function planOne(terminal: Terminal, stored: StoredLog, { library, toPlan }: Program): Promise<Planned> {
+  const { bytes } = new ReadProgress(terminal, `reading ${stored.label}`, (await stored.inspect()).bytes);
   const log = await stored.toRead(library, bytes);
   const plan = await library.memoir.planRelease({ ...toPlan, log, mode: 'production' });
-  await terminal.write(json ? `${JSON.stringify(plan)}\n` : planText(plan));
-  if (plan.problems.length > 0)
-    throw new Failure(EXIT.unreadable, `this release cannot read all data of ${stored.label}`);
-  if (requireSafe && (plan.goingBack !== 'safe' || plan.overlapping !== 'safe'))
-    throw new Failure(EXIT.unsafe, `going back is ${plan.goingBack}, and overlapping is ${plan.overlapping}`);
+  return { plan, text: planText(plan) };
+}
+
+async function planAll(terminal: Terminal, stores: StoreSet, program: Program): Promise<Planned> {
+  const { plan, exitCode } = await planSet(terminal, stores, program);
+  const text = planText({
+    ...plan,
+    problems: plan.problems.map(findingText),
+    warnings: plan.warnings.map(findingText),
+  });
+  return { plan, text: `${text}stores       ${plan.tried.stores}\n`, exitCode };
 }
 
 function planText({ problems, warnings, changes, goingBack, overlapping, tried }: ReleasePlan): string {

@@ -2,14 +2,15 @@ import { messageOf, type Events, type FollowingStore, type Tables } from 'memoir
 import type { ReplayProgress, ReplayReport } from 'memoir/replay';
 
 import { isBefore04, loadDefinitions, type Program } from '../data/definitions.js';
-import { parseTime, Source, type SourceOptions } from '../data/source.js';
+import type { DataOptions } from '../data/locate.js';
+import { parseTime, Source } from '../data/source.js';
 import { EXIT, Failure } from '../failure.js';
 import { encodePlain } from '../output/json-values.js';
 import { PROGRESS_INTERVAL_MS } from '../output/read-progress.js';
 import { countsText, replayText } from '../output/replay-text.js';
 import { printable, type Terminal } from '../output/terminal.js';
 
-interface Options extends SourceOptions {
+interface Options extends DataOptions {
   readonly definitions: string;
   readonly from?: string;
   readonly to?: string;

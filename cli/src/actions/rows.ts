@@ -2,12 +2,13 @@ import type { RowTest } from 'memoir/inspector';
 
 import { JsonValues } from '../output/json-values.js';
 import { fieldsOf, type Row } from '../data/schema.js';
-import { Source, type SourceOptions } from '../data/source.js';
+import type { DataOptions } from '../data/locate.js';
+import { Source } from '../data/source.js';
 import { LineWriter, type Terminal } from '../output/terminal.js';
 import { printTable, textOf } from '../output/text-table.js';
 import { parseWhere } from '../options/where.js';
 
-interface Options extends SourceOptions {
+interface Options extends DataOptions {
   readonly where?: string;
   readonly at?: string;
   readonly limit?: number;

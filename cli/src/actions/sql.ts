@@ -1,4 +1,5 @@
-import { Source, type SourceOptions } from '../data/source.js';
+import type { DataOptions } from '../data/locate.js';
+import { Source } from '../data/source.js';
 import { EXIT, Failure } from '../failure.js';
 import { LineWriter, type Terminal } from '../output/terminal.js';
 import { printTable, textOf } from '../output/text-table.js';
@@ -6,7 +7,7 @@ import { jsonRow } from '../sql/json-row.js';
 import { LIMITS } from '../sql/limits.js';
 import { prepare } from '../sql/prepare.js';
 
-interface Options extends SourceOptions {
+interface Options extends DataOptions {
   readonly at?: string;
   readonly maxSteps?: number;
   readonly json?: boolean;

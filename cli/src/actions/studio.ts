@@ -7,13 +7,14 @@ import { failureOf } from '../error-report.js';
 import { isMemoirError } from '../failure.js';
 import { storedSchema } from '../data/stored-schema.js';
 import type { Contents, StoredLog } from '../data/stored-log.js';
-import { Source, type SourceOptions } from '../data/source.js';
+import type { DataOptions } from '../data/locate.js';
+import { Source } from '../data/source.js';
 import type { Terminal } from '../output/terminal.js';
 
 /** Time between two looks at the schema of the log, in ms. */
 const LOOK_MS = 2000;
 
-interface Options extends SourceOptions {
+interface Options extends DataOptions {
   readonly port?: number;
   readonly keep?: number;
 }

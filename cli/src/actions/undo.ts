@@ -9,7 +9,6 @@ import { printPreview } from '../output/undo-preview.js';
 import { claimStore } from '../stores/claim-store.js';
 
 interface Options extends DataOptions {
-  readonly definitions?: string;
   readonly json?: boolean;
   readonly merge?: boolean;
   readonly actor?: string;

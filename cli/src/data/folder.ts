@@ -7,7 +7,7 @@ import { fileLog, type LogSummary } from 'memoir/log/file';
 import { EXIT, Failure, isMemoirError } from '../failure.js';
 import { sizeOf } from '../output/byte-size.js';
 import type { Library, Program } from './definitions.js';
-import type { Contents, ReadablePlan, StoredLog, WritingStore } from './stored-log.js';
+import type { Contents, ReadablePlan, SetPart, StoredLog, WritingStore } from './stored-log.js';
 
 const DATA_FILE = /^(log|snapshot)-\d{16}\.avro$/;
 
@@ -15,10 +15,12 @@ const DATA_FILE = /^(log|snapshot)-\d{16}\.avro$/;
 export class Folder implements StoredLog {
   readonly label: string;
   readonly dir: string;
+  readonly ofSet: SetPart;
 
-  constructor(dir: string) {
+  constructor(dir: string, ofSet: SetPart = {}) {
     this.label = dir;
     this.dir = dir;
+    this.ofSet = ofSet;
   }
 
   async inspect(): Promise<Contents> {
@@ -31,7 +33,7 @@ export class Folder implements StoredLog {
   }
 
   toRead({ files }: Library, onRead?: (bytes: number) => void): Promise<ReadablePlan> {
-    return Promise.resolve(files.fileLog({ dir: this.dir, ...(onRead && { onRead }) }));
+    return Promise.resolve({ ...files.fileLog({ dir: this.dir, ...(onRead && { onRead }) }), ...this.ofSet });
   }
 
   askProgram(request: ControlRequest): Promise<ControlAnswer | undefined> {
@@ -43,7 +45,7 @@ export class Folder implements StoredLog {
     const plan = library.files.fileLog({ dir: this.dir, snapshotEvery: { batches: Number.MAX_SAFE_INTEGER } });
     const log = { ...plan, recordsRetention: false };
     try {
-      return await library.memoir.openStore({ ...toWrite, log, mode: 'production' });
+      return await library.memoir.openStore({ ...toWrite, log: { ...log, ...this.ofSet }, mode: 'production' });
     } catch (error) {
       if (!isMemoirError(error) || error.code !== 'LogLocked') throw error;
       const found = error.message.replace(/: close it there.*$/s, '');

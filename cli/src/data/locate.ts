@@ -1,31 +1,42 @@
 import { checkStoreName } from 'memoir/internal';
 
-import { EXIT, Failure } from '../failure.js';
+import { EXIT, Failure, ManyStores } from '../failure.js';
 import { printable } from '../output/terminal.js';
 import { isPostgresUrl, resemblesAddress } from '../postgres/connection-url.js';
 import { PostgresLog, type PostgresLogOptions } from '../postgres/postgres-log.js';
 import { storesInPostgres } from '../stores/postgres-stores.js';
 import { isRoot, storeAt, storesInFolder } from '../stores/root-folder.js';
-import type { StoreSet } from '../stores/store-set.js';
+import { SetReader, type StoreSet } from '../stores/store-set.js';
 import { Folder } from './folder.js';
+import type { SetPart } from './stored-log.js';
 
 /** The options of all commands that say where the data are. */
 export interface DataOptions extends PostgresLogOptions {
   readonly store?: string;
+  /** The module with the program's definitions. */
+  readonly definitions?: string;
 }
 
 /** The log that the argument `data` stands for. It need not exist, but a store must. */
 export async function locate(data: string, options: DataOptions): Promise<Folder | PostgresLog> {
   if (options.store !== undefined) {
     const stores = await locateStores(data, options);
-    const found = await stores.find(options.store);
+    const found = await stores.find(options.store, await partOf(stores, options));
     if (found === undefined) throw missingStore(stores, options.store);
     return found;
   }
   if (isPostgresUrl(data)) return PostgresLog.find(data, options);
   const folder = folderAt(data);
   checkFolderOptions(options);
-  return folder;
+  const root = storeAt(data)?.root;
+  return root === undefined ? folder : new Folder(data, await partOf(storesInFolder(root), options));
+}
+
+/** With definitions, a store is opened as its program would open it. Without them, it is shown as it is stored. */
+async function partOf(stores: StoreSet, { definitions }: DataOptions): Promise<SetPart> {
+  if (definitions === undefined) return {};
+  await using reader = await SetReader.open(stores);
+  return { listedReleases: await reader.releases() };
 }
 
 export async function locateStores(data: string, options: DataOptions): Promise<StoreSet> {
@@ -43,7 +54,7 @@ export function missingStore({ label }: StoreSet, name: string): Failure {
 export function folderAt(path: string): Folder {
   checkPath(path);
   if (!isRoot(path)) return new Folder(path);
-  throw new Failure(EXIT.usage, `${path} has many stores: --store must say which. "memoir stores" lists them`);
+  throw new ManyStores(`${path} has many stores: --store must say which. "memoir stores" lists them`);
 }
 
 /** A folder to copy a log to. Among many stores, the copy would be one that never wakes up. */

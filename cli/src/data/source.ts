@@ -9,7 +9,7 @@ import {
 } from 'memoir';
 import { offsetAtTime } from 'memoir/internal';
 
-import { loadDefinitions, OWN_LIBRARY, type Definitions, type Library } from './definitions.js';
+import { definitionsToRead, loadDefinitions, OWN_LIBRARY, type Definitions, type Library } from './definitions.js';
 import { EXIT, Failure } from '../failure.js';
 import { locate, type DataOptions } from './locate.js';
 import type { Contents, ReadablePlan, StoredLog } from './stored-log.js';
@@ -21,11 +21,6 @@ import { printable, type Terminal } from '../output/terminal.js';
 import { startOfDay, timeOf } from '../options/time.js';
 
 export type AnyBatch = Batch<Tables, Events>;
-
-export interface SourceOptions extends DataOptions {
-  /** The module with the program's definitions. */
-  readonly definitions?: string;
-}
 
 /** A log to read, with the definitions to read it by: those that it has stored, or the program's. */
 export class Source {
@@ -51,19 +46,17 @@ export class Source {
     this.schema = { tables: [...tables, ...derivedTables(summary, tables)], events };
   }
 
-  static async open(terminal: Terminal, data: string, options: SourceOptions): Promise<Source> {
-    const program = options.definitions;
+  static async open(terminal: Terminal, data: string, options: DataOptions): Promise<Source> {
     const stored = await locate(data, options);
     const summary = await stored.inspect();
     if (summary.schemas.length === 0) throw new Failure(EXIT.unreadable, `${stored.label} has no batches yet`);
-    if (program === undefined) warnOfMigrations(terminal, summary);
-    const own = (): Definitions => OWN_LIBRARY.memoir.storedDefinitions(summary.schemas);
-    return new Source(
-      terminal,
-      stored,
-      summary,
-      program === undefined ? { library: OWN_LIBRARY, definitions: own() } : await loadDefinitions(program),
-    );
+    if (options.definitions !== undefined) {
+      const program = await loadDefinitions(options.definitions);
+      return new Source(terminal, stored, summary, { ...program, definitions: definitionsToRead(program, stored) });
+    }
+    warnOfMigrations(terminal, summary);
+    const definitions = OWN_LIBRARY.memoir.storedDefinitions(summary.schemas);
+    return new Source(terminal, stored, summary, { library: OWN_LIBRARY, definitions });
   }
 
   /** The schema of a table. Fails with the names of all tables if there is none. */

@@ -1,5 +1,6 @@
 import type { DurableStore, Events, LogPlan, Tables } from 'memoir';
 import type { ControlAnswer, ControlRequest } from 'memoir/control';
+import type { ListedRelease } from 'memoir/internal';
 import type { FollowedLog } from 'memoir/log';
 
 import type { Library, Program } from './definitions.js';
@@ -23,10 +24,16 @@ export interface ReadablePlan extends LogPlan {
   follow(): Promise<FollowedLog>;
 }
 
+/** What each plan of a log gets from its set of stores. With the releases, a store catches up with those that it missed. */
+export interface SetPart {
+  readonly listedReleases?: readonly ListedRelease[];
+}
+
 /** The data that a command works on: a folder, or a log in PostgreSQL. */
 export interface StoredLog {
   /** What messages call it. It has no password. */
   readonly label: string;
+  readonly ofSet: SetPart;
   /** Changes nothing. Fails with a sentence if there is no such log. */
   inspect(): Promise<Contents>;
   /** Whether there is nothing in its place yet. */

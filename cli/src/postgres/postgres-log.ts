@@ -4,8 +4,8 @@ import type { RestoreBackupOptions } from 'memoir/log/file';
 import type { SharedLogOptions, SharedLogPlan } from 'memoir/log/postgres';
 
 import { isBefore04, OWN_LIBRARY, type Library, type Program } from '../data/definitions.js';
-import type { StoredLog, WritingStore } from '../data/stored-log.js';
-import { EXIT, Failure } from '../failure.js';
+import type { SetPart, StoredLog, WritingStore } from '../data/stored-log.js';
+import { EXIT, Failure, ManyStores } from '../failure.js';
 import { printable } from '../output/terminal.js';
 import { publicUrl } from './connection-url.js';
 
@@ -29,6 +29,7 @@ export class PostgresLog implements StoredLog {
   readonly label: string;
   /** Where it is, without the password. */
   readonly place: { readonly database: string; readonly schema: string; readonly log: string };
+  readonly ofSet: SetPart;
   readonly #maintenance: LogMaintenance;
   readonly #found: FoundLogs;
   readonly #controlDir: string | undefined;
@@ -37,10 +38,16 @@ export class PostgresLog implements StoredLog {
   #socketCheck: Promise<void> | undefined;
 
   /** @param store its name, if it is one of many stores */
-  constructor(maintenance: LogMaintenance, found: FoundLogs, controlDir: string | undefined, store?: string) {
+  constructor(
+    maintenance: LogMaintenance,
+    found: FoundLogs,
+    controlDir: string | undefined,
+    { store, ofSet = {} }: { readonly store?: string; readonly ofSet?: SetPart } = {},
+  ) {
     const { connectionString, schema, name } = maintenance.address;
     this.place = { database: publicUrl(connectionString), schema, log: name };
     this.label = printable(`${store === undefined ? 'log' : 'store'} ${store ?? name} in ${this.place.database}`);
+    this.ofSet = ofSet;
     this.#isOneOfMany = store !== undefined;
     this.#controlDir = controlDir;
     this.#maintenance = maintenance;
@@ -60,7 +67,7 @@ export class PostgresLog implements StoredLog {
       const others =
         plainLogs.length === 0 ? '' : `. Or pass --log. ${logsText({ ...found, logs: plainLogs }, schema)}`;
       const message = `${database} has many stores: --store must say which. "memoir stores" lists them${others}`;
-      throw new Failure(EXIT.usage, printable(message));
+      throw new ManyStores(printable(message));
     }
     if (name === undefined || schema === undefined) {
       const missing = name === undefined ? '--log' : '--schema';
@@ -172,7 +179,8 @@ export class PostgresLog implements StoredLog {
     if (changes.length + problems.length === 0) return;
     const differences = [...changes.map(({ description }) => description), ...problems].join('; ');
     const message = `other processes may write to ${this.label}, so --definitions must be those of their release`;
-    throw new Failure(EXIT.usage, printable(`${message}. This module differs: ${differences}`));
+    const advice = this.#isOneOfMany ? '. If the store is behind, let the program open it first' : '';
+    throw new Failure(EXIT.usage, printable(`${message}. This module differs: ${differences}${advice}`));
   }
 
   #lockedError(writer: string): Failure {
@@ -185,7 +193,7 @@ export class PostgresLog implements StoredLog {
 
   async #plan(library: Library, options: Omit<SharedLogOptions, 'name'>): Promise<SharedLogPlan> {
     const { postgresLog } = await needingPg(library.loadPostgres());
-    return postgresLog({ ...this.#maintenance.address, ...options });
+    return { ...postgresLog({ ...this.#maintenance.address, ...options }), ...this.ofSet };
   }
 }
 

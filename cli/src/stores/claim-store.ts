@@ -42,7 +42,7 @@ export async function claimStore(data: string, options: DataOptions): Promise<As
 
 export async function openCatalog(stores: StoreSet): Promise<Catalog> {
   try {
-    return await (await stores.toWrite()).open();
+    return await stores.logs.open();
   } catch (error) {
     if (!isMemoirError(error) || error.code !== 'LogLocked') throw error;
     throw new Failure(EXIT.locked, `a program has the stores in ${stores.label} open: stop it, and repeat the command`);

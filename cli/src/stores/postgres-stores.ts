@@ -19,16 +19,16 @@ export async function storesInPostgres(url: string, options: PostgresLogOptions)
     throw new Failure(EXIT.usage, printable(message));
   }
   const address = { connectionString: url, schema };
+  const { postgresLogs } = await import('memoir/stores/postgres');
   return {
     label: database,
-    names: () => catalog.names(fleet),
-    async find(store) {
+    logs: postgresLogs({ ...address, name: fleet }),
+    async find(store, ofSet) {
       const log = await catalog.logOf(fleet, store);
       if (log === undefined) return undefined;
       const { name, exists } = log;
       const found = { defaultSchema: schema, logs: exists ? [{ schema, name }] : [], forbidden: [] };
-      return new PostgresLog(new LogMaintenance({ ...address, name }), found, control, store);
+      return new PostgresLog(new LogMaintenance({ ...address, name }), found, control, { store, ofSet });
     },
-    toWrite: async () => (await import('memoir/stores/postgres')).postgresLogs({ ...address, name: fleet }),
   };
 }

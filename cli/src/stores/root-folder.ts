@@ -1,8 +1,8 @@
 import { existsSync, realpathSync, statSync } from 'node:fs';
-import { readdir } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 
 import { fromFileName, toFileName } from 'memoir/internal';
+import { fileLogs } from 'memoir/stores';
 
 import { Folder } from '../data/folder.js';
 import { EXIT, Failure } from '../failure.js';
@@ -35,15 +35,10 @@ export function storesInFolder(root: string): StoreSet {
   const isDeleted = (name: string): boolean => existsSync(pathOf('deleted', name));
   return {
     label: root,
-    async names() {
-      const names = (await readdir(join(root, 'stores'))).flatMap((file) => fromFileName(file) ?? []);
-      const asBytes = names.filter((name) => !isDeleted(name)).map((name) => Buffer.from(name));
-      return asBytes.sort((a, b) => a.compare(b)).map(String);
-    },
-    find(name) {
+    logs: fileLogs({ dir: root }),
+    find(name, ofSet) {
       const dir = pathOf('stores', name);
-      return Promise.resolve(existsSync(dir) && !isDeleted(name) ? new Folder(dir) : undefined);
+      return Promise.resolve(existsSync(dir) && !isDeleted(name) ? new Folder(dir, ofSet) : undefined);
     },
-    toWrite: async () => (await import('memoir/stores')).fileLogs({ dir: root }),
   };
 }

@@ -7,7 +7,7 @@ import type { Terminal } from '../output/terminal.js';
 export function planCommand(terminal: Terminal): Command {
   return new Command('plan')
     .description('Tell what a new release would change, and try it on the data. Changes nothing.')
-    .argument('<data>', 'the data folder, or a PostgreSQL URL')
+    .argument('<data>', 'the data folder, the root folder of many stores, or a PostgreSQL URL')
     .requiredOption('--definitions <module>', 'the definitions of the new release')
     .option('--require-safe', 'exit with 7 unless going back and overlapping are both safe')
     .addOption(jsonOption())
@@ -15,6 +15,7 @@ export function planCommand(terminal: Terminal): Command {
       'after',
       examples({
         'Will the next release open the data?': 'memoir plan ./data --definitions dist/schema.js',
+        'And all stores of openStores?': 'memoir plan ./teams --definitions dist/schema.js',
         'Stop a pipeline if it could not be taken back':
           'memoir plan ./copy --definitions dist/schema.js --require-safe',
       }),

@@ -6,13 +6,17 @@ import type { Terminal } from '../output/terminal.js';
 
 export function storesCommand(terminal: Terminal): Command {
   return new Command('stores')
-    .description('List the stores of a program that uses openStores. The other commands take one with --store.')
+    .description(
+      'List the stores of openStores, with their releases and parked work. Other commands take one with --store.',
+    )
     .argument('<data>', 'the root folder, or a PostgreSQL URL')
+    .option('--long', 'print the table also into a pipe, which otherwise gets only the names')
     .addOption(jsonOption())
     .addHelpText(
       'after',
       examples({
         'The stores in a folder': 'memoir stores ./teams',
+        'Those that the newest release has not reached': 'memoir stores ./teams --long | grep behind',
         "Those of postgresLogs with the name 'teams'": 'memoir stores postgres://app@localhost/shop --log teams',
       }),
     )

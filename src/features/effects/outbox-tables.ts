@@ -41,10 +41,7 @@ export type DeliveryRow = t.TypeOf<typeof DeliveryRow>;
 /** Compiled when the first store needs them. */
 let own: Tables | undefined;
 
-/** Adds the tables of the outbox to those of a store. @throws `DefinitionInvalid` */
-export function withOutboxTables(
-  definitions: ReadonlyMap<string, TableDefinition>,
-): ReadonlyMap<string, TableDefinition> {
+export function outboxTables(): Tables {
   const order = ['effect', 'offset', 'place'] as const;
   own ??= {
     [EFFECTS_TABLE]: plainTable(EffectRow, { primaryKey: 'name' }),
@@ -53,11 +50,18 @@ export function withOutboxTables(
       indexes: { inOrder: order, parked: { on: order, where: ({ parked }: DeliveryRow) => parked !== undefined } },
     }),
   };
-  const taken = Object.keys(own).find((name) => definitions.has(name));
+  return own;
+}
+
+/** Adds the tables of the outbox to those of a store. @throws `DefinitionInvalid` */
+export function withOutboxTables(
+  definitions: ReadonlyMap<string, TableDefinition>,
+): ReadonlyMap<string, TableDefinition> {
+  const taken = Object.keys(outboxTables()).find((name) => definitions.has(name));
   if (taken !== undefined)
     throw invalid(`tables.${taken}`, 'a store with effects has a table of its own with this name. Choose another');
   return new Map([
     ...definitions,
-    ...Object.entries(own).map(([name, one]) => [name, definitionOf(name, one)] as const),
+    ...Object.entries(outboxTables()).map(([name, one]) => [name, definitionOf(name, one)] as const),
   ]);
 }

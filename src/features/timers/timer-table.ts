@@ -22,7 +22,7 @@ const TimerCodec = t.strict({
 
 const inOrder = ['at', 'serial'];
 
-const timers = plainTable(TimerCodec, {
+export const timersTable = plainTable(TimerCodec, {
   primaryKey: TIMER_KEY,
   indexes: {
     [WAITING_INDEX]: { on: inOrder, where: ({ parked }: TimerRow) => parked === undefined },
@@ -35,7 +35,7 @@ export function withTimerTable(
   definitions: ReadonlyMap<string, TableDefinition>,
 ): ReadonlyMap<string, TableDefinition> {
   if (definitions.has(TIMERS_TABLE)) return definitions;
-  return new Map([...definitions, [TIMERS_TABLE, definitionOf(TIMERS_TABLE, timers)]]);
+  return new Map([...definitions, [TIMERS_TABLE, definitionOf(TIMERS_TABLE, timersTable)]]);
 }
 
 /** Undefined if the store cannot have timers. */

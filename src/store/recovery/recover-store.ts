@@ -67,6 +67,8 @@ export interface RecoverOptions {
   readonly hasHistory?: boolean;
   /** True to warn of folds that were changed without their version. */
   readonly checksFolds?: boolean;
+  /** True for a reader of only the system tables, which fits the log of any program. */
+  readonly fitsAnyLog?: boolean;
 }
 
 /** A store in the state of a log, and its way to the batches that are not in memory. */
@@ -162,7 +164,7 @@ export async function recoverStore(options: RecoverOptions): Promise<Recovery> {
   retention.isLogComplete = isLogComplete(options);
   consumers?.attach(parts);
   await replay(parts, batches, snapshotHead, head);
-  schemas.checkOwner(settings.upgrades);
+  if (options.fitsAnyLog !== true) schemas.checkOwner(settings.upgrades);
   if (head > 0) checkMissedUpgrades(settings, metadata.sequences);
   markChangedProjections(parts, schemas.newest(head > snapshotHead), today);
   if (pending !== metadata) pending.reset({ head: log.head, ...metadata.capture() });

@@ -31,7 +31,7 @@ const MOVED: readonly unknown[] = ['LineageChanged', 'OffsetCompacted', 'OffsetI
 
 /** Reads a log and returns what follows it while another process writes it. @throws `Damaged`, `SchemaIncompatible` */
 export async function followLog(settings: FullSettings, open: OpenLog): Promise<LogFollower> {
-  return await attempt(open, async (source, compactions) => {
+  return await attemptRead(open, async (source, compactions) => {
     let committer: Committer | undefined;
     const recovered = await recoverStore({
       // The writer may remove old batches faster than they can be read.
@@ -50,7 +50,10 @@ export async function followLog(settings: FullSettings, open: OpenLog): Promise<
  *
  * @param read also gets the number of attempts that failed because the writer had removed old batches
  */
-async function attempt<A>(open: OpenLog, read: (source: FollowedLog, compactions: number) => Promise<A>): Promise<A> {
+export async function attemptRead<A>(
+  open: OpenLog,
+  read: (source: FollowedLog, compactions: number) => Promise<A>,
+): Promise<A> {
   let compactions = 0;
   for (let failures = 0; ; failures++) {
     let source: FollowedLog | undefined;
@@ -183,7 +186,7 @@ export class LogFollower {
     await this.#source.close();
     const isReplaced = reason.code === 'LineageChanged';
     if (reason.reason === 'LogRewound') this.parts.settings.onError(reason);
-    await attempt(this.#open, async (source) => {
+    await attemptRead(this.#open, async (source) => {
       if (source.lineage === '' && this.parts.log.lineage !== '') throw reason;
       for (let i = 0; i < LOOKS; i++) await source.look();
       const isErased = source.lineage === this.parts.log.lineage && (source.erasure ?? 0) > erasure;

@@ -7,7 +7,6 @@ export interface CatalogReader {
   readonly schema: string;
   /** The values of the option `name` that have stores. */
   fleets(): Promise<readonly string[]>;
-  names(fleet: string): Promise<readonly string[]>;
   /** The log of a store, which exists once the store has been opened. */
   logOf(fleet: string, name: string): Promise<{ readonly name: string; readonly exists: boolean } | undefined>;
 }
@@ -28,13 +27,12 @@ export async function readCatalog(url: string, givenSchema: string | undefined):
   const [schema] = firstColumn(await read(findSchema, givenSchema));
   if (schema === undefined) return undefined;
   const { stores, blocks } = catalogTablesIn(schema);
-  const ofFleet = `from ${stores} s where fleet = $1 and not is_deleted`;
   return {
     schema,
     fleets: () => read(`select distinct fleet from ${stores} order by 1`).then(firstColumn),
-    names: (fleet) => read(`select name ${ofFleet} order by 1`, fleet).then(firstColumn),
     async logOf(fleet, name) {
-      const text = `select log, exists (select from ${blocks} where log = s.log) ${ofFleet} and name = $2`;
+      const text = `select log, exists (select from ${blocks} where log = s.log) 
+        from ${stores} s where fleet = $1 and name = $2 and not is_deleted`;
       const [row] = await read(text, fleet, name);
       return row && { name: row[0]!, exists: row[1] === 't' };
     },

@@ -7,6 +7,7 @@ export const RESERVED_PREFIX = 'memoir.';
 
 const VERSION_PREFIX = `${RESERVED_PREFIX}projection.`;
 const PARKED_PREFIX = `${RESERVED_PREFIX}parked.`;
+const MISSED_PREFIX = `${RESERVED_PREFIX}missed.`;
 const UPGRADE_PREFIX = `${RESERVED_PREFIX}upgrade.`;
 
 /** The value of an `upgradeSequence` whose upgrade is complete. */
@@ -50,7 +51,13 @@ export function limitSequence(name: string): string {
  * offset from which the deliveries for these batches are missing, or 0 if none is.
  */
 export function missedSequence(effect: string, type: string): string {
-  return `${RESERVED_PREFIX}missed.${JSON.stringify([effect, type])}`;
+  return MISSED_PREFIX + JSON.stringify([effect, type]);
+}
+
+/** The effect of each `missedSequence` that is not 0. */
+export function effectsWithMissedEvents(sequences: ReadonlyMap<string, number>): readonly string[] {
+  const marks = [...sequences].filter(([name, offset]) => name.startsWith(MISSED_PREFIX) && offset > 0);
+  return marks.map(([name]) => (JSON.parse(name.slice(MISSED_PREFIX.length)) as [string])[0]);
 }
 
 /**

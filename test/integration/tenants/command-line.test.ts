@@ -45,7 +45,7 @@ describe.each([
     const { open, data, run } = await setUp();
     await using _teams = await open();
     expect((await memoir('stores', ...data)).out).toBe('../Acme \\u202e\nnew\n');
-    expect(valuesIn(await memoir('stores', ...data, '--json'))).toEqual([{ name: NAME }, { name: 'new' }]);
+    expect(valuesIn(await memoir('stores', ...data, '--json'))).toMatchObject([{ name: NAME }, { name: 'new' }]);
     expect(valuesIn(await run(NAME, 'rows', 'invites', '--json'))).toMatchObject([{ id: 'i1' }]);
     const commands = ['info', 'log', 'verify', 'lock', 'diff 0', 'history invites i1', 'export invites'];
     for (const args of [

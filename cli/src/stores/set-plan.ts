@@ -1,0 +1,116 @@
+import type { LogPlan, ReleaseChange, ReleasePlan } from 'memoir';
+import { logOfReleases, type ListedRelease } from 'memoir/internal';
+
+import type { Program } from '../data/definitions.js';
+import { failureOf } from '../error-report.js';
+import { EXIT, type ExitCode } from '../failure.js';
+import { PROGRESS_INTERVAL_MS } from '../output/read-progress.js';
+import type { Terminal } from '../output/terminal.js';
+import { Findings, type Finding } from './findings.js';
+import { SetReader, type StoreSet } from './store-set.js';
+import { summaryOf } from './store-summary.js';
+
+/** What `memoir plan --json` prints for a set of stores. */
+export interface SetPlan extends Omit<ReleasePlan, 'problems' | 'warnings' | 'tried'> {
+  readonly problems: readonly Finding[];
+  readonly warnings: readonly Finding[];
+  readonly tried: ReleasePlan['tried'] & { readonly stores: number };
+}
+
+/** Tries a release on one store after the other. `exitCode` is that of the first one that could not be tried. */
+export async function planSet(terminal: Terminal, stores: StoreSet, program: Program) {
+  await using reader = await SetReader.open(stores);
+  const planner = new SetPlanner(program, await reader.releases());
+  await planner.compare();
+  const showProgress = await progressOf(terminal, reader);
+  for await (const { name, log } of reader.stores()) {
+    showProgress();
+    await planner.tryOn(name, log);
+  }
+  return { plan: planner.result(), exitCode: planner.exitCode };
+}
+
+async function progressOf(terminal: Terminal, reader: SetReader): Promise<() => void> {
+  let total = 0;
+  for await (const _ of reader.names()) total++;
+  let begun = 0;
+  let shownAt = -Infinity;
+  return () => {
+    begun++;
+    if (performance.now() - shownAt < PROGRESS_INTERVAL_MS) return;
+    shownAt = performance.now();
+    terminal.progress(`planning: store ${begun} of ${total}`);
+  };
+}
+
+class SetPlanner {
+  exitCode: ExitCode | undefined;
+  readonly #program: Program;
+  readonly #listed: readonly ListedRelease[];
+  /** By description. */
+  readonly #changes = new Map<string, ReleaseChange>();
+  readonly #problems = new Findings();
+  readonly #warnings = new Findings();
+  readonly #tried = { stores: 0, rows: 0, batches: 0, events: 0 };
+
+  constructor(program: Program, listed: readonly ListedRelease[]) {
+    this.#program = program;
+    this.#listed = listed;
+  }
+
+  /** Finds the changes against the newest listed release that need no data. */
+  async compare(): Promise<void> {
+    if (this.#listed.length === 0) return;
+    for (const change of (await this.#plan(logOfReleases(this.#listed))).changes)
+      this.#changes.set(change.description, change);
+  }
+
+  /** @throws what is wrong with the definitions */
+  async tryOn(name: string, log: LogPlan): Promise<void> {
+    try {
+      const { problems, warnings, changes, tried } = await this.#plan(log);
+      this.#problems.add(name, problems);
+      this.#warnings.add(name, warnings);
+      this.#tried.stores++;
+      for (const kind of ['rows', 'batches', 'events'] as const) this.#tried[kind] += tried[kind];
+      await this.#addChanges(name, log, changes);
+    } catch (error) {
+      const { exitCode, message } = failureOf(error);
+      if (exitCode === EXIT.usage) throw error;
+      this.#problems.add(name, [message]);
+      this.exitCode ??= exitCode;
+    }
+  }
+
+  result(): SetPlan {
+    const changes = [...this.#changes.values()];
+    const problems = this.#problems.all;
+    const worst = (kind: 'goingBack' | 'overlapping'): ReleasePlan['goingBack'] => {
+      const all = problems.length > 0 ? ['unsafe'] : changes.map((change) => change[kind]);
+      return (['unsafe', 'limited'] as const).find((one) => all.includes(one)) ?? 'safe';
+    };
+    const verdicts = { goingBack: worst('goingBack'), overlapping: worst('overlapping') };
+    return { problems, warnings: this.#warnings.all, changes, ...verdicts, tried: this.#tried };
+  }
+
+  /** A store that is behind also has the changes of the releases that it has missed, which are deployed already. */
+  async #addChanges(name: string, log: LogPlan, changes: readonly ReleaseChange[]): Promise<void> {
+    const unknown = changes.filter(({ description }) => !this.#changes.has(description));
+    if (unknown.length === 0) return;
+    const isCurrent = this.#listed.length === 0 || (await summaryOf(name, log, this.#listed)).state === 'current';
+    for (const change of unknown)
+      if (isCurrent || this.#isNewUpgrade(change)) this.#changes.set(change.description, change);
+  }
+
+  /** True if a change runs an upgrade that the newest listed release lacks. */
+  #isNewUpgrade({ description }: ReleaseChange): boolean {
+    const [, upgrade] = /^runs the upgrade (.*)/s.exec(description) ?? [];
+    return upgrade !== undefined && !this.#listed.at(-1)!.upgrades.includes(upgrade);
+  }
+
+  #plan(ofStore: LogPlan): Promise<ReleasePlan> {
+    const { library, toPlan } = this.#program;
+    const log = { ...ofStore, codec: library.avro, listedReleases: this.#listed };
+    return library.memoir.planRelease({ ...toPlan, log, mode: 'production' });
+  }
+}

@@ -1,0 +1,22 @@
+import type { SchemaHistory } from '../../codecs/schema-history/schema-history.js';
+import { UPGRADED, upgradeSequence } from '../../txn/metadata/reserved-sequences.js';
+import { digestsOf, digestText, type ListedRelease } from './listed-release.js';
+import { newestIn } from './release-order.js';
+
+/** The newest listed release that has reached a store; undefined if none has. */
+export function releaseOfStore(
+  listed: readonly ListedRelease[],
+  history: SchemaHistory,
+  sequences: ReadonlyMap<string, number>,
+): ListedRelease | undefined {
+  let reached = newestIn(listed, history);
+  if (reached === undefined) return undefined;
+  // The history does not tell releases apart that differ only in their code.
+  const known = new Set(history.releases.map(digestText));
+  const hasRun = (upgrade: string): boolean => sequences.get(upgradeSequence(upgrade)) === UPGRADED;
+  for (const next of listed.slice(listed.indexOf(reached) + 1)) {
+    if (!known.has(digestsOf(next)[0]) || !next.upgrades.every(hasRun)) break;
+    reached = next;
+  }
+  return reached;
+}

@@ -1,0 +1,93 @@
+import { DELIVERIES_TABLE, TIMERS_TABLE } from '../codecs/schema/table-roles.js';
+import type { FoundHistory } from '../codecs/schema-history/releases.js';
+import { outboxTables, type DeliveryRow } from '../features/effects/outbox-tables.js';
+import { StoredMetadata } from '../features/encoding/stored-metadata.js';
+import type { ListedRelease } from '../features/release-order/listed-release.js';
+import { releaseOfStore } from '../features/release-order/release-of-store.js';
+import { LEFT_PREFIX } from '../features/timers/left-timers.js';
+import type { TimerRow } from '../features/timers/timer-row.js';
+import { timersTable } from '../features/timers/timer-table.js';
+import type { FollowedLog, LogPlan } from '../log/byte-log.js';
+import type { FullParts } from '../store/full-parts.js';
+import type { FullSettings } from '../store/full-settings.js';
+import { settingsWith } from '../store/open-log.js';
+import { recoverStore } from '../store/recovery/recover-store.js';
+import { attemptRead } from '../store/replication/log-follower.js';
+import { MemoryCommitter } from '../txn/commit/committer.js';
+import { effectsWithMissedEvents } from '../txn/metadata/reserved-sequences.js';
+
+/** What the log of one of many stores says about its release, and about work that does not go on by itself. */
+export interface StoreStatus {
+  /** The number of the newest listed release that has reached it; undefined if none has. */
+  readonly release: number | undefined;
+  /** Those that wait for `retryTimer`. */
+  readonly parkedTimers: number;
+  readonly parkedDeliveries: number;
+  /** The timers that a release has parked because it lacks their definitions. */
+  readonly leftTimers: number;
+  /** The effects of newer releases for which an older one has left events. */
+  readonly leftEffects: readonly string[];
+}
+
+/**
+ * Reads a log without the definitions of its program, and changes nothing. Undefined if it has no batches.
+ *
+ * @throws (rejects) `Damaged`, `FormatUnknown`, `LogRefused`
+ */
+export async function readStatus(plan: LogPlan, listed: readonly ListedRelease[]): Promise<StoreStatus | undefined> {
+  const tables = { ...outboxTables(), [TIMERS_TABLE]: timersTable };
+  // Recovery reports a damaged snapshot, and goes on without it.
+  const options = { tables, mode: 'production', keep: { batches: 1 }, retain: 'all', onError() {} } as const;
+  const settings = settingsWith(plan, options, true);
+  return attemptRead(
+    () => plan.follow!(settings.onError),
+    async (log) => {
+      const status = log.head === 0 ? undefined : statusOf(await recover(settings, log), listed);
+      await log.close();
+      return status;
+    },
+  );
+}
+
+async function recover(settings: FullSettings, durableLog: FollowedLog): Promise<FullParts> {
+  const { parts } = await recoverStore({
+    settings,
+    durableLog,
+    hasHistory: false,
+    fitsAnyLog: true,
+    allMetadata: [new StoredMetadata(settings.idWindow, false)],
+    createCommitter: ({ log, feed, retention }) => new MemoryCommitter(log, feed, retention),
+  });
+  return parts;
+}
+
+function statusOf(parts: FullParts, listed: readonly ListedRelease[]): StoreStatus {
+  const { found } = parts.settings.releases!;
+  const { sequences } = parts.allMetadata[0]!;
+  const timerErrors = rowsOf<TimerRow>(parts, TIMERS_TABLE).flatMap(({ parked }) => parked?.error ?? []);
+  const leftTimers = timerErrors.filter((error) => error.startsWith(LEFT_PREFIX)).length;
+  const deliveries = rowsOf<DeliveryRow>(parts, DELIVERIES_TABLE);
+  const pending = deliveries.filter(({ parked }) => parked === undefined);
+  const stranded = newerEffects(found).filter((name) => pending.some(({ effect }) => effect === name));
+  return {
+    release: releaseOfStore(listed, found.history, sequences)?.number,
+    parkedTimers: timerErrors.length - leftTimers,
+    parkedDeliveries: deliveries.length - pending.length,
+    leftTimers,
+    leftEffects: [...new Set([...effectsWithMissedEvents(sequences), ...stranded])].sort(),
+  };
+}
+
+function rowsOf<R>({ engine }: FullParts, table: string): readonly R[] {
+  const { rows } = engine.tables.get(table)!;
+  return Array.from({ length: rows.length }, (_, slot) => rows.at(slot) as R | undefined).filter(
+    (row) => row !== undefined,
+  );
+}
+
+/** The effects that the release which has written last lacks, and a later one has. */
+function newerEffects({ history, newest }: FoundHistory): readonly string[] {
+  const since = history.releases.slice(newest?.record?.release ?? -1);
+  const [own = [], ...later] = since.map(({ handlers = [] }) => handlers.map(([effect]) => effect));
+  return later.flat().filter((effect) => !own.includes(effect));
+}

@@ -1,0 +1,304 @@
+// The command line on stores that are at different releases.
+import { randomUUID } from 'node:crypto';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { effects, schedule, upgrade } from 'memoir';
+import { fileLog } from 'memoir/log/file';
+import { postgresLog } from 'memoir/log/postgres';
+import { fileLogs } from 'memoir/stores';
+import { postgresLogs } from 'memoir/stores/postgres';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import * as z from 'zod';
+
+import { memoir, memoirIn, scratch, valuesIn } from '../../../cli/test/support/memoir.js';
+import { deployer, useSets, write, type Untyped } from '../../support/stores/deployed-stores.js';
+import { openRelease, put, rowsOf, rowsWith, text } from '../../support/stores/releases.js';
+import { until } from '../../support/stores/teams.js';
+
+const { url } = useSets();
+
+const DONE = { code: 0, err: '' };
+const HOUR = 3_600_000;
+
+const inFolders = (dir = scratch()) => ({ ...deployer(fileLogs({ dir, fsync: 'never' })), data: [dir] });
+const inPostgres = (name = randomUUID()) => ({
+  ...deployer(postgresLogs({ connectionString: url(), name })),
+  data: [url(), '--log', name],
+});
+const KINDS = [
+  ['folders', inFolders],
+  ['PostgreSQL', inPostgres],
+] as const;
+
+function fileWith(name: string, content: string): string {
+  const file = join(scratch(), name);
+  writeFileSync(file, content);
+  return file;
+}
+
+/** The arguments for a module that exports a release. */
+function definitions(release: object): string[] {
+  const key = randomUUID();
+  vi.stubGlobal(key, release);
+  onTestFinished(() => void vi.unstubAllGlobals());
+  return ['--definitions', fileWith('release.mjs', `export default globalThis['${key}'];`)];
+}
+
+const events = { Paid: z.object({}), Due: z.object({}) };
+const mails = (send: () => void = () => {}) =>
+  effects({ name: 'mails', events, on: { Paid: send }, retry: { times: 0 } });
+
+const first = { tables: { customers: rowsWith({ street: text }) } };
+const renaming = { tables: { customers: rowsWith({ road: text }, { fields: { road: { aliases: ['street'] } } }) } };
+const third = { tables: { customers: rowsWith({ road: text, note: text }) } };
+const addAda = put('customers', { id: 'ada', street: 'Mill Lane' });
+const ADA = { id: 'ada', road: 'Mill Lane' };
+const bob = () => ['customers', fileWith('bob.csv', 'id\nbob\n')];
+
+const shout = upgrade({
+  name: 'shout',
+  from: first.tables,
+  to: first.tables,
+  run: (_: Untyped, tx: Untyped) => void tx.customers.put({ id: 'ada', street: 'MILL LANE' }),
+});
+const upgrading = { ...first, upgrades: [shout] };
+
+/** The store `quiet` has slept through a rename. */
+async function afterRename(set: ReturnType<typeof inFolders>) {
+  await set.deploy(first, ['busy', 'quiet'], addAda);
+  await set.deploy(renaming, ['busy']);
+  await set.deploy(third, ['busy']);
+  return set;
+}
+
+describe.each(KINDS)('a sleeping store in %s', (_, newSet) => {
+  it('is read with the releases that it has missed, but as it is stored without definitions', async () => {
+    const { data } = await afterRename(newSet());
+    const run = (command: string, ...args: string[]) => memoir(command, ...data, ...args, '--store', 'quiet', '--json');
+    expect(valuesIn(await run('rows', 'customers', ...definitions(third)))).toEqual([ADA]);
+    expect(valuesIn(await run('sql', 'select id, road from customers', ...definitions(third)))).toEqual([ADA]);
+    expect((await run('log', ...definitions(third))).out).toContain('"road":"Mill Lane"');
+    expect((await run('plan', ...definitions(third))).out).toContain('renames the field customers.street to road');
+    expect(valuesIn(await run('rows', 'customers'))).toEqual([{ id: 'ada', street: 'Mill Lane' }]);
+  });
+
+  it('is not shown in the definitions of an upgrade that it has not run', async () => {
+    const { data, deploy } = newSet();
+    await deploy(first, ['busy', 'quiet'], addAda);
+    await deploy(upgrading, ['busy']);
+    const run = (store: string, ...args: string[]) =>
+      memoir(args[0]!, ...data, ...args.slice(1), '--store', store, ...definitions(upgrading));
+    expect((await run('busy', 'rows', 'customers')).out).toContain('MILL LANE');
+    expect(await run('busy', 'log')).toMatchObject(DONE);
+    expect(await run('busy', 'import', ...bob(), '--dry-run')).toMatchObject(DONE);
+    const refused = await run('quiet', 'rows', 'customers');
+    expect(refused).toMatchObject({ code: 3, out: '' });
+    expect(refused.err).toContain('the upgrade shout has not run on this log: let the program open it');
+  });
+});
+
+describe('a command that writes to a sleeping store in a folder', () => {
+  it.each([
+    ['import', bob],
+    ['compact', () => ['--keep', '1']],
+    ['undo', () => ['2']],
+  ])('does not make it skip a release: %s', async (command, args) => {
+    const { data, deploy } = inFolders();
+    await deploy(first, ['a', 'b'], addAda);
+    await deploy(first, ['a', 'b'], put('customers', { id: 'cy' }));
+    await deploy(renaming);
+    await deploy(third);
+    expect(await memoir(command, ...data, ...args(), '--store', 'a', ...definitions(third))).toMatchObject(DONE);
+    expect(await memoir(command, join(data[0]!, 'stores/b'), ...args(), ...definitions(third))).toMatchObject(DONE);
+    for (const rows of await deploy(third, ['a', 'b'], rowsOf('customers'))) expect(rows).toContainEqual(ADA);
+  });
+
+  it('applies the drop of the newest release, which the module leaves out', async () => {
+    const { data, deploy } = inFolders();
+    const without = { tables: { customers: rowsWith() }, events };
+    await deploy(first, ['a'], addAda);
+    await deploy({ ...without, effects: [mails()], drop: ['customers.street'] });
+    expect(await memoir('import', ...data, ...bob(), '--store', 'a', ...definitions(without))).toMatchObject(DONE);
+    expect(await deploy(first, ['a'], rowsOf('customers'))).toEqual([[{ id: 'ada' }, { id: 'bob' }]]);
+  });
+
+  it.each([
+    ['drop', { tables: { customers: rowsWith() }, drop: ['customers.street'] }],
+    ['upgrade', upgrading],
+  ])('after going back, spares it the %s of the newer release', async (_, newer) => {
+    const { data, deploy } = inFolders();
+    const older = { ...first, events, effects: [mails()] };
+    await deploy(older, ['a'], addAda);
+    await deploy({ ...older, ...newer });
+    await deploy(older);
+    const args = [...bob(), '--store', 'a', ...definitions({ ...first, events })];
+    expect(await memoir('import', ...data, ...args)).toMatchObject(DONE);
+    const rows = (street?: string) => [[{ id: 'ada', street }, { id: 'bob' }]];
+    expect(await deploy(older, ['a'], rowsOf('customers'))).toEqual(rows('Mill Lane'));
+    const street = 'drop' in newer ? undefined : 'MILL LANE';
+    expect(await deploy({ ...older, ...newer }, ['a'], rowsOf('customers'))).toEqual(rows(street));
+  });
+});
+
+describe.each(KINDS)('memoir stores in %s', (_, newSet) => {
+  const NO_WORK = { parkedTimers: 0, parkedDeliveries: 0, leftTimers: 0, leftEffects: [] };
+
+  it('shows the release of each store while the program runs', async () => {
+    const { data, start } = await afterRename(newSet());
+    const teams = await start(third);
+    await teams.create('new');
+    using _held = await teams.hold('busy');
+    expect(valuesIn(await memoir('stores', ...data, '--json'))).toEqual([
+      { name: 'busy', state: 'current', release: 3, ...NO_WORK },
+      { name: 'new', state: 'empty' },
+      { name: 'quiet', state: 'behind', release: 1, ...NO_WORK },
+    ]);
+    const table = [
+      'store  release          parked timers  parked deliveries  left to a newer release',
+      'busy   3                0              0',
+      'new    empty',
+      'quiet  1 (behind)       0              0\n',
+    ].join('\n');
+    expect((await memoirIn({ columns: 100 }, 'stores', ...data)).out).toBe(table);
+    expect((await memoir('stores', ...data, '--long')).out).toBe(table);
+  });
+
+  it('tells releases apart that differ only in an upgrade, and reads a store whose key has changed', async () => {
+    const { data, deploy } = newSet();
+    await deploy(first, ['a', 'b', 'c'], addAda);
+    await deploy(upgrading, ['b', 'c']);
+    const tables = { customers: rowsWith({ street: z.string() }, { primaryKey: 'street' }) };
+    await deploy({ tables, upgrades: [], migrate: { customers: { 2: (row: Untyped) => row } } }, ['c']);
+    expect(valuesIn(await memoir('stores', ...data, '--json')).map(({ release }) => release)).toEqual([1, 2, 3]);
+  });
+
+  it('counts parked work, and names what is left to a newer release', async () => {
+    const { data, deploy } = newSet();
+    const older = { ...first, events: { Paid: events.Paid } };
+    const newer = { ...first, events, effects: [mails(() => expect.unreachable())] };
+    const earlier = { clock: () => Date.now() - 2 * HOUR };
+    const repeats = { never: () => expect.unreachable() };
+    await deploy(older);
+    await deploy({ ...newer, repeats, ...earlier }, ['parked'], async (store) => {
+      await store.transact((tx: Untyped) => {
+        for (const _ of [1, 2]) tx.emit('Paid', {});
+        schedule(tx, 'Due', {}, { at: tx.at, repeat: 'never' });
+      });
+      await store.fireTimers();
+      await until(() => expect(store.stats().effects[0].parked).toBe(2));
+    });
+    await deploy(
+      { ...newer, repeats, ...earlier },
+      ['left'],
+      write((tx) => schedule(tx, 'Due', {}, { at: tx.at + HOUR })),
+    );
+    await deploy(older, ['left'], async (store) => {
+      await store.transact((tx: Untyped) => tx.emit('Paid', {}));
+      await store.fireTimers();
+    });
+    expect(valuesIn(await memoir('stores', ...data, '--json'))).toMatchObject([
+      { name: 'left', ...NO_WORK, leftTimers: 1, leftEffects: ['mails'] },
+      { name: 'parked', ...NO_WORK, parkedTimers: 1, parkedDeliveries: 2 },
+    ]);
+    expect((await memoir('stores', ...data, '--long')).out).toContain('1 timer, events for mails\n');
+  });
+
+  it('names an effect whose deliveries are pending when an older release takes over', async () => {
+    const { data, deploy } = newSet();
+    const failing = effects({
+      name: 'mails',
+      events,
+      on: { Paid: () => expect.unreachable() },
+      retry: { firstMs: HOUR },
+    });
+    const leftEffects = async () => valuesIn(await memoir('stores', ...data, '--json'))[0]!['leftEffects'];
+    await deploy({ ...first, events });
+    await deploy(
+      { ...first, events, effects: [failing] },
+      ['a'],
+      write((tx) => tx.emit('Paid', {})),
+    );
+    expect(await leftEffects()).toEqual([]);
+    await deploy({ ...first, events }, ['a'], addAda);
+    expect(await leftEffects()).toEqual(['mails']);
+  });
+});
+
+describe.each(KINDS)('memoir plan for all stores in %s', (_, newSet) => {
+  it('tells the changes against the newest release, also if no store has it', async () => {
+    const { data, deploy } = newSet();
+    await deploy(first, ['a', 'b'], addAda);
+    await deploy(first, ['empty']);
+    await deploy({ tables: { customers: rowsWith() }, drop: ['customers.street'] });
+    const next = definitions({ tables: { customers: rowsWith({ note: text }) } });
+    const onProgress = vi.fn<(line: string) => void>();
+    const ended = await memoirIn({ onProgress }, 'plan', ...data, ...next, '--json', '--require-safe');
+    expect(ended).toMatchObject(DONE);
+    expect(valuesIn(ended)).toMatchObject([
+      {
+        problems: [],
+        warnings: [],
+        changes: [{ description: 'adds the field customers.note' }],
+        tried: { stores: 3, rows: 2, batches: 2 },
+      },
+    ]);
+    expect(onProgress).toHaveBeenCalledWith('planning: store 1 of 3');
+  });
+
+  it('has a new upgrade among the changes and in the verdicts', async () => {
+    const { data, deploy } = newSet();
+    await deploy(first, ['a'], addAda);
+    const tables = { ...first.tables, notes: rowsWith() };
+    await deploy({ tables });
+    const ended = await memoir('plan', ...data, ...definitions({ ...upgrading, tables }), '--require-safe');
+    expect(ended.code).toBe(7);
+    expect(ended.out).toMatch(/^This release\n {2}runs the upgrade shout\n/);
+  });
+
+  it('groups the stores that have missed an upgrade which the release lacks', async () => {
+    const { data, deploy } = newSet();
+    await deploy(first, ['a', 'b', 'busy', 'c', 'd'], addAda);
+    await deploy(upgrading, ['busy']);
+    const ended = await memoir('plan', ...data, ...definitions(renaming));
+    expect(ended.code).toBe(3);
+    expect(ended.out.match(/^problem .*/gm)).toEqual([
+      `problem      4 stores (a, b, c, …): the store has not run the upgrade "shout" of release 2, which this release lacks`,
+    ]);
+  });
+
+  it('stops at wrong definitions', async () => {
+    const { data } = await afterRename(newSet());
+    expect(await memoir('plan', ...data, ...definitions({ tables: { customers: 1 } }))).toMatchObject({
+      code: 2,
+      out: '',
+    });
+  });
+});
+
+it('goes on after a store that cannot be read, and shows one from before the list', async () => {
+  const { data } = await afterRename(inFolders());
+  const dir = join(data[0]!, 'stores/busy');
+  const file = join(
+    dir,
+    readdirSync(dir).find((name) => name.startsWith('log-'))!,
+  );
+  writeFileSync(file, readFileSync(file).fill(0, 200, 300));
+  await using old = await openRelease({ tables: { customers: rowsWith() } }, fileLog({ dir: join(dir, '../old') }));
+  await put('customers', { id: 'cy' })(old);
+  const listed = await memoir('stores', ...data, '--long');
+  expect(listed).toMatchObject(DONE);
+  expect(listed.out).toMatch(/^busy +cannot be read: .*\nold +before the list .*\nquiet +1 /m);
+  const planned = await memoir('plan', ...data, ...definitions(third), '--json');
+  expect(planned.code).toBe(4);
+  expect(valuesIn<Untyped>(planned)[0].problems[0]).toMatchObject({ count: 1, stores: ['busy'] });
+});
+
+it('plans a lone log beside a set in PostgreSQL', async () => {
+  await afterRename(inPostgres());
+  const name = randomUUID();
+  await using store = await openRelease(first, postgresLog({ connectionString: url(), name }));
+  await addAda(store);
+  const [plan] = valuesIn(await memoir('plan', url(), '--log', name, ...definitions(renaming), '--json'));
+  expect(plan!['tried']).toEqual({ rows: 1, batches: 1, events: 0 });
+});
