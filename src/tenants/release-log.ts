@@ -8,8 +8,8 @@ import { schemaNotes } from '../log/format/schema-notes.js';
 import { MemoirError } from '../platform/errors.js';
 
 /**
- * A log without batches that the listed releases have opened in turn. With it, `planRelease` compares a release with the
- * newest of them, which may not have reached any store yet.
+ * A log without batches that the listed releases have opened in turn. With it, `planRelease` compares a release with
+ * the newest of them, which may not have reached any store yet.
  *
  * @param listed at least one
  */

@@ -2,17 +2,11 @@ import { basename } from 'node:path';
 
 import type { AnyStore, Events, Tables } from 'memoir';
 
-import {
-  definitionsToRead,
-  loadDefinitions,
-  type Definitions,
-  type Library,
-  type Program,
-} from '../data/definitions.js';
+import { loadDefinitions, type Definitions, type Library, type Program } from '../data/definitions.js';
 import { EXIT, Failure } from '../failure.js';
 import { Folder } from '../data/folder.js';
 import { locate, type DataOptions } from '../data/locate.js';
-import type { StoredLog } from '../data/stored-log.js';
+import { definitionsToRead, type StoredLog } from '../data/stored-log.js';
 import { rowsOf } from '../import/file-rows.js';
 import { planImport, type Refusal } from '../import/import-plan.js';
 import { printReport } from '../import/import-report.js';

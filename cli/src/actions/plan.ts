@@ -17,24 +17,19 @@ interface Options extends DataOptions {
 }
 
 export async function runPlan(terminal: Terminal, data: string, options: Options): Promise<void> {
+  const { definitions, requireSafe = false, json = false } = options;
   const stored = await locate(data, options).catch((error: unknown) => {
     if (error instanceof ManyStores) return locateStores(data, options);
     throw error;
   });
-  const program = await loadDefinitions(options.definitions);
+  const program = await loadDefinitions(definitions);
   if (isBefore04(program.library))
-    throw new Failure(
-      EXIT.usage,
-      `${options.definitions} uses an older version of memoir, which cannot plan: update it`,
-    );
-  const {
-    plan,
-    text,
-    exitCode = EXIT.unreadable,
-  } = await ('logs' in stored ? planAll(terminal, stored, program) : planOne(terminal, stored, program));
-  await terminal.write(options.json === true ? `${JSON.stringify(plan)}\n` : text);
+    throw new Failure(EXIT.usage, `${definitions} uses an older version of memoir, which cannot plan: update it`);
+  const planned = await ('logs' in stored ? planAll(terminal, stored, program) : planOne(terminal, stored, program));
+  const { plan, text, exitCode = EXIT.unreadable } = planned;
+  await terminal.write(json ? `${JSON.stringify(plan)}\n` : text);
   if (plan.problems.length > 0) throw new Failure(exitCode, `this release cannot read all data of ${stored.label}`);
-  if (options.requireSafe === true && (plan.goingBack !== 'safe' || plan.overlapping !== 'safe'))
+  if (requireSafe && (plan.goingBack !== 'safe' || plan.overlapping !== 'safe'))
     throw new Failure(EXIT.unsafe, `going back is ${plan.goingBack}, and overlapping is ${plan.overlapping}`);
 }
 

@@ -20,7 +20,6 @@ import type * as replay from 'memoir/replay';
 
 import { EXIT, Failure } from '../failure.js';
 import { resemblesAddress } from '../postgres/connection-url.js';
-import type { StoredLog } from './stored-log.js';
 
 /** The functions of memoir, from the copy that made the definitions: another one does not accept them. */
 export interface Library {
@@ -100,11 +99,6 @@ export async function loadDefinitions(path: string): Promise<Program> {
     ...(!isBefore04(library) && { timers: 'manual' as const }),
   };
   return { library, definitions, toWrite, toPlan: { ...toWrite, ...pick(NAMES_TO_PLAN) }, ...pick(['commands']) };
-}
-
-/** The options of a read-only store. One of many stores is refused if it has missed an upgrade, as in its program. */
-export function definitionsToRead({ definitions, toWrite: { upgrades } }: Program, { ofSet }: StoredLog): Definitions {
-  return { ...definitions, ...(ofSet.listedReleases && upgrades && { upgrades }) };
 }
 
 /** True for a copy of memoir from before version 0.4, which has neither releases nor timers. */

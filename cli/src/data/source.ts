@@ -9,10 +9,10 @@ import {
 } from 'memoir';
 import { offsetAtTime } from 'memoir/internal';
 
-import { definitionsToRead, loadDefinitions, OWN_LIBRARY, type Definitions, type Library } from './definitions.js';
+import { loadDefinitions, OWN_LIBRARY, type Definitions, type Library } from './definitions.js';
 import { EXIT, Failure } from '../failure.js';
 import { locate, type DataOptions } from './locate.js';
-import type { Contents, ReadablePlan, StoredLog } from './stored-log.js';
+import { definitionsToRead, type Contents, type ReadablePlan, type StoredLog } from './stored-log.js';
 import { withHistory } from './log-with-history.js';
 import { ReadProgress } from '../output/read-progress.js';
 import { parseSchema, type Row, type RowSchema, type StoreSchema, type TableSchema } from './schema.js';

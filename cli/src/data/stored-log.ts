@@ -3,7 +3,7 @@ import type { ControlAnswer, ControlRequest } from 'memoir/control';
 import type { ListedRelease } from 'memoir/internal';
 import type { FollowedLog } from 'memoir/log';
 
-import type { Library, Program } from './definitions.js';
+import type { Definitions, Library, Program } from './definitions.js';
 
 /** A schema that data of a log were written with, as `storedDefinitions` takes it. */
 export interface StoredSchemaText {
@@ -24,7 +24,7 @@ export interface ReadablePlan extends LogPlan {
   follow(): Promise<FollowedLog>;
 }
 
-/** What each plan of a log gets from its set of stores. With the releases, a store catches up with those that it missed. */
+/** What each plan of a log gets from its set of stores, so that a store catches up with the releases it has missed. */
 export interface SetPart {
   readonly listedReleases?: readonly ListedRelease[];
 }
@@ -47,3 +47,13 @@ export interface StoredLog {
 }
 
 export type WritingStore = DurableStore<Tables, Events>;
+
+/**
+ * For a read-only store. One of many stores is refused if it has not run an upgrade of a listed release, as in its
+ * program. Other upgrades are left out, since `replay` tries a release that is not deployed yet.
+ */
+export function definitionsToRead({ definitions, toWrite }: Program, { ofSet }: StoredLog): Definitions {
+  const listed = new Set(ofSet.listedReleases?.flatMap(({ upgrades }) => upgrades));
+  const upgrades = toWrite.upgrades?.filter(({ name }) => listed.has(name)) ?? [];
+  return { ...definitions, ...(upgrades.length > 0 && { upgrades }) };
+}

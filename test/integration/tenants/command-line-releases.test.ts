@@ -4,14 +4,17 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { effects, schedule, upgrade } from 'memoir';
+import { commandOn } from 'memoir/commands';
 import { fileLog } from 'memoir/log/file';
 import { postgresLog } from 'memoir/log/postgres';
+import { sessionTables } from 'memoir/server';
 import { fileLogs } from 'memoir/stores';
 import { postgresLogs } from 'memoir/stores/postgres';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import * as z from 'zod';
 
 import { memoir, memoirIn, scratch, valuesIn } from '../../../cli/test/support/memoir.js';
+import { sender } from '../../support/servers/recorded-shop.js';
 import { deployer, useSets, write, type Untyped } from '../../support/stores/deployed-stores.js';
 import { openRelease, put, rowsOf, rowsWith, text } from '../../support/stores/releases.js';
 import { until } from '../../support/stores/teams.js';
@@ -81,6 +84,28 @@ describe.each(KINDS)('a sleeping store in %s', (_, newSet) => {
     expect((await run('log', ...definitions(third))).out).toContain('"road":"Mill Lane"');
     expect((await run('plan', ...definitions(third))).out).toContain('renames the field customers.street to road');
     expect(valuesIn(await run('rows', 'customers'))).toEqual([{ id: 'ada', street: 'Mill Lane' }]);
+  });
+
+  it('is replayed with them, also by a release with a new upgrade', async () => {
+    const { data, deploy } = newSet();
+    const served = (release: Untyped, field: string) => {
+      const tables = { ...release.tables, ...sessionTables() };
+      const extend = (tx: Untyped, id: string) =>
+        tx.customers.update(id, { [field]: `${tx.customers.get(id)[field]} 2` }).id;
+      return { options: { tables }, commands: { extend: (commandOn(tables) as Untyped)(z.string(), extend) } };
+    };
+    const { options, commands } = served(first, 'street');
+    await deploy(options, ['a'], async (store) => {
+      await addAda(store);
+      await sender(store, { commands })('extend', 'ada');
+    });
+    await deploy(served(renaming, 'road').options);
+    const next = served(third, 'road');
+    const upgrades = [upgrade({ name: 'next', from: third.tables, to: next.options.tables, run() {} })];
+    const module = definitions({ ...next.options, commands: next.commands, upgrades });
+    const ended = await memoir('replay', ...data, '--store', 'a', '--from', '2', '--json', ...module);
+    expect(ended).toMatchObject(DONE);
+    expect(valuesIn(ended)).toMatchObject([{ verdict: 'same' }]);
   });
 
   it('is not shown in the definitions of an upgrade that it has not run', async () => {
@@ -182,7 +207,8 @@ describe.each(KINDS)('memoir stores in %s', (_, newSet) => {
     await deploy(older);
     await deploy({ ...newer, repeats, ...earlier }, ['parked'], async (store) => {
       await store.transact((tx: Untyped) => {
-        for (const _ of [1, 2]) tx.emit('Paid', {});
+        tx.emit('Paid', {});
+        tx.emit('Paid', {});
         schedule(tx, 'Due', {}, { at: tx.at, repeat: 'never' });
       });
       await store.fireTimers();
