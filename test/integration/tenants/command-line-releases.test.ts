@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { effects, schedule, upgrade } from 'memoir';
+import { effects } from 'memoir';
 import { commandOn } from 'memoir/commands';
 import { fileLog } from 'memoir/log/file';
 import { postgresLog } from 'memoir/log/postgres';
@@ -14,8 +14,9 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import * as z from 'zod';
 
 import { memoir, memoirIn, scratch, valuesIn } from '../../../cli/test/support/memoir.js';
+import type { Row, Tx } from '../../model/harness/store-types.js';
 import { sender } from '../../support/servers/recorded-shop.js';
-import { deployer, useSets, write, type Untyped } from '../../support/stores/deployed-stores.js';
+import { deployer, scheduleIn, upgradeOf, useSets, write } from '../../support/stores/deployed-stores.js';
 import { openRelease, put, rowsOf, rowsWith, text } from '../../support/stores/releases.js';
 import { until } from '../../support/stores/teams.js';
 
@@ -49,6 +50,7 @@ function definitions(release: object): string[] {
 }
 
 const events = { Paid: z.object({}), Due: z.object({}) };
+const pay = (tx: Tx) => tx.emit('Paid', {}, {});
 const mails = (send: () => void = () => {}) =>
   effects({ name: 'mails', events, on: { Paid: send }, retry: { times: 0 } });
 
@@ -59,11 +61,8 @@ const addAda = put('customers', { id: 'ada', street: 'Mill Lane' });
 const ADA = { id: 'ada', road: 'Mill Lane' };
 const bob = () => ['customers', fileWith('bob.csv', 'id\nbob\n')];
 
-const shout = upgrade({
-  name: 'shout',
-  from: first.tables,
-  to: first.tables,
-  run: (_: Untyped, tx: Untyped) => void tx.customers.put({ id: 'ada', street: 'MILL LANE' }),
+const shout = upgradeOf('shout', first.tables, first.tables, (_, tx) => {
+  tx['customers']!.put({ id: 'ada', street: 'MILL LANE' });
 });
 const upgrading = { ...first, upgrades: [shout] };
 
@@ -88,11 +87,11 @@ describe.each(KINDS)('a sleeping store in %s', (_, newSet) => {
 
   it('is replayed with them, also by a release with a new upgrade', async () => {
     const { data, deploy } = newSet();
-    const served = (release: Untyped, field: string) => {
+    const served = (release: { tables: object }, field: string) => {
       const tables = { ...release.tables, ...sessionTables() };
-      const extend = (tx: Untyped, id: string) =>
-        tx.customers.update(id, { [field]: `${tx.customers.get(id)[field]} 2` }).id;
-      return { options: { tables }, commands: { extend: (commandOn(tables) as Untyped)(z.string(), extend) } };
+      const extend = ({ customers }: Tx, id: string) =>
+        customers!.update(id, { [field]: `${customers!.get(id)![field] as string} 2` })['id'];
+      return { options: { tables }, commands: { extend: commandOn(tables)(z.string(), extend as never) } };
     };
     const { options, commands } = served(first, 'street');
     await deploy(options, ['a'], async (store) => {
@@ -101,7 +100,7 @@ describe.each(KINDS)('a sleeping store in %s', (_, newSet) => {
     });
     await deploy(served(renaming, 'road').options);
     const next = served(third, 'road');
-    const upgrades = [upgrade({ name: 'next', from: third.tables, to: next.options.tables, run() {} })];
+    const upgrades = [upgradeOf('next', third.tables, next.options.tables, () => {})];
     const module = definitions({ ...next.options, commands: next.commands, upgrades });
     const ended = await memoir('replay', ...data, '--store', 'a', '--from', '2', '--json', ...module);
     expect(ended).toMatchObject(DONE);
@@ -194,7 +193,7 @@ describe.each(KINDS)('memoir stores in %s', (_, newSet) => {
     await deploy(first, ['a', 'b', 'c'], addAda);
     await deploy(upgrading, ['b', 'c']);
     const tables = { customers: rowsWith({ street: z.string() }, { primaryKey: 'street' }) };
-    await deploy({ tables, upgrades: [], migrate: { customers: { 2: (row: Untyped) => row } } }, ['c']);
+    await deploy({ tables, upgrades: [], migrate: { customers: { 2: (row: Row) => row } } }, ['c']);
     expect(valuesIn(await memoir('stores', ...data, '--json')).map(({ release }) => release)).toEqual([1, 2, 3]);
   });
 
@@ -206,21 +205,14 @@ describe.each(KINDS)('memoir stores in %s', (_, newSet) => {
     const repeats = { never: () => expect.unreachable() };
     await deploy(older);
     await deploy({ ...newer, repeats, ...earlier }, ['parked'], async (store) => {
-      await store.transact((tx: Untyped) => {
-        tx.emit('Paid', {});
-        tx.emit('Paid', {});
-        schedule(tx, 'Due', {}, { at: tx.at, repeat: 'never' });
-      });
+      await store.transact((tx) => [pay(tx), pay(tx)]);
+      await scheduleIn(0, { repeat: 'never' })(store);
       await store.fireTimers();
-      await until(() => expect(store.stats().effects[0].parked).toBe(2));
+      await until(() => expect(store.stats().effects[0]!.parked).toBe(2));
     });
-    await deploy(
-      { ...newer, repeats, ...earlier },
-      ['left'],
-      write((tx) => schedule(tx, 'Due', {}, { at: tx.at + HOUR })),
-    );
+    await deploy({ ...newer, repeats, ...earlier }, ['left'], scheduleIn(HOUR));
     await deploy(older, ['left'], async (store) => {
-      await store.transact((tx: Untyped) => tx.emit('Paid', {}));
+      await store.transact(pay);
       await store.fireTimers();
     });
     expect(valuesIn(await memoir('stores', ...data, '--json'))).toMatchObject([
@@ -240,11 +232,7 @@ describe.each(KINDS)('memoir stores in %s', (_, newSet) => {
     });
     const leftEffects = async () => valuesIn(await memoir('stores', ...data, '--json'))[0]!['leftEffects'];
     await deploy({ ...first, events });
-    await deploy(
-      { ...first, events, effects: [failing] },
-      ['a'],
-      write((tx) => tx.emit('Paid', {})),
-    );
+    await deploy({ ...first, events, effects: [failing] }, ['a'], write(pay));
     expect(await leftEffects()).toEqual([]);
     await deploy({ ...first, events }, ['a'], addAda);
     expect(await leftEffects()).toEqual(['mails']);
@@ -317,7 +305,7 @@ it('goes on after a store that cannot be read, and shows one from before the lis
   expect(listed.out).toMatch(/^busy +cannot be read: .*\nold +before the list .*\nquiet +1 /m);
   const planned = await memoir('plan', ...data, ...definitions(third), '--json');
   expect(planned.code).toBe(4);
-  expect(valuesIn<Untyped>(planned)[0].problems[0]).toMatchObject({ count: 1, stores: ['busy'] });
+  expect(valuesIn<{ problems: object[] }>(planned)[0]!.problems[0]).toMatchObject({ count: 1, stores: ['busy'] });
 });
 
 it('plans a lone log beside a set in PostgreSQL', async () => {
