@@ -24,8 +24,14 @@ export interface FoundHistory {
   readonly newest: StoreSchema | undefined;
 }
 
+export interface CaughtUpHistory {
+  readonly history: SchemaHistory;
+  /** With the newer releases that the log must not record yet. Their effects get its events all the same. */
+  readonly ahead?: SchemaHistory;
+}
+
 /** Adds the releases that a log has missed to its history. */
-export type CatchUp = (found: FoundHistory) => SchemaHistory;
+export type CatchUp = (found: FoundHistory) => CaughtUpHistory;
 
 /** A schema of a running store. */
 export interface RunningSchema extends StoreSchema {
@@ -39,9 +45,9 @@ export class Releases {
   /** The definitions that the store was opened with. */
   readonly own: Definitions;
   #found: FoundHistory = { history: emptyHistory(), recorded: 0, newest: undefined };
-  #catchUp: CatchUp = ({ history }) => history;
+  #catchUp: CatchUp = (found) => found;
   /** The history that was found, with the releases that the log has missed. */
-  #stored = this.#found.history;
+  #stored: CaughtUpHistory = this.#found;
   /** The schema with the most tables that were added at run time. */
   #widest: RunningSchema | undefined;
   /** By the names of these tables. */
@@ -102,9 +108,9 @@ export class Releases {
     const reader = new Releases({ ...definitions, drop: [] });
     reader.#found = this.#found;
     reader.catchUpBy((found) => {
-      const history = catchUp?.(found) ?? (found === this.#found ? this.#stored : found.history);
+      const { history } = catchUp?.(found) ?? (found === this.#found ? this.#stored : found);
       const knowsAll = allIdentities(addRelease(history, reader.own).history).length === allIdentities(history).length;
-      return knowsAll ? history : addRelease(history, { ...this.own, drop: [] }).history;
+      return knowsAll ? { history } : addRelease(history, { ...this.own, drop: [] });
     });
     return reader;
   }
@@ -155,7 +161,8 @@ export class Releases {
 
   /** By effect, the event types that later releases handle and this one does not, under its own names if it has any. */
   newerEffects(): ReadonlyMap<string, ReadonlySet<string>> {
-    this.#newerEffects ??= newerEffects(this.own, this.#place());
+    const { ahead } = this.#stored;
+    this.#newerEffects ??= newerEffects(this.own, ahead === undefined ? this.#place() : addRelease(ahead, this.own));
     return this.#newerEffects;
   }
 
@@ -172,7 +179,7 @@ export class Releases {
     const key = JSON.stringify([withDrop, ...added]);
     let placed = this.#placed.get(key);
     if (placed !== undefined) return placed;
-    placed = addUpgradingRelease(this.#stored, this.own, isIncomplete(this.#found), withDrop);
+    placed = addUpgradingRelease(this.#stored.history, this.own, isIncomplete(this.#found), withDrop);
     for (const name of added)
       placed = withTable(
         placed,

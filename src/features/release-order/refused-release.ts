@@ -25,19 +25,24 @@ export function isRefused(
   { data, written, upgraded }: Opening,
 ): boolean {
   const releases = new Releases(release);
-  releases.catchUpBy(() => stored);
+  releases.catchUpBy(() => ({ history: stored }));
   // Comparing schemas calls none of the functions that a current schema has.
   const today = { ...release, tableOrder: [], releases } as unknown as CurrentSchema;
-  try {
+  const isAccepted = unlessIncompatible(() => {
     const isKnown = releases.of().release < stored.releases.length;
-    if (data === undefined) return false;
-    if (schemaIncompatibilities(SchemaMapping.of(data, today)).length > 0) return true;
-    if (isKnown) return false;
-    return releaseWarnings(SchemaMapping.of(written!, today), { stored, upgraded }).some(
-      ({ level }) => level === 'refusal',
-    );
+    if (data === undefined) return true;
+    if (schemaIncompatibilities(SchemaMapping.of(data, today)).length > 0) return false;
+    const warnings = isKnown ? [] : releaseWarnings(SchemaMapping.of(written!, today), { stored, upgraded });
+    return warnings.every(({ level }) => level !== 'refusal');
+  });
+  return isAccepted !== true;
+}
+
+export function unlessIncompatible<A>(attempt: () => A): A | undefined {
+  try {
+    return attempt();
   } catch (error) {
-    if (error instanceof MemoirError && error.code === 'SchemaIncompatible') return true;
+    if (error instanceof MemoirError && error.code === 'SchemaIncompatible') return undefined;
     throw error;
   }
 }

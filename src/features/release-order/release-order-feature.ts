@@ -19,11 +19,11 @@ export function withReleaseOrder<S extends ReleaseOrderSettings>(settings: S, lo
   const { listedReleases } = log as LogOfSet;
   if (listedReleases === undefined) return settings;
   const releaseOrder = new ReleaseOrder(listedReleases, describeRelease(settings));
-  settings.releases!.catchUpBy((found) => releaseOrder.catchUp(found).history);
+  settings.releases!.catchUpBy((found) => releaseOrder.catchUp(found));
   return { ...settings, releaseOrder };
 }
 
-/** The first batch of a store also records the upgrades of the other releases, so that none counts as missed. */
+/** The first batch of a store also records the upgrades of earlier releases, so that none counts as missed. */
 export function addReleaseOrder({ transactions, settings }: StoreParts & { readonly settings: ReleaseOrderSettings }) {
   const order = settings.releaseOrder;
   if (order === undefined) return;
@@ -31,7 +31,9 @@ export function addReleaseOrder({ transactions, settings }: StoreParts & { reado
     if (tx.offset !== 1) return;
     for (const name of new Set(order.listed.flatMap(({ upgrades }) => upgrades))) {
       if (order.own.upgrades.includes(name)) continue;
-      tx.setSequence(upgradeSequence(name), order.releaseOf(name) <= order.number ? UPGRADED : UPGRADE_NOT_MISSED);
+      const release = order.listed.find(({ upgrades }) => upgrades.includes(name))!;
+      if (release.number <= order.number) tx.setSequence(upgradeSequence(name), UPGRADED);
+      else if (differsOnlyInCode(release, order)) tx.setSequence(upgradeSequence(name), UPGRADE_NOT_MISSED);
     }
   });
 }
@@ -56,8 +58,12 @@ export function checkMissedUpgrades(
       reason: 'UpgradeMissed',
       reasons,
     });
-  // If the upgrade was the only change of its release, removing it looks exactly like going back.
-  if (waitsFor === undefined || digestsOf(waitsFor)[0] !== digestsOf(order.own)[0]) return;
+  if (waitsFor === undefined || !differsOnlyInCode(waitsFor, order)) return;
   for (const name of waitsFor.upgrades.filter(isLacking))
     warn('UpgradeMissed', { path: name }, () => `${describe(name)}. That is right if you have gone back. ${advice}`);
+}
+
+/** If an upgrade was the only change of its release, removing it looks exactly like going back. */
+function differsOnlyInCode(newer: ListedRelease, { own }: ReleaseOrder): boolean {
+  return digestsOf(newer)[0] === digestsOf(own)[0];
 }

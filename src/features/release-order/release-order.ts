@@ -5,7 +5,7 @@
 // - Upgrades are code, and run in the present release. So a store does not pass an upgrade that is newer than that.
 
 import { addRelease, addUpgradingRelease } from '../../codecs/schema-history/add-release.js';
-import { isIncomplete, type FoundHistory } from '../../codecs/schema-history/releases.js';
+import { isIncomplete, type CaughtUpHistory, type FoundHistory } from '../../codecs/schema-history/releases.js';
 import { emptyHistory, type SchemaHistory, type SchemaRecord } from '../../codecs/schema-history/schema-history.js';
 import { schemaText, type StoreSchema } from '../../codecs/schema/store-schema.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
@@ -18,10 +18,9 @@ import {
   type DescribedRelease,
   type ListedRelease,
 } from './listed-release.js';
-import { isRefused } from './refused-release.js';
+import { isRefused, unlessIncompatible } from './refused-release.js';
 
-export interface CaughtUp {
-  readonly history: SchemaHistory;
+export interface CaughtUp extends CaughtUpHistory {
   /** The releases that the log has missed, and would have accepted. */
   readonly missed: readonly ListedRelease[];
   /** The last of these before the running release, with the history after it. */
@@ -70,16 +69,18 @@ export class ReleaseOrder {
   #add(found: FoundHistory, unseen: readonly ListedRelease[], isOfSet: boolean): CaughtUp {
     const hasData = found.newest !== undefined;
     let result: CaughtUp = { history: found.history, missed: [] };
+    let stopped: CaughtUp | undefined;
     let written = found.newest;
     for (const release of unseen) {
       const isNewer = release.number > this.number;
       const isNew = (upgrade: string): boolean => this.releaseOf(upgrade) === release.number;
-      if (hasData && isNewer && release.upgrades.some(isNew)) return { ...result, waitsFor: release };
+      if (isNewer && release.upgrades.some(isNew)) stopped ??= { ...result, waitsFor: release };
       const upgraded = release.reads.filter((_, i) => isNew(release.upgrades[i]!)).flat();
       if (isRefused(release, result.history, { data: found.newest, written, upgraded })) continue;
       // Going back must not itself destroy data. Nor may an import, whose data can be newer than any listed release.
       const sparesOwn = hasData && (isNewer || !isOfSet);
       const { history, ...place } = this.#withRelease(result.history, release, isIncomplete(found), sparesOwn);
+      if (stopped !== undefined && this.#ownIds(history) === undefined) break;
       // With the history, this would count as something that the log has recorded.
       written = { ...release, record: { ...place, history: emptyHistory() } };
       // The store records its own release, in two steps if that has upgrades.
@@ -92,16 +93,24 @@ export class ReleaseOrder {
         ...(release.number < this.number && { previous: { schema: written, history } }),
       };
     }
-    return result;
+    return stopped === undefined ? result : { ...stopped, ahead: result.history };
   }
 
-  /** @param sparesOwn true to leave out a `drop` that would end something which the running release defines */
+  /** @param sparesOwn true to leave out the names in `drop` that would end something which the running release defines */
   #withRelease(before: SchemaHistory, release: ListedRelease, lacksFiles: boolean, sparesOwn: boolean): SchemaRecord {
-    const withDrop = addUpgradingRelease(before, release, lacksFiles);
-    if (!sparesOwn || (release.drop ?? []).length === 0) return withDrop;
-    const withoutDrop = addRelease(before, { ...release, drop: [] });
-    const ownIds = ({ history }: SchemaRecord): string => JSON.stringify(addRelease(history, this.own).ids);
-    return ownIds(withDrop) === ownIds(withoutDrop) ? withDrop : withoutDrop;
+    const { drop = [] } = release;
+    const whole = addUpgradingRelease(before, release, lacksFiles);
+    if (!sparesOwn || drop.length === 0) return whole;
+    const withoutDrop = addRelease(before, { ...release, drop: [] }).history;
+    const isHarmless = ({ history }: SchemaRecord): boolean => this.#ownIds(history) === this.#ownIds(withoutDrop);
+    if (isHarmless(whole)) return whole;
+    const dropping = (names: readonly string[]) => addRelease(withoutDrop, { ...release, drop: names });
+    return dropping(drop === 'all' ? [] : drop.filter((name) => isHarmless(dropping([name]))));
+  }
+
+  /** What the names of the running release mean. Undefined if two of them were merged. */
+  #ownIds(history: SchemaHistory): string | undefined {
+    return unlessIncompatible(() => JSON.stringify(addRelease(history, this.own).ids));
   }
 }
 

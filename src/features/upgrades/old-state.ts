@@ -1,12 +1,14 @@
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { TablesWithUnknownFields } from '../../codecs/evolution/unknown-fields.js';
 import type { CatchUp } from '../../codecs/schema-history/releases.js';
+import type { SchemaRecord } from '../../codecs/schema-history/schema-history.js';
 import type { ReadableLog } from '../../log/byte-log.js';
 import { MemoirError } from '../../platform/errors.js';
 import { PinnedView, type ViewFacade } from '../../projections/views/view.js';
 import { FacadeClasses } from '../../txn/facade-classes.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
 import { loadHistory } from '../encoding/log-history.js';
+import { logReadOptions, readBatches } from '../encoding/stored-batches.js';
 import { LoadedState } from '../snapshots/snapshot-loader.js';
 import type { VerifiedSnapshotFile } from '../snapshots/verified-snapshot.js';
 import { Engine } from '../../projections/tables/engine.js';
@@ -21,8 +23,15 @@ export interface OldView {
   readonly view: PinnedView;
   readonly facade: ViewFacade;
   readonly engine: Engine;
-  /** True if the store has missed an earlier release with upgrades. It would have run them before this one read. */
-  readonly followsUpgrades?: boolean;
+  /** Only if the store has missed an earlier release with upgrades. It would have run them before this one read. */
+  readonly earlier?: {
+    /** The same state under the present definitions. */
+    readonly start: Engine;
+    /** The state after those upgrades, if a process has ended when this release's own had begun to change it. */
+    readonly end: Engine | undefined;
+    /** What the names of the old definitions mean. */
+    readonly record: SchemaRecord;
+  };
 }
 
 /** Reads the state that a log had at an offset under the old definitions of an upgrade. @throws `SchemaIncompatible` */
@@ -38,12 +47,14 @@ export async function readOldState(
   try {
     // The first batch of the upgrades has recorded the missed releases, with their drops.
     if (order !== undefined && isResumed) await loadHistory(old.releases, source);
-    const earlier = order?.catchUp(old.releases!.found, order.releaseOf(upgrade.name)).missed ?? [];
+    const missed = order?.catchUp(old.releases!.found, order.releaseOf(upgrade.name)).missed ?? [];
     const { engine } = await readState({ settings: old, engine: new Engine(old.definitions) }, source);
-    return {
-      ...viewOf(settings, engine, base, log.lineage),
-      followsUpgrades: earlier.some(({ hasUpgrades }) => hasUpgrades),
-    };
+    const view = viewOf(settings, engine, base, log.lineage);
+    if (!missed.some(({ hasUpgrades }) => hasUpgrades)) return view;
+    const start = await readPresentTables(settings, source);
+    const offset = isResumed ? await offsetBeforeRelease(settings, upgrade, log, base) : undefined;
+    const end = offset === undefined ? undefined : await readPresentTables(settings, upTo(log, offset));
+    return { ...view, earlier: { start, end, record: old.releases!.of() } };
   } catch (error) {
     throw named(error, upgrade);
   }
@@ -65,7 +76,7 @@ export function loadOldState(settings: Settings, upgrade: UpgradeDefinition, ima
 /** The settings of a store that has only the old tables. */
 function oldSettings(settings: Settings, { name, from, migrate }: UpgradeDefinition): Settings {
   const { releases, releaseOrder: order } = settings;
-  const catchUp: CatchUp | undefined = order && ((found) => order.catchUp(found, order.releaseOf(name)).history);
+  const catchUp: CatchUp | undefined = order && ((found) => order.catchUp(found, order.releaseOf(name)));
   return {
     ...settings,
     definitions: from,
@@ -77,6 +88,20 @@ function oldSettings(settings: Settings, { name, from, migrate }: UpgradeDefinit
     unknownFields: new TablesWithUnknownFields(),
     releases: releases?.forReader(currentSchema({ definitions: from, migrate }), catchUp),
   };
+}
+
+async function readPresentTables(settings: Settings, log: ReadableLog): Promise<Engine> {
+  // Fields that only old rows have must not become part of what the store writes.
+  const own = { ...settings, unknownFields: settings.unknownFields.copy(), stateHash: false };
+  return (await readState({ settings: own, engine: new Engine(settings.definitions) }, log)).engine;
+}
+
+/** The offset before the first batch of an upgrade of the same release; undefined if there is none after `base`. */
+async function offsetBeforeRelease(settings: Settings, { name }: UpgradeDefinition, log: ReadableLog, base: number) {
+  const order = settings.releaseOrder!;
+  for await (const { offset, meta } of readBatches(logReadOptions(settings, log, currentSchema(settings)), base + 1))
+    if (order.releaseOf(meta['upgrade'] as string) === order.releaseOf(name)) return offset - 1;
+  return undefined;
 }
 
 /** The log without its entries and snapshots after an offset. */

@@ -118,10 +118,7 @@ export class UpgradeRun {
     for (const entry of this.#upgrades)
       getOrInsert(byRelease, releaseOrder?.releaseOf(entry[0].name), () => []).push(entry);
     for (const entries of byRelease.values())
-      yield* entries.map(
-        ([upgrade, old]) =>
-          [upgrade, old.followsUpgrades === true ? afterEarlierUpgrades(old, upgrade, this.#parts) : old] as const,
-      );
+      yield* entries.map(([upgrade, old]) => [upgrade, afterEarlierUpgrades(old, upgrade, this.#parts)] as const);
   }
 
   *#portions({ name, portions }: UpgradeDefinition, { view }: OldView): Generator<Portion> {

@@ -1,49 +1,122 @@
-import { currentSchema, type CurrentTableSchema } from '../../codecs/evolution/current-schema.js';
+// A store that has missed several releases runs all their upgrades in the present one. Each must read what those of
+// earlier releases have written, but they have written it to the present tables.
+
 import type { Row } from '../../codecs/definitions/index-definition.js';
-import { schemaIncompatibilities } from '../../codecs/evolution/incompatibilities.js';
-import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
-import { tableConverter } from '../../codecs/evolution/schema-readers.js';
-import { Position } from '../../codecs/schema-history/position.js';
+import { currentSchema } from '../../codecs/evolution/current-schema.js';
+import { PlacedDefinition } from '../../codecs/schema-history/placed-definition.js';
+import type { Position } from '../../codecs/schema-history/position.js';
+import { equalPlain } from '../../codecs/values/equality.js';
+import { getOwn, setOwn } from '../../codecs/values/plain-data.js';
+import { MemoirError, show } from '../../platform/errors.js';
 import { Engine } from '../../projections/tables/engine.js';
+import type { TableState } from '../../projections/tables/table-state.js';
 import { viewOf, type OldView } from './old-state.js';
 import type { UpgradeDefinition } from './upgrade.js';
 import type { UpgradeParts } from './upgrades-feature.js';
 
+interface OldTable {
+  readonly definition: PlacedDefinition;
+  readonly rows: TableState;
+}
+
+interface PresentTable extends OldTable {
+  /** Its rows before the first upgrade. */
+  readonly start: TableState;
+}
+
 /**
- * The old state with what the upgrades of earlier releases have just written, for a store that has missed them. They
- * write the present tables, so this works for each old table of which the present one still has all fields.
+ * The old state with the changes that the upgrades of earlier releases have just made.
+ *
+ * @throws `SchemaIncompatible` if the old definitions cannot show one of them
  */
-export function afterEarlierUpgrades(old: OldView, { from, migrate }: UpgradeDefinition, parts: UpgradeParts): OldView {
-  const present = currentSchema(parts.settings).tables;
-  const engine = new Engine(from);
-  for (const wanted of currentSchema({ definitions: from, migrate }).tables) {
-    const same = present.find(({ name }) => name === wanted.name);
-    const convert = same && converter(same, wanted);
-    const { rows } = (convert === undefined ? old : parts).engine.tables.get(wanted.name)!;
-    const table = engine.tables.get(wanted.name)!;
-    for (let slot = 0; slot < rows.length; slot++) {
-      const stored = rows.at(slot);
-      if (stored === undefined) continue;
-      const row = convert?.(stored) ?? stored;
-      const key = wanted.primaryKey.map((field) => row[field]) as never;
+export function afterEarlierUpgrades(view: OldView, upgrade: UpgradeDefinition, parts: UpgradeParts): OldView {
+  if (view.earlier === undefined) return view;
+  const { start, end = parts.engine, record } = view.earlier;
+  const presentTables = currentSchema(parts.settings).tables.map((table) => ({
+    definition: PlacedDefinition.of(table, 'tables', parts.settings.releases!.of()),
+    rows: end.tables.get(table.name)!,
+    start: start.tables.get(table.name)!,
+  }));
+  const engine = new Engine(upgrade.from);
+  for (const schema of currentSchema({ definitions: upgrade.from, migrate: upgrade.migrate }).tables) {
+    const { name } = schema;
+    const old = { definition: PlacedDefinition.of(schema, 'tables', record), rows: view.engine.tables.get(name)! };
+    const id = old.definition.ids[''] ?? name;
+    const present = presentTables.find(({ definition }) => definition.identity?.ids.includes(id));
+    const rows = present === undefined ? rowsOf(old.rows) : withChanges(old, present);
+    if (rows === undefined) throw cannotShowError(upgrade, name, parts);
+    const table = engine.tables.get(name)!;
+    for (const row of rows) {
       table.prepare(row);
-      engine.load(table, table.ensureSlot(key, -1), row);
+      engine.load(table, table.ensureSlot(table.keyOf(row), -1), row);
     }
   }
   engine.endTransaction();
-  return viewOf(parts.settings, engine, old.facade.offset, parts.log.lineage);
+  return viewOf(parts.settings, engine, view.facade.offset, parts.log.lineage);
 }
 
-/** Undefined unless the present rows have all that the old definition shows. */
-function converter(present: CurrentTableSchema, wanted: CurrentTableSchema): ((row: Row) => Row) | undefined {
-  if (present.version !== wanted.version || !hasAllFields(Position.ofRow(present.row), Position.ofRow(wanted.row)))
-    return undefined;
-  const today = { tables: [wanted], events: undefined, tableOrder: [wanted.name] };
-  const mapping = SchemaMapping.of({ tables: [present], events: undefined }, today);
-  if (schemaIncompatibilities(mapping).length > 0) return undefined;
-  return tableConverter(mapping, present, wanted) ?? ((row) => row);
+function* rowsOf({ rows }: TableState): Iterable<Row> {
+  for (let slot = 0; slot < rows.length; slot++) if (rows.at(slot) !== undefined) yield rows.at(slot)!;
+}
+
+/** The rows that were inserted, updated or deleted, before and after. */
+function* changesOf({ start, rows }: PresentTable): Iterable<readonly [Row | undefined, Row | undefined]> {
+  for (const row of rowsOf(start)) if (rows.rowByKey(start.keyOf(row)) === undefined) yield [row, undefined];
+  for (const row of rowsOf(rows)) {
+    const before = start.rowByKey(rows.keyOf(row));
+    if (!equalPlain(before, row)) yield [before, row];
+  }
+}
+
+/** Undefined if a change has no old form. */
+function withChanges(old: OldTable, present: PresentTable): Iterable<Row> | undefined {
+  const rows = new Set(rowsOf(old.rows));
+  const change = rowChanger(old.definition, present.definition);
+  for (const [before, after] of changesOf(present)) {
+    const row = before && old.rows.rowByKey(present.rows.keyOf(before));
+    // A step has changed the keys.
+    if (before !== undefined && !rows.delete(row!)) return undefined;
+    if (after === undefined) continue;
+    const changed = change({ ...row }, before ?? {}, after);
+    if (changed === undefined) return undefined;
+    rows.add(changed);
+  }
+  return rows;
+}
+
+/** Returns a function that gives an old row the values that have changed in the present one, if they have an old form. */
+function rowChanger(old: PlacedDefinition, present: PlacedDefinition) {
+  const pairs = Array.from(old.root.fields.values(), (field) => {
+    const same = [...present.root.fields.values()].find((one) => present.idsAt(one).includes(old.idAt(field)));
+    return { field, same, fits: hasAllFields(same, field) };
+  });
+  return (row: Record<string, unknown>, before: Row, after: Row): Row | undefined => {
+    // Steps cannot be reversed.
+    if (old.version !== present.version) return undefined;
+    for (const { field, same, fits } of pairs) {
+      const value = same && getOwn(after, same.name);
+      if (same === undefined || equalPlain(getOwn(before, same.name), value)) continue;
+      if (!fits) return undefined;
+      if (value === undefined) delete row[field.name];
+      else setOwn(row, field.name, value);
+    }
+    return hasRequiredFields(row, old.root) ? row : undefined;
+  };
+}
+
+/** An inserted row lacks the fields that the present table has lost. */
+function hasRequiredFields(row: Row, { namesByObject, fields }: Position): boolean {
+  const isOptional = (name: string): boolean => fields.get(name)!.definitions.some(({ optional }) => optional);
+  return namesByObject.some((names) => names.every((name) => Object.hasOwn(row, name) || isOptional(name)));
 }
 
 function hasAllFields(present: Position | undefined, { fields }: Position): boolean {
   return present !== undefined && [...fields].every(([name, field]) => hasAllFields(present.fields.get(name), field));
+}
+
+function cannotShowError({ name }: UpgradeDefinition, table: string, { settings }: UpgradeParts): MemoirError {
+  const release = settings.releaseOrder!.releaseOf(name);
+  const reason = `the upgrade ${show(name)} reads ${table} in a form that cannot show what earlier upgrades write to it`;
+  const advice = `The store has missed them: open it once with a release before release ${release} that has them`;
+  return new MemoirError('SchemaIncompatible', `${reason}. ${advice}`, { reason: 'UpgradeMissed', reasons: [reason] });
 }

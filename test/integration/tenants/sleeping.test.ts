@@ -2,7 +2,7 @@
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { openStore } from 'memoir';
+import { effects, openStore } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { fileLogs } from 'memoir/stores';
 import { describe, expect, it, vi } from 'vitest';
@@ -148,6 +148,76 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     );
   });
 
+  describe('with an upgrade whose rows the next one reads', () => {
+    const move = (to: object, field = 'street') =>
+      upgradeOf('move', withStreets, to, (_, tx) => void tx['customers']!.update('ada', { [field]: 'High Street' }));
+    const second = { tables: withStreets, upgrades: [move(withStreets)] };
+    const moved = [{ id: 'ada', street: 'High Street' }];
+
+    it('shows them under their old names, also if it was created after going back', async () => {
+      const { deploy } = deployer(newLogs());
+      const { tables } = splitRelease({
+        customers: rowsWith({ road: text }, { fields: { road: { aliases: ['street'] } } }),
+      });
+      const third = { tables, upgrades: [move(tables, 'road'), upgradeOf('split', withStreets, tables, moveStreets)] };
+      await deploy({ tables: withStreets }, BOTH, addAda);
+      await deploy(second, ['busy']);
+      await deploy(third, ['busy']);
+      await deploy({ tables: withStreets }, ['new'], addAda);
+      expect(await deploy(third, [...BOTH, 'new'], rowsOf('addresses'))).toEqual([moved, moved, moved]);
+    });
+
+    it('is refused if a step has changed them since, until an earlier release has opened it', async () => {
+      const { deploy } = deployer(newLogs());
+      const { tables } = splitRelease(withStreets);
+      const migrate = { customers: { 2: (row: unknown) => row } };
+      const third = { tables, migrate, upgrades: [move(tables), upgradeOf('split', withStreets, tables, moveStreets)] };
+      await deploy({ tables: withStreets }, ['quiet'], addAda);
+      await deploy(second);
+      await expect(deploy(third, ['quiet'])).rejects.toMatchObject({ reason: 'UpgradeMissed' });
+      await deploy(second, ['quiet']);
+      expect(await deploy(third, ['quiet'], rowsOf('addresses'))).toEqual([moved]);
+    });
+
+    it('does not show the next one its own writes after a failure between its portions', async () => {
+      const { deploy } = deployer(newLogs());
+      const addTwo = write((tx) => ['ada', 'bob'].map((id) => tx['customers']!.insert({ id })));
+      await deploy({ tables: withStreets }, ['quiet'], addTwo);
+      await deploy(second);
+      let calls = 0;
+      const run: UpgradeRun = (_, tx, [row]) => {
+        // The first two calls are the dry run.
+        if (++calls === 4) throw new Error('killed');
+        tx['customers']!.delete(row!['id'] as string);
+      };
+      const clear = upgradeOf('clear', withStreets, withStreets, run, { portions: { of: 'customers', rows: 1 } });
+      const third = { ...second, upgrades: [...second.upgrades, clear] };
+      await expect(deploy(third, ['quiet'])).rejects.toThrow('killed');
+      expect(await deploy(third, ['quiet'], rowsOf('customers'))).toEqual([[]]);
+    });
+  });
+
+  it('leaves events to its effect, also while it waits for its upgrade', async () => {
+    const { deploy } = deployer(newLogs());
+    const first = { tables: withStreets, events: { Paid: z.object({}) } };
+    const sent: unknown[] = [];
+    const mails = effects({
+      name: 'mails',
+      events: first.events,
+      on: { Paid: (_, { store }) => void sent.push(store) },
+    });
+    const second = { ...first, ...splitRelease(), effects: [mails] };
+    await deploy(first, BOTH, addAda);
+    await deploy(second, ['busy']);
+    await deploy(
+      first,
+      BOTH,
+      write((tx) => tx.emit('Paid', {}, {})),
+    );
+    await deploy(second, BOTH, (store) => store.effects.idle());
+    expect(new Set(sent)).toEqual(new Set(BOTH));
+  });
+
   it('is refused by name, and stays as it is, if the upgrade is gone', async () => {
     const { deploy } = deployer(newLogs());
     await deploy({ tables: withStreets }, BOTH, addAda);
@@ -183,6 +253,15 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     expect([quiet, fresh, errors]).toEqual([[ada, { id: 'bob' }], [ada], []]);
   });
 
+  it('needs that upgrade if it was created after going back', async () => {
+    const { deploy } = deployer(newLogs());
+    const second = { ...splitRelease(), drop: 'all' };
+    await deploy({ tables: withStreets });
+    await deploy(second);
+    await deploy({ tables: withStreets }, ['new'], addAda);
+    await expect(deploy({ tables: second.tables }, ['new'])).rejects.toMatchObject({ reason: 'UpgradeMissed' });
+  });
+
   it('warns if an upgrade is gone that was the only change, and refuses the release after that', async () => {
     const { deploy, errors } = deployer(newLogs());
     const first = { tables: withStreets };
@@ -207,6 +286,26 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     const kept = [[], [{ id: 'ada', street: 'Mill Lane' }]];
     expect(await deploy(first, BOTH, rowsOf('customers'))).toEqual(kept);
     expect(await deploy({ tables: { ...first.tables, tags: rowsWith() } }, BOTH, rowsOf('customers'))).toEqual(kept);
+  });
+
+  it('loses the rest of what that release has dropped', async () => {
+    const { deploy } = deployer(newLogs());
+    const second = { tables: { customers: rowsWith(), notes: rowsWith() } };
+    await deploy({ tables: withStreets }, BOTH, addAda);
+    await deploy(second);
+    await deploy({ tables: { customers: rowsWith() }, drop: ['notes', 'customers.street'] }, ['busy']);
+    await deploy(second, BOTH);
+    const last = { tables: { customers: rowsWith({ street: z.int().optional() }) } };
+    expect(await deploy(last, BOTH, rowsOf('customers'))).toEqual(twice([{ id: 'ada' }]));
+  });
+
+  it('cannot go back behind its merge of two names, whatever else it drops', async () => {
+    const { deploy } = deployer(newLogs());
+    const first = { tables: { ...withStreets, clients: withStreets.customers } };
+    await deploy(first, BOTH, addAda);
+    const customers = rowsWith({ street: text }, { aliases: ['clients'] });
+    await deploy({ tables: { customers }, drop: ['notes'] }, ['busy']);
+    for (const name of BOTH) await expect(deploy(first, [name])).rejects.toMatchObject({ reason: 'ReleaseTooOld' });
   });
 
   it('can go back to a release from before it was created', async () => {

@@ -20,6 +20,9 @@ export interface Failure {
   readonly trace: readonly string[];
 }
 
+/** @param effects gets the kinds of change and move that have made a difference */
+export type RunLife = (life: Life, effects?: string[]) => Promise<Failure | undefined>;
+
 class Run {
   readonly world: World;
   /** What the store has refused and answered at each step. */
@@ -108,7 +111,6 @@ function compareAnswers(plain: Run, other: Run): void {
   }
 }
 
-/** @param effects gets the kinds of change and move that have made a difference */
 export async function runLife(life: Life, effects: string[] = []): Promise<Failure | undefined> {
   const runs: Run[] = [];
   try {

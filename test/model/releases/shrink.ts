@@ -1,7 +1,7 @@
 import { Mismatch } from '../harness/match.js';
 import { patience } from '../harness/outcome.js';
 import type { Life } from './life.js';
-import { runLife, type Failure } from './run.js';
+import type { Failure, RunLife } from './run.js';
 
 const SHRINK_MS = 60_000;
 
@@ -11,7 +11,7 @@ export const subjectOf = ({ error }: Failure): string =>
   error instanceof Mismatch ? error.subject : String(error).replaceAll(/\d+/g, '');
 
 /** Removes steps and options for as long as the life fails in the same way, for up to a minute. */
-export async function shrink(failure: Failure): Promise<Failure> {
+export async function shrink(failure: Failure, runLife: RunLife): Promise<Failure> {
   const end = performance.now() + SHRINK_MS;
   const usual = patience.ms;
   // A life that hangs would leave time for three attempts.
