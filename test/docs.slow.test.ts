@@ -87,6 +87,7 @@ describe.skipIf(blocks.length === 0)('the code in the documentation', () => {
       ...Object.keys(manifest.peerDependencies),
       '@opentelemetry/api',
       '@opentelemetry/sdk-trace-node',
+      'io-ts-types',
       'zod',
       'zod/v3',
       'valibot',

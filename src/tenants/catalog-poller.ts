@@ -53,7 +53,9 @@ export class CatalogPoller {
     cache.sweep();
     const guestIn = cache.openSlots.filter(({ resident }) => !resident!.claim.isOwner).map(({ name }) => name);
     const limit = this.#mayWake ? DUE_MAX : 0;
-    const { number: release } = this.#settings.order;
+    const { releases } = this.#settings;
+    if (cache.openSlots.some(({ resident }) => resident!.leavesTimers)) await releases.refresh();
+    const { number: release } = releases.order;
     const request = { hasRoom: cache.hasRoom, time: this.#dueTime(), limit, guestIn, release };
     const { due, ownerless, deleted } = await this.#catalog.poll(request);
     if (deleted.length === 0) this.#reported = undefined;

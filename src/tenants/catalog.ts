@@ -21,8 +21,8 @@ export interface CatalogReader extends Pick<Catalog, 'list' | 'close'> {
 
 /** The part of a catalog that keeps a text for each release. A text never changes. */
 export interface ReleaseRecords {
-  /** By number, in any order. */
-  load(): Promise<ReadonlyMap<number, string>>;
+  /** Those from a number on, in any order. */
+  load(from: number): Promise<ReadonlyMap<number, string>>;
   /** Does nothing if the number is taken. */
   add(number: number, text: string): Promise<void>;
 }

@@ -105,10 +105,10 @@ export class NamedStores implements Stores<HostedStore>, HasHosting {
     const { copies } = this.#catalog;
     return this.#call(name, async () => {
       checkFolderPath(dir);
-      let report = await copies.export(name, dir);
-      // A store gets its log when it first opens.
-      if (report === undefined) (await this.#visit(name)).release();
-      report ??= await copies.export(name, dir);
+      // The copy leaves the list of releases behind, so the store catches up. One that is refused is copied as it is.
+      const { readOnly, releases } = this.#settings;
+      if (!readOnly && !releases.order.mayBeScript) (await this.#visit(name).catch(() => undefined))?.release();
+      const report = await copies.export(name, dir);
       if (report === undefined) throw notFoundError(name);
       return report;
     });

@@ -7,7 +7,7 @@ import type { DurableStore } from '../store/types/writable-store.js';
 import { detached } from '../platform/async/async-context.js';
 import { NamedStores } from './named-stores.js';
 import { readOnlyCatalog } from './read-only-catalog.js';
-import { joinReleases } from './release-list.js';
+import { ReleaseList } from './release-list.js';
 import { storesSettings } from './stores-settings.js';
 import type { AnyStoresOptions, ReadOnlyStores, ReadOnlyStoresOptions, Stores, StoresOptions } from './stores-types.js';
 
@@ -60,7 +60,9 @@ export async function openStores(options: AnyStoresOptions): Promise<unknown> {
     const { logs, readOnly } = settings;
     const catalog = readOnly ? readOnlyCatalog(await logs.read()) : await logs.open();
     try {
-      return new NamedStores(catalog, { ...settings, order: await joinReleases(catalog.releases, settings) });
+      const releases = new ReleaseList(catalog.releases, settings.release);
+      await releases.join(settings);
+      return new NamedStores(catalog, { ...settings, releases });
     } catch (error) {
       // The caller gets the first error.
       await catalog.close().catch(() => undefined);

@@ -21,7 +21,7 @@ export function readOnlyCatalog(reader: CatalogReader): Catalog {
     pollMs: CHECK_MS,
     copies: { codec, export: (name, dir) => reader.copies.export(name, dir), import: refuse('import a store') },
     jobs: { load: refuse('keep the progress of a job'), save: refuse('keep the progress of a job') },
-    releases: { load: () => reader.releases.load(), add: refuse('record a release') },
+    releases: { load: (from) => reader.releases.load(from), add: refuse('record a release') },
     has: async (name) => (await reader.find(name)) !== undefined,
     list: (after) => reader.list(after),
     create: refuse('create a store'),

@@ -7,7 +7,6 @@ import { platform } from '../platform/platform.js';
 import type { Claim } from './catalog.js';
 import type { HostedStore } from './hosting.js';
 import { estimateMemory } from './memory-estimate.js';
-import { lacksNewestEffects } from './release-list.js';
 import type { StoresSettings } from './stores-settings.js';
 
 /** A store wakes up this long before its work is due, in ms. It is at least the time between two polls. */
@@ -25,8 +24,8 @@ export function latestWakeAt({ wakeAtBefore }: Claim, { wake }: StoresSettings):
 }
 
 /** A timer that a script fires would not reach the effects that the script lacks. */
-function leavesTimers({ wake, order, ofStore }: StoresSettings): boolean {
-  return !wake && ofStore.timers !== 'manual' && lacksNewestEffects(order);
+function leavesTimers({ wake, releases, ofStore }: StoresSettings): boolean {
+  return !wake && ofStore.timers !== 'manual' && releases.order.lacksCurrentEffects;
 }
 
 function optionsOf(settings: StoresSettings): StoresSettings['ofStore'] {
@@ -41,8 +40,10 @@ function optionsOf(settings: StoresSettings): StoresSettings['ofStore'] {
 export class ResidentStore {
   readonly store: HostedStore;
   claim: Claim;
+  readonly leavesTimers: boolean;
   readonly #settings: StoresSettings;
   readonly #internals: Internals;
+  readonly #firstHead: number;
   #measured = { head: -1, floor: -1, bytes: 0 };
   /** When due work was first seen at this offset. */
   #overdue: { readonly head: number; readonly since: number } | undefined;
@@ -52,10 +53,15 @@ export class ResidentStore {
     this.claim = claim;
     this.#settings = settings;
     this.#internals = (store as unknown as { [STORE_PARTS](): Internals })[STORE_PARTS]();
+    this.#firstHead = store.head;
+    this.leavesTimers =
+      this.#internals.parts.settings.timers === 'manual' && settings.ofStore.timers !== 'manual' && !settings.readOnly;
   }
 
   static async open(name: string, claim: Claim, settings: StoresSettings): Promise<ResidentStore> {
-    const log = { ...claim.log, runsEffects: 'manual', listedReleases: settings.order.listed };
+    // A release that has started after this process must reach the store, too.
+    await settings.releases.refresh();
+    const log = { ...claim.log, runsEffects: 'manual', listedReleases: settings.releases.order.listed };
     let resident: ResidentStore | undefined = undefined;
     const onError = (error: unknown): void => {
       if (error instanceof MemoirError && error.reason === 'LogRewound') resident?.claim.invalidate?.();
@@ -81,8 +87,9 @@ export class ResidentStore {
     await (this.store as Partial<Pick<SharedStore<never>, 'sync'>>).sync?.();
   }
 
-  /** True if its log has failed, or a caller has closed it. Only opening it again helps. */
+  /** True if its log has failed, a caller has closed it, or its timers must start. Only opening it again helps. */
   get hasFailed(): boolean {
+    if (this.leavesTimers && !leavesTimers(this.#settings)) return true;
     const { streams, committer } = this.#internals.parts;
     return !streams.isOpen || ('hasFailed' in committer && committer.hasFailed === true);
   }
@@ -128,11 +135,11 @@ export class ResidentStore {
     let leftBy: number | undefined;
     try {
       await this.store.close();
-      if (hasFailed || parts.committer.pending.length > 0) return;
+      if (hasFailed || parts.committer.pending.length > 0 || this.#hasScriptWritten()) return;
       const later = now + WAKE_AGAIN_MS;
       const deliverAt = isEvicted && this.claim.isOwner ? later : 0;
       const dueTimes = this.#dueTimes().map((at) => (isStuck && at <= now ? later : at));
-      const timerAt = leavesTimers(this.#settings) ? parts.timerQueue.next() : Infinity;
+      const timerAt = this.leavesTimers ? parts.timerQueue.next() : Infinity;
       wakeAt = Math.min(...dueTimes, timerAt, effects?.hasWork === true ? deliverAt : Infinity);
       leftBy = this.#leftBy();
     } finally {
@@ -140,9 +147,15 @@ export class ResidentStore {
     }
   }
 
+  /** With other definitions than the program's, a script cannot tell what work its writes have caused. */
+  #hasScriptWritten(): boolean {
+    const { wake, releases } = this.#settings;
+    return !wake && releases.order.mayBeScript && this.#internals.parts.log.head > this.#firstHead;
+  }
+
   /** The number of this release, if a newer one may find work in the store that this one cannot see or do. */
   #leftBy(): number | undefined {
-    const { number, listed } = this.#settings.order;
+    const { number, listed } = this.#settings.releases.order;
     if (number === Infinity) return undefined;
     const { settings, leftTimers } = this.#internals.parts;
     // During a rolling deploy, the store knows of a release that has started after this process.

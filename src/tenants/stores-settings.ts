@@ -4,17 +4,17 @@ import { copyGraph } from '../codecs/values/copy-graph.js';
 import { resolveStoreOptions } from '../store/full-settings.js';
 import type { LogOptions, StoreOptions } from '../store/types/options.js';
 import { describeRelease, type DescribedRelease } from '../features/release-order/listed-release.js';
-import type { ReleaseOrder } from '../features/release-order/release-order.js';
 import { isWarning, warningKey } from '../platform/warnings.js';
 import { invalidDefinition as invalid, show } from '../platform/errors.js';
 import { platform } from '../platform/platform.js';
 import { ignoreRejection } from '../platform/async/promises.js';
 import { checkKeep, limitOrDefault } from '../core/store-settings.js';
 import type { StoreLogs } from './catalog.js';
+import type { ReleaseList } from './release-list.js';
 import type { AnyStoresOptions } from './stores-types.js';
 
 export interface StoresSettings extends CheckedOptions {
-  readonly order: ReleaseOrder;
+  readonly releases: ReleaseList;
 }
 
 /** The checked options of `openStores`. */

@@ -9,6 +9,7 @@ import {
   emptyHistory,
   findIdentity,
   type Identity,
+  type Release,
   type RootIdentity,
   type SchemaHistory,
   type SchemaRecord,
@@ -27,7 +28,9 @@ export interface FoundHistory {
 export interface CaughtUpHistory {
   readonly history: SchemaHistory;
   /** With the newer releases that the log must not record yet. Their effects get its events all the same. */
-  readonly ahead?: SchemaHistory;
+  readonly ahead?: SchemaHistory | undefined;
+  /** For a script: the release of the program. Its effects get the script's events, too. */
+  readonly program?: Release | undefined;
 }
 
 /** Adds the releases that a log has missed to its history. */
@@ -161,8 +164,14 @@ export class Releases {
 
   /** By effect, the event types that later releases handle and this one does not, under its own names if it has any. */
   newerEffects(): ReadonlyMap<string, ReadonlySet<string>> {
-    const { ahead } = this.#stored;
-    this.#newerEffects ??= newerEffects(this.own, ahead === undefined ? this.#place() : addRelease(ahead, this.own));
+    if (this.#newerEffects !== undefined) return this.#newerEffects;
+    const { ahead, program = [] } = this.#stored;
+    const placed = ahead === undefined ? this.#place() : addRelease(ahead, this.own);
+    this.#newerEffects = effectsBeyond(
+      this.own,
+      placed,
+      placed.history.releases.slice(placed.release + 1).concat(program),
+    );
     return this.#newerEffects;
   }
 
@@ -213,13 +222,13 @@ function changeOfMeaning(before: RecordedRelease, after: RecordedRelease): strin
   return undefined;
 }
 
-function newerEffects(own: Definitions, placed: RecordedRelease): ReadonlyMap<string, ReadonlySet<string>> {
-  const { history, release } = placed;
+function effectsBeyond(own: Definitions, placed: RecordedRelease, others: readonly Release[]) {
+  const { history } = placed;
   const names = new Map<Identity | undefined, string>(
     own.events?.map(({ name }) => [rootIdentityOf(name, 'events', placed), name]),
   );
   const effects = new Map<string, Set<string>>();
-  for (const [effect, id] of history.releases.slice(release + 1).flatMap(({ handlers = [] }) => handlers)) {
+  for (const [effect, id] of others.flatMap(({ handlers = [] }) => handlers)) {
     const identity = findIdentity(history.events, id);
     const type = names.get(identity);
     const isOwn = own.handlers?.some((handler) => handler[0] === effect && handler[1] === type) === true;

@@ -13,28 +13,38 @@ export interface DescribedRelease extends Definitions {
   /** For each upgrade, the tables and fields that it reads. */
   readonly reads: readonly (readonly string[])[];
   readonly repeats: readonly string[];
+  /** The fields by which rows expire, such as `sessions.until`. */
+  readonly expires: readonly string[];
 }
 
 /** A release in the list of a set of stores. */
 export interface ListedRelease extends DescribedRelease {
-  /** From 1 on, in the order in which the releases first started. */
+  /** Rises in the order in which the releases first started. */
   readonly number: number;
   /** False if its process woke no stores. */
   readonly wakes: boolean;
+  /** True for the one that has started last. */
+  readonly isCurrent?: boolean;
+  /** True if the team has gone back from it, and then on to a new release. */
+  readonly isAbandoned?: boolean;
 }
 
 export interface ReleaseSettings {
   readonly releases: Releases | undefined;
   readonly upgrades: readonly { readonly name: string; readonly reads: readonly string[] }[];
   readonly repeats: ReadonlyMap<string, unknown>;
+  readonly definitions: ReadonlyMap<string, { readonly expires: string | undefined }>;
 }
 
-export function describeRelease({ releases, upgrades, repeats }: ReleaseSettings): DescribedRelease {
+export function describeRelease({ releases, upgrades, repeats, definitions }: ReleaseSettings): DescribedRelease {
   return {
     ...releases!.own,
     upgrades: upgrades.map(({ name }) => name),
     reads: upgrades.map(({ reads }) => reads),
     repeats: [...repeats.keys()].sort(),
+    expires: [...definitions]
+      .flatMap(([name, { expires }]) => (expires === undefined ? [] : `${name}.${expires}`))
+      .sort(),
   };
 }
 
@@ -52,7 +62,7 @@ export function digestText({ schema, options }: { readonly schema: string; reado
 
 /** Unlike the history of a log, the list tells releases apart that differ only in their code or constraints. */
 export function isSameRelease(a: DescribedRelease, b: DescribedRelease): boolean {
-  const codeOf = ({ writer, repeats }: DescribedRelease): string => JSON.stringify([writer, repeats]);
+  const codeOf = ({ writer, repeats, expires }: DescribedRelease): string => JSON.stringify([writer, repeats, expires]);
   return digestsOf(a)[0] === digestsOf(b)[0] && codeOf(a) === codeOf(b);
 }
 
@@ -78,11 +88,11 @@ const MEMBERS = ['name', 'version', 'aliases', 'primaryKey', 'bare', 'isDerived'
 
 /** See "Many stores" in docs/format.md. */
 export function releaseToJson(release: DescribedRelease, wakes: boolean): string {
-  const { drop, handlers, writer, reads, repeats } = release;
+  const { drop, handlers, writer, reads, repeats, expires } = release;
   const plain = (one: Definition | TableSchema): object =>
     Object.fromEntries(Object.entries(one).filter(([name]) => MEMBERS.includes(name)));
   const schema = { tables: release.tables.map(plain), events: release.events?.map(plain) };
-  const data = { wakes, drop, handlers, writer, reads, repeats, ...schema };
+  const data = { wakes, drop, handlers, writer, reads, repeats, expires, ...schema };
   // A default can have Dates, bytes and bigints.
   return JSON.stringify(data, function (this: Readonly<Record<string, unknown>>, name, value: unknown) {
     return name === 'fallback' && value !== undefined ? plainToJson(this[name]) : value;

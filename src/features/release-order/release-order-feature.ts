@@ -19,7 +19,10 @@ export function withReleaseOrder<S extends ReleaseOrderSettings>(settings: S, lo
   const { listedReleases } = log as LogOfSet;
   if (listedReleases === undefined) return settings;
   const releaseOrder = new ReleaseOrder(listedReleases, describeRelease(settings));
-  settings.releases!.catchUpBy((found) => releaseOrder.catchUp(found));
+  settings.releases!.catchUpBy((found) => {
+    const { history, ahead } = releaseOrder.catchUp(found);
+    return { history, ahead, program: releaseOrder.programIn(ahead ?? history) };
+  });
   return { ...settings, releaseOrder };
 }
 

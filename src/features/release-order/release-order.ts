@@ -6,7 +6,12 @@
 
 import { addRelease, addUpgradingRelease } from '../../codecs/schema-history/add-release.js';
 import { isIncomplete, type CaughtUpHistory, type FoundHistory } from '../../codecs/schema-history/releases.js';
-import { emptyHistory, type SchemaHistory, type SchemaRecord } from '../../codecs/schema-history/schema-history.js';
+import {
+  emptyHistory,
+  type Release,
+  type SchemaHistory,
+  type SchemaRecord,
+} from '../../codecs/schema-history/schema-history.js';
 import { schemaText, type StoreSchema } from '../../codecs/schema/store-schema.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 import { TextCache } from '../../platform/collections/text-cache.js';
@@ -38,6 +43,11 @@ export class ReleaseOrder {
   readonly own: DescribedRelease;
   /** That of the listed release which it is, or is part of. Otherwise Infinity: it comes after all others. */
   readonly number: number;
+  /** False if a process that wakes stores has listed exactly these definitions. */
+  readonly mayBeScript: boolean;
+  /** True if the current release has a handler of an effect that the running one lacks. */
+  readonly lacksCurrentEffects: boolean;
+  readonly #current: ListedRelease | undefined;
 
   constructor(listed: readonly ListedRelease[], own: DescribedRelease) {
     this.listed = listed;
@@ -48,6 +58,33 @@ export class ReleaseOrder {
       listed.findLast((one) => isPartOf(one, own) && String(one.upgrades) === String(own.upgrades)) ??
       listed.findLast((one) => isPartOf(one, own));
     this.number = found?.number ?? Infinity;
+    this.mayBeScript = !listed.some((one) => one.wakes && isSameRelease(one, own));
+    this.#current = listed.find(({ isCurrent }) => isCurrent);
+    const handlers = new Set(own.handlers?.map(String));
+    this.lacksCurrentEffects = this.#current?.handlers?.some((one) => !handlers.has(String(one))) === true;
+  }
+
+  /** For a script: the release in a history whose effects must get its events. */
+  programIn({ releases }: SchemaHistory): Release | undefined {
+    if (!this.mayBeScript) return undefined;
+    if (this.#current?.wakes === true) return releases.findLast((one) => isRecordOf(this.#current!, one));
+    // The program may be one of memoir 0.4, which lists no releases.
+    return (this.own.handlers ?? []).length === 0 ? releases.findLast((one) => 'handlers' in one) : undefined;
+  }
+
+  /** The release that the running one follows in a log, unless that is the one which has written it last. */
+  previousIn(found: FoundHistory): CaughtUp['previous'] {
+    const { history, newest } = found;
+    const { previous } = this.catchUp(found);
+    const written = newest?.record && history.releases[newest.record.release];
+    if (previous !== undefined || written === undefined || this.listed.some((one) => isRecordOf(one, written)))
+      return previous;
+    // A script has written it.
+    const program = newestIn(this.listed, history);
+    if (program === undefined) return undefined;
+    const release = history.releases.findLastIndex((one) => isRecordOf(program, one));
+    const record = { history: emptyHistory(), release, ids: history.releases[release]!.ids ?? {} };
+    return { schema: { ...program, record }, history };
   }
 
   /** The number of the release that has introduced an upgrade. */
@@ -78,7 +115,7 @@ export class ReleaseOrder {
       const upgraded = release.reads.filter((_, i) => isNew(release.upgrades[i]!)).flat();
       if (isRefused(release, result.history, { data: found.newest, written, upgraded })) continue;
       // Going back must not itself destroy data. Nor may an import, whose data can be newer than any listed release.
-      const sparesOwn = hasData && (isNewer || !isOfSet);
+      const sparesOwn = hasData && (isNewer || this.#isAbandoned(release) || !isOfSet);
       const { history, ...place } = this.#withRelease(result.history, release, isIncomplete(found), sparesOwn);
       if (stopped !== undefined && this.#ownIds(history) === undefined) break;
       // With the history, this would count as something that the log has recorded.
@@ -96,6 +133,11 @@ export class ReleaseOrder {
     return stopped === undefined ? result : { ...stopped, ahead: result.history };
   }
 
+  /** Definitions that the list lacks would follow the current release. */
+  #isAbandoned({ number, isAbandoned = false }: ListedRelease): boolean {
+    return isAbandoned || (this.number === Infinity && number > (this.#current?.number ?? Infinity));
+  }
+
   /** @param sparesOwn true to leave out the names in `drop` that would end something which the running release defines */
   #withRelease(before: SchemaHistory, release: ListedRelease, lacksFiles: boolean, sparesOwn: boolean): SchemaRecord {
     const { drop = [] } = release;
@@ -108,14 +150,19 @@ export class ReleaseOrder {
     return dropping(drop === 'all' ? [] : drop.filter((name) => isHarmless(dropping([name]))));
   }
 
-  /** What the names of the running release mean. Undefined if two of them were merged. */
+  /** What the names of the running release mean, and for a script those of the program. Undefined after a merge. */
   #ownIds(history: SchemaHistory): string | undefined {
-    return unlessIncompatible(() => JSON.stringify(addRelease(history, this.own).ids));
+    const running = this.number === Infinity ? [this.own, this.#current ?? this.own] : [this.own];
+    return unlessIncompatible(() => JSON.stringify(running.map((one) => addRelease(history, one).ids)));
   }
 }
 
 /** The newest release that a history has; undefined if it has none of the list. */
 export function newestIn(listed: readonly ListedRelease[], { releases }: SchemaHistory): ListedRelease | undefined {
-  const firsts = new Set(releases.map((one) => listed.find((it) => digestsOf(it).includes(digestText(one)))));
+  const firsts = new Set(releases.map((one) => listed.find((it) => isRecordOf(it, one))));
   return listed.findLast((one) => firsts.has(one));
+}
+
+function isRecordOf(listed: ListedRelease, recorded: Release): boolean {
+  return digestsOf(listed).includes(digestText(recorded));
 }

@@ -47,7 +47,7 @@ export function checkRelease(
  */
 export function comparisonOf(settings: FullSettings, written: StoreSchema) {
   const { found } = settings.releases!;
-  const previous = settings.releaseOrder?.catchUp(found).previous ?? { schema: written, history: found.history };
+  const previous = settings.releaseOrder?.previousIn(found) ?? { schema: written, history: found.history };
   return { mapping: SchemaMapping.of(previous.schema, currentSchema(settings)), stored: previous.history };
 }
 

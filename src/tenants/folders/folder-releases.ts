@@ -7,11 +7,12 @@ import type { ReleaseRecords } from '../catalog.js';
 /** Keeps each release in a file that is named by its number. Only the process with the lock of the root adds one. */
 export function folderReleases(dir: string, disk: Disk): ReleaseRecords {
   return {
-    async load() {
+    async load(from) {
       try {
         const texts = new Map<number, string>();
         for (const name of await listIfExists(disk, dir)) {
-          const bytes = /^[1-9]\d*$/.test(name) ? await readIfExists(disk, join(dir, name)) : undefined;
+          const isWanted = /^[1-9]\d*$/.test(name) && Number(name) >= from;
+          const bytes = isWanted ? await readIfExists(disk, join(dir, name)) : undefined;
           if (bytes !== undefined) texts.set(Number(name), new TextDecoder().decode(bytes));
         }
         return texts;

@@ -4,10 +4,15 @@ import type { LeaseParts } from './process-lease.js';
 /** Keeps each release as a value of a log that has no blocks. */
 export function postgresReleases({ client, tables, fleet }: LeaseParts): ReleaseRecords {
   const log = `${fleet}/releases`;
-  const select = `select name, convert_from(value, 'UTF8') from ${tables.values} where log = $1`;
+  // The names of other logs' values are not numbers, and a cast could be applied to them.
+  const select = `select name, convert_from(value, 'UTF8') from ${tables.values}
+    where log = $1 and (length(name), name) >= (length($2::text), $2::text)`;
   const insert = `insert into ${tables.values} (log, name, value) values ($1, $2, $3) on conflict do nothing`;
   return {
-    load: async () => new Map((await client.query(select, [log])).map(([name, text]) => [Number(name), text!])),
+    async load(from) {
+      const rows = await client.query(select, [log, String(from)]);
+      return new Map(rows.map(([name, text]) => [Number(name), text!]));
+    },
     async add(number, text) {
       await client.query(insert, [log, String(number), Buffer.from(text)]);
     },

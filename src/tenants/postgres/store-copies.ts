@@ -1,5 +1,10 @@
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
-import { backUpLog, BEGIN_READING, restoreLog } from '../../log/postgres/maintenance/log-maintenance.js';
+import {
+  backUpEmptyLog,
+  backUpLog,
+  BEGIN_READING,
+  restoreLog,
+} from '../../log/postgres/maintenance/log-maintenance.js';
 import { withPooledConnection } from '../../log/postgres/maintenance/single-connection.js';
 import { TransactionStore } from '../../log/postgres/maintenance/transaction-store.js';
 import type { Query } from '../../log/postgres/postgres-client.js';
@@ -23,8 +28,7 @@ export function postgresCopies(
   const queue = new SerialQueue();
   const connected = <A>(work: (query: Query) => Promise<A>) => queue.run(() => withPooledConnection(client, work));
   const placeOf = (log: string) => ({ ...tables, name: log, channel: channelOf(tables, log), sender: '' });
-  const findLog = `select log from ${tables.stores} s
-    where fleet = $1 and name = $2 and not is_deleted and exists (select from ${tables.blocks} where log = s.log)`;
+  const findLog = `select log from ${tables.stores} where fleet = $1 and name = $2 and not is_deleted`;
   const createDue = `insert into ${tables.stores} (fleet, name, log, wake_at) values ($1, $2, $3, 0)
     on conflict do nothing returning 1`;
   return {
@@ -33,7 +37,8 @@ export function postgresCopies(
       connected(async (query) => {
         await query(BEGIN_READING);
         const [row] = await query(findLog, [fleet, name]);
-        const report = row && (await backUpLog(new TransactionStore(query, placeOf(row[0]!)), dir));
+        const store = row && new TransactionStore(query, placeOf(row[0]!));
+        const report = store && (await ((await store.range()).last > 0 ? backUpLog(store, dir) : backUpEmptyLog(dir)));
         await query('rollback');
         return report;
       }),

@@ -81,7 +81,7 @@ describe.each(KINDS)('a sleeping store in %s', (_, newSet) => {
     expect(valuesIn(await run('rows', 'customers', ...definitions(third)))).toEqual([ADA]);
     expect(valuesIn(await run('sql', 'select id, road from customers', ...definitions(third)))).toEqual([ADA]);
     expect((await run('log', ...definitions(third))).out).toContain('"road":"Mill Lane"');
-    expect((await run('plan', ...definitions(third))).out).toContain('renames the field customers.street to road');
+    expect((await run('plan', ...definitions(third))).out).toContain('"problems":[],"warnings":[]');
     expect(valuesIn(await run('rows', 'customers'))).toEqual([{ id: 'ada', street: 'Mill Lane' }]);
   });
 

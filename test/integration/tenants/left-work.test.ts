@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
 import { deployer, scheduleIn, useSets, write } from '../../support/stores/deployed-stores.js';
-import { rowsWith } from '../../support/stores/releases.js';
+import { rowsOf, rowsWith, text } from '../../support/stores/releases.js';
 import { until } from '../../support/stores/teams.js';
 
 const { kinds } = useSets();
@@ -16,6 +16,7 @@ const tables = { tasks: rowsWith() };
 const events = { Paid: z.object({}), Due: z.object({}) };
 const ago = (hours: number) => ({ clock: () => Date.now() - hours * HOUR });
 const dueInAnHour = scheduleIn(HOUR);
+const pay = write((tx) => tx.emit('Paid', {}, {}));
 
 function mailing() {
   const sent: string[] = [];
@@ -64,6 +65,22 @@ describe.each(kinds)('a closed store in %s wakes up when the newer release is ba
     await until(() => expect(sent).toEqual(['Due a']));
   });
 
+  it('for rows that only the newer one lets expire', async () => {
+    const { deploy, start } = deployer(newLogs());
+    const withExpiry = (options = {}) => ({ tables: { sessions: rowsWith({ until: z.number() }, options) } });
+    const newer = withExpiry({ expires: 'until' });
+    await deploy(withExpiry());
+    await deploy(newer);
+    await deploy(
+      withExpiry(),
+      ['a'],
+      write((tx) => tx['sessions']!.insert({ id: 's', until: 1 })),
+    );
+    await start(newer);
+    const reader = await start({ ...newer, readOnly: true });
+    await until(async () => expect(await reader.use('a', rowsOf('sessions'))).toEqual([]));
+  });
+
   it('for a timer whose function in `repeats` is its only change', async () => {
     const { deploy, start } = deployer(newLogs());
     const { sent, release } = mailing();
@@ -102,6 +119,43 @@ describe.each(kinds)('a script on stores in %s', (_kind, newLogs) => {
     expect(teams.stats().opened).toBe(1);
   });
 
+  it('leaves its events to the effects of the program, which wakes the store', async () => {
+    const { deploy, start } = deployer(newLogs());
+    const { sent, release } = mailing();
+    await deploy(release, ['a']);
+    await deploy({ tables, events, wake: false }, ['a'], pay);
+    await start(release);
+    await until(() => expect(sent).toEqual(['Paid a']));
+  });
+
+  it('leaves timers to a release that the team has gone back to', async () => {
+    const { deploy, start } = deployer(newLogs());
+    const { sent, release } = mailing();
+    await deploy(release);
+    await deploy({ tables: { ...tables, tags: rowsWith() }, events });
+    await deploy({ ...release, ...ago(2) }, ['a'], dueInAnHour);
+    await deploy({ tables, events, wake: false }, ['a'], () => sleep(400));
+    await start(release);
+    await until(() => expect(sent).toEqual(['Due a']));
+  });
+
+  it('is not the release with which the next one is compared', async () => {
+    const { deploy, errors } = deployer(newLogs());
+    const withNotes = { tasks: rowsWith({ note: text }) };
+    await deploy(
+      { tables: withNotes },
+      ['a'],
+      write((tx) => tx['tasks']!.insert({ id: 't1', note: 'n' })),
+    );
+    await deploy(
+      { tables, wake: false },
+      ['a'],
+      write((tx) => tx['tasks']!.insert({ id: 't2' })),
+    );
+    await deploy({ tables: { ...withNotes, tags: rowsWith() } }, ['a']);
+    expect(errors).toEqual([]);
+  });
+
   it('fires timers if it has all effects', async () => {
     const { deploy } = deployer(newLogs());
     const { sent, release } = mailing();
@@ -127,4 +181,25 @@ it('wakes a store that an old process closes during a rolling deploy', async () 
   );
   await older.close();
   await until(() => expect(sent).toEqual(['Paid a']));
+});
+
+it('leaves the events of a store that an old process creates to a release that has started since', async () => {
+  const { start } = deployer(kinds[1]![1]());
+  const { sent, release } = mailing();
+  const older = await start({ tables, events });
+  await start(release);
+  await older.use('new', pay, { create: true });
+  await older.close();
+  await until(() => expect(sent).toEqual(['Paid new']));
+});
+
+it('fires the timers of an open store once the process that wakes stores has gone back, too', async () => {
+  const { deploy, start } = deployer(kinds[1]![1]());
+  const { sent, release } = mailing();
+  await deploy(release);
+  await deploy({ ...release, effects: [...release.effects, effects({ name: 'hooks', events, on: { Paid() {} } })] });
+  const web = await start({ ...release, wake: false });
+  await web.use('a', scheduleIn(0), { create: true });
+  await start(release);
+  await until(() => web.use('a', () => expect(sent).toEqual(['Due a'])));
 });

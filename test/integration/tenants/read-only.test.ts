@@ -43,6 +43,7 @@ describe.each(kinds)('stores in %s with readOnly', (_kind, newLogs) => {
     await hold.store.waitFor(offset);
     expect([rowsOf('tasks')(hold.store).length, 'transact' in hold.store, errors]).toEqual([2, false, []]);
     expect((await reader.export('a', join(scratch(), 'copy'))).head).toBe(offset);
+    expect((await reader.export('empty', join(scratch(), 'copy'))).head).toBe(0);
   });
 
   it('refuse to change the set', async () => {

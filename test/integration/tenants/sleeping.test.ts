@@ -3,6 +3,7 @@ import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { effects, openStore } from 'memoir';
+import { loadReleases } from 'memoir/internal';
 import { fileLog } from 'memoir/log/file';
 import { fileLogs } from 'memoir/stores';
 import { describe, expect, it, vi } from 'vitest';
@@ -288,6 +289,28 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     expect(await deploy({ tables: { ...first.tables, tags: rowsWith() } }, BOTH, rowsOf('customers'))).toEqual(kept);
   });
 
+  it('keeps what the next release defines, if the team has gone back from the drop meanwhile', async () => {
+    const { deploy } = deployer(newLogs());
+    await deploy({ tables: withStreets }, BOTH, addAda);
+    await deploy({ tables: { customers: rowsWith() }, drop: ['customers.street'] }, ['busy']);
+    await deploy({ tables: withStreets });
+    await deploy({ tables: { notes: rowsWith() }, wake: false }, ['quiet']);
+    const rows = await deploy({ tables: { ...withStreets, tags: rowsWith() } }, BOTH, rowsOf('customers'));
+    expect(rows).toEqual([[{ id: 'ada' }], [{ id: 'ada', street: 'Mill Lane' }]]);
+  });
+
+  it('takes that release along when it is exported', async () => {
+    const { deploy, start } = deployer(newLogs());
+    const last = { tables: { customers: rowsWith({ road: text }) } };
+    const dir = join(scratch(), 'copy');
+    await deploy({ tables: withStreets }, ['quiet'], addAda);
+    await deploy({ tables: { customers: rowsWith({ road: text }, { fields: { road: { aliases: ['street'] } } }) } });
+    await (await start(last)).export('quiet', dir);
+    const other = await deployer(newLogs()).start(last);
+    await other.import('moved', dir);
+    expect(await other.use('moved', rowsOf('customers'))).toEqual([{ id: 'ada', road: 'Mill Lane' }]);
+  });
+
   it('loses the rest of what that release has dropped', async () => {
     const { deploy } = deployer(newLogs());
     const second = { tables: { customers: rowsWith(), notes: rowsWith() } };
@@ -341,7 +364,8 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     if (logs.isShared) await Promise.all(releases.map((release) => deploy(release)));
     else for (const release of releases) await deploy(release);
     const catalog = await logs.read();
-    expect(new Set((await catalog.releases.load()).keys())).toEqual(new Set([1, 2, 3]));
+    const listed = await loadReleases(catalog.releases);
+    expect(listed.map(({ tables }) => tables[0]!.name).toSorted()).toEqual(['a', 'b', 'c']);
     await catalog.close();
   });
 });

@@ -39,6 +39,8 @@ class SetRun {
   readonly #programs = [firstProgram()];
   /** Each start of a release. The last one is running. */
   readonly #starts: Program[] = [];
+  /** The releases that the team has gone back from, and then on to a new one. */
+  readonly #abandoned = new Set<Program>();
   readonly #planned: Planned[] = [];
   #process: Process | undefined;
 
@@ -106,6 +108,7 @@ class SetRun {
     await this.#stop();
     this.trace.push(`start release ${program.number}`);
     this.#starts.push(program);
+    this.#abandoned.delete(program);
     this.#process = await this.#set.start(program);
     for (const tenant of this.#tenants) {
       tenant.twin.missed.push(program);
@@ -121,6 +124,7 @@ class SetRun {
     const textOf = (one: Program) => linesOf(made.includes('add an upgrade') ? { ...one, upgrades: [] } : one).join();
     const known = this.#programs.find((one) => textOf(one) === textOf(program));
     if (known !== undefined) return this.#start(known, dice);
+    for (const one of this.#programs) if (one.number > this.#running.number) this.#abandoned.add(one);
     this.#programs.push(program);
     this.effects.push(...made);
     const lines = linesOf(program).filter((line) => !before.includes(line));
@@ -179,7 +183,7 @@ class SetRun {
     if (!(await this.#hasUpgradesFor(tenant, process, this.#running))) return undefined;
     const due = new Set(twin.upgradesDue(this.#running).map(({ since }) => since));
     const woken = twin.copy();
-    tenant.opened = await woken.wake(this.#running);
+    tenant.opened = await woken.wake(this.#running, this.#abandoned);
     if (woken.hasRefusedRelease) return this.#retire(tenant);
     const outcome = await attemptAsync(() => process.use(name, () => {}, { create: true }));
     expectSameVerdict('opening', outcome, tenant.opened);
@@ -266,7 +270,7 @@ class SetRun {
     if (tenant.twin.upgradesDue(whole).length > 0)
       return expectMatch('a reader of a tenant that needs an upgrade', actual.code, 'SchemaIncompatible');
     const copy = tenant.twin.copy();
-    const opened = await copy.wake(whole);
+    const opened = await copy.wake(whole, this.#abandoned);
     await using writer = opened.value;
     // What does not fit may be in the other tables.
     if (copy.hasRefusedRelease || (writer === undefined && program !== whole)) return;

@@ -80,7 +80,7 @@ export class Twin {
   }
 
   /** Lets the releases that have started meanwhile open it, and then opens it with `program`. */
-  async wake(program: Program): Promise<Outcome<Store>> {
+  async wake(program: Program, abandoned: ReadonlySet<Program>): Promise<Outcome<Store>> {
     const newest = this.#newest;
     const held = this.#heldBack(program);
     const passed = this.missed.filter((one) => !held.includes(one));
@@ -90,7 +90,8 @@ export class Twin {
     for (const [i, release] of passed.entries()) {
       // Opening it twice in a row is the same as once.
       if (release === (passed[i + 1] ?? program)) continue;
-      const mayBeSpared = release.number > Math.max(newest, program.number) && this.offsets.length > 0;
+      const isTakenBack = release.number > program.number || abandoned.has(release);
+      const mayBeSpared = isTakenBack && release.number > newest && this.offsets.length > 0;
       const spared = mayBeSpared ? withoutDropsOf(program, release) : undefined;
       if (spared !== undefined) this.note('spare what a newer release drops');
       const { value: store } = await this.#open(spared ?? release);

@@ -75,7 +75,7 @@ describe('a folder of format 1', () => {
     }
     await store.close();
     expect((await log().verify()).floor).toBe(1);
-    for (let n = 0; n < 3; n++) await write({ keep: { batches: 10 } });
+    for (let n = 0; n < 3; n++) await write({ retain: { batches: 10 } });
     expect((await log().verify()).floor).toBeGreaterThan(60);
   });
 });

@@ -53,8 +53,9 @@ describe('a new folder', () => {
     // Whole files are deleted, and what is left can be read.
     const { floor } = store;
     expect(floor).toBeGreaterThan(330);
+    // The batch that crosses a limit of bytes may go, too.
     if ('bytes' in retain)
-      expect(store.stats().stored!.bytes! / retain.bytes).toSatisfy((share: number) => share >= 1 && share < 1.2);
+      expect(store.stats().stored!.bytes! / retain.bytes).toSatisfy((share: number) => share > 0.99 && share < 1.2);
     else expect(floor).toBeLessThanOrEqual(401);
     expect(store.asOf(floor - 1).accounts.get((floor - 1) % 10)?.cents).toBe(floor - 1);
     expect(() => store.history('accounts', 1, { from: 1 })).toThrow(expect.objectContaining({ floor }));
