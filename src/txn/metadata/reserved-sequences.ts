@@ -13,7 +13,7 @@ const UPGRADE_PREFIX = `${RESERVED_PREFIX}upgrade.`;
 /** The value of an `upgradeSequence` whose upgrade is complete. */
 export const UPGRADED = 1;
 
-/** The value in a store that an older release has created after the upgrade: it runs if it is deployed again. */
+/** The value in a store that was created after the upgrade was either removed or rolled back. It runs if it returns. */
 export const UPGRADE_NOT_MISSED = 0;
 
 /**
