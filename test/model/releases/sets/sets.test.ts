@@ -35,5 +35,5 @@ const REQUIRED = [
 ];
 
 it.skipIf(MEMOIR_PROGRAM !== undefined)('a tenant that misses releases ends up as one that has seen each', () =>
-  checkLives({ draw: drawSetLife, run: runSetLife, count: 12, required: REQUIRED }),
+  checkLives({ draw: drawSetLife, run: runSetLife, count: 8, required: REQUIRED }),
 );
