@@ -1,7 +1,8 @@
 // In development, callers get copies of the Dates and bytes that production shares with them. Neither can be frozen,
 // and a subclass or a proxy would fail comparisons in tests. So a copy is compared with its original: when it is handed
-// out again, and in a microtask after it was handed out.
+// out again, in a microtask after it was handed out, and from then on after a setter of one of its Dates is called.
 
+import { afterSetters } from './date-setters.js';
 import { equalPlain } from './equality.js';
 import { warnOfModified, type Watcher } from './modified-copies.js';
 import { setOwn } from './plain-data.js';
@@ -33,16 +34,33 @@ export function protect<A>(value: A): A {
 /** As `protect`, for an object that production shares with callers. Warns whenever its copy is modified. */
 export function protectWatched<A>(value: A, watcher: Watcher | undefined): A {
   const copy = protectedForm(value, watcher);
-  if (copy === value) return value;
+  if (copy !== value) compareSoon(value);
+  return copy;
+}
+
+function compareSoon(value: unknown): void {
   // Not `queueMicrotask`, which a fold must not call.
   if (handedOut === 0) void Promise.resolve().then(compareRecent);
   recent[handedOut++ % RECENT_MAX] = value;
-  return copy;
 }
 
 function compareRecent(): void {
   handedOut = 0;
-  for (const value of recent.splice(0)) protectedForm(value);
+  for (const value of recent.splice(0)) {
+    protectedForm(value);
+    watchDates(value as object, undefined);
+  }
+}
+
+/** Takes too long for each Date of a scan, so it is done only for the copies that were handed out last. */
+function watchDates(stored: object, outer: object | undefined): void {
+  const copy = copies.get(stored);
+  if (copy === undefined) return;
+  const owner = copy.watcher === undefined ? outer : stored;
+  for (const [name, item] of Object.entries(copy.value)) {
+    if (!(item instanceof Date)) watchDates(Reflect.get(stored, name) as object, owner);
+    else if (owner !== undefined) afterSetters(item, () => compareSoon(owner));
+  }
 }
 
 function protectedForm<A>(value: A, watcher?: Watcher): A {

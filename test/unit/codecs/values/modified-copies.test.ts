@@ -1,3 +1,5 @@
+import { deepStrictEqual } from 'node:assert';
+
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
@@ -48,6 +50,20 @@ describe('a modified Date in development', () => {
     row.parts[0]!.fill(0);
     store.now().files.get(1);
     expect(await warnings()).toMatchObject([AT, { ...AT, path: 'parts' }]);
+  });
+
+  it.each<[string, (store: Store) => { readonly at: Date } | undefined]>([
+    ['get', (store) => store.now().files.get(1)],
+    ['a batch', (store) => store.batch(1).changes[0]!.after],
+  ])('is reported without another read if it is from %s and modified after a wait', async (_, read) => {
+    const { store, warnings } = files();
+    await warnings();
+    const row = read(store);
+    await warnings();
+    for (const same of [row, structuredClone(row)]) deepStrictEqual(same, file());
+    expect(row).toStrictEqual(file());
+    expect(row!.at.setUTCSeconds(1, 2)).toBe(1002);
+    expect(await warnings()).toMatchObject([AT]);
   });
 
   it('is reported if the callback of an index has modified it', async () => {
