@@ -39,7 +39,7 @@ export async function reportChangedFolds(parts: ProjectionParts, recent: AsyncIt
 }
 
 /** The others are rebuilt, or reported for their dependencies. */
-function keptProjections({ projector, metadata, gaps }: ProjectionParts): readonly ProjectionDefinition[] {
+export function keptProjections({ projector, metadata, gaps }: ProjectionParts): readonly ProjectionDefinition[] {
   if (projector === undefined) return [];
   const stale = projector.stale(metadata.sequences);
   return projector.definitions.filter((one) => !stale.includes(one) && gaps.isUpToDate(one.name));
@@ -49,8 +49,8 @@ function firstMismatch(parts: ProjectionParts, { definition, steps }: FoldSample
   if (steps.length === 0) return undefined;
   const deadline = platform.elapsed() + TRIAL_MS_MAX;
   return FoldTrial.run(parts, definition, (trial) => {
-    for (const { batch, isTried } of steps) {
-      const mismatch = isTried ? trial.compare(batch) : undefined;
+    for (const { batch, isTried, hasOtherFields } of steps) {
+      const mismatch = isTried ? trial.compare(batch, hasOtherFields) : undefined;
       if (mismatch !== undefined || platform.elapsed() > deadline) return mismatch;
       trial.revert(batch);
     }

@@ -1,6 +1,6 @@
-import { isUnchanged } from '../../codecs/evolution/is-unchanged.js';
 import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
-import { PlacedDefinition } from '../../codecs/schema-history/placed-definition.js';
+import type { PlacedDefinition } from '../../codecs/schema-history/placed-definition.js';
+import { allPositions, type Position } from '../../codecs/schema-history/position.js';
 import type { Kind } from '../../codecs/schema-history/schema-history.js';
 import type { RowSchema } from '../../codecs/schema/store-schema.js';
 import type { AnyBatch } from '../../log/batch.js';
@@ -11,10 +11,18 @@ import type { AnyFold, ProjectionDefinition } from './definition/projection.js';
 /** The number of batches that each fold is tried on. */
 const TRIES_PER_FOLD = 16;
 
+/**
+ * How rows are read. `none`: as they were written, whatever else their type allows. `fields`: the input of the folds
+ * has lost or renamed a field. `values`: through a step or with defaults, so that unchanged folds may give other rows.
+ */
+type Conversion = 'none' | 'fields' | 'values';
+
 interface Step {
   readonly batch: AnyBatch;
   /** False if it is only reverted, to reach the state of an older one. */
   readonly isTried: boolean;
+  /** True if its input is read with other fields than it was written with. */
+  readonly hasOtherFields: boolean;
 }
 
 /**
@@ -30,6 +38,7 @@ export class FoldSample {
   readonly #tries: Readonly<Record<Kind, Map<string, number>>>;
   /** The schema of the batch that was added last. */
   #mapping: SchemaMapping | undefined;
+  #conversion: Conversion = 'none';
 
   constructor(definition: ProjectionDefinition) {
     const none = (folds: ReadonlyMap<string, AnyFold>) => new Map(Array.from(folds.keys(), (name) => [name, 0]));
@@ -45,13 +54,15 @@ export class FoldSample {
   /** Call with the batches from the head backwards. */
   add(batch: AnyBatch, mapping: SchemaMapping): void {
     this.isComplete ||= isBoundary(batch, this.definition);
-    this.isComplete ||= mapping !== this.#mapping && !hasSameRows(mapping, this.definition);
     if (this.isComplete) return;
+    if (mapping !== this.#mapping) this.#conversion = conversionOf(mapping, this.definition);
     this.#mapping = mapping;
+    this.isComplete = this.#conversion === 'values';
+    if (this.isComplete) return;
     const { tables, events } = this.#tries;
     const forTables = countTries(tables, (name) => batch.changes.some(({ table }) => table === name));
     const forEvents = countTries(events, (name) => batch.events.some(({ type }) => type === name));
-    this.#steps.push({ batch, isTried: forTables || forEvents });
+    this.#steps.push({ batch, isTried: forTables || forEvents, hasOtherFields: this.#conversion === 'fields' });
     this.isComplete = [...tables.values(), ...events.values()].every((count) => count === TRIES_PER_FOLD);
   }
 }
@@ -74,28 +85,32 @@ function isBoundary(batch: AnyBatch, { name }: ProjectionDefinition): boolean {
   return offset > 1 && projectionSequences(name).some((sequence) => sequence in sequences);
 }
 
-/** True if the rows and events that the folds read and write are the same in a stored schema as in the present one. */
-function hasSameRows(mapping: SchemaMapping, { tables, sources, events }: ProjectionDefinition): boolean {
-  const isSame = (kind: Kind, name: string): boolean => {
+/** What reading does to the rows and events of a stored schema that the folds read and write. */
+function conversionOf(mapping: SchemaMapping, { tables, sources, events }: ProjectionDefinition): Conversion {
+  const of = (kind: Kind, name: string): Conversion => {
     const named = (all: readonly RowSchema[] | undefined) => all?.find((one) => one.name === name);
     const stored = named(mapping.written[kind]);
-    if (stored === undefined) return false;
-    const written = mapping.asWritten(stored);
-    const defined = mapping.asDefined(named(mapping.today[kind])!);
-    return isUnchanged(written, withoutNewFields(defined, written));
+    const now = named(mapping.today[kind])!;
+    if (stored !== undefined)
+      return rowConversion(mapping.asWritten(stored), mapping.asDefined(now), kind === 'tables' && tables.has(name));
+    const isNewEvent = kind === 'events' && !mapping.written.events?.some((old) => mapping.eventOf(old.name) === now);
+    return isNewEvent ? 'none' : 'values';
   };
-  return (
-    [...tables.keys(), ...sources.keys()].every((name) => isSame('tables', name)) &&
-    [...events.keys()].every((name) => isSame('events', name))
-  );
+  const all = [
+    ...[...tables.keys(), ...sources.keys()].map((name) => of('tables', name)),
+    ...[...events.keys()].map((name) => of('events', name)),
+  ];
+  return (['values', 'fields'] as const).find((one) => all.includes(one)) ?? 'none';
 }
 
-/** Leaves out new fields without a default, which old rows do not get. A fold often changes together with one. */
-function withoutNewFields(defined: PlacedDefinition, { row: old }: PlacedDefinition): PlacedDefinition {
-  const { row, version, ids, identity, release, usedBy } = defined;
-  if (row.kind !== 'record' || old.kind !== 'record') return defined;
-  const fields = row.fields.filter(
-    ({ name, fallback }) => fallback !== undefined || old.fields.some((field) => field.name === name),
-  );
-  return new PlacedDefinition({ row: { ...old, fields }, version, ids, identity, release, usedBy });
+function rowConversion(written: PlacedDefinition, defined: PlacedDefinition, isOutput: boolean): Conversion {
+  if (written.version !== defined.version || written.identity !== defined.identity) return 'values';
+  const byPath = ({ root }: PlacedDefinition) => new Map(allPositions(root).map((one) => [one.path, one]));
+  const [old, now] = [byPath(written), byPath(defined)];
+  // A required field with a default that was only renamed counts as a new one.
+  const mayLack = (field: Position | undefined): boolean =>
+    field === undefined || (field.definitions.some(({ optional }) => optional) && !written.omitsOnPurpose(field));
+  if ([...now.values()].some((one) => defined.defaultAt(one) !== undefined && mayLack(old.get(one.path))))
+    return 'values';
+  return !isOutput && [...old.keys()].some((path) => !now.has(path)) ? 'fields' : 'none';
 }

@@ -1,5 +1,4 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
-import { equalPlain } from '../../codecs/values/equality.js';
 import { cloneData } from '../../codecs/values/plain-data.js';
 import type { AnyBatch, AnyChange } from '../../log/batch.js';
 import { applyChange } from '../../projections/tables/apply-batch.js';
@@ -8,6 +7,7 @@ import { changeOf } from '../../txn/writes/row-change.js';
 import { transactionFor } from './build/standalone-projection.js';
 import { isClose } from './check-projection.js';
 import type { ProjectionDefinition } from './definition/projection.js';
+import { probing } from './fold-probe.js';
 import type { ProjectionParts } from './projections-feature.js';
 import { foldGuarded, foldOne, runnable, type Runnable } from './run-folds.js';
 
@@ -61,18 +61,28 @@ export class FoldTrial {
   }
 
   /** Folds a batch again. The tables must be in the state after it, and stay so. */
-  compare(batch: AnyBatch): Mismatch | undefined {
-    const folded = this.#fold(batch, foldOne);
+  compare(batch: AnyBatch, hasOtherFields: boolean): Mismatch | undefined {
+    const folded = this.#fold(batch, foldOne, this.#projection);
     const differing = folded.find(({ change, row }) => !isClose(row, this.#rowOf(change)));
-    // An impure fold differs without a change. The guard replaces globals, so it runs only when it is needed.
-    if (differing === undefined || !equalPlain(folded, this.#fold(batch, foldGuarded))) return undefined;
+    if (differing === undefined) return undefined;
+    // A fold differs without a change if it is impure, or depends on what the log does not keep. The guard replaces
+    // globals, so it runs only when it is needed.
+    const probe = runnable(probing(this.#projection.definition, hasOtherFields), this.#parts.settings, () => {});
+    const again = this.#fold(batch, foldGuarded, probe);
+    if (
+      !isClose(
+        folded.map(({ row }) => row),
+        again.map(({ row }) => row),
+      )
+    )
+      return undefined;
     return { table: differing.change.table, offset: batch.offset };
   }
 
   /** The rows that the batch or the folds have written, as the folds leave them. None if a fold throws. */
-  #fold(batch: AnyBatch, fold: typeof foldOne): readonly FoldedRow[] {
+  #fold(batch: AnyBatch, fold: typeof foldOne, projection: Runnable): readonly FoldedRow[] {
     const { engine, settings } = this.#parts;
-    const { tables, sources } = this.#projection.definition;
+    const { tables, sources } = projection.definition;
     // Copies, because the store shares these rows and production mode does not protect them.
     const input = cloneData(changesOf(sources, batch.changes));
     const output = cloneData(changesOf(tables, batch.changes));
@@ -80,7 +90,7 @@ export class FoldTrial {
     const tx = transactionFor(batch, engine, settings);
     try {
       this.#revert(batch.offset, output);
-      fold(this.#projection, tx, input, cloneData(batch.events));
+      fold(projection, tx, input, cloneData(batch.events));
       return [...output, ...engine.changes(changeOf, savepoint)].map((change) => ({
         change,
         row: this.#rowOf(change),

@@ -104,6 +104,20 @@ describe('a fold that was changed without its version', () => {
     expect(errors).toMatchObject(CHANGED);
   });
 
+  it.each<[string, z.ZodObject, object]>([
+    ['widens a field', Order.extend({ tax: z.number().nullable() }), {}],
+    ['removes a field', Order.omit({ tax: true }), {}],
+    ['renames a field', Order.omit({ tax: true }).extend({ vat: z.number() }), { vat: { aliases: ['tax'] } }],
+  ])('is reported if the release also %s', async (_, row, fields) => {
+    await run(revenue(), insert(1));
+    const source = table(row, { primaryKey: 'id', fields } as never) as never;
+    const options = { tables: { orders: source, notes } };
+    const doubled = revenue((order) => order.net * 2, { source });
+    const { warnings } = await planRelease({ ...options, events, projections: [doubled], log: fileLog({ dir }) });
+    expect(warnings).toContainEqual(expect.stringMatching(/raise `version`/));
+    expect(await run(revenue(net, { source }), undefined, options)).toEqual([]);
+  });
+
   it.each([
     [50, 150],
     [150, 50],
@@ -135,6 +149,58 @@ describe('a fold that was changed without its version', () => {
       mode: 'production',
     });
     expect(errors).toMatchObject(CHANGED);
+  });
+});
+
+describe.each(['development', 'production'])('an unchanged fold over nested values, in %s', (mode) => {
+  const Item = z.object({ id: z.int(), title: z.string(), at: z.date(), options: z.record(z.string(), z.string()) });
+  type Item = z.infer<typeof Item>;
+  const items = table(Item, { primaryKey: 'id' });
+  const item: Item = { id: 1, title: 'a', at: new Date(0), options: { size: 'L', color: 'red' } };
+  type Label = (after: Item, before: Item | undefined, stored: Item) => string;
+
+  async function openWith(label: Label, version = 1) {
+    const labels = projection({
+      name: 'labels',
+      version,
+      sources: { items },
+      tables: { labels: table(z.object({ id: z.int(), text: z.string() }), { primaryKey: 'id' }) },
+      on: {
+        changes: {
+          items: (tx, { key, before, after }) =>
+            void tx.labels.put({ id: key, text: label(after!, before, [...tx.items.scan()][0]!) }),
+        },
+      },
+    });
+    const errors: unknown[] = [];
+    const options = { tables: { items }, projections: [labels], log: fileLog({ dir }), mode: mode as never };
+    await using store = await openStore({ ...options, onError: (error) => errors.push(error) });
+    if (store.head === 0) {
+      await store.transact((tx) => tx.items.insert(item));
+      await store.transact((tx) => tx.items.update(1, { title: 'b' }));
+      await store.transact((tx) => tx.items.put({ ...item, title: 'c' }));
+    }
+    return { errors, text: store.now().labels.get(1)?.text };
+  }
+
+  it.each<[string, Label]>([
+    ['its input', (after) => Object.values(after.options).join()],
+    ['a row that it reads', (_, __, stored) => Object.values(stored.options).join()],
+  ])('is not reported if it lists a record of %s', async (_, label) => {
+    await openWith(label);
+    expect((await openWith(label)).errors).toEqual([]);
+  });
+
+  it('finds the same fields with !== in a transaction and in a rebuild', async () => {
+    const edited: Label = (after, before) =>
+      (['title', 'at', 'options'] as const).filter((name) => before?.[name] !== after[name]).join();
+    for (const version of [1, 1, 2]) expect(await openWith(edited, version)).toEqual({ errors: [], text: 'title' });
+  });
+
+  it('is told from a changed one that lists a record', async () => {
+    await openWith((after) => Object.values(after.options).sort().join());
+    const { errors } = await openWith((after) => Object.keys(after.options).sort().join());
+    expect(errors).toMatchObject([{ reason: 'FoldChanged' }]);
   });
 });
 

@@ -1,0 +1,51 @@
+// The log keeps values, but not the order of their keys, nor which objects were the same one. A fold that depends on
+// either gives other rows for a batch from the log than it gave when the batch was written, without having changed.
+
+import { isPlainObject } from '../../codecs/values/plain-data.js';
+import type { AnyFold, ProjectionDefinition } from './definition/projection.js';
+
+/**
+ * The same projection, whose folds see copies of all data with their keys in reverse order.
+ *
+ * @param hasOtherFields true to make a fold throw if it lists the fields of its input, as with `Object.keys`
+ */
+export function probing(definition: ProjectionDefinition, hasOtherFields: boolean): ProjectionDefinition {
+  const probe =
+    (fold: AnyFold): AnyFold =>
+    (tx, item, batch) =>
+      fold(reversed(tx), reversed(item, hasOtherFields), reversed(batch));
+  const probeAll = (folds: ReadonlyMap<string, AnyFold>) =>
+    new Map(Array.from(folds, ([name, fold]) => [name, probe(fold)]));
+  return { ...definition, changes: probeAll(definition.changes), events: probeAll(definition.events) };
+}
+
+const UNLISTED: ProxyHandler<object> = {
+  ownKeys() {
+    throw new TypeError('these are not the fields that were written');
+  },
+};
+
+function reversed<A>(value: A, isUnlisted = false): A {
+  if (typeof value !== 'object' || value === null) return value;
+  if (value instanceof Date || value instanceof Uint8Array) return structuredClone(value);
+  if (Array.isArray(value)) return value.map((item: unknown) => reversed(item, isUnlisted)) as A;
+  if (!isPlainObject(value) || Symbol.iterator in value) return withReversedResults(value);
+  const entries = Object.entries(value).map(([name, item]) => [name, reversed(item, isUnlisted)] as const);
+  const copy = Object.fromEntries(entries.toReversed());
+  return (isUnlisted ? new Proxy(copy, UNLISTED) : copy) as A;
+}
+
+/** For `tx`, its tables and their iterators. They also pass rows to callbacks, such as that of `update`. */
+function withReversedResults<A extends object>(source: A): A {
+  const argument = (given: unknown): unknown =>
+    typeof given === 'function'
+      ? (...rows: unknown[]): unknown => Reflect.apply(given, undefined, reversed(rows))
+      : given;
+  return new Proxy(Object.create(source) as A, {
+    get(_, name): unknown {
+      const member: unknown = Reflect.get(source, name);
+      if (typeof member !== 'function') return reversed(member);
+      return (...given: unknown[]): unknown => reversed(Reflect.apply(member, source, given.map(argument)));
+    },
+  });
+}
