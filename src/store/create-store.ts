@@ -47,7 +47,7 @@ export function createStore<
     checkRelease(settings, snapshot.schema, pendingUpgrades(parts));
     runUpgradesNow(parts, writer, snapshot);
     for (const _ of checkStoredReferences(parts.engine.tables, references, onError));
-    for (const _ of settings.codecCheck.checkRows(parts.engine));
+    for (const _ of settings.codecCheck.checkRows(parts));
   }
   settings.releases?.open();
   new ProjectionRebuilder(parts, writer).rebuildStaleNow();

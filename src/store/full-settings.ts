@@ -24,6 +24,7 @@ import { quotaSettings, type QuotaSettings } from '../features/quotas/quotas-fea
 import { withMeasuredRows } from '../features/quotas/quotas.js';
 import { TableLinker } from '../features/references/link-table.js';
 import type { ReferenceSettings } from '../features/references/references-feature.js';
+import { customCodecsOf } from '../features/schema-changes/codec-changes.js';
 import { CodecCheck } from '../features/schema-changes/codec-check.js';
 import { constraintsOf } from '../features/schema-changes/constraint-changes.js';
 import { VerifiedSnapshotFile } from '../features/snapshots/verified-snapshot.js';
@@ -113,8 +114,10 @@ export function resolveStoreOptions(options: StoreOptions<Tables, Events>, isRea
   const upgrades = upgradesOf(options.upgrades ?? [], options.tables);
   const effects = defined.outbox?.effects ?? [];
   const handlers = effects.flatMap(({ name, handlers: on }) => Array.from(on.keys(), (type) => [name, type] as const));
-  const writer = { constraints: constraintsOf(defined), upgrades: upgrades.map(({ name }) => name) };
-  const own = { ...currentSchema(defined), handlers, writer, hasUpgrades: upgrades.length > 0 };
+  const schema = currentSchema(defined);
+  const codecs = customCodecsOf(schema, defined.derivedTables);
+  const writer = { constraints: constraintsOf(defined), upgrades: upgrades.map(({ name }) => name), codecs };
+  const own = { ...schema, handlers, writer, hasUpgrades: upgrades.length > 0 };
   const releases = defined.machine === undefined ? new Releases(own) : undefined;
   return {
     ...core,
@@ -122,7 +125,7 @@ export function resolveStoreOptions(options: StoreOptions<Tables, Events>, isRea
     options: copyOptions(options),
     definitions: withHistory(defined.definitions, own, releases),
     releases,
-    codecCheck: new CodecCheck(own, defined.events, core.warn),
+    codecCheck: new CodecCheck(own, defined, core.warn),
     isReadOnly,
     snapshot,
     lineage: snapshot === undefined ? core.lineage : (options.lineage ?? lineageOfCopy(core.lineage)),

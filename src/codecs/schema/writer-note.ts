@@ -9,6 +9,17 @@ export interface WriterNote {
   readonly constraints: readonly Constraint[];
   /** The names of its upgrades. */
   readonly upgrades: readonly string[];
+  readonly codecs?: readonly CustomCodec[];
+}
+
+/** The name of the codec of a field whose stored shape is `plain`. */
+export interface CustomCodec {
+  readonly kind: 'tables' | 'events';
+  /** The name of the table or event type. */
+  readonly root: string;
+  /** Such as `.address.zip`. */
+  readonly path: string;
+  readonly name: string;
 }
 
 /** A unique index or a reference, under the names of its release. */
@@ -31,5 +42,7 @@ export function writerNoteFromJson(text: string | undefined): WriterNote | undef
   const data = parseOrUndefined(text);
   const texts = t.array(t.string);
   const constraints = t.array(t.type({ table: t.string, name: t.string, fields: texts }));
-  return t.type({ constraints, upgrades: texts }).is(data) ? data : undefined;
+  const kind = t.keyof({ tables: null, events: null });
+  const codecs = t.array(t.type({ kind, root: t.string, path: t.string, name: t.string }));
+  return t.intersection([t.type({ constraints, upgrades: texts }), t.partial({ codecs })]).is(data) ? data : undefined;
 }

@@ -1,11 +1,12 @@
 // The stored shape of a custom codec is `plain`, which says nothing about its values. Only the codec's `is` does, so it
-// is kept beside the shape, and tried on samples.
+// is kept beside the shape, and tried on samples. Its name tells it from another one.
 
 import type { Shape } from './shape.js';
 
 type Accepts = (value: unknown) => boolean;
 
 const predicates = new WeakMap<Shape, Accepts>();
+const names = new WeakMap<Shape, string | undefined>();
 
 /** The `none` of fp-ts. */
 const NONE = { _tag: 'None' };
@@ -21,10 +22,16 @@ const SAMPLES: Readonly<Record<string, readonly unknown[]>> = {
 };
 
 /** A new shape of plain data, whose values are those that a predicate accepts. */
-export function plainShape(accepts: Accepts): Shape {
+export function plainShape(accepts: Accepts, name?: string): Shape {
   const shape: Shape = { kind: 'plain' };
   predicates.set(shape, accepts);
+  names.set(shape, name);
   return shape;
+}
+
+/** The name of the codec of plain data. Undefined for other shapes, and for one that was read from a log. */
+export function plainName(shape: Shape): string | undefined {
+  return names.get(shape);
 }
 
 /** The shape of the elements of plain data, as in a `nonEmptyArray`. */

@@ -65,7 +65,7 @@ function shapeOfUnwrapped(unwrapped: UnwrappedCodec, position: CodecPosition): S
     case 'union':
       return unionShape(unwrapped, enterUnnamed(codec, position));
     case 'plain':
-      return plainShape((value) => codec.is(value));
+      return plainShape((value) => codec.is(value), codec.name);
     default:
       return { kind: type.kind };
   }

@@ -27,7 +27,7 @@ export function unionShape(union: UnwrappedCodec, position: CodecPosition): Shap
   if (kinds.has('number')) kinds.delete('int');
   // Avro encodes integers, bigints and dates as the same type, so a union could not distinguish them.
   if (kinds.has('plain') || LONGS.filter((kind) => kinds.has(kind)).length > 1)
-    return plainShape((value) => union.codec.is(value));
+    return plainShape((value) => union.codec.is(value), union.codec.name);
   const many = leaves.flatMap(({ type }) => (type.kind === 'list' ? ['array'] : type.kind === 'map' ? ['map'] : []));
   refuseDuplicates(union.codec, many, position.path);
   const branches: Shape[] = SCALARS.filter((kind) => kinds.has(kind)).map((kind) => ({ kind }));

@@ -45,7 +45,7 @@ export interface EncodingSettings extends StoreDefinitions {
   readonly releases: Releases | undefined;
   readonly skippedEvents: SkippedEvents;
   /** Sees each batch that is read from a stored log. */
-  readonly codecCheck?: { checkEvents(batch: AnyBatch, isSampled: boolean): void } | undefined;
+  readonly codecCheck?: { checkBatch(batch: AnyBatch, isSampled: boolean): void } | undefined;
   readonly stateHash: boolean;
 }
 

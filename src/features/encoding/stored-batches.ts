@@ -171,7 +171,7 @@ function createBatchReader(
     const decode = (body: Uint8Array, offset: number): AnyBatch => {
       const batch = decodeBatch(decoder, body, offset);
       if (development) for (const part of [...batch.changes, ...batch.events]) freezePlain(part);
-      codecCheck?.checkEvents(batch, isCurrent);
+      codecCheck?.checkBatch(batch, isCurrent);
       return batch;
     };
     return { decode, written, isCurrent, historyVersion: today.releases?.version };

@@ -3,40 +3,61 @@ import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { TableDefinition } from '../../codecs/definitions/table.js';
 import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
 import { systemTableOf } from '../../codecs/schema/table-roles.js';
-import type { AnyBatch } from '../../log/batch.js';
+import { tupleOf, type AnyBatch } from '../../log/batch.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 import { show, type ErrorFields } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { inSlices, SLICE_MS } from '../../platform/scheduling/time-slices.js';
 import type { Warn } from '../../platform/warnings.js';
-import type { Engine } from '../../projections/tables/engine.js';
 import type { TableState } from '../../projections/tables/table-state.js';
+import { keptProjections } from '../derived-tables/changed-folds.js';
+import type { ProjectionParts } from '../derived-tables/projections-feature.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
 import type { EventDefinition } from '../events/event.js';
 import { customFieldTests, type FieldTest } from './custom-fields.js';
+import { transformTests } from './transformed-fields.js';
+
+type Parts = EncodingParts & ProjectionParts;
+
+interface Definitions {
+  readonly definitions: ReadonlyMap<string, TableDefinition>;
+  readonly derivedTables: ReadonlySet<string>;
+  readonly events: ReadonlyMap<string, EventDefinition>;
+}
+
+interface RowOrigin {
+  /** The batch that has replaced the row, if it is not from the present state. */
+  readonly offset?: number;
+  readonly projection?: string | undefined;
+}
+
+const CONVERT = 'Convert those that the codec refuses with a step:';
 
 /** Rows checked per step, which takes about 1 ms. */
 const ROWS_PER_STEP = 1024;
 
 /** Checking all events with UUIDs would make reading a log a tenth slower. */
-const EVENTS_SAMPLED = 1024;
+const SAMPLES_MAX = 1024;
 
 /**
- * Warns of stored values that the codec of their field refuses, once for each field. Rows are checked when a store
- * opens, and events whenever they are read from a log, since opening reads only those after the newest snapshot.
+ * Warns of stored values that the codec of their field refuses, once for each field. Present rows are checked when a
+ * store opens, and batches whenever they are read from a log, since opening reads only those after the newest snapshot.
  */
 export class CodecCheck {
   readonly #today: CurrentSchema;
+  /** Without those of projections, whose past a rebuild leaves as it is. */
+  readonly #tables: ReadonlyMap<string, TableDefinition>;
   readonly #events: ReadonlyMap<string, EventDefinition>;
   readonly #warn: Warn;
   /** The tests that have not failed, by table and by event type. */
   readonly #tableTests = new Map<string, Set<FieldTest>>();
   readonly #eventTests = new Map<string, Set<FieldTest>>();
-  /** By event type, the number of samples so far. */
-  readonly #sampled = new Map<string, number>();
+  /** By the tests of a table or an event type, the number of samples so far. */
+  readonly #sampled = new Map<Set<FieldTest>, number>();
 
-  constructor(today: CurrentSchema, events: ReadonlyMap<string, EventDefinition>, warn: Warn) {
+  constructor(today: CurrentSchema, { definitions, derivedTables, events }: Definitions, warn: Warn) {
     this.#today = today;
+    this.#tables = new Map([...definitions].filter(([name]) => !derivedTables.has(name)));
     this.#events = events;
     this.#warn = warn;
   }
@@ -45,21 +66,23 @@ export class CodecCheck {
    * Resolves when all rows are checked if the log lacks this release, and else after the first rows of each table. One
    * custom codec in place of another makes no new release, so the other rows are checked too, when the process is idle.
    */
-  async checkAtOpening({ engine, feed, settings: { releases } }: EncodingParts): Promise<void> {
+  async checkAtOpening(parts: Parts): Promise<void> {
+    const { releases } = parts.settings;
     const isNewRelease = releases !== undefined && releases.of().history.releases.length > releases.storedCount;
-    if (isNewRelease) return this.checkAllRows(engine);
-    for (const _ of this.checkRows(engine, 0, ROWS_PER_STEP));
-    void this.#checkWhenIdle(this.checkRows(engine, ROWS_PER_STEP), feed);
+    if (isNewRelease) return this.checkAllRows(parts);
+    for (const _ of this.checkRows(parts, 0, ROWS_PER_STEP));
+    void this.#checkWhenIdle(this.checkRows(parts, ROWS_PER_STEP), parts.feed);
   }
 
-  async checkAllRows(engine: Engine): Promise<void> {
-    for await (const _ of inSlices(this.checkRows(engine), SLICE_MS, platform));
+  async checkAllRows(parts: Parts): Promise<void> {
+    for await (const _ of inSlices(this.checkRows(parts), SLICE_MS, platform));
   }
 
-  /** Checks a range of slots in all tables but those of projections. Yields before each step. */
-  *checkRows({ tables }: Engine, from = 0, to = Infinity): Generator<undefined> {
-    for (const table of tables.values()) {
-      const check = this.#rowCheck(table);
+  /** Checks a range of slots in all tables but those that wait for a rebuild. Yields before each step. */
+  *checkRows(parts: Parts, from = 0, to = Infinity): Generator<undefined> {
+    const kept = keptProjections(parts);
+    for (const table of parts.engine.tables.values()) {
+      const check = this.#rowCheck(table, kept.find(({ tables }) => tables.has(table.name))?.name);
       if (check === undefined) continue;
       for (let slot = from; slot < Math.min(to, table.rows.length); slot++) {
         if (slot % ROWS_PER_STEP === 0) yield undefined;
@@ -69,14 +92,24 @@ export class CodecCheck {
     }
   }
 
-  /** @param isSampled true to check only the first events of each type, as for a batch of the present schema */
-  checkEvents({ events, offset }: AnyBatch, isSampled = false): void {
-    for (const { type, data } of events) {
-      const count = this.#sampled.get(type) ?? 0;
-      if (isSampled && count >= EVENTS_SAMPLED) continue;
-      if (isSampled) this.#sampled.set(type, count + 1);
-      this.#checkEvent(type, data, offset);
+  /** @param isSampled true to check only the first values of each type and table, as for the present schema */
+  checkBatch({ events, changes, offset }: AnyBatch, isSampled = false): void {
+    const isDue = (tests: Set<FieldTest>): boolean => tests.size > 0 && (!isSampled || this.#takeSample(tests));
+    for (const { type, data } of events) if (isDue(this.#testsOfEvent(type))) this.#checkEvent(type, data, offset);
+    // Each row of the past is the `before` of a change.
+    for (const { table, key, before } of changes) {
+      const definition = this.#tables.get(table);
+      if (before === undefined || definition === undefined) continue;
+      const tests = this.#testsOfTable(table, definition);
+      if (isDue(tests))
+        for (const error of failures(tests, before)) this.#reportRow(table, tupleOf(key), error, { offset });
     }
+  }
+
+  #takeSample(tests: Set<FieldTest>): boolean {
+    const count = this.#sampled.get(tests) ?? 0;
+    if (count < SAMPLES_MAX) this.#sampled.set(tests, count + 1);
+    return count < SAMPLES_MAX;
   }
 
   async #checkWhenIdle(steps: Iterable<undefined>, feed: EncodingParts['feed']): Promise<void> {
@@ -87,18 +120,14 @@ export class CodecCheck {
   }
 
   /** Undefined for a table that needs no check. */
-  #rowCheck(table: TableState): ((row: Row) => void) | undefined {
+  #rowCheck(table: TableState, projection: string | undefined): ((row: Row) => void) | undefined {
+    const { name, definition } = table;
     if (systemTableOf(table)?.copies === 'events') return this.#eventRowCheck();
-    if (table.definition.isDerived === true) return undefined;
-    const tests = getOrInsert(this.#tableTests, table.name, () => testsOf(table.definition));
+    if (definition.isDerived === true && projection === undefined) return undefined;
+    const tests = this.#testsOfTable(name, definition);
     if (tests.size === 0) return undefined;
     return (row) => {
-      for (const test of tests) {
-        const error = test(row);
-        if (error === undefined) continue;
-        tests.delete(test);
-        this.#reportRow(table, row, error);
-      }
+      for (const error of failures(tests, row)) this.#reportRow(name, table.keyOf(row), error, { projection });
     };
   }
 
@@ -112,46 +141,65 @@ export class CodecCheck {
   }
 
   #checkEvent(type: string, data: Row, offset: number): void {
-    const tests = this.#testsOfEvent(type);
-    for (const test of tests) {
-      const error = test(data);
-      if (error === undefined) continue;
-      tests.delete(test);
+    for (const error of failures(this.#testsOfEvent(type), data)) {
       const step = stepText(this.#versionOfEvent(type), 'data', error);
       const example = `the event ${type} at offset ${offset}`;
-      this.#report(error, { event: type, offset }, example, `event(codec, { migrate: ${step} })`);
+      this.#report(error, { event: type, offset }, example, `${CONVERT} event(codec, { migrate: ${step} })`);
     }
   }
 
+  #testsOfTable(name: string, definition: TableDefinition): Set<FieldTest> {
+    return getOrInsert(this.#tableTests, name, () => new Set([...testsOf(definition), ...transformTests(definition)]));
+  }
+
   #testsOfEvent(type: string): Set<FieldTest> {
-    return getOrInsert(this.#eventTests, type, () => testsOf(this.#events.get(type)));
+    return getOrInsert(this.#eventTests, type, () => new Set(testsOf(this.#events.get(type))));
   }
 
   #versionOfEvent(type: string): number {
     return (this.#events.get(type)?.migrations.length ?? 0) + 1;
   }
 
-  #reportRow(table: TableState, row: Row, error: ValueError): void {
-    const { name } = table;
-    const key = table.keyOf(row);
-    const step = stepText(this.#today.tables.find((one) => one.name === name)?.version ?? 1, 'row', error);
-    const example = `the row ${key.map(show).join(', ')} of ${name}`;
-    this.#report(error, { table: name, key }, example, `migrate: { ${name}: ${step} }`);
+  #reportRow(
+    table: string,
+    key: NonNullable<ErrorFields['key']>,
+    error: ValueError,
+    { offset, projection }: RowOrigin,
+  ): void {
+    const step = stepText(this.#today.tables.find(({ name }) => name === table)?.version ?? 1, 'row', error);
+    const example = `the row ${key.map(show).join(', ')} of ${table}${offset === undefined ? '' : ` before batch ${offset}`}`;
+    const advice =
+      projection === undefined
+        ? `${CONVERT} migrate: { ${table}: ${step} }`
+        : `Raise \`version\` of the projection ${projection}, which rebuilds it`;
+    this.#report(error, { table, key }, example, advice);
   }
 
-  #report(error: ValueError, fields: ErrorFields, example: string, option: string): void {
+  #report(error: ValueError, fields: ErrorFields, example: string, advice: string): void {
     const path = error.path.join('.');
     const message =
       `stored values do not fit their codec, and are read as they are. In ${example}, ${path || 'the value'} ` +
-      `${error.message}. Convert those that the codec refuses with a step: ${option}`;
+      `${error.message}. ${advice}`;
     this.#warn('CodecChanged', { ...fields, path }, () => message);
   }
 }
 
-/** None for a Standard Schema, which runs only on writes. */
-function testsOf(definition: TableDefinition | EventDefinition | undefined): Set<FieldTest> {
+/** Removes the tests that a row fails, and returns their errors. */
+function failures(tests: Set<FieldTest>, row: Row): readonly ValueError[] {
+  const errors: ValueError[] = [];
+  for (const test of tests) {
+    const error = test(row);
+    if (error === undefined) continue;
+    tests.delete(test);
+    errors.push(error);
+  }
+  return errors;
+}
+
+/** None for a Standard Schema, whose checks run only on writes. */
+function testsOf(definition: TableDefinition | EventDefinition | undefined): readonly FieldTest[] {
   const isCodec = definition !== undefined && definition.validate === definition.normalize;
-  return new Set(isCodec ? customFieldTests(definition.codec) : []);
+  return isCodec ? customFieldTests(definition.codec) : [];
 }
 
 /** The outline of the migration step after a version. */

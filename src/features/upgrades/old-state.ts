@@ -83,6 +83,7 @@ function oldSettings(settings: Settings, { name, from, migrate }: UpgradeDefinit
     migrate,
     projections: [],
     events: new Map(),
+    codecCheck: undefined,
     stateHash: false,
     filterRows: Infinity,
     unknownFields: new TablesWithUnknownFields(),

@@ -5,6 +5,7 @@ import { loadHistory, newestStoredSchema } from '../../features/encoding/log-his
 import { entryDecoder, logReadOptions } from '../../features/encoding/stored-batches.js';
 import { forEachInSlices } from '../../features/erasure/storage/history.js';
 import type { Projection } from '../../features/derived-tables/definition/projection-types.js';
+import { codecChanges } from '../../features/schema-changes/codec-changes.js';
 import { constraintChanges } from '../../features/schema-changes/constraint-changes.js';
 import { effectChanges } from '../../features/schema-changes/effect-changes.js';
 import {
@@ -138,6 +139,7 @@ class Rehearsal {
     this.#changes.push(
       ...releaseChanges(mapping, stored.releases.length).changes,
       ...constraintChanges(mapping, releases!.own.writer!.constraints),
+      ...codecChanges(mapping, releases!.own.writer!.codecs!),
       ...effectChanges(releases!.of(), mapping.written.record?.release ?? 0),
     );
     // Only opening finds out which upgrades have run. It adds what these seem to explain, and the refusals.
@@ -156,7 +158,7 @@ class Rehearsal {
         this.#warnings.add(`${due} rows of ${name} have expired, and are deleted when the release opens the log`);
     }
     for (const problem of await timerProblems(parts, PROBLEMS_MAX)) this.#problems.add(problem);
-    await this.#settings.codecCheck.checkAllRows(parts.engine);
+    await this.#settings.codecCheck.checkAllRows(parts);
     await writer.close();
   }
 
@@ -169,7 +171,7 @@ class Rehearsal {
       if (this.#problems.size >= PROBLEMS_MAX) return;
       try {
         const batch = decode(entry);
-        this.#settings.codecCheck.checkEvents(batch);
+        this.#settings.codecCheck.checkBatch(batch);
         const { offset, events, meta } = batch;
         if (offset > this.#head) return this.#addWork(meta);
         this.#tried.batches++;

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import * as t from 'io-ts';
 import { BigIntFromString, DateFromISOString, NonEmptyString, nonEmptyArray, optionFromNullable } from 'io-ts-types';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { z } from 'zod';
 
 import { avro } from '../../../../src/entries/avro.js';
 import {
@@ -13,6 +14,7 @@ import {
   json,
   openStore,
   planRelease,
+  projection,
   readSnapshot,
   table,
 } from '../../../../src/entries/index.js';
@@ -59,6 +61,7 @@ describe.each([json, avro])('a codec of io-ts-types, in $name', (bytes) => {
 describe('a codec that has changed', () => {
   const tagged = (at: t.Mixed) =>
     t.union([t.strict({ kind: t.literal('a'), at: t.string }), t.strict({ kind: t.literal('b'), at })]);
+  const Namesake = new t.Type(nonEmptyArray(t.string).name, t.UnknownArray.is, t.success, t.identity);
   const Careless = new t.Type('Careless', (u): u is object => '_tag' in (u as object), t.success, t.identity);
 
   it.each<[string, t.Mixed, t.Mixed, unknown, string]>([
@@ -92,7 +95,7 @@ describe('a codec that has changed', () => {
 
   it.each([
     ['at opening if the stored schema changes', t.array(t.string), 1],
-    ['after opening if it stays', t.UnknownArray, 0],
+    ['after opening if it stays', Namesake, 0],
   ])('is reported for the last of many rows, %s', async (_, before, atOpening) => {
     const { optionsFor, warnings } = await logWith(before, ['a']);
     const older = await openStore(optionsFor(before));
@@ -115,6 +118,54 @@ describe('a codec that has changed', () => {
     });
     const { warnings } = await planRelease(optionsFor(NonEmptyString));
     expect(warnings).toEqual([expect.stringContaining('the event Seen at offset 2')]);
+  });
+
+  it('is reported for a row that only the history has', async () => {
+    const { optionsFor, warnings } = await logWith(t.string, ISO);
+    const older = await openStore(optionsFor(t.string));
+    await older.transact((tx) => tx.users.delete('u1'));
+    await older.close();
+    await using _ = await openStore(optionsFor(DateFromISOString));
+    expect(warnings).toMatchObject([{ event: 'Seen' }, { table: 'users', key: ['u1'], path: 'v' }]);
+  });
+
+  it('is reported for the table of a projection, until its version is raised', async () => {
+    const { optionsFor, warnings } = await logWith(t.string, ISO);
+    const options = optionsFor(t.string);
+    const open = async (codec: t.Mixed, at: unknown, version: number) => {
+      const seen = projection({
+        name: 'visits',
+        version,
+        sources: options.tables,
+        tables: { seen: table(t.strict({ id: t.string, at: codec }), { primaryKey: 'id' }) },
+        on: { changes: { users: (tx, { key }) => void tx.seen.put({ id: key, at }) } },
+      });
+      await (await openStore({ ...options, projections: [seen] })).close();
+      return warnings.splice(0);
+    };
+    await open(t.string, ISO, 1);
+    const found = await open(DateFromISOString, MARCH, 1);
+    expect(found).toMatchObject([{ table: 'seen', path: 'at' }]);
+    expect((found[0] as Error).message).toContain('Raise `version` of the projection visits');
+    expect(await open(DateFromISOString, MARCH, 2)).toEqual([]);
+    expect(await open(DateFromISOString, MARCH, 2)).toEqual([]);
+  });
+
+  it('limits going back if it has another name, also in a renamed field', async () => {
+    const { optionsFor } = await logWith(DateFromISOString, MARCH);
+    expect(await planRelease(optionsFor(DateFromISOString))).toMatchObject({ changes: [], goingBack: 'safe' });
+    const nullable = t.union([DateFromISOString, t.null]);
+    const users = table(t.strict({ id: t.string, w: nullable }), {
+      primaryKey: 'id',
+      fields: { w: { aliases: ['v'] } },
+    });
+    const { changes, goingBack } = await planRelease({ ...optionsFor(nullable), tables: { users } });
+    expect(changes.map(({ description }) => description)).toEqual([
+      'renames the field users.v to w',
+      'changes the codec of Seen.v from DateFromISOString to (DateFromISOString | null)',
+      'changes the codec of users.w from DateFromISOString to (DateFromISOString | null)',
+    ]);
+    expect(goingBack).toBe('limited');
   });
 
   it('is not reported if all stored values fit', async () => {
@@ -143,5 +194,27 @@ describe('a codec that has changed', () => {
     const { log: _, ...options } = optionsFor(DateFromISOString);
     createStore({ ...options, snapshot }).close();
     await vi.waitFor(() => expect(warnings).toMatchObject([{ table: 'users' }, { event: 'Seen', offset: 1 }]));
+  });
+});
+
+describe('a transform that a Standard Schema has gained', () => {
+  const toDate = z.union([z.string(), z.date()]).transform((given) => new Date(given));
+
+  async function reopen(v: z.ZodType, more: object = {}) {
+    const { optionsFor, warnings } = await logWith(t.array(t.string), [ISO]);
+    const users = table(z.object({ id: z.string(), v: z.array(v) }), { primaryKey: 'id' });
+    await (await openStore({ ...optionsFor(t.array(t.string)), tables: { users }, ...more })).close();
+    return warnings;
+  }
+
+  it('is reported if it gives a stored value another type, unless a step converts that', async () => {
+    expect(await reopen(toDate)).toMatchObject([{ reason: 'CodecChanged', table: 'users', path: 'v.0' }]);
+    const steps = { 2: (row: { v: string[] }) => ({ ...row, v: row.v.map((text) => new Date(text)) }) };
+    expect(await reopen(toDate, { migrate: { users: steps } })).toEqual([]);
+  });
+
+  it('is not reported if the type stays, or if a check refuses the row', async () => {
+    expect(await reopen(z.string().transform((text) => text.toLowerCase()))).toEqual([]);
+    expect(await reopen(z.string().max(1).transform(String))).toEqual([]);
   });
 });

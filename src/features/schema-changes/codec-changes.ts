@@ -1,0 +1,70 @@
+// All custom codecs have the stored shape `plain`, and so has a union with one. Only their names tell them apart.
+
+import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
+import { definedPart } from '../../codecs/schema-history/digests.js';
+import type { PlacedDefinition } from '../../codecs/schema-history/placed-definition.js';
+import { allPositions, Position } from '../../codecs/schema-history/position.js';
+import type { Kind } from '../../codecs/schema-history/schema-history.js';
+import type { RowSchema, StoreSchema } from '../../codecs/schema/store-schema.js';
+import type { CustomCodec } from '../../codecs/schema/writer-note.js';
+import { compareKeys } from '../../codecs/keys/key.js';
+import { plainName } from '../../codecs/shapes/plain-shapes.js';
+import type { Shape } from '../../codecs/shapes/shape.js';
+import { changeOf, type ReleaseChange } from './release-changes.js';
+
+const NOTE = 'the older release reads values that its codec refuses as they are';
+
+/** The custom codecs of a program's own tables and events, in an order that does not depend on the program's. */
+export function customCodecsOf(
+  { tables, events = [] }: StoreSchema,
+  derivedTables: ReadonlySet<string>,
+): CustomCodec[] {
+  const of = (kind: Kind, { name: root, row }: RowSchema): CustomCodec[] =>
+    allPositions(Position.ofRow(row)).flatMap(({ path, definitions }) => {
+      const names = new Set(definitions.flatMap(({ shape }) => namesIn(shape)));
+      return names.size === 0 ? [] : [{ kind, root, path, name: [...names].sort().join(', ') }];
+    });
+  return [
+    ...tables.filter(({ name }) => !derivedTables.has(name)).flatMap((table) => of('tables', table)),
+    ...events.flatMap((event) => of('events', event)),
+  ].sort((a, b) => compareKeys([a.kind, a.root, a.path], [b.kind, b.root, b.path]));
+}
+
+/** Those within objects belong to their fields. */
+function namesIn(shape: Shape): readonly string[] {
+  if (shape.kind === 'list' || shape.kind === 'map') return namesIn(shape.item);
+  if (shape.kind === 'tuple') return shape.items.flatMap(namesIn);
+  if (shape.kind === 'union') return shape.branches.flatMap(namesIn);
+  const name = plainName(shape);
+  return name === undefined ? [] : [name];
+}
+
+/**
+ * The fields that have another custom codec than in the older release, if that has recorded its own.
+ *
+ * @param codecs those of the newer release
+ */
+export function codecChanges(mapping: SchemaMapping, codecs: readonly CustomCodec[]): ReleaseChange[] {
+  const { written, today } = mapping;
+  const named = (schema: StoreSchema, { kind, root }: CustomCodec) => schema[kind]?.find(({ name }) => name === root);
+  const older = new Map<unknown, string>();
+  for (const codec of written.writer?.codecs ?? []) {
+    const stored = named(written, codec);
+    if (stored !== undefined)
+      older.set(identityAt(mapping.asWritten({ ...stored, row: definedPart(stored.row) }), codec), codec.name);
+  }
+  older.delete(undefined);
+  return codecs.flatMap((codec) => {
+    const { root, path, name } = codec;
+    const old = older.get(identityAt(mapping.asDefined(named(today, codec)!), codec)) ?? name;
+    return old === name
+      ? []
+      : [changeOf(`changes the codec of ${root}${path} from ${old} to ${name}`, 'limited', NOTE)];
+  });
+}
+
+/** The same for a field under all its names. */
+function identityAt(definition: PlacedDefinition, { path }: CustomCodec): unknown {
+  const position = allPositions(definition.root).find((one) => one.path === path);
+  return position && definition.identityAt(position);
+}

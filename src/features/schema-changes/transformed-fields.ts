@@ -1,0 +1,47 @@
+// The output of a transform is stored as plain data, so rows from before the transform can be read, with their old type.
+// The schema of a table accepts its own output unchanged: a value to which it gives another type has not been through it.
+
+import { atPath, ValueError } from '../../codecs/bytes/value-error.js';
+import type { Row } from '../../codecs/definitions/index-definition.js';
+import type { TableDefinition } from '../../codecs/definitions/table.js';
+import { allPositions, Position } from '../../codecs/schema-history/position.js';
+import { getOwn, isPlainObject } from '../../codecs/values/plain-data.js';
+import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
+import { show } from '../../platform/errors.js';
+import type { FieldTest } from './custom-fields.js';
+
+/** One test for all fields with plain data, since it runs the whole Standard Schema. None for an io-ts codec. */
+export function transformTests({ validate, normalize, shape }: TableDefinition): readonly FieldTest[] {
+  const hasPlain = (field: Position): boolean => allPositions(field).some(({ isPlain }) => isPlain);
+  const names = [...Position.ofRow(shape).fields.values()].filter(hasPlain).map(({ name }) => name);
+  if (validate === normalize || names.length === 0) return [];
+  const test: FieldTest = (row) => {
+    try {
+      return changedField(row, validate(row, new TraversalLimits('RowInvalid'), row) as Row, names);
+    } catch {
+      // A check that is stricter than when the row was written says nothing of its type.
+      return undefined;
+    }
+  };
+  return [test];
+}
+
+function changedField(stored: object, output: object, names: readonly string[]): ValueError | undefined {
+  for (const name of names) {
+    const error = changedType(getOwn(stored as Row, name), getOwn(output as Row, name));
+    if (error !== undefined) return atPath(error, name, 'RowInvalid');
+  }
+  return undefined;
+}
+
+function changedType(stored: unknown, output: unknown): ValueError | undefined {
+  if (stored === undefined || output === undefined) return undefined;
+  if (typeOf(stored) !== typeOf(output))
+    return new ValueError('RowInvalid', `is ${show(stored)}, which the schema transforms to ${show(output)}`);
+  const hasParts = Array.isArray(stored) || isPlainObject(stored);
+  return hasParts ? changedField(stored, output as object, Object.keys(stored)) : undefined;
+}
+
+function typeOf(value: unknown): string {
+  return Object.prototype.toString.call(value);
+}
