@@ -1,11 +1,20 @@
+import { platform } from '../../platform/platform.js';
+
+/** Giving a Date its setters takes about 10 µs, so this limits the cost to 3% of a busy process. */
+const DATES_PER_PERIOD = 256;
+const PERIOD_MS = 100;
+
+let period = 0;
+let count = 0;
+
 const listeners = new WeakMap<Date, () => void>();
 
 /** Not enumerable, so that comparisons and copies do not see them. */
 let setters: PropertyDescriptorMap | undefined;
 
-/** Calls a function whenever a setter of this Date has been called. A Date keeps its first listener. */
+/** Calls a function after each setter of this Date, unless too many were just given one. The first listener stays. */
 export function afterSetters(date: Date, listener: () => void): void {
-  if (listeners.has(date) || !Object.isExtensible(date)) return;
+  if (listeners.has(date) || !Object.isExtensible(date) || !isWithinLimit()) return;
   listeners.set(date, listener);
   setters ??= Object.fromEntries(
     Object.getOwnPropertyNames(Date.prototype)
@@ -13,6 +22,13 @@ export function afterSetters(date: Date, listener: () => void): void {
       .map((name) => [name, { value: reporting(name), writable: true, configurable: true }]),
   );
   Object.defineProperties(date, setters);
+}
+
+function isWithinLimit(): boolean {
+  const now = Math.floor(platform.elapsed() / PERIOD_MS);
+  if (now !== period) count = 0;
+  period = now;
+  return count++ < DATES_PER_PERIOD;
 }
 
 function reporting(name: string): (this: Date, ...values: number[]) => number {
