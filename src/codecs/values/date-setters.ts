@@ -1,7 +1,7 @@
 import { platform } from '../../platform/platform.js';
 
-/** Giving a Date its setters takes about 10 µs, so this limits the cost to 3% of a busy process. */
-const DATES_PER_PERIOD = 256;
+/** Giving a Date its setters takes about 10 µs, so this limits the cost to a few percent of a busy process. */
+const ROWS_PER_PERIOD = 256;
 const PERIOD_MS = 100;
 
 let period = 0;
@@ -12,9 +12,9 @@ const listeners = new WeakMap<Date, () => void>();
 /** Not enumerable, so that comparisons and copies do not see them. */
 let setters: PropertyDescriptorMap | undefined;
 
-/** Calls a function after each setter of this Date, unless too many were just given one. The first listener stays. */
+/** Calls a function after each setter of this Date. The first listener stays. */
 export function afterSetters(date: Date, listener: () => void): void {
-  if (listeners.has(date) || !Object.isExtensible(date) || !isWithinLimit()) return;
+  if (listeners.has(date) || !Object.isExtensible(date)) return;
   listeners.set(date, listener);
   setters ??= Object.fromEntries(
     Object.getOwnPropertyNames(Date.prototype)
@@ -24,11 +24,12 @@ export function afterSetters(date: Date, listener: () => void): void {
   Object.defineProperties(date, setters);
 }
 
-function isWithinLimit(): boolean {
+/** Counts a row whose Dates are to get setters. False if too many just did. */
+export function isWithinLimit(): boolean {
   const now = Math.floor(platform.elapsed() / PERIOD_MS);
   if (now !== period) count = 0;
   period = now;
-  return count++ < DATES_PER_PERIOD;
+  return count++ < ROWS_PER_PERIOD;
 }
 
 function reporting(name: string): (this: Date, ...values: number[]) => number {

@@ -2,7 +2,7 @@
 // and a subclass or a proxy would fail comparisons in tests. So a copy is compared with its original: when it is handed
 // out again, in a microtask after it was handed out, and from then on after a setter of one of its Dates is called.
 
-import { afterSetters } from './date-setters.js';
+import { afterSetters, isWithinLimit } from './date-setters.js';
 import { equalPlain } from './equality.js';
 import { warnOfModified, type Watcher } from './modified-copies.js';
 import { setOwn } from './plain-data.js';
@@ -48,7 +48,7 @@ function compareRecent(): void {
   handedOut = 0;
   for (const value of recent.splice(0)) {
     protectedForm(value);
-    watchDates(value as object, undefined);
+    if (isWithinLimit()) watchDates(value as object, undefined);
   }
 }
 
