@@ -2,6 +2,7 @@ import { rootIdentityOf } from '../../codecs/schema-history/placed-definition.js
 import { hasName } from '../../codecs/schema-history/schema-history.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { MemoirError } from '../../platform/errors.js';
+import { upgradeSequence } from '../../txn/metadata/reserved-sequences.js';
 import { upgradedTables } from '../../txn/metadata/upgrade-sequences.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
@@ -9,13 +10,14 @@ import type { EncodingParts } from '../encoding/encoding-feature.js';
 /**
  * What an upgrade has made of some rows would not follow when they get their old values.
  *
- * @throws `Conflict` if an upgrade after a batch has read a table that the batch changed
+ * @throws `Conflict` if an upgrade has written a batch, or has later read a table that the batch changed
  */
 export function refuseCrossedUpgrade(
   { settings }: EncodingParts,
   tx: OpenTransaction,
-  { offset, changes }: AnyBatch,
+  { offset, changes, meta }: AnyBatch,
 ): void {
+  refuseUpgradeBatch(tx, offset, meta['upgrade']);
   for (const { upgrade, table, offset: upgradedAt } of upgradedTables(tx.storedSequences)) {
     if (upgradedAt <= offset) continue;
     const record = settings.releases?.of();
@@ -30,4 +32,13 @@ export function refuseCrossedUpgrade(
       `${upgradedAt}: write the rows that you want back in a transaction`;
     throw new MemoirError('Conflict', message, { reason: 'UpgradeCrossed', offset, table });
   }
+}
+
+/** The upgrade would still count as done. A program can also use the name `upgrade` in its own metadata. */
+function refuseUpgradeBatch(tx: OpenTransaction, offset: number, upgrade: unknown): void {
+  if (typeof upgrade !== 'string' || !tx.storedSequences.has(upgradeSequence(upgrade))) return;
+  const message =
+    `batch ${offset} cannot be undone, because the upgrade ${upgrade} wrote it, and would not run again: ` +
+    'write the rows that you want back in a transaction';
+  throw new MemoirError('Conflict', message, { reason: 'UpgradeCrossed', offset });
 }

@@ -62,7 +62,7 @@ export interface UndoMethod<S extends Tables, E extends Events, IsAsync extends 
    * @param batch the offset of the batch to undo
    * @param options `meta`, `id` and `expect` as for `transact`, and `compensate`; see {@link UndoOptions}
    * @returns the new batch, whose `meta.undoes` is the offset of the undone batch; a promise if `transact` returns one
-   * @throws `Conflict` with the `rows` that have changed since, or if an upgrade has read their table since;
+   * @throws `Conflict` with the `rows` that have changed since, or if an upgrade wrote or has since read them;
    *   `UniqueViolation` if a key has been taken since; `OffsetCompacted`, `OffsetInFuture`; `OptionInvalid` if the
    *   batch has events and `compensate` is missing; and the errors of `transact`
    */

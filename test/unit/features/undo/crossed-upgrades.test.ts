@@ -39,3 +39,10 @@ it('undoes a batch of other tables, and one after the upgrade', async () => {
   expect(await run(newer, put('customers', { id: 'cy' }), undo(5), rowsOf('customers'))).toEqual([]);
   expect(await run(newer, undo(3), rowsOf('notes'))).toEqual([]);
 });
+
+it('refuses the batch of an upgrade, but not one whose metadata only have the same name', async () => {
+  const run = await beforeUpgrade();
+  await expect(run(newer, undo(4))).rejects.toMatchObject({ code: 'Conflict', reason: 'UpgradeCrossed', offset: 4 });
+  const buy = (store: Store) => store.transact((tx) => tx['notes']!.delete('n'), { meta: { upgrade: 'premium' } });
+  expect(await run(newer, buy, undo(5), rowsOf('notes'))).toEqual([{ id: 'n' }]);
+});
