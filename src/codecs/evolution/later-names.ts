@@ -5,6 +5,7 @@
 import type { Row } from '../definitions/index-definition.js';
 import { findNamed, nameOfId, type Identity } from '../schema-history/schema-history.js';
 import { isPlainObject } from '../values/plain-data.js';
+import { mentions } from './source-reads.js';
 
 /** A value under a name that aliases have replaced since. */
 interface Renamed {
@@ -14,25 +15,45 @@ interface Renamed {
   readonly laterNames: readonly string[];
 }
 
+/** A migration step. */
+interface Step {
+  readonly run: (row: Row) => Row;
+  /** Its source text. */
+  readonly text: string;
+}
+
 /**
- * Adds the later names of fields to the argument of a step. They are not enumerable until the step assigns to them.
+ * Runs a step on a row that also has the later names of its fields. Such a name is enumerable only if the text of the
+ * step has it and not the old one, since a step that copies its row may read the old name from the copy.
  *
- * @param copy returns an equal argument, on which `step` is tried
+ * @param copy returns an equal argument, on which the step is tried
  */
-export function addLaterNames(row: Row, table: Identity, copy: () => Row, step: (row: Row) => unknown): void {
-  const all = renamedIn(row, table.fields);
-  if (all.length === 0) return;
-  const readByOldName = fieldsReadBy(step, copy(), table);
+export function runWithLaterNames({ run, text }: Step, row: Row, table: Identity, copy: () => Row): Row {
+  const all = lackingLaterNames(row, table);
+  if (all.length === 0) return run(row);
+  const readByOldName = fieldsReadBy(run, copy(), table);
+  const replaced = new Map<Identity, string>();
   for (const { object, name, field, laterNames } of all) {
     if (readByOldName.has(field)) continue;
     const value = object[name];
-    for (const later of laterNames) hide(object, later, () => value);
+    for (const later of laterNames) {
+      hide(object, later, () => value);
+      if (!mentions(text, later) || mentions(text, name)) continue;
+      object[later] = value;
+      replaced.set(field, name);
+    }
   }
+  const result = run(row);
+  // The old name would bring back a value that the step has deleted.
+  if (replaced.size > 0)
+    for (const { object, name, field } of renamedIn(result, table.fields))
+      if (replaced.get(field) === name) Reflect.deleteProperty(object, name);
+  return result;
 }
 
 function fieldsReadBy(step: (row: Row) => unknown, row: Row, table: Identity): ReadonlySet<Identity> {
   const read = new Set<Identity>();
-  for (const { object, name, field } of renamedIn(row, table.fields)) {
+  for (const { object, name, field } of lackingLaterNames(row, table)) {
     const value = object[name];
     // A spread does not count as a read.
     hide(object, name, () => {
@@ -54,6 +75,13 @@ function hide(object: object, name: string, get: () => unknown): void {
   Object.defineProperty(object, name, { get, set, enumerable: false, configurable: true });
 }
 
+function lackingLaterNames(row: Row, table: Identity): readonly Renamed[] {
+  return renamedIn(row, table.fields).flatMap((one) => {
+    const laterNames = one.laterNames.filter((later) => !Object.hasOwn(one.object, later));
+    return laterNames.length === 0 ? [] : { ...one, laterNames };
+  });
+}
+
 function renamedIn(value: unknown, fields: readonly Identity[] | undefined): readonly Renamed[] {
   if (fields === undefined) return [];
   if (Array.isArray(value)) return value.flatMap((item) => renamedIn(item, fields));
@@ -63,8 +91,7 @@ function renamedIn(value: unknown, fields: readonly Identity[] | undefined): rea
     // Without a field of this name, the object is a map.
     if (field === undefined) return renamedIn(item, fields);
     const names = field.ids.map(nameOfId);
-    const isFree = (later: string): boolean => !Object.hasOwn(value, later) && findNamed(fields, later) === field;
-    const laterNames = names.slice(names.indexOf(name) + 1).filter(isFree);
+    const laterNames = names.slice(names.indexOf(name) + 1).filter((later) => findNamed(fields, later) === field);
     const inner = renamedIn(item, field.fields);
     return laterNames.length === 0 ? inner : [{ object: value, name, field, laterNames }, ...inner];
   });

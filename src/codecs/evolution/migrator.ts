@@ -8,7 +8,7 @@ import { cloneData, isPlainObject } from '../values/plain-data.js';
 import { TraversalLimits } from '../values/traversal-limits.js';
 import type { CurrentRowSchema } from './current-schema.js';
 import { fromIds, type ConvertedRow } from './from-ids.js';
-import { addLaterNames } from './later-names.js';
+import { runWithLaterNames } from './later-names.js';
 import type { EventOrigin, MigrationStep } from './migration-steps.js';
 import type { SchemaMapping } from './schema-mapping.js';
 import { asStored, stepInput } from './step-input.js';
@@ -32,18 +32,20 @@ export function migrator(mapping: SchemaMapping, writer: PlacedDefinition, now: 
     const version = writer.version + i;
     const source = i === 0 ? writer : resultOf(identity, version);
     const input = source === undefined ? asStored : stepInput(mapping.history, source, i === 0);
-    return { run: guarded(step, `${now.name} to version ${version + 1}`), input };
+    return { run: guarded(step, `${now.name} to version ${version + 1}`), text: String(step), input };
   });
   const finish = finisher(resultOf(identity, now.version)!, reader, now);
   const migrate = (stored: ConvertedRow, origin: EventOrigin | undefined, isAsStored: boolean): ConvertedRow => {
     let { row, unknown } = stored;
-    for (const { run, input } of steps) {
+    for (const { run, text, input } of steps) {
       const given = (isAsStored ? asStored : input)({ row, unknown });
       // The step may change its argument.
       const before = given.unknown.length === 0 ? undefined : cloneData(given.row);
       const copy = (): Row => input({ row, unknown }).row;
-      if (hasFieldHistory && !isAsStored) addLaterNames(given.row, identity!, copy, (one) => run(one, origin));
-      row = without(run(given.row, origin), given.extras);
+      const step = { run: (one: Row) => run(one, origin), text };
+      const hasNames = hasFieldHistory && !isAsStored;
+      const result = hasNames ? runWithLaterNames(step, given.row, identity!, copy) : step.run(given.row);
+      row = without(result, given.extras);
       unknown = moveValues(given.unknown, { before, after: row, mayLose: true, isStep: true });
     }
     return finish({ row, unknown });
@@ -74,17 +76,20 @@ function resultOf(identity: RootIdentity | undefined, version: number): PlacedDe
 function finisher(result: PlacedDefinition, reader: PlacedDefinition, { name, normalize }: CurrentRowSchema) {
   const first = toIds(result);
   const isOnlyDefinition = result.release === reader.identity?.definitions.at(-1)?.[1];
-  const hasDrops = (fields: Identity['fields'] = []): boolean =>
-    fields.some((field) => field.dropped !== undefined || hasDrops(field.fields));
-  const isAsDefined =
-    isOnlyDefinition && isUnchanged(result, reader) && !reader.hasFieldHistory && !hasDrops(reader.identity.fields);
+  const isLost = (field: Identity): boolean => field.dropped !== undefined || field.version < reader.version;
+  const hasLost = ({ fields = [] }: Identity): boolean => fields.some((field) => isLost(field) || hasLost(field));
+  const fields = reader.identity?.fields ?? [];
+  const lostIds = fields.filter(isLost).flatMap(({ ids }) => ids);
+  const isSimple = isOnlyDefinition && isUnchanged(result, reader) && !reader.hasFieldHistory && !fields.some(hasLost);
+  const isAsDefined = (row: Row): boolean =>
+    isSimple && isPlainObject(row) && !lostIds.some((id) => Object.hasOwn(row, id));
   const strict = fromIds(reader, { refusesForeignFields: true });
   const keeping = fromIds(reader);
   return ({ row, unknown }: ConvertedRow): ConvertedRow => {
     try {
       // Without the other names that the argument of the step had, which it may have returned.
       const own = isPlainObject(row) ? { ...row } : row;
-      const checked = isAsDefined ? { row: own, unknown: [] } : strict(first(own, []));
+      const checked = isAsDefined(own) ? { row: own, unknown: [] } : strict(first(own, []));
       const converted = unknown.length === 0 ? checked : keeping(first(own, unknown));
       const normal = normalize(converted.row, new TraversalLimits('SchemaIncompatible')) as Row;
       return { row: normal, unknown: converted.unknown };

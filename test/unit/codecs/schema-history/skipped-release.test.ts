@@ -23,6 +23,8 @@ describe('a migration step', () => {
     ['picks fields', ({ id, cost }) => ({ id, cost: cents(cost) })],
     ['spreads the row', (row) => ({ ...row, cost: cents(row['cost']) })],
     ['changes the row', (row) => Object.assign(row, { cost: cents(row['cost']) })],
+    ['reads the rest of the row', ({ id, ...rest }) => ({ id, cost: cents(rest['cost']) })],
+    ['reads a clone', (row) => ({ ...row, cost: cents(structuredClone(row)['cost']) })],
     ['would throw without it', ({ id, cost }) => ({ id, cost: Number((cost as number).toFixed(0)) * 100 })],
   ])('gets the new name if it %s', async (_, step) => {
     expect(await migrated(renamed, step)).toEqual({ id: 'p', cost: 300 });
@@ -31,6 +33,32 @@ describe('a migration step', () => {
   it('does not get it if it reads the old name', async () => {
     const step = (row: Row) => ('cost' in row ? row : { id: row['id'], cost: cents(row['price']) });
     expect(await migrated(renamed, step)).toEqual({ id: 'p', cost: 300 });
+  });
+
+  it('can delete the field from a copy', async () => {
+    const step = ({ cost, ...rest }: Row) => (cost === 3 ? rest : { ...rest, cost });
+    expect(await migrated(renamed, step)).toEqual({ id: 'p' });
+  });
+
+  it('can change the old name in a copy', async () => {
+    const step = ({ id, ...rest }: Row) => ({ id, ...rest, price: cents(rest['price']) });
+    expect(await migrated(renamed, step)).toEqual({ id: 'p', cost: 300 });
+  });
+
+  it('may pass on a field that the next release has removed, which keeps its value', async () => {
+    const { run } = releaseFolder();
+    const fields = (inner: z.ZodRawShape) => ({ price: amount, terms: z.object(inner), ...inner });
+    const migrate = { plans: { 2: (row: Row) => ({ ...row, price: cents(row['price']) }) } };
+    const whole = plans(fields({ days: amount }));
+    await run(whole, put('plans', { id: 'p', price: 3, days: 1, terms: { days: 2 } }));
+    expect(await run({ ...plans(fields({})), migrate }, rowsOf('plans'))).toEqual([{ id: 'p', price: 300, terms: {} }]);
+    const back = { ...whole, migrate, onError: () => {} };
+    expect(await run(back, rowsOf('plans'))).toMatchObject([{ days: 1, terms: { days: 2 } }]);
+  });
+
+  it('may pass on a removed field of the row itself, but not one that no release has had', async () => {
+    expect(await migrated(plans({}), (row) => ({ ...row }))).toEqual({ id: 'p' });
+    await expect(migrated(plans({}), (row) => ({ ...row, prize: 1 }))).rejects.toThrow('prize is not a field');
   });
 
   it('gets a name that came between two steps', async () => {
