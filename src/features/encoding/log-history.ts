@@ -56,7 +56,7 @@ async function newestSchema(log: ReadableLog): Promise<StoreSchema | undefined> 
 }
 
 /** Those that the present state was written with, and all that the log can tell without reading its entries. */
-async function olderSchemas(log: Log): Promise<readonly StoreSchema[]> {
+export async function olderSchemas(log: Log): Promise<readonly StoreSchema[]> {
   const snapshot = await snapshotSchema(log);
   const ranges = log.schemas?.() ?? (await schemasAfter(log, snapshot?.offset ?? 0));
   const distinct = ranges.filter(({ schema }, i) => schema.fingerprint !== ranges[i - 1]?.schema.fingerprint);

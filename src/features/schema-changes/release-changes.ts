@@ -1,17 +1,15 @@
 import type { CurrentRowSchema, CurrentTableSchema } from '../../codecs/evolution/current-schema.js';
 import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
+import { stepMayRead } from '../../codecs/evolution/source-reads.js';
 import { definedPart } from '../../codecs/schema-history/digests.js';
 import { notesOf } from '../../codecs/schema-history/field-notes.js';
 import type { PlacedDefinition } from '../../codecs/schema-history/placed-definition.js';
-import { allPositions, Position } from '../../codecs/schema-history/position.js';
-import type { Identity, Kind } from '../../codecs/schema-history/schema-history.js';
+import { Position } from '../../codecs/schema-history/position.js';
+import { nameOfId, type Identity, type Kind } from '../../codecs/schema-history/schema-history.js';
 import type { RowSchema } from '../../codecs/schema/store-schema.js';
 import { EVENTS_TABLE, systemTable } from '../../codecs/schema/table-roles.js';
-import { fromEnumValue } from '../../codecs/shapes/enum-value.js';
-import { dereference } from '../../codecs/shapes/named-shapes.js';
-import type { Shape } from '../../codecs/shapes/shape.js';
-import { show } from '../../platform/errors.js';
 import { lostInBranches } from './branch-changes.js';
+import { isOptional, typeOf } from './member-types.js';
 
 /**
  * How a change affects the previous release of your application. `safe`: that release works and loses no data.
@@ -42,6 +40,10 @@ export interface Turnover {
   readonly noun: string;
   readonly removed: readonly Removed[];
   readonly added: readonly Added[];
+  /** True for the fields of rows that a step converts. */
+  readonly isMigrated?: boolean;
+  /** True if it is that of an earlier release. */
+  readonly isPast?: boolean;
 }
 
 /** A table, an event type or a field. */
@@ -50,8 +52,7 @@ export interface Member {
   readonly root: string;
   /** Such as `.address.zip`; empty for the table or event type itself. */
   readonly field: string;
-  /** With all fields in it. It is only compared for equality. */
-  readonly type: string;
+  readonly position: Position;
 }
 
 export interface Removed extends Member {
@@ -59,6 +60,7 @@ export interface Removed extends Member {
   readonly oldRoot: string;
   /** The release that drops it. */
   readonly dropped: number | undefined;
+  readonly isReadByStep?: boolean;
 }
 
 export interface Added extends Member {
@@ -134,18 +136,20 @@ class Comparison {
 
   #definition(kind: Kind, old: RowSchema, now: CurrentRowSchema, noun: string): void {
     if (old.name !== now.name) this.#add(`renames the ${noun} ${old.name} to ${now.name}`);
-    if (old.version < now.version) {
-      const note = 'the older release is refused once this one has written a batch or a snapshot';
-      return this.#add(
-        `migrates the ${noun} ${now.name} from version ${old.version} to ${now.version}`,
-        'unsafe',
-        note,
-      );
-    }
+    if (old.version > now.version) return;
     const writer = this.#mapping.asWritten({ ...old, row: definedPart(old.row) });
     const reader = this.#mapping.asDefined(now);
     const sides = { kind, name: now.name, oldName: old.name, writer, reader, notes: notesOf(now.row, now.name) };
-    if (old.version === now.version) this.#fields(sides, writer.root, reader.root);
+    if (old.version === now.version) return this.#fields(sides, writer.root, reader.root);
+    const note = 'the older release is refused once this one has written a batch or a snapshot';
+    this.#add(`migrates the ${noun} ${now.name} from version ${old.version} to ${now.version}`, 'unsafe', note);
+    // That change stands for those of the fields, so only their turnovers are kept.
+    const ofFields = new Comparison(this.#mapping, this.#since);
+    ofFields.#fields(sides, writer.root, reader.root);
+    for (const turnover of ofFields.turnovers) {
+      const removed = turnover.removed.map((one) => ({ ...one, isReadByStep: isReadByStep(one, writer, now) }));
+      this.turnovers.push({ ...turnover, removed, isMigrated: true });
+    }
   }
 
   #fields(sides: Sides, outer: Position, own: Position): void {
@@ -217,33 +221,20 @@ function rootMember({ name, row }: RowSchema): Member {
 }
 
 function memberAt(root: string, position: Position): Member {
-  const types = allPositions(position).map((one) => `${one.path.slice(position.path.length)}: ${typeOf(one)}`);
-  return { root, field: position.path, type: types.sort().join() };
+  return { root, field: position.path, position };
+}
+
+/** A release in the list of a set of stores has no code, so its steps may have read anything. */
+function isReadByStep({ position }: Member, writer: PlacedDefinition, { upcasts }: Partial<CurrentRowSchema>): boolean {
+  const names: string[] = [];
+  for (let one = position; one.parent !== undefined; one = one.parent) names.push(...writer.idsAt(one).map(nameOfId));
+  return upcasts?.slice(writer.version - 1).some((step) => stepMayRead(step, names)) ?? true;
 }
 
 function namesOf(all: readonly { readonly name: string }[]): string {
   return all.map(({ name }) => name).join(' and ');
 }
 
-function isOptional({ definitions }: Position): boolean {
-  return definitions.every(({ optional }) => optional);
-}
-
 function isRequired(position: Position, definition: PlacedDefinition): boolean {
   return !isOptional(position) && definition.defaultAt(position) === undefined;
-}
-
-/** The type of a field in words, without that of the fields within it. */
-function typeOf({ definitions, names }: Position): string {
-  const alternatives = (given: Shape): readonly string[] => {
-    const shape = dereference(given, names);
-    if (shape.kind === 'union') return shape.branches.flatMap(alternatives);
-    if (shape.kind === 'enum') return shape.values.map((value) => show(fromEnumValue(value)));
-    if (shape.kind === 'list' || shape.kind === 'map') return [`a ${shape.kind} of (${textOf([shape.item])})`];
-    if (shape.kind === 'tuple' && given.kind !== 'ref')
-      return [`[${shape.items.map((item) => textOf([item])).join(', ')}]`];
-    return [shape.kind === 'record' ? 'object' : shape.kind];
-  };
-  const textOf = (shapes: readonly Shape[]): string => [...new Set(shapes.flatMap(alternatives))].sort().join(' | ');
-  return textOf(definitions.map(({ shape }) => shape));
 }

@@ -1,5 +1,7 @@
-import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
+import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import type { SchemaHistory } from '../../codecs/schema-history/schema-history.js';
+import type { StoreSchema } from '../../codecs/schema/store-schema.js';
+import { isSameOrWider } from './member-types.js';
 import { fieldsOf, nameWarnings, type ReleaseWarning } from './name-warnings.js';
 import { releaseChanges, type Member, type Removed, type Turnover } from './release-changes.js';
 
@@ -9,36 +11,66 @@ export interface ReleaseContext {
   readonly stored: SchemaHistory;
   /** The tables and fields that upgrades are going to read, such as `users` and `users.address.zip`. */
   readonly upgraded: readonly string[];
+  /** What the data tell of the time before the older release. Only `drop: 'all'` needs it. */
+  readonly past?: PastReleases | undefined;
+}
+
+export interface PastReleases {
+  /** Oldest first. */
+  readonly schemas: readonly StoreSchema[];
+  /** True if an upgrade may have read a field, or for `''` its table. */
+  readonly wasUpgraded: (table: string, field: string) => boolean;
 }
 
 /** What looks like a mistake in a release, compared with the one before it. It reads no data. */
-export function releaseWarnings(mapping: SchemaMapping, { stored, upgraded }: ReleaseContext): ReleaseWarning[] {
+export function releaseWarnings(mapping: SchemaMapping, { stored, upgraded, past }: ReleaseContext): ReleaseWarning[] {
   const since = stored.releases.length;
   const { turnovers } = releaseChanges(mapping, since);
-  const ofNames = nameWarnings(mapping, stored, new Set(turnovers.flatMap(({ added }) => added.map(pathOf))));
+  // A step can give a value to a field that comes back.
+  const addedPaths = turnovers.flatMap(({ added, isMigrated }) => (isMigrated === true ? [] : added.map(pathOf)));
+  const ofNames = nameWarnings(mapping, stored, new Set(addedPaths));
   // An alias that matches nothing may be misspelled, so it does not rule out a rename.
   const unmatchedAlias = (one: Member) => ofNames.find(({ isUnmatched, path }) => isUnmatched && path === pathOf(one));
   const dropsAll = mapping.today.drop === 'all';
-  const isExplained = ({ dropped, oldRoot, field }: Removed): boolean =>
-    upgraded.includes(oldRoot + field) || (dropped !== undefined && !(dropsAll && dropped >= since));
+  const isExplained = ({ dropped, oldRoot, field, isReadByStep = false }: Removed): boolean =>
+    isReadByStep || upgraded.includes(oldRoot + field) || (dropped !== undefined && !(dropsAll && dropped >= since));
   const warnings = new Set(ofNames);
-  for (const turnover of turnovers) {
+  for (const turnover of [...turnovers, ...(past === undefined ? [] : pastTurnovers(mapping, since, past))]) {
     const added = turnover.added.filter((one) => !one.hasAliases || unmatchedAlias(one) !== undefined);
     for (const removed of turnover.removed.filter((one) => !isExplained(one))) {
-      const alike = added.filter(({ type }) => type === removed.type);
+      const alike = added.filter(({ position }) => isSameOrWider(removed.position, position));
       const aliases = alike.flatMap((one) => unmatchedAlias(one) ?? []);
       for (const alias of aliases) warnings.delete(alias);
       const others = added.filter(({ hasAliases }) => !hasAliases);
       if (alike.length > 0) warnings.add(likelyRename(turnover, removed, alike, aliases));
-      else if (others.length > 0 && removed.dropped === undefined)
-        warnings.add({ ...likelyRename(turnover, removed, others, []), level: 'hint' });
+      else if (others.length > 0) warnings.add({ ...likelyRename(turnover, removed, others, []), level: 'hint' });
     }
   }
   return [...warnings];
 }
 
+/** For each earlier release: its removals that are dropped by now, and its additions that are still defined. */
+function pastTurnovers(mapping: SchemaMapping, since: number, { schemas, wasUpgraded }: PastReleases): Turnover[] {
+  const mappings = [...schemas.map((schema) => SchemaMapping.of(schema, mapping.today)), mapping];
+  const all = mappings.map((one) => releaseChanges(one, since).turnovers);
+  return all.slice(0, -1).flatMap((turnovers, i) => {
+    const removedLater = new Set(
+      all.slice(i + 1).flatMap((later) => later.flatMap(({ removed }) => removed.map(pathOf))),
+    );
+    const addedLater = new Set(all[i + 1]!.flatMap(({ added }) => added.map(pathOf)));
+    return turnovers.map((turnover) => ({
+      ...turnover,
+      isPast: true,
+      removed: turnover.removed.filter(
+        (one) => one.dropped !== undefined && !removedLater.has(pathOf(one)) && !wasUpgraded(one.oldRoot, one.field),
+      ),
+      added: turnover.added.filter((one) => !addedLater.has(pathOf(one))),
+    }));
+  });
+}
+
 function likelyRename(
-  { kind, noun }: Turnover,
+  { kind, noun, isPast }: Turnover,
   removed: Removed,
   added: readonly Member[],
   aliases: readonly ReleaseWarning[],
@@ -46,8 +78,9 @@ function likelyRename(
   const path = pathOf(removed);
   const names = added.map(pathOf).join(', ');
   const isDestroyed = removed.dropped !== undefined;
+  const release = isPast === true ? 'an earlier release' : 'this release';
   const sentences = [
-    `this release removes the ${noun} ${path} and adds ${names}: if this is a rename, add an alias`,
+    `${release} removes the ${noun} ${path} and adds ${names}: if this is a rename, add an alias`,
     isDestroyed
       ? `\`drop: 'all'\` would destroy its data: if that is meant, give \`drop\` a list that names ${path}`
       : `Without one, its data stay under the old name: if they are not needed, name ${path} in \`drop\``,

@@ -4,6 +4,7 @@ import type { Row } from '../../codecs/definitions/index-definition.js';
 import { definitionOf, type TableDefinition } from '../../codecs/definitions/table.js';
 import type { RowOf, Tables } from '../../codecs/definitions/table-types.js';
 import { currentSchema, type Migrate } from '../../codecs/evolution/current-schema.js';
+import { upgradeMayRead } from '../../codecs/evolution/source-reads.js';
 import { allPositions, Position } from '../../codecs/schema-history/position.js';
 import { isObject } from '../../codecs/values/codec.js';
 import { invalidDefinition as invalid, refuseUnknownOptions, show } from '../../platform/errors.js';
@@ -58,7 +59,7 @@ export interface UpgradeOptions<F extends Tables, T extends Tables, N extends ke
 export interface UpgradeDefinition {
   readonly name: string;
   readonly from: ReadonlyMap<string, TableDefinition>;
-  /** These tables and all their fields, such as `users` and `users.address.zip`. */
+  /** Those of these tables and their fields that `run` may read, such as `users` and `users.address.zip`. */
   readonly reads: readonly string[];
   readonly to: Tables;
   readonly migrate: unknown;
@@ -121,7 +122,9 @@ export function upgrade<const F extends Tables, const T extends Tables, const N 
   const definition = Object.freeze({ name, from: Object.freeze({ ...from }), to: Object.freeze({ ...to }) });
   const call = run as unknown as UpgradeDefinition['run'];
   const reads = [...old].flatMap(([table, { shape }]) =>
-    allPositions(Position.ofRow(shape)).map(({ path }) => table + path),
+    allPositions(Position.ofRow(shape))
+      .filter(({ path }) => upgradeMayRead(call, table, path.split('.').slice(1), portions?.of))
+      .map(({ path }) => table + path),
   );
   definitions.set(definition, {
     name,

@@ -1,12 +1,13 @@
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
-import { newestStoredSchema } from '../../features/encoding/log-history.js';
-import { releaseWarnings } from '../../features/schema-changes/release-warnings.js';
+import { newestStoredSchema, olderSchemas } from '../../features/encoding/log-history.js';
+import { releaseWarnings, type PastReleases } from '../../features/schema-changes/release-warnings.js';
 import { pendingUpgrades } from '../../features/upgrades/pending-upgrades.js';
 import type { UpgradeDefinition } from '../../features/upgrades/upgrade.js';
 import type { ReadableLog } from '../../log/byte-log.js';
 import { MemoirError } from '../../platform/errors.js';
+import { upgradedTables } from '../../txn/metadata/upgrade-sequences.js';
 import type { FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
 
@@ -14,7 +15,22 @@ import type { FullSettings } from '../full-settings.js';
 export async function checkNewRelease(parts: FullParts, log: ReadableLog): Promise<void> {
   if (log.head === 0 || !isNew(parts.settings)) return;
   const written = await newestStoredSchema(log);
-  if (written !== undefined) checkRelease(parts.settings, written, pendingUpgrades(parts));
+  if (written === undefined) return;
+  const past = parts.settings.releases!.own.drop === 'all' ? await pastReleases(parts, log) : undefined;
+  checkRelease(parts.settings, written, pendingUpgrades(parts), past);
+}
+
+/** Of an upgrade that has left the list, the log knows only the tables. */
+async function pastReleases({ settings, allMetadata }: FullParts, log: ReadableLog): Promise<PastReleases> {
+  const { upgrades } = settings;
+  const unlisted = upgradedTables(allMetadata.at(-1)!.sequences).filter(
+    ({ upgrade }) => !upgrades.some(({ name }) => name === upgrade),
+  );
+  return {
+    schemas: await olderSchemas(log),
+    wasUpgraded: (table, field) =>
+      unlisted.some((one) => one.table === table) || upgrades.some(({ reads }) => reads.includes(table + field)),
+  };
 }
 
 /**
@@ -27,10 +43,11 @@ export function checkRelease(
   settings: FullSettings,
   written: StoreSchema,
   upgrades: readonly UpgradeDefinition[],
+  past?: PastReleases,
 ): void {
   if (!isNew(settings)) return;
   const { mapping, stored } = comparisonOf(settings, written);
-  const found = releaseWarnings(mapping, { stored, upgraded: upgrades.flatMap(({ reads }) => reads) });
+  const found = releaseWarnings(mapping, { stored, upgraded: upgrades.flatMap(({ reads }) => reads), past });
   const refusals = found.filter(({ level }) => level === 'refusal');
   if (refusals.length > 0) {
     const reasons = refusals.map(({ message }) => message);

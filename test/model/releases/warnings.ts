@@ -4,24 +4,27 @@ import { expectMatch, expectTrue } from '../harness/match.js';
 import type { Definition, Release } from './definitions.js';
 import type { Bound } from './history.js';
 
-/** Without names of its own, aliases, defaults, and whether fields are optional. */
-function typeOf({ kind, values, fields }: Definition): string {
-  return `${kind} ${values.toSorted().join()} {${fields
-    .map((one) => `${one.name}: ${typeOf(one)}`)
-    .toSorted()
-    .join()}}`;
+/** True if a type is another one, or only allows more. Names of its own, aliases and defaults do not count. */
+function isSameOrWider(old: Definition, now: Definition): boolean {
+  const widens = ['int number', 'enum text'].includes(`${old.kind} ${now.kind}`);
+  const hasValues = old.kind === now.kind && old.values.every((value) => now.values.includes(value));
+  return (
+    (widens || hasValues) &&
+    old.fields.every((field) => now.fields.some((one) => one.name === field.name && isSameOrWider(field, one))) &&
+    now.fields.every((field) => field.isOptional || old.fields.some(({ name }) => name === field.name))
+  );
 }
 
-/** What is removed, and not dropped, beside an addition of the same type. */
+/** What is removed, and not dropped, beside an addition of the same type or a wider one. */
 function likelyRenames(before: Definition, after: Definition, prefix = ''): string[] {
-  // A step reads the fields.
+  // The model's steps pass their row to a function, which may read any field.
   if (before.migrations.length < after.migrations.length) return [];
   const isSame = (old: Definition, now: Definition) => old.name === now.name || now.aliases.includes(old.name);
   const added = after.fields.filter((now) => !before.fields.some((old) => isSame(old, now)));
   return before.fields.flatMap((old) => {
     const now = after.fields.find((one) => isSame(old, one));
     if (now !== undefined) return likelyRenames(old, now, `${prefix}${now.name}.`);
-    const hasTwin = added.some((one) => one.aliases.length === 0 && typeOf(one) === typeOf(old));
+    const hasTwin = added.some((one) => one.aliases.length === 0 && isSameOrWider(old, one));
     return hasTwin && !after.drop.includes(old.name) ? [prefix + old.name] : [];
   });
 }
