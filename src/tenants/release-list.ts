@@ -7,10 +7,9 @@ import {
 } from '../features/release-order/listed-release.js';
 import { ReleaseOrder } from '../features/release-order/release-order.js';
 import type { ReleaseRecords } from './catalog.js';
-import type { CheckedOptions } from './stores-settings.js';
 
-/** The record that a listed release has started again after another one. */
-const RETURN = /^\{"returnsTo":(\d+)\}$/;
+/** A record about a listed release: it has started again after another one, or a store has refused it. */
+const REMARK = /^\{"(returnsTo|refused)":(\d+)\}$/;
 
 /** The releases in a catalog, oldest first. @throws (rejects) `Damaged` */
 export async function loadReleases(records: Pick<ReleaseRecords, 'load'>): Promise<readonly ListedRelease[]> {
@@ -20,19 +19,25 @@ export async function loadReleases(records: Pick<ReleaseRecords, 'load'>): Promi
 function releasesIn(texts: ReadonlyMap<number, string>): readonly ListedRelease[] {
   const releases: ListedRelease[] = [];
   const abandoned = new Set<number>();
+  const refused = new Set<number>();
   let current = 0;
   for (const [number, text] of [...texts].sort(([a], [b]) => a - b)) {
-    const returnsTo = Number(RETURN.exec(text)?.[1]);
-    if (Number.isNaN(returnsTo)) {
+    const [, remark, about] = REMARK.exec(text) ?? [];
+    if (remark === undefined) {
       for (const one of releases) if (one.number > current) abandoned.add(one.number);
       releases.push(releaseFromJson(number, text));
       current = number;
-    } else if (texts.has(returnsTo)) {
-      abandoned.delete(returnsTo);
-      current = returnsTo;
+    } else if (remark === 'refused') refused.add(Number(about));
+    else if (texts.has(Number(about))) {
+      current = Number(about);
+      abandoned.delete(current);
     }
   }
-  return releases.map((one) => ({ ...one, isCurrent: one.number === current, isAbandoned: abandoned.has(one.number) }));
+  return releases.map((one) => ({
+    ...one,
+    isCurrent: one.number === current,
+    isDropWithdrawn: abandoned.has(one.number) || refused.has(one.number),
+  }));
 }
 
 /** What a process knows of the releases in its catalog. */
@@ -58,7 +63,7 @@ export class ReleaseList {
   }
 
   /** Makes the release of this process the current one, unless the process is a script or only reads. */
-  async join({ wake, readOnly }: CheckedOptions): Promise<void> {
+  async join({ wake, readOnly }: { readonly wake: boolean; readonly readOnly: boolean }): Promise<void> {
     await this.refresh();
     for (;;) {
       const { listed, own } = this.order;
@@ -66,11 +71,26 @@ export class ReleaseList {
       const isScript = !wake && listed.some(({ wakes }) => wakes);
       const known = listed.find((one) => one.wakes === wake && isSameRelease(one, own));
       if (readOnly || isScript || known?.isCurrent === true) return;
-      const number = this.#next;
-      const text = known === undefined ? releaseToJson(own, wake) : JSON.stringify({ returnsTo: known.number });
-      await this.#records.add(number, text);
-      await this.refresh();
-      if (this.#texts.get(number) === text) return;
+      if (await this.#add(known ? JSON.stringify({ returnsTo: known.number }) : releaseToJson(own, wake))) return;
     }
+  }
+
+  /** Call when a store has refused this release. Catching up cannot know that, and would apply its `drop` later. */
+  async withdrawDrop(): Promise<void> {
+    for (;;) {
+      const { listed, own } = this.order;
+      const known = listed.findLast((one) => isSameRelease(one, own));
+      if (known === undefined || (known.drop ?? []).length === 0) return;
+      const text = JSON.stringify({ refused: known.number });
+      if ([...this.#texts.values()].includes(text) || (await this.#add(text))) return;
+    }
+  }
+
+  /** Returns false if another process has added a record first. */
+  async #add(text: string): Promise<boolean> {
+    const number = this.#next;
+    await this.#records.add(number, text);
+    await this.refresh();
+    return this.#texts.get(number) === text;
   }
 }

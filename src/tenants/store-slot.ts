@@ -179,6 +179,7 @@ export class StoreSlot {
       counts.failed++;
       this.#failure = { error, until: platform.elapsed() + FAILURE_MS };
       const againAt = settings.clock() + (mayPass(error) ? UNAVAILABLE_MS : WAKE_AGAIN_MS);
+      if (!settings.readOnly && isRefusal(error)) await settings.releases.withdrawDrop().catch(this.#report);
       await claim.release(Math.min(againAt, latestWakeAt(claim, settings))).catch(this.#report);
       throw error;
     }
@@ -239,4 +240,10 @@ export class StoreSlot {
 function mayPass(error: unknown): boolean {
   if (!(error instanceof MemoirError)) return false;
   return error.reason === 'ReleaseTooOld' || ['LogRefused', 'LogLocked', 'OutcomeUnknown'].includes(error.code);
+}
+
+/** Whether the rows of a store do not fit the release, or its upgrade has thrown. */
+function isRefusal(error: unknown): boolean {
+  if (!(error instanceof MemoirError)) return true;
+  return !mayPass(error) && error.reason !== 'UpgradeMissed' && error.code !== 'Damaged';
 }

@@ -17,7 +17,7 @@ export interface FromIdsOptions {
   readonly dropsBefore?: number;
   /** True to leave a value as it is if it does not fit, instead of throwing. */
   readonly isLenient?: boolean;
-  /** True to throw for a field that no definition has had, instead of keeping it. */
+  /** True to throw for a field that no definition of this version has had, instead of keeping it. */
   readonly refusesForeignFields?: boolean;
 }
 
@@ -158,13 +158,21 @@ class Converters {
     const { dropsBefore = Infinity, refusesForeignFields = false } = this.#options;
     if (value === undefined) return true;
     const identity = findIdentity(siblings, id);
-    if (refusesForeignFields && isForeign(identity)) {
+    if (refusesForeignFields && this.#isForeign(identity)) {
       run.misfit = { path: [...run.path, id], describe: () => 'is not a field of the definition' };
       return false;
     }
     const isRemoved = (identity?.last ?? Infinity) < this.#reader.usedBy;
     if ((identity?.dropped ?? Infinity) >= dropsBefore) run.unknown.push({ path: [...run.path], id, value, isRemoved });
     return true;
+  }
+
+  /** False also for a dropped field, and for one that a hotfix has added: the step could not know of them. */
+  #isForeign(field: Identity | undefined): boolean {
+    const { version, identity } = this.#reader;
+    const since = identity?.versions.find((one) => one.version === version)?.since ?? Infinity;
+    if (field === undefined) return true;
+    return field.dropped === undefined && field.version < version && (field.last ?? -1) < since;
   }
 
   /** Prefers a branch that has the value as it is, and then the one that lacks the fewest of its fields. */
@@ -197,11 +205,6 @@ class Converters {
       return best.value;
     };
   }
-}
-
-/** A step may return a removed field: a log that has skipped a release cannot tell which of the two came first. */
-function isForeign(field: Identity | undefined): boolean {
-  return field === undefined || (field.version === 0 && field.dropped === undefined);
 }
 
 function valueOf(object: Row, ids: readonly string[]): unknown {

@@ -76,20 +76,17 @@ function resultOf(identity: RootIdentity | undefined, version: number): PlacedDe
 function finisher(result: PlacedDefinition, reader: PlacedDefinition, { name, normalize }: CurrentRowSchema) {
   const first = toIds(result);
   const isOnlyDefinition = result.release === reader.identity?.definitions.at(-1)?.[1];
-  const isLost = (field: Identity): boolean => field.dropped !== undefined || field.version < reader.version;
-  const hasLost = ({ fields = [] }: Identity): boolean => fields.some((field) => isLost(field) || hasLost(field));
-  const fields = reader.identity?.fields ?? [];
-  const lostIds = fields.filter(isLost).flatMap(({ ids }) => ids);
-  const isSimple = isOnlyDefinition && isUnchanged(result, reader) && !reader.hasFieldHistory && !fields.some(hasLost);
-  const isAsDefined = (row: Row): boolean =>
-    isSimple && isPlainObject(row) && !lostIds.some((id) => Object.hasOwn(row, id));
+  const hasDrops = (fields: Identity['fields'] = []): boolean =>
+    fields.some((field) => field.dropped !== undefined || hasDrops(field.fields));
+  const isAsDefined =
+    isOnlyDefinition && isUnchanged(result, reader) && !reader.hasFieldHistory && !hasDrops(reader.identity.fields);
   const strict = fromIds(reader, { refusesForeignFields: true });
   const keeping = fromIds(reader);
   return ({ row, unknown }: ConvertedRow): ConvertedRow => {
     try {
       // Without the other names that the argument of the step had, which it may have returned.
       const own = isPlainObject(row) ? { ...row } : row;
-      const checked = isAsDefined(own) ? { row: own, unknown: [] } : strict(first(own, []));
+      const checked = isAsDefined ? { row: own, unknown: [] } : strict(first(own, []));
       const converted = unknown.length === 0 ? checked : keeping(first(own, unknown));
       const normal = normalize(converted.row, new TraversalLimits('SchemaIncompatible')) as Row;
       return { row: normal, unknown: converted.unknown };

@@ -1,11 +1,14 @@
 // The log keeps values, but not the order of their keys, nor which objects were the same one. A fold that depends on
 // either gives other rows for a batch from the log than it gave when the batch was written, without having changed.
 
+import { equalPlain } from '../../codecs/values/equality.js';
 import { isPlainObject } from '../../codecs/values/plain-data.js';
+import type { AnyChange } from '../../log/batch.js';
 import type { AnyFold, ProjectionDefinition } from './definition/projection.js';
 
 /**
- * The same projection, whose folds see copies of all data with their keys in reverse order.
+ * The same projection, whose folds see copies of all data with their keys in reverse order, and with the equal
+ * fields of `before` and `after` identical.
  *
  * @param hasOtherFields true to make a fold throw if it lists the fields of its input, as with `Object.keys`
  */
@@ -13,10 +16,19 @@ export function probing(definition: ProjectionDefinition, hasOtherFields: boolea
   const probe =
     (fold: AnyFold): AnyFold =>
     (tx, item, batch) =>
-      fold(reversed(tx), reversed(item, hasOtherFields), reversed(batch));
+      fold(reversed(tx), sharingValues(reversed(item, hasOtherFields), item), reversed(batch));
   const probeAll = (folds: ReadonlyMap<string, AnyFold>) =>
     new Map(Array.from(folds, ([name, fold]) => [name, probe(fold)]));
   return { ...definition, changes: probeAll(definition.changes), events: probeAll(definition.events) };
+}
+
+/** In a transaction, the rows before and after an update can share the values that it has not changed. */
+function sharingValues<A>(copy: A, original: A): A {
+  const { before = {}, after = {} } = original as Partial<AnyChange>;
+  const rows = copy as Record<'before' | 'after', Record<string, unknown>>;
+  for (const name of Object.keys(before))
+    if (Object.hasOwn(after, name) && equalPlain(before[name], after[name])) rows.after[name] = rows.before[name];
+  return copy;
 }
 
 const UNLISTED: ProxyHandler<object> = {

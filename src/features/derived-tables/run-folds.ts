@@ -1,6 +1,5 @@
 import type { IndexDefinition } from '../../codecs/definitions/index-definition.js';
-import { equalPlain } from '../../codecs/values/equality.js';
-import { cloneData, getOwn, setOwn } from '../../codecs/values/plain-data.js';
+import { cloneData } from '../../codecs/values/plain-data.js';
 import { protect, protectWatched } from '../../codecs/values/protect.js';
 import { tupleOf, type AnyBatch, type AnyChange, type AnyEvent } from '../../log/batch.js';
 import { messageOf } from '../../platform/error-message.js';
@@ -120,7 +119,7 @@ export function foldOne(
     const fold = definition.changes.get(change.table);
     if (fold === undefined) continue;
     context ??= new Context(tx, definition.name);
-    run(definition, fold, context, withSharedValues(development ? protect(change) : change, development), batch);
+    run(definition, fold, context, development ? protect(change) : change, batch);
   }
   for (const event of events) {
     const fold = definition.events.get(event.type);
@@ -128,27 +127,6 @@ export function foldOne(
     context ??= new Context(tx, definition.name);
     run(definition, fold, context, development ? watchedCopy(event, tx, definition) : event, batch);
   }
-}
-
-/**
- * Makes the equal fields of `before` and `after` identical, so that `!==` finds the same ones in a transaction and in
- * a rebuild, whose rows come from the log.
- */
-function withSharedValues(change: AnyChange, development: boolean): AnyChange {
-  const { before, after } = change;
-  if (before === undefined || after === undefined) return change;
-  let shared: Record<string, unknown> | undefined;
-  for (const name in after) {
-    const value = after[name];
-    if (typeof value !== 'object' || value === before[name]) continue;
-    if (!equalPlain(getOwn(before, name), value)) continue;
-    shared ??= { ...after };
-    setOwn(shared, name, before[name]);
-  }
-  if (shared === undefined) return change;
-  const result = { ...change, after: shared };
-  if (development) for (const part of [shared, result]) Object.freeze(part);
-  return result;
 }
 
 /** In production, only folds get the stored `meta` and events. So their copies are not those that other callers get. */

@@ -25,8 +25,8 @@ export interface ListedRelease extends DescribedRelease {
   readonly wakes: boolean;
   /** True for the one that has started last. */
   readonly isCurrent?: boolean;
-  /** True if the team has gone back from it, and then on to a new release. */
-  readonly isAbandoned?: boolean;
+  /** True if a store has refused it, or the team has gone back from it and then on to a new release. */
+  readonly isDropWithdrawn?: boolean;
 }
 
 export interface ReleaseSettings {

@@ -115,8 +115,9 @@ export class ReleaseOrder {
       const upgraded = release.reads.filter((_, i) => isNew(release.upgrades[i]!)).flat();
       if (isRefused(release, result.history, { data: found.newest, written, upgraded })) continue;
       // Going back must not itself destroy data. Nor may an import, whose data can be newer than any listed release.
-      const sparesOwn = hasData && (isNewer || this.#isAbandoned(release) || !isOfSet);
-      const { history, ...place } = this.#withRelease(result.history, release, isIncomplete(found), sparesOwn);
+      const sparesOwn = hasData && (isNewer || !isOfSet);
+      const applied = hasData && this.#isDropWithdrawn(release) ? { ...release, drop: [] } : release;
+      const { history, ...place } = this.#withRelease(result.history, applied, isIncomplete(found), sparesOwn);
       if (stopped !== undefined && this.#ownIds(history) === undefined) break;
       // With the history, this would count as something that the log has recorded.
       written = { ...release, record: { ...place, history: emptyHistory() } };
@@ -134,11 +135,11 @@ export class ReleaseOrder {
   }
 
   /** Definitions that the list lacks would follow the current release. */
-  #isAbandoned({ number, isAbandoned = false }: ListedRelease): boolean {
-    return isAbandoned || (this.number === Infinity && number > (this.#current?.number ?? Infinity));
+  #isDropWithdrawn({ number, isDropWithdrawn = false }: ListedRelease): boolean {
+    return isDropWithdrawn || (this.number === Infinity && number > (this.#current?.number ?? Infinity));
   }
 
-  /** @param sparesOwn true to leave out the names in `drop` that would end something which the running release defines */
+  /** @param sparesOwn true to leave out the names in `drop` that would end what the running release defines */
   #withRelease(before: SchemaHistory, release: ListedRelease, lacksFiles: boolean, sparesOwn: boolean): SchemaRecord {
     const { drop = [] } = release;
     const whole = addUpgradingRelease(before, release, lacksFiles);
@@ -150,10 +151,9 @@ export class ReleaseOrder {
     return dropping(drop === 'all' ? [] : drop.filter((name) => isHarmless(dropping([name]))));
   }
 
-  /** What the names of the running release mean, and for a script those of the program. Undefined after a merge. */
+  /** What the names of the running release mean. Undefined if two of them were merged. */
   #ownIds(history: SchemaHistory): string | undefined {
-    const running = this.number === Infinity ? [this.own, this.#current ?? this.own] : [this.own];
-    return unlessIncompatible(() => JSON.stringify(running.map((one) => addRelease(history, one).ids)));
+    return unlessIncompatible(() => JSON.stringify(addRelease(history, this.own).ids));
   }
 }
 

@@ -167,7 +167,8 @@ export class CodecCheck {
     { offset, projection }: RowOrigin,
   ): void {
     const step = stepText(this.#today.tables.find(({ name }) => name === table)?.version ?? 1, 'row', error);
-    const example = `the row ${key.map(show).join(', ')} of ${table}${offset === undefined ? '' : ` before batch ${offset}`}`;
+    const when = offset === undefined ? '' : ` before batch ${offset}`;
+    const example = `the row ${key.map(show).join(', ')} of ${table}${when}`;
     const advice =
       projection === undefined
         ? `${CONVERT} migrate: { ${table}: ${step} }`

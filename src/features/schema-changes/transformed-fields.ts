@@ -1,5 +1,5 @@
-// The output of a transform is stored as plain data, so rows from before the transform can be read, with their old type.
-// The schema of a table accepts its own output unchanged: a value to which it gives another type has not been through it.
+// The output of a transform is stored as plain data, so rows from before it can be read, with their old type. The
+// schema of a table accepts its own output unchanged: a value to which it gives another type has not been through it.
 
 import { atPath, ValueError } from '../../codecs/bytes/value-error.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';

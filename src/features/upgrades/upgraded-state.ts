@@ -84,7 +84,7 @@ function withChanges(old: OldTable, present: PresentTable): Iterable<Row> | unde
   return rows;
 }
 
-/** Returns a function that gives an old row the values that have changed in the present one, if they have an old form. */
+/** Its result gives an old row the values that have changed in the present one, if they have an old form. */
 function rowChanger(old: PlacedDefinition, present: PlacedDefinition) {
   const pairs = Array.from(old.root.fields.values(), (field) => {
     const same = [...present.root.fields.values()].find((one) => present.idsAt(one).includes(old.idAt(field)));
@@ -116,7 +116,7 @@ function hasAllFields(present: Position | undefined, { fields }: Position): bool
 
 function cannotShowError({ name }: UpgradeDefinition, table: string, { settings }: UpgradeParts): MemoirError {
   const release = settings.releaseOrder!.releaseOf(name);
-  const reason = `the upgrade ${show(name)} reads ${table} in a form that cannot show what earlier upgrades write to it`;
+  const reason = `the upgrade ${show(name)} reads ${table} in a form that cannot show what earlier upgrades write`;
   const advice = `The store has missed them: open it once with a release before release ${release} that has them`;
   return new MemoirError('SchemaIncompatible', `${reason}. ${advice}`, { reason: 'UpgradeMissed', reasons: [reason] });
 }

@@ -2,10 +2,12 @@ import { join } from 'node:path';
 import { readIfExists, writeAtomically } from '../../log/file/files/atomic-write.js';
 import { toMemoirError } from '../../log/file/files/file-errors.js';
 import { listIfExists, type Disk } from '../../log/file/host/disk.js';
+import { SerialQueue } from '../../platform/async/serial-queue.js';
 import type { ReleaseRecords } from '../catalog.js';
 
 /** Keeps each release in a file that is named by its number. Only the process with the lock of the root adds one. */
 export function folderReleases(dir: string, disk: Disk): ReleaseRecords {
+  const queue = new SerialQueue();
   return {
     async load(from) {
       try {
@@ -23,7 +25,7 @@ export function folderReleases(dir: string, disk: Disk): ReleaseRecords {
     async add(number, text) {
       try {
         await disk.makeDir(dir);
-        await writeAtomically(disk, dir, String(number), [Buffer.from(text)]);
+        await queue.run(() => writeAtomically(disk, dir, String(number), [Buffer.from(text)]));
       } catch (error) {
         throw toMemoirError(error, `cannot record a release in ${dir}`);
       }

@@ -277,7 +277,8 @@ describe.each(KINDS)('memoir plan for all stores in %s', (_, newSet) => {
     const ended = await memoir('plan', ...data, ...definitions(renaming));
     expect(ended.code).toBe(3);
     expect(ended.out.match(/^problem .*/gm)).toEqual([
-      `problem      4 stores (a, b, c, …): the store has not run the upgrade "shout" of release 2, which this release lacks`,
+      'problem      4 stores (a, b, c, …): the store has not run the upgrade "shout" of release 2, ' +
+        'which this release lacks',
     ]);
   });
 

@@ -4,7 +4,12 @@ import { Mismatch } from './match.js';
 /** What a call has returned, or the code of the error that it has thrown. */
 export type Outcome<A = unknown> =
   | { readonly value: A; readonly code?: undefined }
-  | { readonly value?: undefined; readonly code: string; readonly message: string };
+  | {
+      readonly value?: undefined;
+      readonly code: string;
+      readonly message: string;
+      readonly reason?: string | undefined;
+    };
 
 /** An expected failure: of the model, which lists the codes that the store may choose from, or of a command. */
 export class Refusal extends Error {
@@ -18,7 +23,7 @@ export class Refusal extends Error {
 
 /** Errors without a code are faults, and end the program. */
 function failure(error: unknown): Outcome<never> {
-  if (error instanceof MemoirError) return { code: error.code, message: error.message };
+  if (error instanceof MemoirError) return { code: error.code, message: error.message, reason: error.reason };
   if (error instanceof Refusal) return { code: error.codes[0]!, message: error.message };
   throw error;
 }

@@ -41,6 +41,7 @@ class SetRun {
   readonly #starts: Program[] = [];
   /** The releases that the team has gone back from, and then on to a new one. */
   readonly #abandoned = new Set<Program>();
+  readonly #refused = new Set<Program>();
   readonly #planned: Planned[] = [];
   #process: Process | undefined;
 
@@ -71,6 +72,11 @@ class SetRun {
 
   get #running(): Program {
     return this.#starts.at(-1)!;
+  }
+
+  /** The releases whose `drop` is withdrawn. */
+  get #withdrawn(): ReadonlySet<Program> {
+    return new Set([...this.#abandoned, ...this.#refused]);
   }
 
   async toEnd(): Promise<void> {
@@ -172,6 +178,7 @@ class SetRun {
     const own = changedFiles().filter((path) => path.includes(join('stores', name)));
     expectMatch('the files of a refused tenant', own, []);
     if (error.reason === 'UpgradeMissed') this.#note('an upgrade is gone');
+    else if (error.reason !== 'ReleaseTooOld') this.#refused.add(program);
     return false;
   }
 
@@ -183,11 +190,12 @@ class SetRun {
     if (!(await this.#hasUpgradesFor(tenant, process, this.#running))) return undefined;
     const due = new Set(twin.upgradesDue(this.#running).map(({ since }) => since));
     const woken = twin.copy();
-    tenant.opened = await woken.wake(this.#running, this.#abandoned);
+    tenant.opened = await woken.wake(this.#running, this.#withdrawn);
     if (woken.hasRefusedRelease) return this.#retire(tenant);
     const outcome = await attemptAsync(() => process.use(name, () => {}, { create: true }));
     expectSameVerdict('opening', outcome, tenant.opened);
     if (outcome.code !== undefined) {
+      if (!['ReleaseTooOld', 'UpgradeMissed'].includes(outcome.reason!)) this.#refused.add(this.#running);
       this.#note('a tenant is refused');
       return undefined;
     }
@@ -259,6 +267,8 @@ class SetRun {
     const releases = { 'the running release': this.#running, 'some tables': this.#newest };
     const whole = kind === 'an older release' ? this.#pickOlder(dice) : releases[kind];
     if (whole === undefined) return;
+    // Such definitions do not get the drops of releases that the team has gone back from.
+    if (kind === 'some tables' && whole !== this.#running) return;
     const program = kind === 'some tables' ? partOf(whole, dice) : whole;
     this.trace.push(`read ${tenant.name} with ${kind}: ${whole.number}`);
     const changedFiles = this.#watchFiles();
@@ -270,7 +280,7 @@ class SetRun {
     if (tenant.twin.upgradesDue(whole).length > 0)
       return expectMatch('a reader of a tenant that needs an upgrade', actual.code, 'SchemaIncompatible');
     const copy = tenant.twin.copy();
-    const opened = await copy.wake(whole, this.#abandoned);
+    const opened = await copy.wake(whole, this.#withdrawn);
     await using writer = opened.value;
     // What does not fit may be in the other tables.
     if (copy.hasRefusedRelease || (writer === undefined && program !== whole)) return;

@@ -36,6 +36,12 @@ function withoutDropsOf(older: Program, newer: Program): Program | undefined {
   return dropListOf(root).length < dropListOf(newer.root).length ? { ...newer, root } : undefined;
 }
 
+function withoutDrops(program: Program): Program {
+  const root = structuredClone(program.root);
+  for (const parent of [root, ...placesIn(root).map(({ definition }) => definition)]) parent.drop = [];
+  return { ...program, root };
+}
+
 export class Twin {
   /** The offsets of the transactions of the test. */
   readonly offsets: number[] = [];
@@ -80,7 +86,7 @@ export class Twin {
   }
 
   /** Lets the releases that have started meanwhile open it, and then opens it with `program`. */
-  async wake(program: Program, abandoned: ReadonlySet<Program>): Promise<Outcome<Store>> {
+  async wake(program: Program, withdrawn: ReadonlySet<Program>): Promise<Outcome<Store>> {
     const newest = this.#newest;
     const held = this.#heldBack(program);
     const passed = this.missed.filter((one) => !held.includes(one));
@@ -90,9 +96,9 @@ export class Twin {
     for (const [i, release] of passed.entries()) {
       // Opening it twice in a row is the same as once.
       if (release === (passed[i + 1] ?? program)) continue;
-      const isTakenBack = release.number > program.number || abandoned.has(release);
-      const mayBeSpared = isTakenBack && release.number > newest && this.offsets.length > 0;
-      const spared = mayBeSpared ? withoutDropsOf(program, release) : undefined;
+      const mayBeSpared = release.number > newest && this.offsets.length > 0;
+      const ofOlder = mayBeSpared && release.number > program.number ? withoutDropsOf(program, release) : undefined;
+      const spared = mayBeSpared && withdrawn.has(release) ? withoutDrops(release) : ofOlder;
       if (spared !== undefined) this.note('spare what a newer release drops');
       const { value: store } = await this.#open(spared ?? release);
       this.hasRefusedRelease ||= store === undefined && release.number > newest;
@@ -114,9 +120,7 @@ export class Twin {
   /** The exception is only about upgrades: the effects of these releases still get the events that are emitted now. */
   async #announceHandlers(program: Program, held: readonly Program[]): Promise<void> {
     const handled = held.flatMap((one) => one.handled);
-    const root = structuredClone(program.root);
-    for (const parent of [root, ...placesIn(root).map(({ definition }) => definition)]) parent.drop = [];
-    for (const one of [program, { ...program, root, handled }])
+    for (const one of [program, { ...withoutDrops(program), handled }])
       await (await this.#open(one, { runsEffects: 'manual' })).value?.close();
   }
 

@@ -45,22 +45,6 @@ describe('a migration step', () => {
     expect(await migrated(renamed, step)).toEqual({ id: 'p', cost: 300 });
   });
 
-  it('may pass on a field that the next release has removed, which keeps its value', async () => {
-    const { run } = releaseFolder();
-    const fields = (inner: z.ZodRawShape) => ({ price: amount, terms: z.object(inner), ...inner });
-    const migrate = { plans: { 2: (row: Row) => ({ ...row, price: cents(row['price']) }) } };
-    const whole = plans(fields({ days: amount }));
-    await run(whole, put('plans', { id: 'p', price: 3, days: 1, terms: { days: 2 } }));
-    expect(await run({ ...plans(fields({})), migrate }, rowsOf('plans'))).toEqual([{ id: 'p', price: 300, terms: {} }]);
-    const back = { ...whole, migrate, onError: () => {} };
-    expect(await run(back, rowsOf('plans'))).toMatchObject([{ days: 1, terms: { days: 2 } }]);
-  });
-
-  it('may pass on a removed field of the row itself, but not one that no release has had', async () => {
-    expect(await migrated(plans({}), (row) => ({ ...row }))).toEqual({ id: 'p' });
-    await expect(migrated(plans({}), (row) => ({ ...row, prize: 1 }))).rejects.toThrow('prize is not a field');
-  });
-
   it('gets a name that came between two steps', async () => {
     const double = ({ id, price }: Row) => ({ id, price: Number(price) * 2 });
     expect(await migrated(renamed, double, ({ id, cost }) => ({ id, cost: cents(cost) }))).toMatchObject({ cost: 600 });

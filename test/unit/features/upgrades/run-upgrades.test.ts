@@ -19,7 +19,6 @@ const customers = table(t.strict({ id: t.string, title: t.string, address: t.str
 });
 const tables = { customers, addresses };
 
-/** Counts the calls of `run`. */
 const split = (portions?: { of: 'customers'; rows: number }) => {
   const calls: number[] = [];
   const one = upgrade({

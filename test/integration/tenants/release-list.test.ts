@@ -1,0 +1,85 @@
+// What the catalog of many stores keeps about their releases.
+import { readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { openStore } from 'memoir';
+import { loadReleases } from 'memoir/internal';
+import { fileLog } from 'memoir/log/file';
+import { fileLogs } from 'memoir/stores';
+import { describe, expect, it, vi } from 'vitest';
+
+import { scratch } from '../../../cli/test/support/memoir.js';
+import type { Store } from '../../model/harness/store-types.js';
+import { deployer, useSets, write } from '../../support/stores/deployed-stores.js';
+import { rowsOf, rowsWith, text } from '../../support/stores/releases.js';
+
+const { kinds } = useSets();
+
+const BOTH = ['busy', 'quiet'];
+const withStreets = { customers: rowsWith({ street: text }) };
+const addAda = write((tx) => tx['customers']!.insert({ id: 'ada', street: 'Mill Lane' }));
+
+describe.each(kinds)('the list of releases in %s', (_kind, newLogs) => {
+  it('does not count a script as a release, unless no process wakes stores', async () => {
+    const renamed = { tables: { customers: rowsWith({ road: text }, { fields: { road: { aliases: ['street'] } } }) } };
+    const last = { tables: { customers: rowsWith({ road: text }) } };
+    for (const wake of [true, false]) {
+      const { deploy } = deployer(newLogs());
+      await deploy({ tables: withStreets, wake }, ['quiet'], addAda);
+      await deploy({ ...renamed, wake: false });
+      const row = wake ? { id: 'ada' } : { id: 'ada', road: 'Mill Lane' };
+      expect(await deploy({ ...last, wake }, ['quiet'], rowsOf('customers'))).toEqual([[row]]);
+    }
+  });
+
+  it('has one order when processes of several releases start at once', async () => {
+    const logs = newLogs();
+    const { deploy } = deployer(logs);
+    const releases = ['a', 'b', 'a', 'c'].map((name) => ({ tables: { [name]: rowsWith() } }));
+    if (logs.isShared) await Promise.all(releases.map((release) => deploy(release)));
+    else for (const release of releases) await deploy(release);
+    const catalog = await logs.read();
+    const listed = await loadReleases(catalog.releases);
+    expect(listed.map(({ tables }) => tables[0]!.name).toSorted()).toEqual(['a', 'b', 'c']);
+    await catalog.close();
+  });
+});
+
+it('does not let the drops of old releases destroy an imported store', async () => {
+  const { deploy, start } = deployer(fileLogs({ dir: scratch() }));
+  await deploy({ tables: { notes: rowsWith() }, drop: 'all' });
+  const dir = scratch();
+  const tables = { ...withStreets, notes: rowsWith() };
+  await using single = await openStore({ tables: { ...tables, tags: rowsWith() }, log: fileLog({ dir }) });
+  await addAda(single as unknown as Store);
+  const teams = await start({ tables });
+  await teams.import('acme', dir);
+  expect(await teams.use('acme', rowsOf('customers'))).toHaveLength(1);
+});
+
+it('forgets a release whose record is removed, and names one that is damaged', async () => {
+  const dir = scratch();
+  const { deploy } = deployer(fileLogs({ dir }));
+  await deploy({ tables: withStreets }, ['quiet'], addAda);
+  await deploy({ tables: { notes: rowsWith() }, drop: ['customers'] });
+  const mended = { tables: { ...withStreets, notes: rowsWith() } };
+  await deploy(mended);
+  writeFileSync(join(dir, 'releases/2'), '{"tables"');
+  await expect(deploy(mended)).rejects.toMatchObject({
+    code: 'Damaged',
+    message: expect.stringContaining('release 2'),
+  });
+  rmSync(join(dir, 'releases/2'));
+  expect((await deploy(mended, ['quiet'], rowsOf('customers')))[0]).toHaveLength(1);
+  expect(readdirSync(join(dir, 'releases'))).toEqual(['1', '3']);
+});
+
+it('reports a warning about the program for the first store only', async () => {
+  const onError = vi.fn();
+  const { deploy } = deployer(fileLogs({ dir: scratch() }));
+  await deploy({ tables: withStreets }, BOTH, addAda);
+  const fill = upgradeOf('fill', withStreets, withStreets, () => {});
+  await deploy({ tables: withStreets, upgrades: [fill] });
+  await deploy({ tables: withStreets, onError }, BOTH);
+  expect(onError.mock.calls).toMatchObject([[{ isWarning: true }, 'busy']]);
+});
