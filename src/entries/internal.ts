@@ -50,6 +50,7 @@ export type { ChangedRow } from '../query/incremental/step.js';
 export { IS_ASYNC } from '../store/internals.js';
 export { DEFER_CONSTRAINTS, type DefersConstraints } from '../txn/writes/defer-constraints.js';
 export { fromFileName, toFileName } from '../tenants/folders/folder-names.js';
+export { currentIn } from '../features/release-order/listed-release.js';
 export { loadReleases } from '../tenants/release-list.js';
 export { logOfReleases } from '../tenants/release-log.js';
 export { checkStoreName } from '../tenants/store-names.js';

@@ -36,7 +36,8 @@ function releasesIn(texts: ReadonlyMap<number, string>): readonly ListedRelease[
   return releases.map((one) => ({
     ...one,
     isCurrent: one.number === current,
-    isDropWithdrawn: abandoned.has(one.number) || refused.has(one.number),
+    isAbandoned: abandoned.has(one.number),
+    wasRefused: refused.has(one.number),
   }));
 }
 
@@ -76,7 +77,7 @@ export class ReleaseList {
   }
 
   /** Call when a store has refused this release. Catching up cannot know that, and would apply its `drop` later. */
-  async withdrawDrop(): Promise<void> {
+  async recordRefusal(): Promise<void> {
     for (;;) {
       const { listed, own } = this.order;
       const known = listed.findLast((one) => isSameRelease(one, own));

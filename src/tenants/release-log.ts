@@ -1,7 +1,7 @@
 import { json } from '../codecs/json/json-codec.js';
 import { addUpgradingRelease } from '../codecs/schema-history/add-release.js';
 import { emptyHistory } from '../codecs/schema-history/schema-history.js';
-import type { ListedRelease } from '../features/release-order/listed-release.js';
+import { currentIn, type ListedRelease } from '../features/release-order/listed-release.js';
 import { ReleaseOrder } from '../features/release-order/release-order.js';
 import type { FollowedLog, LogPlan } from '../log/byte-log.js';
 import { schemaNotes } from '../log/format/schema-notes.js';
@@ -9,15 +9,16 @@ import { MemoirError } from '../platform/errors.js';
 
 /**
  * A log without batches that the listed releases have opened in turn. With it, `planRelease` compares a release with
- * the newest of them, which may not have reached any store yet.
+ * the current one, which may not have reached any store yet.
  *
- * @param listed at least one
+ * @param all at least one
  */
-export function logOfReleases(listed: readonly ListedRelease[]): LogPlan {
-  const newest = listed.at(-1)!;
-  const before = new ReleaseOrder(listed, newest).catchUp({ history: emptyHistory(), recorded: 0, newest: undefined });
-  const record = addUpgradingRelease(before.history, newest, false);
-  const schema = { avro: '', fingerprint: '', notes: schemaNotes({ ...newest, record }) };
+export function logOfReleases(all: readonly ListedRelease[]): LogPlan {
+  const current = currentIn(all)!;
+  const listed = all.filter(({ number }) => number <= current.number);
+  const before = new ReleaseOrder(listed, current).catchUp({ history: emptyHistory(), recorded: 0, newest: undefined });
+  const record = addUpgradingRelease(before.history, current, false);
+  const schema = { avro: '', fingerprint: '', notes: schemaNotes({ ...current, record }) };
   const refuse = (): Promise<never> => Promise.reject(new MemoirError('LogRefused', 'this log has only releases'));
   const log: FollowedLog = {
     lineage: '0'.repeat(32),

@@ -179,7 +179,7 @@ export class StoreSlot {
       counts.failed++;
       this.#failure = { error, until: platform.elapsed() + FAILURE_MS };
       const againAt = settings.clock() + (mayPass(error) ? UNAVAILABLE_MS : WAKE_AGAIN_MS);
-      if (!settings.readOnly && isRefusal(error)) await settings.releases.withdrawDrop().catch(this.#report);
+      if (!settings.readOnly && isRefusal(error)) await settings.releases.recordRefusal().catch(this.#report);
       await claim.release(Math.min(againAt, latestWakeAt(claim, settings))).catch(this.#report);
       throw error;
     }

@@ -1,5 +1,5 @@
 import type { LogPlan, ReleaseChange, ReleasePlan } from 'memoir';
-import { logOfReleases, type ListedRelease } from 'memoir/internal';
+import { currentIn, logOfReleases, type ListedRelease } from 'memoir/internal';
 
 import type { Program } from '../data/definitions.js';
 import { failureOf } from '../error-report.js';
@@ -58,7 +58,7 @@ class SetPlanner {
     this.#listed = listed;
   }
 
-  /** Finds the changes against the newest listed release that need no data. */
+  /** Finds the changes against the current release that need no data. */
   async compare(): Promise<void> {
     if (this.#listed.length === 0) return;
     for (const change of (await this.#plan(logOfReleases(this.#listed))).changes)
@@ -102,10 +102,10 @@ class SetPlanner {
       if (isCurrent || this.#isNewUpgrade(change)) this.#changes.set(change.description, change);
   }
 
-  /** True if a change runs an upgrade that the newest listed release lacks. */
+  /** True if a change runs an upgrade that the current release lacks. */
   #isNewUpgrade({ description }: ReleaseChange): boolean {
     const [, upgrade] = /^runs the upgrade (.*)/s.exec(description) ?? [];
-    return upgrade !== undefined && !this.#listed.at(-1)!.upgrades.includes(upgrade);
+    return upgrade !== undefined && !currentIn(this.#listed)!.upgrades.includes(upgrade);
   }
 
   #plan(ofStore: LogPlan): Promise<ReleasePlan> {

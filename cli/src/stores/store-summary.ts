@@ -1,6 +1,6 @@
 import type { LogPlan } from 'memoir';
 import { avro } from 'memoir/avro';
-import { readStatus, type ListedRelease, type StoreStatus } from 'memoir/internal';
+import { currentIn, readStatus, type ListedRelease, type StoreStatus } from 'memoir/internal';
 
 import { failureOf } from '../error-report.js';
 import type { SetReader } from './store-set.js';
@@ -23,7 +23,7 @@ export async function summaryOf(name: string, log: LogPlan, listed: readonly Lis
     const status = await readStatus({ ...log, codec: avro }, listed);
     if (status === undefined) return { name, state: 'empty' };
     if (status.release === undefined) return { name, state: 'unlisted', ...status };
-    return { name, state: status.release === listed.at(-1)!.number ? 'current' : 'behind', ...status };
+    return { name, state: status.release >= currentIn(listed)!.number ? 'current' : 'behind', ...status };
   } catch (error) {
     return { name, state: 'unreadable', error: failureOf(error).message };
   }

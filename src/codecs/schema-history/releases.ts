@@ -29,8 +29,8 @@ export interface CaughtUpHistory {
   readonly history: SchemaHistory;
   /** With the newer releases that the log must not record yet. Their effects get its events all the same. */
   readonly ahead?: SchemaHistory | undefined;
-  /** For a script: the release of the program. Its effects get the script's events, too. */
-  readonly program?: Release | undefined;
+  /** For a script: the releases of the program. Their effects get the script's events, too. */
+  readonly program?: readonly Release[];
 }
 
 /** Adds the releases that a log has missed to its history. */

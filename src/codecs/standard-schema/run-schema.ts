@@ -74,7 +74,7 @@ function refusal(issues: readonly StandardIssue[]): ValueError {
   return atPath(error, pathOf(issues[0]), 'RowInvalid');
 }
 
-function pathOf(issue: StandardIssue | undefined): string {
+export function pathOf(issue: StandardIssue | undefined): string {
   return Array.from(issue?.path ?? [], (step) => String(typeof step === 'object' ? step.key : step)).join('.');
 }
 

@@ -106,7 +106,8 @@ function conversionOf(mapping: SchemaMapping, { tables, sources, events }: Proje
 function rowConversion(written: PlacedDefinition, defined: PlacedDefinition, isOutput: boolean): Conversion {
   if (written.version !== defined.version || written.identity !== defined.identity) return 'values';
   const byPath = ({ root }: PlacedDefinition) => new Map(allPositions(root).map((one) => [one.path, one]));
-  const [old, now] = [byPath(written), byPath(defined)];
+  const old = byPath(written);
+  const now = byPath(defined);
   // A required field with a default that was only renamed counts as a new one.
   const mayLack = (field: Position | undefined): boolean =>
     field === undefined || (field.definitions.some(({ optional }) => optional) && !written.omitsOnPurpose(field));

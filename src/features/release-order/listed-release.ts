@@ -25,8 +25,10 @@ export interface ListedRelease extends DescribedRelease {
   readonly wakes: boolean;
   /** True for the one that has started last. */
   readonly isCurrent?: boolean;
-  /** True if a store has refused it, or the team has gone back from it and then on to a new release. */
-  readonly isDropWithdrawn?: boolean;
+  /** True if the team has gone back from it, and then on to a new release. */
+  readonly isAbandoned?: boolean;
+  /** True if a store has refused it. Only that of a release with a `drop` is recorded. */
+  readonly wasRefused?: boolean;
 }
 
 export interface ReleaseSettings {
@@ -113,4 +115,9 @@ export function releaseFromJson(number: number, text: string): ListedRelease {
     const message = `the record of release ${number} in the catalog of the stores is damaged: restore it, or remove it`;
     throw new MemoirError('Damaged', message, { cause });
   }
+}
+
+/** The release that has started last. */
+export function currentIn(listed: readonly ListedRelease[]): ListedRelease | undefined {
+  return listed.findLast(({ isCurrent }) => isCurrent) ?? listed.at(-1);
 }

@@ -16,6 +16,7 @@ import { schemaText, type StoreSchema } from '../../codecs/schema/store-schema.j
 import { getOrInsert } from '../../platform/collections/maps.js';
 import { TextCache } from '../../platform/collections/text-cache.js';
 import {
+  currentIn,
   digestsOf,
   digestText,
   isPartOf,
@@ -28,7 +29,7 @@ import { isRefused, unlessIncompatible } from './refused-release.js';
 export interface CaughtUp extends CaughtUpHistory {
   /** The releases that the log has missed, and would have accepted. */
   readonly missed: readonly ListedRelease[];
-  /** The last of these before the running release, with the history after it. */
+  /** The one of these that the running release follows, with the history before the running one. */
   readonly previous?: { readonly schema: StoreSchema; readonly history: SchemaHistory };
   /** The newer release before whose upgrades it has stopped. */
   readonly waitsFor?: ListedRelease;
@@ -59,17 +60,20 @@ export class ReleaseOrder {
       listed.findLast((one) => isPartOf(one, own));
     this.number = found?.number ?? Infinity;
     this.mayBeScript = !listed.some((one) => one.wakes && isSameRelease(one, own));
-    this.#current = listed.find(({ isCurrent }) => isCurrent);
+    this.#current = currentIn(listed);
     const handlers = new Set(own.handlers?.map(String));
     this.lacksCurrentEffects = this.#current?.handlers?.some((one) => !handlers.has(String(one))) === true;
   }
 
-  /** For a script: the release in a history whose effects must get its events. */
-  programIn({ releases }: SchemaHistory): Release | undefined {
-    if (!this.mayBeScript) return undefined;
-    if (this.#current?.wakes === true) return releases.findLast((one) => isRecordOf(this.#current!, one));
+  /** For a script: the releases of a history whose effects must get its events. */
+  programIn({ releases }: SchemaHistory): readonly Release[] {
+    if (!this.mayBeScript) return [];
+    if (this.#current?.wakes === true) {
+      const fromCurrent = this.listed.slice(this.listed.indexOf(this.#current));
+      return releases.filter((one) => fromCurrent.some((listed) => isRecordOf(listed, one)));
+    }
     // The program may be one of memoir 0.4, which lists no releases.
-    return (this.own.handlers ?? []).length === 0 ? releases.findLast((one) => 'handlers' in one) : undefined;
+    return (this.own.handlers ?? []).length === 0 ? releases.filter((one) => 'handlers' in one).slice(-1) : [];
   }
 
   /** The release that the running one follows in a log, unless that is the one which has written it last. */
@@ -108,6 +112,7 @@ export class ReleaseOrder {
     let result: CaughtUp = { history: found.history, missed: [] };
     let stopped: CaughtUp | undefined;
     let written = found.newest;
+    let followed = written;
     for (const release of unseen) {
       const isNewer = release.number > this.number;
       const isNew = (upgrade: string): boolean => this.releaseOf(upgrade) === release.number;
@@ -115,12 +120,16 @@ export class ReleaseOrder {
       const upgraded = release.reads.filter((_, i) => isNew(release.upgrades[i]!)).flat();
       if (isRefused(release, result.history, { data: found.newest, written, upgraded })) continue;
       // Going back must not itself destroy data. Nor may an import, whose data can be newer than any listed release.
-      const sparesOwn = hasData && (isNewer || !isOfSet);
-      const applied = hasData && this.#isDropWithdrawn(release) ? { ...release, drop: [] } : release;
+      const isTakenBack = this.#isAbandoned(release) || release.wasRefused === true;
+      const sparesOwn = hasData && (isNewer || isTakenBack || !isOfSet);
+      // What it would destroy is not known from `'all'`, nor from the partial definitions of a script.
+      const sparesAll = hasData && isTakenBack && (release.drop === 'all' || this.number === Infinity);
+      const applied = sparesAll ? { ...release, drop: [] } : release;
       const { history, ...place } = this.#withRelease(result.history, applied, isIncomplete(found), sparesOwn);
       if (stopped !== undefined && this.#ownIds(history) === undefined) break;
       // With the history, this would count as something that the log has recorded.
       written = { ...release, record: { ...place, history: emptyHistory() } };
+      if (!this.#isAbandoned(release)) followed = written;
       // The store records its own release, in two steps if that has upgrades.
       const isOwn = release.number === this.number && digestsOf(release)[0] === digestsOf(this.own)[0];
       const isLeftToStore = isOwn && release === this.listed.at(-1);
@@ -128,15 +137,15 @@ export class ReleaseOrder {
         ...result,
         missed: [...result.missed, release],
         ...(!isLeftToStore && { history }),
-        ...(release.number < this.number && { previous: { schema: written, history } }),
+        ...(release.number < this.number && { previous: { schema: followed ?? written, history } }),
       };
     }
     return stopped === undefined ? result : { ...stopped, ahead: result.history };
   }
 
   /** Definitions that the list lacks would follow the current release. */
-  #isDropWithdrawn({ number, isDropWithdrawn = false }: ListedRelease): boolean {
-    return isDropWithdrawn || (this.number === Infinity && number > (this.#current?.number ?? Infinity));
+  #isAbandoned({ number, isAbandoned = false }: ListedRelease): boolean {
+    return isAbandoned || (this.number === Infinity && number > (this.#current?.number ?? Infinity));
   }
 
   /** @param sparesOwn true to leave out the names in `drop` that would end what the running release defines */
@@ -153,7 +162,9 @@ export class ReleaseOrder {
 
   /** What the names of the running release mean. Undefined if two of them were merged. */
   #ownIds(history: SchemaHistory): string | undefined {
-    return unlessIncompatible(() => JSON.stringify(addRelease(history, this.own).ids));
+    const placed = unlessIncompatible(() => addRelease(history, this.own));
+    // An alias for a name that is dropped merges nothing.
+    return placed && JSON.stringify([placed.ids, placed.history.merges]);
   }
 }
 

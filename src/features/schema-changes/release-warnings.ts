@@ -1,5 +1,6 @@
 import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
-import type { SchemaHistory } from '../../codecs/schema-history/schema-history.js';
+import { allPositions, type Position } from '../../codecs/schema-history/position.js';
+import type { Kind, SchemaHistory } from '../../codecs/schema-history/schema-history.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import { isSameOrWider } from './member-types.js';
 import { fieldsOf, nameWarnings, type ReleaseWarning } from './name-warnings.js';
@@ -42,7 +43,9 @@ export function releaseWarnings(mapping: SchemaMapping, { stored, upgraded, past
       const aliases = alike.flatMap((one) => unmatchedAlias(one) ?? []);
       for (const alias of aliases) warnings.delete(alias);
       const others = added.filter(({ hasAliases }) => !hasAliases);
+      const moved = turnover.isPast === true ? undefined : newPlaceOf(removed, turnovers);
       if (alike.length > 0) warnings.add(likelyRename(turnover, removed, alike, aliases));
+      else if (moved !== undefined) warnings.add(likelyMove(turnover, removed, moved));
       else if (others.length > 0) warnings.add({ ...likelyRename(turnover, removed, others, []), level: 'hint' });
     }
   }
@@ -69,29 +72,44 @@ function pastTurnovers(mapping: SchemaMapping, since: number, { schemas, wasUpgr
   });
 }
 
+/** A new field of the same name and type in another object of the same row. */
+function newPlaceOf({ root, field, position }: Removed, turnovers: readonly Turnover[]): string | undefined {
+  if (field === '') return undefined;
+  const added = turnovers.flatMap((one) => one.added).filter((one) => one.root === root && !one.hasAliases);
+  const isSame = (one: Position): boolean => one.name === position.name && isSameOrWider(position, one);
+  const found = added.flatMap((one) => allPositions(one.position)).find(isSame);
+  return found && root + found.path;
+}
+
+function likelyMove({ kind }: Turnover, removed: Removed, to: string): ReleaseWarning {
+  const change = `this release removes the field ${pathOf(removed)} and adds ${to}`;
+  return lossWarning(kind, removed, `${change}: if it has moved there, copy its values with a \`migrate\` step`);
+}
+
 function likelyRename(
   { kind, noun, isPast }: Turnover,
   removed: Removed,
   added: readonly Member[],
   aliases: readonly ReleaseWarning[],
 ): ReleaseWarning {
-  const path = pathOf(removed);
-  const names = added.map(pathOf).join(', ');
-  const isDestroyed = removed.dropped !== undefined;
   const release = isPast === true ? 'an earlier release' : 'this release';
-  const sentences = [
-    `${release} removes the ${noun} ${path} and adds ${names}: if this is a rename, add an alias`,
-    isDestroyed
-      ? `\`drop: 'all'\` would destroy its data: if that is meant, give \`drop\` a list that names ${path}`
-      : `Without one, its data stay under the old name: if they are not needed, name ${path} in \`drop\``,
-    ...aliases.map(({ message }) => `Note that ${message}`),
-  ];
+  const change = `${release} removes the ${noun} ${pathOf(removed)} and adds ${added.map(pathOf).join(', ')}`;
+  const notes = aliases.map(({ message }) => `Note that ${message}`);
+  return lossWarning(kind, removed, `${change}: if this is a rename, add an alias`, notes);
+}
+
+function lossWarning(kind: Kind, removed: Removed, finding: string, notes: readonly string[] = []): ReleaseWarning {
+  const path = pathOf(removed);
+  const isDestroyed = removed.dropped !== undefined;
+  const consequence = isDestroyed
+    ? `\`drop: 'all'\` would destroy its data: if that is meant, give \`drop\` a list that names ${path}`
+    : `Without one, its data stay under the old name: if they are not needed, name ${path} in \`drop\``;
   return {
     reason: 'LikelyRename',
     level: isDestroyed ? 'refusal' : 'warning',
     path,
     fields: fieldsOf(kind, removed.root, removed.field),
-    message: sentences.join('. '),
+    message: [finding, consequence, ...notes].join('. '),
   };
 }
 

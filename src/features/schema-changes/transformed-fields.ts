@@ -1,10 +1,12 @@
-// The output of a transform is stored as plain data, so rows from before it can be read, with their old type. The
+// The output of a transform or a loose object is stored as plain data, so older rows are read with their old type. The
 // schema of a table accepts its own output unchanged: a value to which it gives another type has not been through it.
 
 import { atPath, ValueError } from '../../codecs/bytes/value-error.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { TableDefinition } from '../../codecs/definitions/table.js';
 import { allPositions, Position } from '../../codecs/schema-history/position.js';
+import { pathOf } from '../../codecs/standard-schema/run-schema.js';
+import type { StandardIssue } from '../../codecs/standard-schema/standard-schema.js';
 import { getOwn, isPlainObject } from '../../codecs/values/plain-data.js';
 import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
 import { show } from '../../platform/errors.js';
@@ -18,12 +20,22 @@ export function transformTests({ validate, normalize, shape }: TableDefinition):
   const test: FieldTest = (row) => {
     try {
       return changedField(row, validate(row, new TraversalLimits('RowInvalid'), row) as Row, names);
-    } catch {
-      // A check that is stricter than when the row was written says nothing of its type.
-      return undefined;
+    } catch (error) {
+      return typeError(error, names);
     }
   };
   return [test];
+}
+
+/** The `code` of an issue about the type of a value in Zod and ArkType, and its `kind` in Valibot. */
+const TYPE_ISSUES: readonly unknown[] = ['invalid_type', 'invalid_union', 'domain', 'proto', 'required', 'schema'];
+
+/** A check that is stricter than when the row was written says nothing of its type. */
+function typeError(error: unknown, names: readonly string[]): ValueError | undefined {
+  const issues = error instanceof ValueError && Array.isArray(error.cause) ? (error.cause as StandardIssue[]) : [];
+  const isOfType = ({ code, kind }: { code?: unknown; kind?: unknown }): boolean => TYPE_ISSUES.includes(code ?? kind);
+  const issue = issues.find((one) => isOfType(one as object) && names.includes(pathOf(one).split('.')[0]!));
+  return issue && atPath(new ValueError('RowInvalid', `is invalid: ${issue.message}`), pathOf(issue), 'RowInvalid');
 }
 
 function changedField(stored: object, output: object, names: readonly string[]): ValueError | undefined {

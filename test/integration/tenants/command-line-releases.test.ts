@@ -260,6 +260,17 @@ describe.each(KINDS)('memoir plan for all stores in %s', (_, newSet) => {
     expect(onProgress).toHaveBeenCalledWith('planning: store 1 of 3');
   });
 
+  it('compares with the release that the team has gone back to', async () => {
+    const { data, deploy } = newSet();
+    const dropping = (shape: z.ZodRawShape) => ({ tables: { customers: rowsWith(shape) }, drop: ['customers.street'] });
+    await deploy(first, ['a'], addAda);
+    await deploy(dropping({ level: z.int() }));
+    await deploy(first);
+    const ended = await memoir('plan', ...data, ...definitions(dropping({})), '--require-safe');
+    expect([ended.code, ended.out]).toEqual([7, expect.stringContaining('drops the field customers.street')]);
+    expect(valuesIn(await memoir('stores', ...data, '--json'))).toMatchObject([{ state: 'current' }]);
+  });
+
   it('has a new upgrade among the changes and in the verdicts', async () => {
     const { data, deploy } = newSet();
     await deploy(first, ['a'], addAda);

@@ -128,6 +128,17 @@ describe.each(kinds)('a script on stores in %s', (_kind, newLogs) => {
     await until(() => expect(sent).toEqual(['Paid a']));
   });
 
+  it('leaves them to a newer release, too, from which the team has gone back', async () => {
+    const { deploy, start } = deployer(newLogs());
+    const { sent, release } = mailing();
+    await deploy({ tables, events }, ['a']);
+    await deploy(release);
+    await deploy({ tables, events });
+    await deploy({ tables: {}, events, wake: false }, ['a'], pay);
+    await start(release);
+    await until(() => expect(sent).toEqual(['Paid a']));
+  });
+
   it('leaves timers to a release that the team has gone back to', async () => {
     const { deploy, start } = deployer(newLogs());
     const { sent, release } = mailing();

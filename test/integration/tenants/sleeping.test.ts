@@ -306,6 +306,17 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     expect(await deploy(mended, BOTH, rowsOf('customers'))).toEqual(twice([{ id: 'ada', road: 'Mill Lane' }]));
   });
 
+  it('loses it all the same if the next release does not define it', async () => {
+    const { deploy } = deployer(newLogs());
+    const tables = { customers: rowsWith() };
+    await deploy({ tables: withStreets }, BOTH, addAda);
+    await deploy({ tables, drop: ['customers.street'] });
+    await deploy({ tables: withStreets });
+    await deploy({ tables: { ...tables, tags: rowsWith() } }, ['quiet']);
+    const last = { tables: { ...withStreets, notes: rowsWith() } };
+    expect(await deploy(last, ['quiet'], rowsOf('customers'))).toEqual([[{ id: 'ada' }]]);
+  });
+
   it('takes that release along when it is exported', async () => {
     const { deploy, start } = deployer(newLogs());
     const last = { tables: { customers: rowsWith({ road: text }) } };

@@ -74,8 +74,8 @@ class SetRun {
     return this.#starts.at(-1)!;
   }
 
-  /** The releases whose `drop` is withdrawn. */
-  get #withdrawn(): ReadonlySet<Program> {
+  /** The releases whose `drop` spares what a later one defines. */
+  get #takenBack(): ReadonlySet<Program> {
     return new Set([...this.#abandoned, ...this.#refused]);
   }
 
@@ -190,7 +190,7 @@ class SetRun {
     if (!(await this.#hasUpgradesFor(tenant, process, this.#running))) return undefined;
     const due = new Set(twin.upgradesDue(this.#running).map(({ since }) => since));
     const woken = twin.copy();
-    tenant.opened = await woken.wake(this.#running, this.#withdrawn);
+    tenant.opened = await woken.wake(this.#running, this.#takenBack);
     if (woken.hasRefusedRelease) return this.#retire(tenant);
     const outcome = await attemptAsync(() => process.use(name, () => {}, { create: true }));
     expectSameVerdict('opening', outcome, tenant.opened);
@@ -280,7 +280,7 @@ class SetRun {
     if (tenant.twin.upgradesDue(whole).length > 0)
       return expectMatch('a reader of a tenant that needs an upgrade', actual.code, 'SchemaIncompatible');
     const copy = tenant.twin.copy();
-    const opened = await copy.wake(whole, this.#withdrawn);
+    const opened = await copy.wake(whole, this.#takenBack);
     await using writer = opened.value;
     // What does not fit may be in the other tables.
     if (copy.hasRefusedRelease || (writer === undefined && program !== whole)) return;

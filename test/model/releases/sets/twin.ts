@@ -28,7 +28,10 @@ function withoutDropsOf(older: Program, newer: Program): Program | undefined {
   const root = structuredClone(newer.root);
   function spare(parent: Definition, same: Definition | undefined): void {
     const sameAs = ({ tag }: Definition) => same?.fields.find((one) => one.tag === tag);
-    const names = parent.dropped.filter(sameAs).map(({ name }) => name);
+    // A later release can use the name for something else.
+    const isReused = ({ name }: Definition) =>
+      older.number > newer.number && same?.fields.some((one) => one.name === name);
+    const names = parent.dropped.filter((one) => sameAs(one) ?? isReused(one)).map(({ name }) => name);
     parent.drop = parent.drop.filter((name) => !names.includes(name));
     for (const field of parent.fields) spare(field, sameAs(field));
   }
@@ -86,7 +89,7 @@ export class Twin {
   }
 
   /** Lets the releases that have started meanwhile open it, and then opens it with `program`. */
-  async wake(program: Program, withdrawn: ReadonlySet<Program>): Promise<Outcome<Store>> {
+  async wake(program: Program, takenBack: ReadonlySet<Program>): Promise<Outcome<Store>> {
     const newest = this.#newest;
     const held = this.#heldBack(program);
     const passed = this.missed.filter((one) => !held.includes(one));
@@ -96,9 +99,9 @@ export class Twin {
     for (const [i, release] of passed.entries()) {
       // Opening it twice in a row is the same as once.
       if (release === (passed[i + 1] ?? program)) continue;
-      const mayBeSpared = release.number > newest && this.offsets.length > 0;
-      const ofOlder = mayBeSpared && release.number > program.number ? withoutDropsOf(program, release) : undefined;
-      const spared = mayBeSpared && withdrawn.has(release) ? withoutDrops(release) : ofOlder;
+      const isTakenBack = release.number > program.number || takenBack.has(release);
+      const mayBeSpared = isTakenBack && release.number > newest && this.offsets.length > 0;
+      const spared = mayBeSpared ? withoutDropsOf(program, release) : undefined;
       if (spared !== undefined) this.note('spare what a newer release drops');
       const { value: store } = await this.#open(spared ?? release);
       this.hasRefusedRelease ||= store === undefined && release.number > newest;

@@ -213,6 +213,11 @@ describe('a transform that a Standard Schema has gained', () => {
     expect(await reopen(toDate, { migrate: { users: steps } })).toEqual([]);
   });
 
+  it('is reported if the schema refuses the type of a stored value', async () => {
+    const warnings = await reopen(z.union([z.looseObject({}), z.number()]));
+    expect(warnings).toMatchObject([{ reason: 'CodecChanged', table: 'users', path: 'v.0' }]);
+  });
+
   it('is not reported if the type stays, or if a check refuses the row', async () => {
     expect(await reopen(z.string().transform((text) => text.toLowerCase()))).toEqual([]);
     expect(await reopen(z.string().max(1).transform(String))).toEqual([]);

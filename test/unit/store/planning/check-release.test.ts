@@ -60,6 +60,7 @@ const withTable = (name: string, fields: z.ZodRawShape) => ({ tables: { ...first
 
 it.each<[string, string, Release[]]>([
   ['a field', 'LikelyRename users tel', [first, forgetful]],
+  ['a moved field', 'LikelyRename users tel', [first, users({ contact: z.object({ tel: text }).optional() })]],
   ['a table', 'LikelyRename notes', [withTable('notes', { text }), withTable('memos', { text })]],
   [
     'an event type',
