@@ -19,7 +19,7 @@ export interface CatalogReader extends Pick<Catalog, 'list' | 'close'> {
   find(name: string): Promise<Pick<Claim, 'id' | 'log'> | undefined>;
 }
 
-/** The part of a catalog that keeps a text for each release. A text never changes. */
+/** The part of a catalog that keeps numbered texts about its releases. A text never changes. */
 export interface ReleaseRecords {
   /** Those from a number on, in any order. */
   load(from: number): Promise<ReadonlyMap<number, string>>;

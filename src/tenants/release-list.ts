@@ -1,51 +1,24 @@
 import {
   isSameRelease,
-  releaseFromJson,
   releaseToJson,
   type DescribedRelease,
   type ListedRelease,
 } from '../features/release-order/listed-release.js';
 import { ReleaseOrder } from '../features/release-order/release-order.js';
 import type { ReleaseRecords } from './catalog.js';
+import { RecordedReleases, remarkText } from './release-records.js';
 
-/** A record about a listed release: it has started again after another one, or a store has refused it. */
-const REMARK = /^\{"(returnsTo|refused)":(\d+)\}$/;
-
-/** The releases in a catalog, oldest first. @throws (rejects) `Damaged` */
+/** The releases that the stores of a catalog catch up with, oldest first. @throws (rejects) `Damaged` */
 export async function loadReleases(records: Pick<ReleaseRecords, 'load'>): Promise<readonly ListedRelease[]> {
-  return releasesIn(await records.load(1));
+  return new RecordedReleases(await records.load(1)).listed();
 }
 
-function releasesIn(texts: ReadonlyMap<number, string>): readonly ListedRelease[] {
-  const releases: ListedRelease[] = [];
-  const abandoned = new Set<number>();
-  const refused = new Set<number>();
-  let current = 0;
-  for (const [number, text] of [...texts].sort(([a], [b]) => a - b)) {
-    const [, remark, about] = REMARK.exec(text) ?? [];
-    if (remark === undefined) {
-      for (const one of releases) if (one.number > current) abandoned.add(one.number);
-      releases.push(releaseFromJson(number, text));
-      current = number;
-    } else if (remark === 'refused') refused.add(Number(about));
-    else if (texts.has(Number(about))) {
-      current = Number(about);
-      abandoned.delete(current);
-    }
-  }
-  return releases.map((one) => ({
-    ...one,
-    isCurrent: one.number === current,
-    isAbandoned: abandoned.has(one.number),
-    wasRefused: refused.has(one.number),
-  }));
-}
-
-/** What a process knows of the releases in its catalog. */
+/** What a process knows of the releases in its catalog, and adds to them. */
 export class ReleaseList {
   order: ReleaseOrder;
   readonly #records: ReleaseRecords;
   #texts: ReadonlyMap<number, string> = new Map();
+  #recorded = new RecordedReleases(this.#texts);
   #next = 1;
 
   constructor(records: ReleaseRecords, own: DescribedRelease) {
@@ -57,41 +30,48 @@ export class ReleaseList {
   async refresh(): Promise<void> {
     const added = await this.#records.load(this.#next);
     if (added.size === 0) return;
+    const { own } = this.order;
     const texts = new Map([...this.#texts, ...added]);
-    this.order = new ReleaseOrder(releasesIn(texts), this.order.own);
+    this.#recorded = new RecordedReleases(texts);
+    const listed = this.#recorded.listed((one) => isSameRelease(one, own));
+    this.order = new ReleaseOrder(listed, own);
     this.#texts = texts;
-    for (const number of added.keys()) this.#next = Math.max(this.#next, number + 1);
+    for (const position of added.keys()) this.#next = Math.max(this.#next, position + 1);
   }
 
   /** Makes the release of this process the current one, unless the process is a script or only reads. */
   async join({ wake, readOnly }: { readonly wake: boolean; readonly readOnly: boolean }): Promise<void> {
     await this.refresh();
-    for (;;) {
-      const { listed, own } = this.order;
+    if (readOnly) return;
+    await this.#add(() => {
+      const { own } = this.order;
+      const { all, nextNumber } = this.#recorded;
       // Where no process wakes stores, those that do not are the program, and no scripts.
-      const isScript = !wake && listed.some(({ wakes }) => wakes);
-      const known = listed.find((one) => one.wakes === wake && isSameRelease(one, own));
-      if (readOnly || isScript || known?.isCurrent === true) return;
-      if (await this.#add(known ? JSON.stringify({ returnsTo: known.number }) : releaseToJson(own, wake))) return;
-    }
+      if (!wake && all.some(({ wakes }) => wakes)) return undefined;
+      const known = all.find((one) => one.wakes === wake && isSameRelease(one, own));
+      if (known === undefined) return releaseToJson({ ...own, number: nextNumber, wakes: wake });
+      return this.#recorded.hasStartedLast(known) ? undefined : remarkText('returnsTo', known);
+    });
   }
 
-  /** Call when a store has refused this release. Catching up cannot know that, and would apply its `drop` later. */
-  async recordRefusal(): Promise<void> {
-    for (;;) {
+  /** Records how this release has fared with a store that has data. Catching up cannot try a release on the rows. */
+  report(outcome: 'accepted' | 'refused'): Promise<void> {
+    return this.#add(() => {
       const { listed, own } = this.order;
       const known = listed.findLast((one) => isSameRelease(one, own));
-      if (known === undefined || (known.drop ?? []).length === 0) return;
-      const text = JSON.stringify({ refused: known.number });
-      if ([...this.#texts.values()].includes(text) || (await this.#add(text))) return;
-    }
+      // A store may refuse an older release because of what a newer one has written.
+      if (known === undefined || (outcome === 'refused' && known !== listed.at(-1))) return undefined;
+      return this.#recorded.has(outcome, known) ? undefined : remarkText(outcome, known);
+    });
   }
 
-  /** Returns false if another process has added a record first. */
-  async #add(text: string): Promise<boolean> {
-    const number = this.#next;
-    await this.#records.add(number, text);
-    await this.refresh();
-    return this.#texts.get(number) === text;
+  /** @param record returns the text to add, if any. It is called again if another record has come first */
+  async #add(record: () => string | undefined): Promise<void> {
+    for (let text = record(); text !== undefined; text = record()) {
+      const position = this.#next;
+      await this.#records.add(position, text);
+      await this.refresh();
+      if (this.#texts.get(position) === text) return;
+    }
   }
 }

@@ -171,7 +171,9 @@ export class StoreSlot {
   async #open(claim: Claim): Promise<ResidentStore> {
     const { settings, counts } = this.#parts;
     try {
-      this.resident = await ResidentStore.open(this.name, claim, settings);
+      const resident = await ResidentStore.open(this.name, claim, settings);
+      if (!settings.readOnly && resident.store.head > 0) await settings.releases.report('accepted').catch(this.#report);
+      this.resident = resident;
       counts.opened++;
       this.#parts.onOpened(this.resident);
       return this.resident;
@@ -179,7 +181,7 @@ export class StoreSlot {
       counts.failed++;
       this.#failure = { error, until: platform.elapsed() + FAILURE_MS };
       const againAt = settings.clock() + (mayPass(error) ? UNAVAILABLE_MS : WAKE_AGAIN_MS);
-      if (!settings.readOnly && isRefusal(error)) await settings.releases.recordRefusal().catch(this.#report);
+      if (!settings.readOnly && isRefusal(error)) await settings.releases.report('refused').catch(this.#report);
       await claim.release(Math.min(againAt, latestWakeAt(claim, settings))).catch(this.#report);
       throw error;
     }

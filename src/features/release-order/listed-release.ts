@@ -19,7 +19,7 @@ export interface DescribedRelease extends Definitions {
 
 /** A release in the list of a set of stores. */
 export interface ListedRelease extends DescribedRelease {
-  /** Rises in the order in which the releases first started. */
+  /** From 1 on, in the order in which the releases first started. */
   readonly number: number;
   /** False if its process woke no stores. */
   readonly wakes: boolean;
@@ -27,7 +27,7 @@ export interface ListedRelease extends DescribedRelease {
   readonly isCurrent?: boolean;
   /** True if the team has gone back from it, and then on to a new release. */
   readonly isAbandoned?: boolean;
-  /** True if a store has refused it. Only that of a release with a `drop` is recorded. */
+  /** True if a store has refused it. Another one has accepted it, or it would not be listed. */
   readonly wasRefused?: boolean;
 }
 
@@ -89,12 +89,12 @@ function dataDigest(release: Definitions): string {
 const MEMBERS = ['name', 'version', 'aliases', 'primaryKey', 'bare', 'isDerived', 'row'];
 
 /** See "Many stores" in docs/format.md. */
-export function releaseToJson(release: DescribedRelease, wakes: boolean): string {
-  const { drop, handlers, writer, reads, repeats, expires } = release;
+export function releaseToJson(release: ListedRelease): string {
+  const { number, wakes, drop, handlers, writer, reads, repeats, expires } = release;
   const plain = (one: Definition | TableSchema): object =>
     Object.fromEntries(Object.entries(one).filter(([name]) => MEMBERS.includes(name)));
   const schema = { tables: release.tables.map(plain), events: release.events?.map(plain) };
-  const data = { wakes, drop, handlers, writer, reads, repeats, expires, ...schema };
+  const data = { number, wakes, drop, handlers, writer, reads, repeats, expires, ...schema };
   // A default can have Dates, bytes and bigints.
   return JSON.stringify(data, function (this: Readonly<Record<string, unknown>>, name, value: unknown) {
     return name === 'fallback' && value !== undefined ? plainToJson(this[name]) : value;
@@ -102,17 +102,17 @@ export function releaseToJson(release: DescribedRelease, wakes: boolean): string
 }
 
 /** @throws `Damaged` */
-export function releaseFromJson(number: number, text: string): ListedRelease {
+export function releaseFromJson(position: number, text: string): ListedRelease {
   try {
     const revive = (name: string, value: unknown): unknown =>
       name === 'fallback' ? plainFromJson(JSON.parse(value as string)) : value;
     const data = JSON.parse(text, revive) as ListedRelease;
     const { upgrades } = data.writer!;
-    const release = { ...data, number, upgrades, hasUpgrades: upgrades.length > 0 };
+    const release = { ...data, upgrades, hasUpgrades: upgrades.length > 0 };
     digestsOf(release);
     return release;
   } catch (cause) {
-    const message = `the record of release ${number} in the catalog of the stores is damaged: restore it, or remove it`;
+    const message = `the record ${position} of the releases in the catalog of the stores is damaged: restore it, or remove it`;
     throw new MemoirError('Damaged', message, { cause });
   }
 }

@@ -7,6 +7,7 @@
 import { addRelease, addUpgradingRelease } from '../../codecs/schema-history/add-release.js';
 import { isIncomplete, type CaughtUpHistory, type FoundHistory } from '../../codecs/schema-history/releases.js';
 import {
+  allIdentities,
   emptyHistory,
   type Release,
   type SchemaHistory,
@@ -81,14 +82,15 @@ export class ReleaseOrder {
     const { history, newest } = found;
     const { previous } = this.catchUp(found);
     const written = newest?.record && history.releases[newest.record.release];
-    if (previous !== undefined || written === undefined || this.listed.some((one) => isRecordOf(one, written)))
+    const followed = this.listed.filter((one) => !this.#isAbandoned(one));
+    if (previous !== undefined || written === undefined || followed.some((one) => isRecordOf(one, written)))
       return previous;
-    // A script has written it.
-    const program = newestIn(this.listed, history);
+    // A script has written it, or a release that the team has gone back from.
+    const program = newestIn(followed, history);
     if (program === undefined) return undefined;
     const release = history.releases.findLastIndex((one) => isRecordOf(program, one));
     const record = { history: emptyHistory(), release, ids: history.releases[release]!.ids ?? {} };
-    return { schema: { ...program, record }, history };
+    return { schema: { ...program, record }, history: history };
   }
 
   /** The number of the release that has introduced an upgrade. */
@@ -163,8 +165,10 @@ export class ReleaseOrder {
   /** What the names of the running release mean. Undefined if two of them were merged. */
   #ownIds(history: SchemaHistory): string | undefined {
     const placed = unlessIncompatible(() => addRelease(history, this.own));
-    // An alias for a name that is dropped merges nothing.
-    return placed && JSON.stringify([placed.ids, placed.history.merges]);
+    if (placed === undefined) return undefined;
+    // An alias of a dropped name leads to a new identity, or to no merge.
+    const created = allIdentities(placed.history).length - allIdentities(history).length;
+    return JSON.stringify([placed.ids, placed.history.merges, created]);
   }
 }
 

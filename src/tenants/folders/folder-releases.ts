@@ -5,7 +5,7 @@ import { listIfExists, type Disk } from '../../log/file/host/disk.js';
 import { SerialQueue } from '../../platform/async/serial-queue.js';
 import type { ReleaseRecords } from '../catalog.js';
 
-/** Keeps each release in a file that is named by its number. Only the process with the lock of the root adds one. */
+/** Keeps each record in a file that is named by its number. Only the process with the lock of the root adds one. */
 export function folderReleases(dir: string, disk: Disk): ReleaseRecords {
   const queue = new SerialQueue();
   return {
@@ -25,7 +25,10 @@ export function folderReleases(dir: string, disk: Disk): ReleaseRecords {
     async add(number, text) {
       try {
         await disk.makeDir(dir);
-        await queue.run(() => writeAtomically(disk, dir, String(number), [Buffer.from(text)]));
+        await queue.run(async () => {
+          const isFree = (await readIfExists(disk, join(dir, String(number)))) === undefined;
+          if (isFree) await writeAtomically(disk, dir, String(number), [Buffer.from(text)]);
+        });
       } catch (error) {
         throw toMemoirError(error, `cannot record a release in ${dir}`);
       }

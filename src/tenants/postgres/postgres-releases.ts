@@ -1,7 +1,7 @@
 import type { ReleaseRecords } from '../catalog.js';
 import type { LeaseParts } from './process-lease.js';
 
-/** Keeps each release as a value of a log that has no blocks. */
+/** Keeps each record as a value of a log that has no blocks. */
 export function postgresReleases({ client, tables, fleet }: LeaseParts): ReleaseRecords {
   const log = `${fleet}/releases`;
   // The names of other logs' values are not numbers, and a cast could be applied to them.

@@ -134,7 +134,7 @@ describe.each(kinds)('a script on stores in %s', (_kind, newLogs) => {
     await deploy({ tables, events }, ['a']);
     await deploy(release);
     await deploy({ tables, events });
-    await deploy({ tables: {}, events, wake: false }, ['a'], pay);
+    await deploy({ tables: { tasks: rowsWith({ note: text }) }, events, wake: false }, ['a'], pay);
     await start(release);
     await until(() => expect(sent).toEqual(['Paid a']));
   });

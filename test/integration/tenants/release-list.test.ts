@@ -10,7 +10,7 @@ import { describe, expect, it, vi } from 'vitest';
 
 import { scratch } from '../../../cli/test/support/memoir.js';
 import type { Store } from '../../model/harness/store-types.js';
-import { deployer, useSets, write } from '../../support/stores/deployed-stores.js';
+import { deployer, upgradeOf, useSets, write } from '../../support/stores/deployed-stores.js';
 import { rowsOf, rowsWith, text } from '../../support/stores/releases.js';
 
 const { kinds } = useSets();
@@ -30,6 +30,29 @@ describe.each(kinds)('the list of releases in %s', (_kind, newLogs) => {
       const row = wake ? { id: 'ada' } : { id: 'ada', road: 'Mill Lane' };
       expect(await deploy({ ...last, wake }, ['quiet'], rowsOf('customers'))).toEqual([[row]]);
     }
+  });
+
+  it('leaves out a release that stores have only refused, with its defaults and upgrades', async () => {
+    const { deploy, errors } = deployer(newLogs());
+    const withLevel = (level: string) => ({
+      customers: rowsWith({ street: text, level: text }, { fields: { level: { default: level } } }),
+    });
+    const tables = withLevel('wrong');
+    const upgrades = [upgradeOf('check', withStreets, tables, () => expect.unreachable())];
+    await deploy({ tables: withStreets }, BOTH, addAda);
+    await expect(deploy({ tables, upgrades }, ['busy'])).rejects.toThrow('not to be reached');
+    const rows = await deploy({ tables: withLevel('right') }, BOTH, rowsOf('customers'));
+    expect(rows).toMatchObject([[{ level: 'right' }], [{ level: 'right' }]]);
+    expect(errors).not.toContainEqual(expect.objectContaining({ isWarning: true }));
+  });
+
+  it('does not report a field that was in use again after going back', async () => {
+    const { deploy, errors } = deployer(newLogs());
+    await deploy({ tables: withStreets }, BOTH, addAda);
+    await deploy({ tables: { customers: rowsWith() } }, ['busy']);
+    await deploy({ tables: withStreets }, ['busy']);
+    await deploy({ tables: { customers: rowsWith({ street: text, note: text }) } }, BOTH);
+    expect(errors).toEqual([]);
   });
 
   it('has one order when processes of several releases start at once', async () => {
@@ -67,11 +90,11 @@ it('forgets a release whose record is removed, and names one that is damaged', a
   writeFileSync(join(dir, 'releases/2'), '{"tables"');
   await expect(deploy(mended)).rejects.toMatchObject({
     code: 'Damaged',
-    message: expect.stringContaining('release 2'),
+    message: expect.stringContaining('record 2'),
   });
   rmSync(join(dir, 'releases/2'));
   expect((await deploy(mended, ['quiet'], rowsOf('customers')))[0]).toHaveLength(1);
-  expect(readdirSync(join(dir, 'releases'))).toEqual(['1', '3']);
+  expect(readdirSync(join(dir, 'releases'))).toEqual(['1', '3', '4']);
 });
 
 it('reports a warning about the program for the first store only', async () => {

@@ -290,17 +290,26 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     await deploy({ tables: withStreets }, BOTH, addAda);
     await deploy({ tables: { customers: rowsWith() }, drop: ['customers.street'] }, ['busy']);
     await deploy({ tables: withStreets });
-    await deploy({ tables: { notes: rowsWith() }, wake: false }, ['quiet']);
+    await deploy({ tables: { customers: rowsWith({ note: text }) }, wake: false }, ['quiet']);
     const rows = await deploy({ tables: { ...withStreets, tags: rowsWith() } }, BOTH, rowsOf('customers'));
     expect(rows).toEqual([[{ id: 'ada' }], [{ id: 'ada', street: 'Mill Lane' }]]);
   });
 
-  it('keeps what that release drops if a store has refused it', async () => {
+  it('keeps what that release drops if only another store has accepted it', async () => {
     const { deploy } = deployer(newLogs());
-    const failing = upgradeOf('check', withStreets, { customers: rowsWith() }, () => expect.unreachable());
+    const without = { customers: rowsWith() };
+    const check = upgradeOf('check', withStreets, without, (old) =>
+      expect(old['customers']!.get('ada')).toBeUndefined(),
+    );
+    const second = { tables: without, upgrades: [check], drop: ['customers.street'] };
     await deploy({ tables: withStreets }, BOTH, addAda);
-    const refused = { tables: { customers: rowsWith() }, upgrades: [failing], drop: ['customers.street'] };
-    await expect(deploy(refused, ['busy'])).rejects.toThrow('not to be reached');
+    await deploy(
+      { tables: withStreets },
+      ['other'],
+      write((tx) => tx['customers']!.insert({ id: 'bob' })),
+    );
+    await deploy(second, ['other']);
+    await expect(deploy(second, ['busy'])).rejects.toThrow('to be undefined');
     const tables = { customers: rowsWith({ road: text }, { fields: { road: { aliases: ['street'] } } }) };
     const mended = { tables, upgrades: [upgradeOf('check', withStreets, tables, () => {})] };
     expect(await deploy(mended, BOTH, rowsOf('customers'))).toEqual(twice([{ id: 'ada', road: 'Mill Lane' }]));

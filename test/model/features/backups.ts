@@ -68,7 +68,12 @@ export const backups = feature({
     async function checkRestored({ dir, floor, head: at, staleProjections }: RestoredLog): Promise<void> {
       const own = { log: logIn(dir), clock: () => model.entries[at]!.at, expiry: 'transactions' };
       const options = world.options();
-      const outcome = await attemptAsync(() => openStore({ ...options, ...own } as never));
+      // A later erasure has changed the batches, so the rows of a projection may not be those of its folds.
+      const isErasedLater = model.entries.slice(at + 1).some(({ erased }) => erased !== undefined);
+      const report = options['onError'] as (error: unknown) => void;
+      const onError = (error: { reason?: string }) =>
+        (isErasedLater && error.reason === 'FoldChanged') || report(error);
+      const outcome = await attemptAsync(() => openStore({ ...options, ...own, onError } as never));
       if (outcome.code === 'UniqueViolation' && at < world.constrainedAt) return;
       // A projection that had another version then may need batches that are gone.
       if (outcome.code === 'ProjectionStale' && world.redefinitions > 0 && floor > 1) return;

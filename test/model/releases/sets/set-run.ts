@@ -42,6 +42,7 @@ class SetRun {
   /** The releases that the team has gone back from, and then on to a new one. */
   readonly #abandoned = new Set<Program>();
   readonly #refused = new Set<Program>();
+  readonly #accepted = new Set<Program>();
   readonly #planned: Planned[] = [];
   #process: Process | undefined;
 
@@ -83,6 +84,9 @@ class SetRun {
     try {
       await this.#start(this.#newest, new Dice(0, ''));
       for (const [number, name] of this.life.steps) {
+        // A release that no tenant has accepted reaches none, while a twin can only try it.
+        if (this.#refused.has(this.#running) && !this.#accepted.has(this.#running))
+          return this.#note('a release fails');
         const dice = new Dice(number, `${this.life.seed}/${number}`);
         const tenant = dice.pick(this.#tenants, (one) => one.name);
         if (name in this.#moves) await inTime(name, Promise.resolve(this.#moves[name as SetMove](dice, tenant)));
@@ -97,6 +101,11 @@ class SetRun {
     this.trace.push(`  ${what}`);
     this.effects.push(what);
   };
+
+  #noteRefusal(reason = ''): void {
+    if (this.#running === this.#newest && !['ReleaseTooOld', 'UpgradeMissed'].includes(reason))
+      this.#refused.add(this.#running);
+  }
 
   #watchFiles(): () => string[] {
     return this.#set.watchFiles(this.#tenants.filter(({ opened }) => opened?.value).map(({ name }) => name));
@@ -178,7 +187,7 @@ class SetRun {
     const own = changedFiles().filter((path) => path.includes(join('stores', name)));
     expectMatch('the files of a refused tenant', own, []);
     if (error.reason === 'UpgradeMissed') this.#note('an upgrade is gone');
-    else if (error.reason !== 'ReleaseTooOld') this.#refused.add(program);
+    this.#noteRefusal(error.reason);
     return false;
   }
 
@@ -195,11 +204,12 @@ class SetRun {
     const outcome = await attemptAsync(() => process.use(name, () => {}, { create: true }));
     expectSameVerdict('opening', outcome, tenant.opened);
     if (outcome.code !== undefined) {
-      if (!['ReleaseTooOld', 'UpgradeMissed'].includes(outcome.reason!)) this.#refused.add(this.#running);
+      this.#noteRefusal(outcome.reason);
       this.#note('a tenant is refused');
       return undefined;
     }
     tenant.twin = woken;
+    if (tenant.offsets.length > 0) this.#accepted.add(this.#running);
     if (due.size > 0) this.#note(due.size > 1 ? 'run the upgrades of several releases' : 'run an upgrade');
     tenant.leftBy = this.#running === this.#newest ? undefined : this.#running.number;
     return tenant.opened.value;

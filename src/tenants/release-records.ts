@@ -1,0 +1,68 @@
+// What the records in a catalog say about its releases. See "Many stores" in docs/format.md.
+
+import { releaseFromJson, type ListedRelease } from '../features/release-order/listed-release.js';
+
+/** That a listed release has started again after another one, or that a store with data has refused or opened it. */
+export type Remark = 'returnsTo' | 'refused' | 'accepted';
+
+const REMARK = /^\{"(returnsTo|refused|accepted)":(\d+)\}$/;
+
+export function remarkText(remark: Remark, { number }: ListedRelease): string {
+  return JSON.stringify({ [remark]: number });
+}
+
+export class RecordedReleases {
+  /** With those that have failed, oldest first. */
+  readonly all: ListedRelease[] = [];
+  /** The number for a new release: one that no record has. */
+  readonly nextNumber: number;
+  /** The releases that each kind of remark names, in order. A first start counts as a return. */
+  readonly #numbers: Readonly<Record<Remark, number[]>> = { returnsTo: [], refused: [], accepted: [] };
+
+  /** @throws `Damaged` */
+  constructor(texts: ReadonlyMap<number, string>) {
+    for (const [position, text] of [...texts].sort(([a], [b]) => a - b)) {
+      const [, remark, about] = REMARK.exec(text) ?? [];
+      if (remark === undefined) this.all.push(releaseFromJson(position, text));
+      this.#numbers[(remark ?? 'returnsTo') as Remark].push(Number(about ?? this.all.at(-1)!.number));
+    }
+    this.nextNumber =
+      1 +
+      Object.values(this.#numbers)
+        .flat()
+        .reduce((a, b) => Math.max(a, b), 0);
+  }
+
+  has(remark: Exclude<Remark, 'returnsTo'>, { number }: ListedRelease): boolean {
+    return this.#numbers[remark].includes(number);
+  }
+
+  hasStartedLast({ number }: ListedRelease): boolean {
+    return this.#numbers.returnsTo.at(-1) === number;
+  }
+
+  /**
+   * The releases that stores catch up with. One that a store has refused, and none has accepted, has failed: it has
+   * changed no store, so it must not reach the closed ones either.
+   *
+   * @param isRunning true for a release that is listed all the same
+   */
+  listed(isRunning: (release: ListedRelease) => boolean = () => false): readonly ListedRelease[] {
+    const kept = this.all.filter((one) => !this.has('refused', one) || this.has('accepted', one) || isRunning(one));
+    const started = new Set<number>();
+    const abandoned = new Set<number>();
+    let current = 0;
+    for (const number of this.#numbers.returnsTo.filter((one) => kept.some((release) => release.number === one))) {
+      if (!started.has(number)) for (const one of started) if (one > current) abandoned.add(one);
+      started.add(number);
+      abandoned.delete(number);
+      current = number;
+    }
+    return kept.map((one) => ({
+      ...one,
+      isCurrent: one.number === current,
+      isAbandoned: abandoned.has(one.number),
+      wasRefused: this.has('refused', one),
+    }));
+  }
+}
