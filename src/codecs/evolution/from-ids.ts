@@ -226,6 +226,8 @@ function fitsTag({ name, ids, convert }: FieldPlan, object: Row, run: Run): bool
   return value === undefined || isOmitted(value) || convertAt(name, value, convert, run) !== MISFIT;
 }
 
+const UNFIT_DEFAULT = 'is missing, and its first default, which stays unless it gets a new name, has another type';
+
 function convertField(field: FieldPlan, object: Row, run: Run): unknown {
   const { name, ids, convert, optional } = field;
   const value = ids.length > 1 && field.defaultJson !== undefined ? mergedValueOf(object, field) : valueOf(object, ids);
@@ -241,7 +243,8 @@ function convertField(field: FieldPlan, object: Row, run: Run): unknown {
     if (converted !== MISFIT) return converted;
   }
   if (optional || run.isLenient) return undefined;
-  run.misfit = { path: [...run.path, name], describe: () => 'is missing, but required here' };
+  const problem = field.defaultJson === undefined ? 'is missing, but required here' : UNFIT_DEFAULT;
+  run.misfit = { path: [...run.path, name], describe: () => problem };
   return MISFIT;
 }
 

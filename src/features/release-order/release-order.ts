@@ -121,8 +121,8 @@ export class ReleaseOrder {
       if (isNewer && release.upgrades.some(isNew)) stopped ??= { ...result, waitsFor: release };
       const upgraded = release.reads.filter((_, i) => isNew(release.upgrades[i]!)).flat();
       if (isRefused(release, result.history, { data: found.newest, written, upgraded })) continue;
-      // Going back must not itself destroy data. Nor may an import, whose data can be newer than any listed release.
       const isTakenBack = this.#isAbandoned(release) || release.wasRefused === true;
+      // Going back must not itself destroy data. Nor may an import, whose data can be newer than any listed release.
       const sparesOwn = hasData && (isNewer || isTakenBack || !isOfSet);
       // What it would destroy is not known from `'all'`, nor from the partial definitions of a script.
       const sparesAll = hasData && isTakenBack && (release.drop === 'all' || this.number === Infinity);

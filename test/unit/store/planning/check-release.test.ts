@@ -58,6 +58,14 @@ const Paid = z.object({ sum: z.int() });
 const withLevel = (level: number) => users({ level: z.int().optional() }, { fields: { level: { default: level } } });
 const withTable = (name: string, fields: z.ZodRawShape) => ({ tables: { ...first.tables, [name]: rowsWith(fields) } });
 
+it('names a first default that a later type does not allow', async () => {
+  const { run } = releaseFolder();
+  await run(users({}), ada);
+  await run(withLevel(1), rowsOf('users'));
+  const asText = users({ level: z.string() }, { fields: { level: { default: 'low' } } });
+  await expect(run(asText, rowsOf('users'))).rejects.toThrow('its first default');
+});
+
 it.each<[string, string, Release[]]>([
   ['a field', 'LikelyRename users tel', [first, forgetful]],
   ['a moved field', 'LikelyRename users tel', [first, users({ contact: z.object({ tel: text }).optional() })]],
