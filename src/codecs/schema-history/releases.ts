@@ -36,6 +36,9 @@ export interface CaughtUpHistory {
 /** Adds the releases that a log has missed to its history. */
 export type CatchUp = (found: FoundHistory) => CaughtUpHistory;
 
+/** The definitions that a store was opened with. Declarations that were generated with 0.4 can name this type. */
+type OwnRelease = Definitions;
+
 /** A schema of a running store. */
 export interface RunningSchema extends StoreSchema {
   readonly tables: Definitions['tables'];
@@ -45,8 +48,7 @@ export interface RunningSchema extends StoreSchema {
 
 /** The history of a log, as a running store knows it, and the place of the store's own release in it. */
 export class Releases {
-  /** The definitions that the store was opened with. */
-  readonly own: Definitions;
+  readonly own: OwnRelease;
   #found: FoundHistory = { history: emptyHistory(), recorded: 0, newest: undefined };
   #catchUp: CatchUp = (found) => found;
   /** The history that was found, with the releases that the log has missed. */
@@ -60,7 +62,7 @@ export class Releases {
   /** Increased whenever stored data are to be read or written in another way. */
   version = 0;
 
-  constructor(own: Definitions) {
+  constructor(own: OwnRelease) {
     this.own = own;
   }
 
