@@ -37,7 +37,7 @@ export interface CaughtUpHistory {
 export type CatchUp = (found: FoundHistory) => CaughtUpHistory;
 
 /** The definitions that a store was opened with. Declarations that were generated with 0.4 can name this type. */
-type OwnRelease = Definitions;
+export type OwnRelease = Definitions;
 
 /** A schema of a running store. */
 export interface RunningSchema extends StoreSchema {

@@ -1,6 +1,6 @@
 import type { Definition, Definitions } from '../../codecs/schema-history/release-recorder.js';
 import { releaseDigests } from '../../codecs/schema-history/add-release.js';
-import type { Releases } from '../../codecs/schema-history/releases.js';
+import type { OwnRelease, Releases } from '../../codecs/schema-history/releases.js';
 import type { TableSchema } from '../../codecs/schema/store-schema.js';
 import { systemTable } from '../../codecs/schema/table-roles.js';
 import { plainFromJson, plainToJson } from '../../codecs/values/plain-json.js';
@@ -8,7 +8,7 @@ import { getOrInsert } from '../../platform/collections/maps.js';
 import { MemoirError } from '../../platform/errors.js';
 
 /** All that a log would have learned from a release, as plain data. Of its code, there are only the names. */
-export interface DescribedRelease extends Definitions {
+export interface DescribedRelease extends OwnRelease {
   readonly upgrades: readonly string[];
   /** For each upgrade, the tables and fields that it reads. */
   readonly reads: readonly (readonly string[])[];
@@ -112,7 +112,7 @@ export function releaseFromJson(position: number, text: string): ListedRelease {
     digestsOf(release);
     return release;
   } catch (cause) {
-    const message = `the record ${position} of the releases in the catalog of the stores is damaged: restore it, or remove it`;
+    const message = `record ${position} of the releases of the stores is damaged: restore it, or remove it`;
     throw new MemoirError('Damaged', message, { cause });
   }
 }
