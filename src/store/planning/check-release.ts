@@ -59,8 +59,8 @@ export function checkRelease(
 }
 
 /**
- * How a release relates to the one before it, and the history without it. That one has written the log last, or is the
- * newest one that the log has missed.
+ * How a release relates to the one before it, and the history without it. That one has written the log last. In a set
+ * of stores, it is the listed release that this one follows.
  */
 export function comparisonOf(settings: FullSettings, written: StoreSchema) {
   const { found } = settings.releases!;

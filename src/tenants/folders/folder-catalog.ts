@@ -3,7 +3,7 @@
 //   stores/<name>/       an ordinary log; the store exists as long as this folder does
 //   wake/<name>.<time>   when it must wake up; 0 while it is open
 //   left/<name>.<n>      it must wake up when a release after the n-th runs
-//   releases/<n>         the definitions of the n-th release
+//   releases/<n>         the n-th record about releases
 //   deleted/<name>       the store is deleted; this file is removed after its folder
 //   imports/             copies that are not stores yet
 //   jobs/<job>           the progress of a `forEach`
