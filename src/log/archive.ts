@@ -26,6 +26,11 @@ export interface OffsetRange {
   readonly to: number;
 }
 
+export interface SearchRange extends OffsetRange {
+  /** The search may end when it has found this many. What it returns has no gap: it lacks only later batches. */
+  readonly limit?: number;
+}
+
 /** A batch whose rows have the fields that the definitions lack. */
 export interface BatchToUndo {
   readonly batch: AnyBatch;
@@ -92,7 +97,9 @@ export interface Archive {
   /** Like `batchToUndo`, but faster for many batches. */
   undoReader?(pacer: Pacer): (offset: number) => Steps<BatchToUndo>;
   /** The batches that may change a row; undefined if no index helps, so that all have to be read. */
-  batchesOfRow(table: string, key: Key, range: OffsetRange, pacer: Pacer): Steps<FoundBatches | undefined>;
+  batchesOfRow(table: string, key: Key, range: SearchRange, pacer: Pacer): Steps<FoundBatches | undefined>;
+  /** The same for the rows of some tables. */
+  batchesOfTables(tables: readonly string[], range: OffsetRange, pacer: Pacer): Steps<FoundBatches | undefined>;
   /** Undefined unless `isSync`. */
   stream(name: string): ArchivedStream | undefined;
   /** Loads the events of a stream. @param onGrowth gets their size so far; may throw */

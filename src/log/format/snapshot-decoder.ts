@@ -1,6 +1,6 @@
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import { ByteReader, readBranch } from '../../codecs/bytes/byte-reader.js';
-import { readBlocks, readHead } from '../../codecs/bytes/avro-container.js';
+import { readBlocks, readHead, type ContainerBlock } from '../../codecs/bytes/avro-container.js';
 import { crc32c } from '../../codecs/bytes/crc32c.js';
 import { ValueError } from '../../codecs/bytes/value-error.js';
 import type { TableReader, SchemaReaders } from '../../codecs/evolution/schema-readers.js';
@@ -46,6 +46,8 @@ export interface SnapshotMetadata {
 export interface SnapshotSink {
   /** Called first. */
   state(state: SnapshotMetadata): void;
+  /** False for a table whose rows the sink does not need: blocks that have only such rows are not decoded. */
+  wants?(of: TableReader): boolean;
   /** `of` is the reading of the row's table. */
   row(row: Row, of: TableReader): void;
   /** The newest batch, unless there is none. */
@@ -113,11 +115,14 @@ export function* decodeSnapshot(file: SnapshotFile, readings: SchemaReaders, sin
   const rows = readings.tables;
   const tables = rows.length;
   const footer = footerBranch(file.schema, file.format);
+  const isSkipped = [false, ...rows.map((of) => sink.wants?.(of) === false)];
+  const blocks = readBlocks(reader, sync);
   let stopAt = 0;
-  for (const { count, data } of readBlocks(reader, sync)) {
+  for (const { count, data } of isSkipped.includes(true) ? withoutSkipped(blocks, isSkipped) : blocks) {
     for (let i = 0; i < count; i++) {
       const branch = readBranch(data, footer + 1);
       if (branch === 0) readState(file, data, rows, sink);
+      else if (isSkipped[branch] === true) rows[branch - 1]!.read(data);
       else if (branch <= tables) sink.row(rows[branch - 1]!.read(data) as Row, rows[branch - 1]!);
       else if (branch === footer) return;
       else if (branch === tables + 1) passBatch(file, yield* batches.readInSteps(data), sink);
@@ -129,6 +134,20 @@ export function* decodeSnapshot(file: SnapshotFile, readings: SchemaReaders, sin
     if (!data.done)
       throw new ValueError('Damaged', `has a block with extra bytes after its entries, at byte ${data.at}`);
   }
+}
+
+/** Branches ascend, so a block has only those from its first one to the first one of the next block. */
+function* withoutSkipped(blocks: Iterable<ContainerBlock>, isSkipped: readonly boolean[]): Generator<ContainerBlock> {
+  const firstBranch = ({ data }: ContainerBlock): number => new ByteReader(data.bytes, data.at).long();
+  let previous: ContainerBlock | undefined;
+  for (const block of blocks) {
+    if (previous !== undefined) {
+      const last = firstBranch(block);
+      if (last >= isSkipped.length || isSkipped.slice(firstBranch(previous), last + 1).includes(false)) yield previous;
+    }
+    previous = block;
+  }
+  if (previous !== undefined) yield previous;
 }
 
 /** In format 1, each batch stands for its id, and the newest batch is there if its id is remembered. */

@@ -213,6 +213,10 @@ export class LogArchive implements Archive, StoredBatches {
     return this.#find({ ...range, keysIn }, pacer);
   }
 
+  batchesOfTables(): Steps<FoundBatches | undefined> {
+    return settled(undefined);
+  }
+
   *#find(search: KeySearch, pacer: Pacer): Steps<FoundBatches | undefined> {
     if (this.indexed !== undefined) return { offsets: yield* this.indexed.find(search, pacer) };
     const { log: memory, streams } = this.#parts;

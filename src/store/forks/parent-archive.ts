@@ -16,7 +16,7 @@ import type { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import { TimeSlice } from '../../platform/scheduling/time-slices.js';
 import { platform } from '../../platform/platform.js';
-import { runSteps, type Steps } from '../../platform/async/steps.js';
+import { runSteps, settled, type Steps } from '../../platform/async/steps.js';
 import { EntryDecoders } from '../archive/entry-decoders.js';
 import { readUpTo, storedSource, type StoredBatches, type StoredCursor } from '../archive/stored-reader.js';
 import type { FullParts } from '../full-parts.js';
@@ -140,6 +140,10 @@ export class ParentArchive implements Archive, StoredBatches {
     if (archive === undefined || this.#decoders !== undefined || from > this.#origin) return undefined;
     const found = yield* archive.batchesOfRow(table, key, { from, to: Math.min(to, this.#origin) }, pacer);
     return found && { ...found, offsets: [...found.offsets, ...offsetsIn({ from: this.#origin + 1, to })] };
+  }
+
+  batchesOfTables(): Steps<FoundBatches | undefined> {
+    return settled(undefined);
   }
 
   stream(name: string): ArchivedStream {
