@@ -49,14 +49,15 @@ export function* readRowHistory(
 /** Reports that a call without `from` has not seen the first batches, if that is so. */
 export function warnOfMissingHistory(
   { retained, settings }: Pick<StoreParts, 'retained' | 'settings'>,
-  method: 'history' | 'steps' | 'firstWhere',
+  method: 'history' | 'steps' | 'firstWhere' | 'timeline',
   pacer: Pacer,
   table?: string,
 ): void {
   const floor = retained.floorFor(pacer);
   if (floor === 1) return;
   settings.warn('HistoryIncomplete', { path: method, floor, ...(table !== undefined && { table }) }, () => {
-    const [call, start] = pacer.isSync ? [method, 'store.floor'] : [`${method}Async`, 'store.retainedFrom'];
+    const call = pacer.isSync || method === 'timeline' ? method : `${method}Async`;
+    const start = pacer.isSync ? 'store.floor' : 'store.retainedFrom';
     const subject = table === undefined ? '' : ` of a row of ${show(table)}`;
     const advice =
       retained.retainedFrom < floor

@@ -2,6 +2,7 @@ import {
   COMPACT,
   HISTOGRAMS,
   internalsOf,
+  PAST,
   SETUP,
   type MachineInternals,
   type ReadableStore,
@@ -70,6 +71,7 @@ export function readOnlyStore(store: Store<Tables>, guard: CommandGuard): Readab
   const reads = Object.fromEntries(METHODS.map((name) => [name, checked(name, methods[name]!.bind(store))]));
   const internals: { [Key in keyof MachineInternals]: { value: MachineInternals[Key] } } = {
     [HISTOGRAMS]: { value: () => internalsOf(store)[HISTOGRAMS]!() },
+    [PAST]: { value: checked('readAt', () => internalsOf(store)[PAST]!()) as MachineInternals[typeof PAST] },
     [SETUP]: { value: () => internalsOf(store)[SETUP]!() },
     [COMPACT]: { value: (before) => store.compact(before) },
   };

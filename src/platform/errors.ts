@@ -81,6 +81,7 @@ export interface ErrorFields {
     | 'TimersStranded'
     | 'ClockJumped'
     | 'AsyncReadNeeded'
+    | 'HistoryErased'
     | 'DiskFilling'
     | 'DependencyChanged'
     | 'ProjectionDiffers'

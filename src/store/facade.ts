@@ -18,6 +18,7 @@ export type { IndexStats, StoreStats, TableStats } from '../features/statistics/
 export type { CommandStacks, StackTop, UndoStep } from '../features/undo/command-stacks.js';
 export type { UndoRange } from '../features/undo/undo-types.js';
 export { createStore } from './create-store.js';
+export { workOnPast } from './past-functions.js';
 export { openStore } from './open-store.js';
 export type { FollowingOptions, FollowingStore } from './types/following-store.js';
 export type { OpenOptions, Sampling, StoreOptions, SyncOptions } from './types/options.js';
@@ -32,6 +33,7 @@ export {
   internalsOf,
   IS_ASYNC,
   OLD_EVENTS,
+  PAST,
   SETUP,
   STORED_LAST_BATCH,
   type Histograms,

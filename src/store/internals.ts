@@ -3,6 +3,12 @@
 // The keys come from `Symbol.for`, since a store and its caller can belong to two copies of memoir, also of different
 // releases. So a key keeps its name and its type, and a new need gets a new key.
 
+import type { Observable } from 'rxjs';
+
+import type { PastWork, PastWorkOptions } from '../features/past-states/read-at.js';
+import type { TimelineOptions, TimelinePoint } from '../features/past-states/timeline/timeline-types.js';
+import type { Position } from '../log/position.js';
+import type { Steps } from '../platform/async/steps.js';
 import type { MemoirError } from '../platform/errors.js';
 import type { Warn } from '../platform/warnings.js';
 import type { DurationHistogram } from '../platform/collections/duration-histogram.js';
@@ -23,14 +29,23 @@ export const HISTOGRAMS = Symbol.for('memoir.histograms');
 /** The key of a property of stores, which is true if `transact` returns a promise. */
 export const IS_ASYNC = Symbol.for('memoir.isAsync');
 export const OLD_EVENTS = Symbol.for('memoir.oldEvents');
+export const PAST = Symbol.for('memoir.past');
 export const SETUP = Symbol.for('memoir.setup');
 export const STORED_LAST_BATCH = Symbol.for('memoir.storedLastBatch');
 
 /** Of every store of `memoir`. */
 export interface ReaderInternals {
   [HISTOGRAMS](): Histograms;
+  /** Absent in version 0.4. */
+  [PAST](): PastReads;
   /** @throws `StoreClosed` */
   [SETUP](): StoreSetup;
+}
+
+/** Reads of the past that load only what they need. */
+export interface PastReads {
+  workAt<A>(point: number | Date | Position, work: PastWork<A>, options: PastWorkOptions): Steps<A>;
+  timeline(query: (view: never) => unknown, options: TimelineOptions): Observable<TimelinePoint<unknown>>;
 }
 
 /** Of the stores that run transactions. */

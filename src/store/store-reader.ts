@@ -29,6 +29,8 @@ import { lastErasure } from '../txn/metadata/erases.js';
 import { checkOwnProjections, checkStore } from './check-store.js';
 import { firstWhere } from '../features/past-states/first-where.js';
 import { readDiff, readRowHistory } from '../core/past-reads.js';
+import { workAt } from '../features/past-states/read-at.js';
+import { timelineOf } from '../features/past-states/timeline/timeline.js';
 import { SlicedRead } from '../features/past-states/sliced-read.js';
 import { stepsInSlices, stepsOf } from '../features/past-states/steps.js';
 import { statsOf, type StoreStats } from '../features/statistics/stats.js';
@@ -45,7 +47,15 @@ import type {
   ProjectOptions,
 } from './types/readable-store.js';
 import type { ForkOptions } from './types/options.js';
-import { HISTOGRAMS, SETUP, type Histograms, type ReaderInternals, type StoreSetup } from './internals.js';
+import {
+  HISTOGRAMS,
+  PAST,
+  SETUP,
+  type Histograms,
+  type PastReads,
+  type ReaderInternals,
+  type StoreSetup,
+} from './internals.js';
 
 export interface StoreReaderParts {
   /** Where the store reads from. */
@@ -224,6 +234,13 @@ export class StoreReader<S extends Tables, E extends Events>
 
   [HISTOGRAMS](): Histograms {
     return this.#parts.writes;
+  }
+
+  [PAST](): PastReads {
+    return {
+      workAt: (point, work, options) => workAt(this.#parts, point, work, options),
+      timeline: (query, options) => timelineOf(this.#parts, query, options),
+    };
   }
 
   [SETUP](): StoreSetup {

@@ -7,7 +7,7 @@ import { INSPECT } from '../../projections/views/summary.js';
 import { scanSummary, UntypedTableReader } from '../../projections/views/table-reader.js';
 import type { References } from '../references/references.js';
 import type { TableState } from '../../projections/tables/table-state.js';
-import { MergedIterator } from './merged-iterator.js';
+import { MergedIterator } from '../../projections/views/merged-iterator.js';
 import { checkWrittenRow } from '../references/check-references.js';
 import { deleteReferrers } from '../references/delete-referrers.js';
 import { loadReferenced, loadReferrers, type ReferenceContext } from './load-references.js';

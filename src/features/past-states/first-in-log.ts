@@ -1,14 +1,16 @@
 import type { AnyBatch } from '../../log/batch.js';
+import { handOutBatch } from '../../log/hand-out.js';
 import { lineageChangedError } from '../../log/position.js';
 import { platform } from '../../platform/platform.js';
-import { runSteps, settled } from '../../platform/async/steps.js';
 import { TimeSlice } from '../../platform/scheduling/time-slices.js';
 import { applyBatch } from '../../projections/tables/apply-batch.js';
 import { trackDuplicates } from '../../projections/tables/duplicate-keys.js';
 import { definitionsOf } from '../../projections/tables/engine-definitions.js';
 import { Engine } from '../../projections/tables/engine.js';
 import type { StoreWriter } from '../../core/store-writer.js';
-import { firstWhere, search, type AnyFirstState, type Condition, type SearchedPast } from './first-where.js';
+import { ConflictCheck } from '../../projections/views/live/conflict-check.js';
+import { checkCondition, firstWhere, type AnyFirstState, type Condition } from './first-where.js';
+import { evaluate } from './partial/state-walk.js';
 import type { PastStateParts } from './past-states-feature.js';
 import { SlicedRead } from './sliced-read.js';
 
@@ -32,7 +34,7 @@ export async function firstInLog(
   // The search continues with the batches in memory, so they must stay until then.
   const release = retention.pinBatches('firstWhere()', () => last + 1);
   try {
-    const found = await runSteps(search(parts, condition, replayed(parts.engine, older, last)));
+    const found = await searchReplayed(parts, condition, older);
     if (!stamp.wasRestored) return found ?? (await from(last));
   } catch (error) {
     // A restore removes the entries that are being read.
@@ -43,23 +45,30 @@ export async function firstInLog(
   throw lineageChangedError(log, lineage);
 }
 
-/** The states from the empty one to `last`, made by applying batches to tables beside those of the store. */
-function replayed(engine: Engine, batches: AsyncIterable<AnyBatch>, last: number): SearchedPast {
-  const replay = new Engine(definitionsOf(engine), engine.filterRows);
+/** Searches the states from the empty one on, made by applying batches to tables beside those of the store. */
+async function searchReplayed(
+  parts: PastStateParts,
+  condition: Condition,
+  batches: AsyncIterable<AnyBatch>,
+): Promise<AnyFirstState | undefined> {
+  checkCondition(condition);
+  const replay = new Engine(definitionsOf(parts.engine), parts.engine.filterRows);
   // An index may have become unique after these batches.
   trackDuplicates(replay);
-  const iterator = batches[Symbol.asyncIterator]();
-  const pacer = new TimeSlice(platform);
-  return {
-    from: 0,
-    to: last,
-    *batchAt() {
-      if (pacer.isDue()) yield pacer.pause();
-      const batch = (yield* settled(iterator.next())).value as AnyBatch;
-      applyBatch(replay, batch);
-      replay.trim(replay.version, Infinity);
-      return batch;
-    },
-    stateAt: (offset) => settled({ version: replay.version, offset, tables: replay.tables, release: () => {} }),
+  let reads!: ConflictCheck;
+  const holdsAt = (offset: number): boolean => {
+    const result = evaluate(parts, condition, { version: replay.version, offset, tables: replay.tables, release() {} });
+    reads = new ConflictCheck(result.reads);
+    return Boolean(result.value);
   };
+  if (holdsAt(0)) return { offset: 0, batch: undefined };
+  const pacer = new TimeSlice(platform);
+  for await (const batch of batches) {
+    applyBatch(replay, batch);
+    replay.trim(replay.version, Infinity);
+    if (reads.firstConflict(batch) !== undefined && holdsAt(batch.offset))
+      return { offset: batch.offset, batch: handOutBatch(batch, parts.settings.development) };
+    if (pacer.isDue()) await pacer.pause();
+  }
+  return undefined;
 }

@@ -1,5 +1,6 @@
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { invalidDefinition as invalid, refuseUnknownOptions, show } from '../../platform/errors.js';
+import type { Erasures } from '../../log/erasures.js';
 import { platform } from '../../platform/platform.js';
 import type { HistorySettings } from '../../projections/history/retention.js';
 import { limitOrDefault } from '../../core/store-settings.js';
@@ -10,7 +11,8 @@ interface PastStates {
   readonly reconstruction: StateReconstruction;
 }
 
-export type PastStateParts = EncodingParts & PastStates;
+export type PastStateParts = EncodingParts &
+  PastStates & { readonly erasures: Pick<Erasures, 'isRunning' | 'whenIdle'> };
 
 /** Lets views show states whose row versions are no longer in memory. */
 export function addPastStates(parts: EncodingParts): PastStates {

@@ -5,7 +5,7 @@ import { MemoirError, show } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import { TimeSlice } from '../../platform/scheduling/time-slices.js';
 import { platform } from '../../platform/platform.js';
-import { runSteps, type Steps } from '../../platform/async/steps.js';
+import { checked, runSteps, type Steps } from '../../platform/async/steps.js';
 import type { StoreParts } from '../../core/store-parts.js';
 
 /** Ends an attempt whose batches have been replaced by the same ones without erased values. */
@@ -39,21 +39,26 @@ export class SlicedRead {
    *
    * @throws (rejects) `WaitAborted`; `LineageChanged` if the store is restored to other content
    */
-  async run<A>(work: (pacer: Pacer) => Steps<A>): Promise<A> {
+  run<A>(work: (pacer: Pacer) => Steps<A>): Promise<A> {
+    return runSteps(this.steps(work));
+  }
+
+  /** The same for a caller that runs the steps itself. */
+  *steps<A>(work: (pacer: Pacer) => Steps<A>): Steps<A> {
     const { retained } = this.#parts;
     for (;;) {
       this.#check();
       const stamp = retained.stamp();
       const floor = retained.archive?.floor;
       try {
-        return await runSteps(work(this.pacer), () => {
+        return yield* checked(work(this.pacer), () => {
           this.#check();
           if (!stamp.isValid) throw new Outdated();
         });
       } catch (error) {
         // An erasure or a restore changes the log before the store knows of it.
         if (error instanceof MemoirError && error.code !== 'WaitAborted')
-          await this.#parts.streams.stored?.whenStable();
+          yield this.#parts.streams.stored?.whenStable();
         const isOvertaken = isCompacted(error) && retained.archive?.floor !== floor;
         if (stamp.isValid && !isOvertaken) throw error;
       }

@@ -1,4 +1,3 @@
-import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import type { Feed, Listener } from '../../log/memory/feed.js';
 import { MemoirError } from '../../platform/errors.js';
 import { SYNC, type Pacer } from '../../platform/scheduling/pacer.js';
@@ -13,7 +12,8 @@ import { checkEngine } from '../consistency/check-engine.js';
 import { Checkpoints, type CheckpointParts } from './checkpoints.js';
 import { ReplayedRange } from './replayed-range.js';
 import type { HistorySettings } from '../../projections/history/retention.js';
-import { stateSources, type StateSource, type StateSourceParts } from './state-sources.js';
+import { TableCache } from './partial/table-cache.js';
+import { fromFirstUsable, stateSources, type StateSource, type StateSourceParts } from './state-sources.js';
 
 export interface StateReconstructionParts extends CheckpointParts, StateSourceParts {
   readonly feed: Feed;
@@ -23,12 +23,6 @@ export interface StateReconstructionParts extends CheckpointParts, StateSourcePa
 /** Each cached range is a copy of the tables, with the row versions of up to `checkpointEvery` batches. */
 const RANGES_MAX = 2;
 
-/** After this many snapshots that cannot be loaded, a state is rebuilt without one. */
-const FAILED_SNAPSHOTS_MAX = 4;
-
-/** Errors that end a rebuild, whatever state it has started from. */
-const FINAL: readonly unknown[] = ['WaitAborted', 'LineageChanged', 'NestedTransaction', 'Defect'];
-
 /**
  * Rebuilds past states whose row versions are not in the store's engine: loads the nearest available state into another
  * engine, and replays the batches from there. Each engine has a range of states and is cached, since a reader often
@@ -36,18 +30,19 @@ const FINAL: readonly unknown[] = ['WaitAborted', 'LineageChanged', 'NestedTrans
  */
 export class StateReconstruction implements Listener {
   readonly checkpoints: Checkpoints;
-  readonly #parts: StateReconstructionParts;
+  /** Past states of single tables, for reads that need no whole state. */
+  readonly tables: TableCache;
+  readonly parts: StateReconstructionParts;
   /** The most recently used one comes first. */
   #ranges: readonly ReplayedRange[] = [];
   #isBusy = false;
-  /** Increases when states that were rebuilt before must no longer be shown. */
-  generation = 0;
   /** Unsubscribes from the feed. Set while there are cached ranges. */
   #unsubscribe: (() => void) | undefined;
 
   constructor(parts: StateReconstructionParts) {
-    this.#parts = parts;
+    this.parts = parts;
     this.checkpoints = new Checkpoints(parts);
+    this.tables = new TableCache(parts);
     // Without a limit of `history.batches`, all states stay in memory and checkpoints are not needed.
     if (parts.history.batches !== Infinity) parts.feed.add(this.checkpoints);
   }
@@ -65,18 +60,12 @@ export class StateReconstruction implements Listener {
   *rebuild(offset: number, pacer: Pacer): Steps<PinnedState> {
     const range = yield* this.#withoutCallbacks(this.#rangeWith(offset, pacer), pacer);
     this.#ranges = [range, ...this.#ranges.filter((other) => other !== range)].slice(0, RANGES_MAX);
-    this.#unsubscribe ??= this.#parts.feed.add(this);
+    this.#unsubscribe ??= this.parts.feed.add(this);
     return range.stateAt(offset);
   }
 
-  /** A range with only the state at an offset, which `skipTo` moves in one direction. It belongs to the caller. */
-  *movableState(offset: number, isForward: boolean, pacer: Pacer): Steps<ReplayedRange> {
-    const { engine, indexes } = yield* this.#withoutCallbacks(this.#newRange(offset, 0, pacer), pacer);
-    return new ReplayedRange(engine, indexes, offset, isForward ? Infinity : -Infinity);
-  }
-
   /** True if a range has the tables and indexes that a view at an offset can read. */
-  canShow(offset: number, { indexes }: ReplayedRange): boolean {
+  #canShow(offset: number, { indexes }: ReplayedRange): boolean {
     return isSame(indexes, this.#indexesAt(offset));
   }
 
@@ -97,10 +86,10 @@ export class StateReconstruction implements Listener {
 
   /** Call when values were erased from batches: the rebuilt states may have them. */
   forget(): void {
-    this.generation++;
+    this.tables.clear();
     this.#keep([]);
     this.checkpoints.reset();
-    this.#parts.retained.archive?.forget();
+    this.parts.retained.archive?.forget();
   }
 
   check(): void {
@@ -113,7 +102,8 @@ export class StateReconstruction implements Listener {
 
   trim(): void {
     this.checkpoints.trim();
-    this.#keep(this.#ranges.filter(({ newest }) => newest >= this.#parts.retained.retainedFrom - 1));
+    this.tables.trim();
+    this.#keep(this.#ranges.filter(({ newest }) => newest >= this.parts.retained.retainedFrom - 1));
   }
 
   reset(): void {
@@ -132,10 +122,10 @@ export class StateReconstruction implements Listener {
   }
 
   *#rangeWith(offset: number, pacer: Pacer): Steps<ReplayedRange> {
-    const { retained, retention } = this.#parts;
+    const { retained, retention } = this.parts;
     const { checkpointEvery } = retention;
     if (retained.archive !== undefined) yield* retained.archive.inspectState(offset, pacer);
-    const ranges = this.#ranges.filter((range) => this.canShow(offset, range));
+    const ranges = this.#ranges.filter((range) => this.#canShow(offset, range));
     const cached = ranges.find((one) => one.has(offset));
     if (cached !== undefined) return cached;
     // A range can be extended only if the log still has the batch after it.
@@ -158,47 +148,39 @@ export class StateReconstruction implements Listener {
   *#newRange(offset: number, length: number, pacer: Pacer): Steps<ReplayedRange> {
     const cached = { ranges: this.#ranges, checkpoints: this.checkpoints.all };
     const indexes = this.#indexesAt(offset);
-    const failures: unknown[] = [];
-    const blockedSides = new Set<number>();
-    for (const source of yield* stateSources(this.#parts, cached, offset, pacer)) {
-      const { offset: start, isStored = false } = source;
-      const side = Math.sign(start - offset);
-      if (blockedSides.has(side) || (isStored && failures.length >= FAILED_SNAPSHOTS_MAX)) continue;
-      // Rows from before an index was added may not fit it; they were gone when it was added.
-      if (side < 0 && this.#indexesAt(start).length < indexes.length) continue;
-      let range: ReplayedRange | undefined;
-      try {
-        range = new ReplayedRange(yield* this.#load(source, offset), indexes, start, offset);
-        const batches = this.#parts.retained.reader(pacer);
-        if (Math.abs(start - offset) > length) yield* range.skipTo(offset + side * length, batches);
+    // Rows from before an index was added may not fit it; they were gone when it was added.
+    const sources = (yield* stateSources(this.parts, cached, offset, pacer)).filter(
+      (source) => source.offset >= offset || this.#indexesAt(source.offset).length >= indexes.length,
+    );
+    const batches = this.parts.retained.reader(pacer);
+    return yield* fromFirstUsable(
+      sources,
+      offset,
+      (source) => this.#load(source, indexes, offset),
+      function* (range) {
+        const distance = range.oldest - offset;
+        if (Math.abs(distance) > length) yield* range.skipTo(offset + Math.sign(distance) * length, batches);
         yield* range.extendTo(offset, batches);
-        return range;
-      } catch (thrown) {
-        const error = toMemoirError(thrown, `the checkpoint at offset ${start}`);
-        if (!(error instanceof MemoirError) || FINAL.includes(error.code)) throw thrown;
-        // The error of a batch tells more than that of a snapshot.
-        failures.splice(range === undefined ? failures.length : blockedSides.size, 0, error);
-        if (range !== undefined) blockedSides.add(side);
-      }
-    }
-    throw failures[0];
+      },
+    );
   }
 
-  /** An engine with the rows of a source, and the indexes that a view at an offset can read. */
-  *#load(source: StateSource, offset: number): Steps<Engine> {
-    const { engine: current } = this.#parts;
+  /** A range with the state of a source, and the indexes that a view at an offset can read. */
+  *#load(source: StateSource, indexes: readonly TableIndex[], offset: number): Steps<ReplayedRange> {
+    const start = source.offset;
+    const { engine: current } = this.parts;
     const engine = new Engine(definitionsOf(current, offset), current.filterRows);
     engine.warn = current.warn;
     for (const [name, { registry }] of engine.tables) delegate(registry, current.tables.get(name)!.registry, offset);
     // An index may have become unique after this offset, so rows that share a key are allowed.
     trackDuplicates(engine);
     yield* source.load(engine);
-    return engine;
+    return new ReplayedRange(engine, indexes, start, offset);
   }
 
   /** The indexes of all tables that a view at an offset can read. */
   #indexesAt(offset: number): readonly TableIndex[] {
-    return [...this.#parts.engine.tables.values()].flatMap(({ registry }) => readableAt(registry, offset));
+    return [...this.parts.engine.tables.values()].flatMap(({ registry }) => readableAt(registry, offset));
   }
 }
 

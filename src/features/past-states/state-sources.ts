@@ -1,8 +1,10 @@
+import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import type { RetainedLog } from '../../log/retained-log.js';
+import { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
-import type { Steps } from '../../platform/async/steps.js';
+import { settled, type Steps } from '../../platform/async/steps.js';
 import { definitionsOf, type EngineDefinitions } from '../../projections/tables/engine-definitions.js';
 import { copyRowsInSteps, LoadedState } from '../snapshots/snapshot-loader.js';
 import type { Engine } from '../../projections/tables/engine.js';
@@ -43,9 +45,8 @@ export function* stateSources(
   pacer: Pacer,
 ): Steps<StateSource[]> {
   const { retained } = parts;
-  const { archive } = retained;
+  const encoded = yield* encodedStates(parts, checkpoints, pacer);
   const oldest = retained.floorFor(pacer) - 1;
-  const stored = archive !== undefined && oldest < retained.memory.floor - 1 ? yield* archive.snapshots(pacer) : [];
   // Of those at the same distance, the first loads fastest.
   const sources: StateSource[] = [
     { offset: 0, load: (to) => paced(copyRowsInSteps(new Map(), 0, to), pacer) },
@@ -54,18 +55,41 @@ export function* stateSources(
       const at = Math.max(range.oldest, Math.min(range.newest, offset));
       return { offset: at, load: (to) => paced(copyRowsInSteps(range.engine.tables, range.versionOf(at), to), pacer) };
     }),
-    ...checkpoints.map((one): StateSource => ({ offset: one.offset, load: (to) => decode(parts, one, to, pacer) })),
-    ...stored.map((at): StateSource => ({
-      offset: at,
-      isStored: true,
+    ...encoded.map((state): StateSource => ({
+      ...state,
       *load(to) {
-        yield* decode(parts, new Checkpoint(at, yield* archive!.snapshot(at, pacer), parts.codec), to, pacer);
+        yield* decode(parts, yield* state.read(), to, pacer);
       },
     })),
   ];
   return sources
     .filter((source) => source.offset >= oldest && source.offset <= retained.head)
     .sort((a, b) => Math.abs(a.offset - offset) - Math.abs(b.offset - offset));
+}
+
+/** A checkpoint in memory, or a snapshot beside the log. */
+export interface EncodedSource extends Omit<StateSource, 'load'> {
+  readonly read: () => Steps<Checkpoint>;
+}
+
+export function* encodedStates(
+  { retained, codec }: StateSourceParts,
+  checkpoints: readonly Checkpoint[],
+  pacer: Pacer,
+): Steps<EncodedSource[]> {
+  const { archive } = retained;
+  const isNeeded = archive !== undefined && retained.floorFor(pacer) < retained.memory.floor;
+  const stored = isNeeded ? yield* archive.snapshots(pacer) : [];
+  return [
+    ...checkpoints.map((one) => ({ offset: one.offset, read: () => settled(one) })),
+    ...stored.map((offset) => ({
+      offset,
+      isStored: true,
+      *read(): Steps<Checkpoint> {
+        return new Checkpoint(offset, yield* archive!.snapshot(offset, pacer), codec);
+      },
+    })),
+  ];
 }
 
 function oldestInMemory({ retention }: StateSourceParts, pacer: Pacer): StateSource {
@@ -88,6 +112,48 @@ function oldestInMemory({ retention }: StateSourceParts, pacer: Pacer): StateSou
 function decode({ schema, development }: StateSourceParts, from: Checkpoint, to: Engine, pacer: Pacer): Steps<void> {
   const options = { today: schema(definitionsOf(to)), development, stateHash: false, allowsDuplicates: true };
   return paced(LoadedState.load(from, to, options), pacer);
+}
+
+/** After this many snapshots that cannot be loaded, a state is rebuilt without one. */
+const FAILED_SNAPSHOTS_MAX = 4;
+
+/** True for a failure to read stored data, which another way to the same state may avoid. */
+export function isUnreadable(error: unknown): boolean {
+  const final = ['WaitAborted', 'LineageChanged', 'NestedTransaction', 'Defect'];
+  return error instanceof MemoirError && !final.includes(error.code);
+}
+
+/**
+ * Reaches the state at an offset from the first source that can be loaded, and whose batches from there can be read.
+ *
+ * @param sources at least one
+ */
+export function* fromFirstUsable<S extends Pick<StateSource, 'offset' | 'isStored'>, A>(
+  sources: readonly S[],
+  offset: number,
+  load: (source: S) => Steps<A>,
+  replay: (loaded: A) => Steps<void>,
+): Steps<A> {
+  const failures: unknown[] = [];
+  const blockedSides = new Set<number>();
+  for (const source of sources) {
+    const { offset: start, isStored = false } = source;
+    const side = Math.sign(start - offset);
+    if (blockedSides.has(side) || (isStored && failures.length >= FAILED_SNAPSHOTS_MAX)) continue;
+    let loaded: A | undefined;
+    try {
+      loaded = yield* load(source);
+      yield* replay(loaded);
+      return loaded;
+    } catch (thrown) {
+      const error = toMemoirError(thrown, `the checkpoint at offset ${start}`);
+      if (!isUnreadable(error)) throw thrown;
+      // The error of a batch tells more than that of a snapshot.
+      failures.splice(loaded === undefined ? failures.length : blockedSides.size, 0, error);
+      if (loaded !== undefined) blockedSides.add(side);
+    }
+  }
+  throw failures[0];
 }
 
 export function* paced(steps: Iterable<unknown>, pacer: Pacer): Steps<void> {

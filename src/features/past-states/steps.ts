@@ -8,7 +8,8 @@ import { checkOptions } from '../../platform/errors.js';
 import { SYNC, type Pacer } from '../../platform/scheduling/pacer.js';
 import { runStepsNow, type Steps } from '../../platform/async/steps.js';
 import type { PastStateParts } from './past-states-feature.js';
-import { StateCursor } from './state-cursor.js';
+import { invertChange } from '../../projections/tables/diff.js';
+import { PartialState } from './partial/partial-state.js';
 import type { ViewFacade } from '../../projections/views/view.js';
 import { SlicedRead } from './sliced-read.js';
 
@@ -85,11 +86,18 @@ function stepper(
   offsets: OffsetRange | undefined,
   pacer: Pacer,
 ): (offset: number) => Steps<AnyStep> {
-  const cursor = new StateCursor(parts, offsets === undefined || offsets.from <= offsets.to, 'steps()', pacer);
-  const batches = parts.retained.reader(pacer);
+  const { engine, reconstruction, retained, settings, views } = parts;
+  const isForward = offsets === undefined || offsets.from <= offsets.to;
+  const state = new PartialState(reconstruction, 'steps()', pacer);
+  const batches = retained.reader(pacer);
+  let last: AnyBatch | undefined;
   return function* (offset) {
-    const batch = handOutBatch(yield* batches.at(offset), parts.settings.development);
-    return { batch, view: parts.views.on(yield* cursor.moveTo(offset)) };
+    const batch = yield* batches.at(offset);
+    const changes = isForward ? batch.changes : (last?.changes.map(invertChange).reverse() ?? []);
+    // The body of the caller's loop cannot run again, so all tables must be at hand.
+    const view = views.on(yield* state.open(offset, changes, [...engine.tables.keys()]));
+    last = batch;
+    return { batch: handOutBatch(batch, settings.development), view };
   };
 }
 

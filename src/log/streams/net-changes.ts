@@ -27,7 +27,11 @@ export class NetChanges {
   }
 
   /** In the order of each row's last write, without changes that cancel out. */
+  *[Symbol.iterator](): Generator<AnyChange> {
+    for (const change of this.#byRow.values()) if (!equalPlain(change.before, change.after)) yield change;
+  }
+
   list(): readonly AnyChange[] {
-    return [...this.#byRow.values()].filter(({ before, after }) => !equalPlain(before, after));
+    return [...this];
   }
 }

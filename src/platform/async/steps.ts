@@ -45,3 +45,30 @@ export function runStepsNow<A>(steps: Steps<A>): A {
   assert(step.done === true, 'synchronous work waits for no promise');
   return step.value;
 }
+
+/**
+ * The rest of steps that were started by hand.
+ *
+ * @param step the result of their last `next`
+ * @param check is called after each wait; what it throws is thrown in the steps
+ */
+export function* continued<A>(steps: Steps<A>, step: IteratorResult<unknown, A>, check?: () => void): Steps<A> {
+  let last = step;
+  while (last.done !== true) {
+    let value: unknown;
+    try {
+      value = yield last.value;
+      check?.();
+    } catch (error) {
+      last = steps.throw(error);
+      continue;
+    }
+    last = steps.next(value);
+  }
+  return last.value;
+}
+
+/** The same steps, with a check after each wait. */
+export function* checked<A>(steps: Steps<A>, check: () => void): Steps<A> {
+  return yield* continued(steps, steps.next(), check);
+}

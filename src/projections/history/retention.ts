@@ -107,6 +107,11 @@ export class Retention {
     return Math.max(this.#oldestInMemory, this.#erasedBefore);
   }
 
+  /** The oldest state that the options keep in memory. Older ones are only there while something holds them. */
+  get oldestKept(): number {
+    return Math.max(this.oldestState, this.#log.head - this.#history.batches, this.oldestInMemory);
+  }
+
   /** The oldest batch that a holding follower has yet to read, in memory or from the stored log; Infinity if none. */
   get oldestUnread(): number {
     const stored = this.storedFollowers?.holders().map(({ offset }) => offset) ?? [];
@@ -317,12 +322,11 @@ export class Retention {
 
   /** The oldest offset whose row versions are retained, or needed by a view or by the next checkpoint. */
   get #oldestNeededState(): number {
-    const retained = Math.max(this.oldestState, this.#log.head - this.#history.batches, this.#erasedBefore);
     const viewed = Math.min(
       this.#pins.oldestView?.offset ?? Infinity,
       this.#transactions.oldestView?.offset ?? Infinity,
     );
-    return Math.min(retained, this.#nextCheckpoint, viewed);
+    return Math.min(this.oldestKept, this.#nextCheckpoint, viewed);
   }
 
   /** Infinity if all retained states stay in memory, so that there are no checkpoints. */

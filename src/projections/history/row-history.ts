@@ -89,7 +89,7 @@ function changesInRows(table: TableState, key: Key, log: Log, { versions }: Rete
   return changes;
 }
 
-function changeIn({ changes }: AnyBatch, table: TableState, key: Key): AnyChange | undefined {
+export function changeIn({ changes }: AnyBatch, table: TableState, key: Key): AnyChange | undefined {
   return changes.find((one) => one.table === table.name && compareKeys(table.toPrimaryKey(one.key), key) === 0);
 }
 

@@ -33,6 +33,8 @@ export interface Guard {
 export interface RowIterator extends IterableIterator<Row, undefined> {
   /** The full key of the row returned last. */
   readonly lastKey: Key | undefined;
+  /** True if the whole range was read. */
+  readonly exhausted: boolean;
 }
 
 /** Rows are read in blocks. Without a limit, the first one is small, since many scans end early. */
@@ -92,7 +94,6 @@ export class ScanIterator implements RowIterator {
     return this.#keyOf(this.#at - 1);
   }
 
-  /** True if the whole range was read. */
   get exhausted(): boolean {
     return this.#done && this.#left > 0;
   }

@@ -34,7 +34,7 @@ export class Scan implements Iterable<Row> {
     this.#context = context;
   }
 
-  [Symbol.iterator](): ScanIterator {
+  [Symbol.iterator](): RowIterator {
     const rows = new ScanIterator(this.#plan);
     this.#context.readSet?.addScan(this.#plan, rows);
     return rows;
@@ -137,14 +137,7 @@ export class UntypedTableReader {
     if (!unique) throw indexError('RangeInvalid', index.place, 'the index is not unique. Use first or scan');
     if (width > 0 && key.length !== width)
       throw indexError('KeyInvalid', index.place, `the key needs ${width} parts, got ${key.length}`, { key });
-    const { context, table } = this;
-    // The hash table has only the newest state, and only whole keys.
-    if (width === 0 || index.changedAt > context.version) return this.first(name, { prefix: key });
-    context.assertOpen();
-    const folded = toKey(key, index.place).map(index.plan.fold);
-    context.readSet?.add(index, prefixInterval(folded));
-    const slot = index === table.primary ? table.slotOf(folded) : index.findSlot(folded);
-    return slot < 0 ? undefined : table.rowAt(slot, context.version);
+    return this.findIn(index, key);
   }
 
   findOrThrow(name: string, ...key: readonly unknown[]): Row {
@@ -230,6 +223,18 @@ export class UntypedTableReader {
     const { version } = context;
     const all = { table, index: table.primary, interval: FULL_RANGE, reverse: false, limit: Infinity, version };
     return { size: this.rowCount(), ...firstRows(this.iterate({ ...all, filter: undefined, context })) };
+  }
+
+  protected findIn(index: TableIndex, key: readonly unknown[]): Row | undefined {
+    const { context, table } = this;
+    const { name, width, fold } = index.plan;
+    // The hash table has only the newest state, and only whole keys.
+    if (width === 0 || index.changedAt > context.version) return this.first(name, { prefix: key });
+    context.assertOpen();
+    const folded = toKey(key, index.place).map(fold);
+    context.readSet?.add(index, prefixInterval(folded));
+    const slot = index === table.primary ? table.slotOf(folded) : index.findSlot(folded);
+    return slot < 0 ? undefined : table.rowAt(slot, context.version);
   }
 
   protected rowCount(): number {

@@ -123,7 +123,7 @@ export class ViewFactory implements Listener {
   }
 
   /** The same for another state. */
-  trackedOn(state: PinnedState, reads: ReadSet): TrackedView {
+  trackedOn(state: PinnedState, reads?: ReadSet): TrackedView {
     return this.#tracked(this.#viewOn(state, reads));
   }
 

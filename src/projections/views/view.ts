@@ -2,6 +2,7 @@ import type { TableDefinition } from '../../codecs/definitions/table.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Warn } from '../../platform/warnings.js';
 import type { Engine } from '../tables/engine.js';
+import type { TableState } from '../tables/table-state.js';
 import type { ReadSet } from './read-set.js';
 import { INSPECT } from './summary.js';
 import { tablesSummary, UntypedTableReader } from './table-reader.js';
@@ -14,6 +15,8 @@ export interface PinnedState {
   readonly offset: number;
   /** Not always those of the engine: a restore replaces them, and rebuilt states have their own. */
   readonly tables: Engine['tables'];
+  /** Set for a state whose rows differ from those that its tables have at the version. */
+  readonly readerOf?: (table: TableState, context: ReadContext) => UntypedTableReader;
   release(): void;
 }
 
@@ -63,7 +66,8 @@ export class PinnedView implements ReadContext {
     let reader = this.#readers?.get(name);
     if (reader === undefined) {
       this.checkTable?.(name, this.offset);
-      reader = new UntypedTableReader(this.state.tables.get(name)!, this);
+      const table = this.state.tables.get(name)!;
+      reader = this.state.readerOf?.(table, this) ?? new UntypedTableReader(table, this);
       if (this.#reader !== undefined) {
         this.#readers ??= new Map([[this.#readerName!, this.#reader]]);
         this.#readers.set(name, reader);

@@ -3,25 +3,22 @@ import type { Observable } from 'rxjs';
 import { detached } from '../../../platform/async/async-context.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { equalPlain } from '../../../codecs/values/equality.js';
-import { isPlainObject } from '../../../codecs/values/plain-data.js';
 import type { AnyBatch } from '../../../log/batch.js';
 import type { Feed, Listener } from '../../../log/memory/feed.js';
 import type { Log } from '../../../log/log.js';
 import { GuardedObservable } from '../../../log/streams/guarded-observable.js';
 import type { OnError } from '../../../log/streams/guarded-subscriber.js';
 import type { SafeSink } from '../../../log/streams/safe-sink.js';
-import { ignoreRejection, isThenable, refusePromise } from '../../../platform/async/promises.js';
+import { refusePromise } from '../../../platform/async/promises.js';
 import type { Subscribers } from '../../../log/streams/subscribers.js';
 import type { Retention } from '../../history/retention.js';
 import { LastResult, type ResultSource } from './last-result.js';
 import { MAINTAINER, type Equality, type Maintainer, type MaintainerClass, type Stamped } from './maintainer.js';
-import { ProtectedIterator, ProtectedScan } from '../protected-table.js';
+import { checkNotLazy } from '../lazy-result.js';
 import { ReadRanges, type ReadRange } from './read-ranges.js';
 import { ReadSet, type Read } from '../read-set.js';
-import { ScanIterator } from '../scan-iterator.js';
-import { Scan, UntypedTableReader } from '../table-reader.js';
 import type { TableIndex } from '../../indexes/table-index.js';
-import { ViewFacade, type PinnedState, type PinnedView } from '../view.js';
+import type { PinnedState, PinnedView, ViewFacade } from '../view.js';
 
 type Query = ((view: never) => unknown) & { readonly [MAINTAINER]?: MaintainerClass };
 
@@ -297,34 +294,5 @@ class LiveQuery {
     if (isEqual) return;
     this.last = new LastResult(value, source, last);
     this.sink.next({ offset: this.ranAt, value });
-  }
-}
-
-/** How deep a result is searched for promises and unread scans. */
-const DEPTH_MAX = 3;
-
-/** What reads the view when it is used. */
-const LAZY = [Scan, ScanIterator, ProtectedScan, ProtectedIterator, UntypedTableReader, ViewFacade];
-
-/**
- * Throws if a result would read the view after it is closed, when reads are no longer recorded.
- *
- * @param last the result before: items that it has too were checked then
- */
-function checkNotLazy(value: unknown, last?: unknown, depth = 0): void {
-  if (typeof value !== 'object' || value === null || depth > DEPTH_MAX) return;
-  if (isThenable(value)) {
-    ignoreRejection(value);
-    throw new MemoirError('LazyResult', 'a live or expected query returned a promise; queries must be synchronous');
-  }
-  if (Array.isArray(value)) {
-    const before = Array.isArray(last) ? last : [];
-    for (let i = 0; i < value.length; i++) if (value[i] !== before[i]) checkNotLazy(value[i], before[i], depth + 1);
-  } else if (value instanceof Set) for (const item of value) checkNotLazy(item, undefined, depth + 1);
-  else if (value instanceof Map) for (const item of value.values()) checkNotLazy(item, undefined, depth + 1);
-  else if (isPlainObject(value)) for (const name in value) checkNotLazy(value[name], undefined, depth + 1);
-  else if (LAZY.some((type) => value instanceof type)) {
-    const problem = 'a live query returned a table or an unread scan, but its view is closed now';
-    throw new MemoirError('LazyResult', `${problem}. Return rows: [...db.tasks.scan()]`);
   }
 }

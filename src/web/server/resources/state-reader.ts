@@ -1,4 +1,5 @@
 import {
+  checked,
   detached,
   HistoryStamp,
   MemoirError,
@@ -183,21 +184,4 @@ function historyChanges(store: ServedStore, states: StoreStates): Readonly<Histo
 /** True if a plan has lost its index while the work paused. Another plan does without it. */
 export function isIndexDropped(error: unknown): boolean {
   return error instanceof MemoirError && error.code === 'IndexDropped';
-}
-
-/** The same steps, with a check after each pause. What the check throws is thrown in the steps. */
-function* checked<A>(steps: Steps<A>, check: () => void): Steps<A> {
-  let step = steps.next();
-  while (step.done !== true) {
-    let value: unknown;
-    try {
-      value = yield step.value;
-      check();
-    } catch (error) {
-      step = steps.throw(error);
-      continue;
-    }
-    step = steps.next(value);
-  }
-  return step.value;
 }

@@ -1,7 +1,7 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { compareKeys, type Key } from '../../codecs/keys/key.js';
-import { ScanFilter } from '../../projections/views/filter.js';
-import type { RowIterator, ScanPlan } from '../../projections/views/scan-iterator.js';
+import { ScanFilter } from './filter.js';
+import type { RowIterator, ScanPlan } from './scan-iterator.js';
 
 /** Rows in the order of an index, of which some are left out. */
 class Source {
@@ -30,7 +30,7 @@ class Source {
   }
 }
 
-/** Iterates over the rows of a view and those that a transaction has written over them, in key order. */
+/** Iterates over the rows of a view and those of an overlay, such as the writes of a transaction, in key order. */
 export class MergedIterator implements RowIterator {
   readonly #viewed: Source;
   readonly #own: Source;
@@ -38,12 +38,13 @@ export class MergedIterator implements RowIterator {
   readonly #direction: 1 | -1;
   #left: number;
   lastKey: Key | undefined;
+  exhausted = false;
 
   /**
    * @param plan says in which direction to go, and which rows to return
    * @param viewed the rows of the view, without filter and limit
-   * @param own the rows that the transaction has written, without filter and limit
-   * @param isReplaced true for the rows of the view that the transaction has replaced or deleted
+   * @param own the rows of the overlay, without filter and limit
+   * @param isReplaced true for the rows of the view that the overlay replaces or deletes
    */
   constructor(plan: ScanPlan, viewed: RowIterator, own: RowIterator, isReplaced: (row: Row) => boolean) {
     this.#viewed = new Source(viewed, isReplaced);
@@ -61,6 +62,7 @@ export class MergedIterator implements RowIterator {
     while (this.#left > 0) {
       const source = this.#nearest();
       const found = source.peek();
+      this.exhausted = found === undefined;
       if (found === undefined) break;
       source.take();
       this.lastKey = found.key;

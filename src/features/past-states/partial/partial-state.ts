@@ -1,0 +1,234 @@
+import type { Row } from '../../../codecs/definitions/index-definition.js';
+import type { Key } from '../../../codecs/keys/key.js';
+import { tupleOf, type AnyChange } from '../../../log/batch.js';
+import type { HistoryStamp } from '../../../log/history-stamp.js';
+import { rowId } from '../../../log/streams/net-changes.js';
+import { continued, type Steps } from '../../../platform/async/steps.js';
+import { getOrInsert } from '../../../platform/collections/maps.js';
+import { platform } from '../../../platform/platform.js';
+import type { Pacer } from '../../../platform/scheduling/pacer.js';
+import { readableAt } from '../../../projections/indexes/index-registry.js';
+import type { TableIndex } from '../../../projections/indexes/table-index.js';
+import type { TableState } from '../../../projections/tables/table-state.js';
+import type { PinnedState } from '../../../projections/views/view.js';
+import type { StateReconstruction } from '../state-reconstruction.js';
+import { isUnreadable } from '../state-sources.js';
+import { rowAt } from './past-row.js';
+import { PastTableReader, type PastRows } from './past-table-reader.js';
+import type { PastTable } from './past-table.js';
+import { Suspension } from './suspension.js';
+import { CHEAP, TableLoader, type WantedTables } from './table-loader.js';
+
+/** About how long one unit of the loader's costs takes, in ms. */
+const MS_PER_COST = 0.005;
+
+/** What a row takes in a past table, with its index entries. */
+const ROW_BYTES = 250;
+
+/** The rows of a table that were looked up one by one. */
+interface LookedUp {
+  readonly rows: Map<string, Row | undefined>;
+  /** The time that they have taken, with that of the runs which they have ended. */
+  spentMs: number;
+  /** The time that loading the table would take, once that has been estimated. */
+  tableMs: number | undefined;
+}
+
+/**
+ * The parts of a past state that one reader has needed so far: single rows, and tables with some of their indexes.
+ * The reader can move it to other offsets, while it has no view of it open.
+ */
+export class PartialState implements PastRows {
+  readonly #reconstruction: StateReconstruction;
+  readonly #label: string;
+  readonly #pacer: Pacer;
+  readonly #tables = new Map<string, PastTable>();
+  readonly #lookedUp = new Map<string, LookedUp>();
+  readonly #suspension = new Suspension();
+  #stamp: HistoryStamp;
+  /** Set while a state is open that is not in the store's memory. */
+  #loader: TableLoader | undefined;
+  /** When the present run began, or its last lookup ended. */
+  #countedUntil = 0;
+  #preloaded: readonly string[] = [];
+  #endTurn: (() => void) | undefined;
+
+  /** @param label names the reader among the holders of history */
+  constructor(reconstruction: StateReconstruction, label: string, pacer: Pacer) {
+    this.#reconstruction = reconstruction;
+    this.#label = label;
+    this.#pacer = pacer;
+    this.#stamp = reconstruction.parts.retained.stamp();
+  }
+
+  /** The tables of which it has something. */
+  get names(): readonly string[] {
+    return [...this.#tables.keys(), ...this.#lookedUp.keys()];
+  }
+
+  /** An estimate of the memory that it takes, or keeps the store from freeing. */
+  get bytes(): number {
+    const rows = [...this.#tables.values()].reduce((sum, { weight }) => sum + weight, 0);
+    const base = this.#loader?.base.offset;
+    return ROW_BYTES * rows + (base === undefined ? 0 : this.#reconstruction.parts.retention.pinnedBytesFrom(base));
+  }
+
+  /** True if a move needs this change. */
+  needs({ table, key }: AnyChange): boolean {
+    return this.#tables.has(table) || this.#lookedUp.get(table)?.rows.has(rowId('', tupleOf(key))) === true;
+  }
+
+  /**
+   * Runs work on the state at an offset, and again whenever it has had to wait for a part of it.
+   *
+   * @param changes those from the last offset to this one that it `needs`; they are iterated more than once
+   * @param preloaded tables that the work can read without a wait
+   */
+  *run<A>(
+    offset: number,
+    work: (state: PinnedState) => Steps<A>,
+    { changes = [], preloaded = [] }: { changes?: Iterable<AnyChange>; preloaded?: readonly string[] } = {},
+  ): Steps<A> {
+    const state = yield* this.open(offset, changes, preloaded);
+    try {
+      return yield* this.#suspension.repeat(() => this.#runOnce(work, { ...state, release: () => undefined }));
+    } finally {
+      state.release();
+    }
+  }
+
+  /** As `run`, for a caller that reads only the preloaded tables. It must release the state before the next call. */
+  *open(offset: number, changes: Iterable<AnyChange>, preloaded: readonly string[]): Steps<PinnedState> {
+    const { retained, retention } = this.#reconstruction.parts;
+    if (offset < retention.oldestInMemory && retained.archive !== undefined)
+      yield* retained.archive.inspectState(offset, this.#pacer);
+    retained.checkState(offset, this.#pacer);
+    const isInMemory = offset >= retention.oldestInMemory;
+    if (isInMemory || !this.#stamp.isValid) this.close();
+    if (isInMemory) return retention.pinState(offset, this.#label);
+    // Readers that overlap would hold an older one for ever.
+    const base = retention.pinState(retention.oldestKept, this.#label);
+    const release = (): void => {
+      this.#loader = undefined;
+      this.#leaveTurn();
+      base.release();
+    };
+    this.#loader = new TableLoader(this.#reconstruction, offset, base, this.#pacer);
+    try {
+      yield* this.#move(changes);
+      yield* this.#preload(preloaded);
+      this.#leaveTurn();
+    } catch (error) {
+      this.#tables.clear();
+      this.#lookedUp.clear();
+      release();
+      throw error;
+    }
+    return { ...base, offset, readerOf: (table, context) => new PastTableReader(table, context, this), release };
+  }
+
+  /** Passes its tables on to later readers. It can be used again. */
+  close(): void {
+    const { tables: cache, parts } = this.#reconstruction;
+    for (const table of this.#tables.values()) cache.add(table, this.#stamp);
+    this.#tables.clear();
+    this.#lookedUp.clear();
+    this.#stamp = parts.retained.stamp();
+  }
+
+  row(table: TableState, key: Key): Row | undefined {
+    const past = this.#tables.get(table.name);
+    if (past !== undefined) return past.get(key, this.#loader!.base);
+    const id = rowId('', key);
+    const rows = this.#lookedUp.get(table.name)?.rows;
+    return rows?.has(id) === true ? rows.get(id) : this.#suspension.now(this.#lookUp(table, key, id));
+  }
+
+  table(table: TableState, index?: TableIndex): PastTable {
+    const past = this.#tables.get(table.name);
+    const isReady = index === undefined || this.#preloaded.includes(table.name) || past?.isSorted(index) === true;
+    return past !== undefined && isReady ? past : this.#suspension.now(this.#loadTable(table, index));
+  }
+
+  *#runOnce<A>(work: (state: PinnedState) => Steps<A>, state: PinnedState): Steps<A> {
+    this.#countedUntil = platform.elapsed();
+    const steps = work(state);
+    const first = steps.next();
+    // Work that waits for something else must not make other readers wait.
+    if (first.done !== true) this.#leaveTurn();
+    return yield* continued(steps, first);
+  }
+
+  *#move(changes: Iterable<AnyChange>): Steps<void> {
+    yield* this.#loader!.move([...this.#tables.values()], changes);
+    if (this.#lookedUp.size === 0) return;
+    for (const change of changes)
+      if (this.needs(change)) this.#lookedUp.get(change.table)?.rows.set(rowId('', tupleOf(change.key)), change.after);
+  }
+
+  *#preload(names: readonly string[]): Steps<void> {
+    this.#preloaded = names;
+    if (names.length === 0) return;
+    const { base, offset } = this.#loader!;
+    const indexesOf = (name: string) =>
+      readableAt(base.tables.get(name)!.registry, offset)
+        .slice(1)
+        .map(({ plan }) => plan);
+    const missing = names.filter((name) => !this.#tables.has(name));
+    if (missing.length > 0) yield* this.#load(new Map(missing.map((name) => [name, indexesOf(name)])));
+    for (const name of names) yield* this.#tables.get(name)!.addIndexes(indexesOf(name), this.#pacer);
+  }
+
+  /** Looks rows up one by one, until that has taken as long as loading their table would. */
+  *#lookUp(table: TableState, key: Key, id: string): Steps<Row | undefined> {
+    const { name } = table;
+    const loader = this.#loader!;
+    const known = getOrInsert(this.#lookedUp, name, () => ({ rows: new Map(), spentMs: 0, tableMs: undefined }));
+    if (known.spentMs > CHEAP * MS_PER_COST)
+      known.tableMs ??= MS_PER_COST * (yield* loader.sources(new Map([[name, []]])))[0]!.cost;
+    const isCached = this.#reconstruction.tables.of(name).some(({ offset }) => offset === loader.offset);
+    const found = isCached || known.spentMs > (known.tableMs ?? Infinity) ? undefined : yield* this.#rowAt(table, key);
+    if (found === undefined) return (yield* this.#loadTable(table)).get(key, loader.base);
+    const now = platform.elapsed();
+    known.spentMs += now - this.#countedUntil;
+    this.#countedUntil = now;
+    known.rows.set(id, found.row);
+    return found.row;
+  }
+
+  *#rowAt(table: TableState, key: Key): ReturnType<typeof rowAt> {
+    const { offset, base } = this.#loader!;
+    try {
+      return yield* rowAt(this.#reconstruction.parts.retained, { table, key, offset }, base, this.#pacer);
+    } catch (error) {
+      if (isUnreadable(error)) return undefined;
+      throw error;
+    }
+  }
+
+  *#loadTable(table: TableState, index?: TableIndex): Steps<PastTable> {
+    const { name } = table;
+    const indexes = index === undefined || index === table.primary ? [] : [index.plan];
+    if (!this.#tables.has(name)) yield* this.#load(new Map([[name, indexes]]));
+    const past = this.#tables.get(name)!;
+    yield* past.addIndexes(indexes, this.#pacer);
+    if (index !== undefined) yield* past.sort(index.plan.name, this.#pacer);
+    return past;
+  }
+
+  *#load(wanted: WantedTables): Steps<void> {
+    const loader = this.#loader!;
+    let tables = yield* loader.loadIfCheap(wanted);
+    if (tables === undefined && !this.#pacer.isSync) this.#endTurn ??= yield* this.#reconstruction.tables.turn();
+    tables ??= yield* loader.load(yield* loader.sources(wanted));
+    for (const table of tables) {
+      this.#tables.set(table.name, table);
+      this.#lookedUp.delete(table.name);
+    }
+  }
+
+  #leaveTurn(): void {
+    this.#endTurn?.();
+    this.#endTurn = undefined;
+  }
+}

@@ -1,0 +1,112 @@
+import type { Row } from '../../../codecs/definitions/index-definition.js';
+import { prefixInterval } from '../../../codecs/keys/key-range.js';
+import type { Key } from '../../../codecs/keys/key.js';
+import type { TableIndex } from '../../../projections/indexes/table-index.js';
+import type { TableState } from '../../../projections/tables/table-state.js';
+import { explain, type Explanation } from '../../../projections/views/explain.js';
+import { MergedIterator } from '../../../projections/views/merged-iterator.js';
+import type { ReadContext } from '../../../projections/views/read-context.js';
+import { ScanIterator, type RowIterator, type ScanPlan } from '../../../projections/views/scan-iterator.js';
+import { INSPECT } from '../../../projections/views/summary.js';
+import { Scan, scanSummary, UntypedTableReader } from '../../../projections/views/table-reader.js';
+import type { PastTable } from './past-table.js';
+
+/** Loads the parts of a past state that a reader asks for. Both methods throw if that has to wait. */
+export interface PastRows {
+  row(table: TableState, key: Key): Row | undefined;
+  /** @param index one of the store's table that is about to be read */
+  table(table: TableState, index?: TableIndex): PastTable;
+}
+
+type Arguments = readonly [unknown?, unknown?];
+
+/**
+ * A table in a view of a partial state. `table` and the version of the context are those of the base: ranges are
+ * checked, planned and recorded against the store's own indexes.
+ */
+export class PastTableReader extends UntypedTableReader {
+  readonly #past: PastRows;
+
+  constructor(table: TableState, context: ReadContext, past: PastRows) {
+    super(table, context);
+    this.#past = past;
+  }
+
+  override get(key: unknown): Row | undefined {
+    const { context, table } = this;
+    context.assertOpen();
+    const parts = table.toPrimaryKey(key);
+    context.readSet?.add(table.primary, prefixInterval(parts));
+    return this.#past.row(table, parts);
+  }
+
+  override scan(...args: Arguments): Iterable<Row> {
+    const plan = this.planFor(args, {});
+    return new PastScan(plan, this.context, (isRecorded) => (isRecorded ? this.pass(plan) : this.iterate(plan)));
+  }
+
+  override explain(...args: Arguments): Explanation {
+    const plan = this.planFor(args, {});
+    const inBase = explain(plan, this.context);
+    const past = this.#past.table(this.table, plan.index);
+    const own = explain(onOwnRows(plan, past), { ...this.context, readSet: undefined });
+    if (past.base === undefined) return own;
+    const entries = inBase.entries + own.entries;
+    const rowsMax = Math.min(entries + inBase.past, past.size, own.filter ? Infinity : plan.limit);
+    return { ...inBase, entries, exact: false, tableRows: past.size, rowsMax };
+  }
+
+  protected override findIn(index: TableIndex, key: readonly unknown[]): Row | undefined {
+    if (index !== this.table.primary) return this.first(index.plan.name, { prefix: key });
+    return this.get(this.table.definition.bare ? key[0] : key);
+  }
+
+  protected override rowCount(): number {
+    return this.#past.table(this.table).size;
+  }
+
+  protected override pass(plan: ScanPlan): RowIterator {
+    const rows = this.iterate(plan);
+    this.context.readSet?.addScan(plan, rows);
+    return rows;
+  }
+
+  protected override iterate(plan: ScanPlan): RowIterator {
+    const { table } = this;
+    this.context.assertOpen();
+    const past = this.#past.table(table, plan.index);
+    if (past.base === undefined) return new ScanIterator(onOwnRows(plan, past));
+    const all = { ...plan, limit: Infinity, filter: undefined };
+    return new MergedIterator(plan, new ScanIterator(all), new ScanIterator(onOwnRows(all, past)), (row) => {
+      const isReplaced = past.replaces(table.keyOf(row));
+      if (isReplaced) past.skipped++;
+      return isReplaced;
+    });
+  }
+}
+
+function onOwnRows(plan: ScanPlan, { own }: PastTable): ScanPlan {
+  return { ...plan, table: own, index: own.registry.named(plan.index.plan.name), version: Infinity };
+}
+
+class PastScan extends Scan {
+  readonly #plan: ScanPlan;
+  readonly #start: (isRecorded: boolean) => RowIterator;
+
+  constructor(plan: ScanPlan, context: ReadContext, start: (isRecorded: boolean) => RowIterator) {
+    super(plan, context);
+    this.#plan = plan;
+    this.#start = start;
+  }
+
+  override [Symbol.iterator](): RowIterator {
+    return this.#start(true);
+  }
+
+  override [INSPECT](): object {
+    return scanSummary(
+      () => this.#plan,
+      () => this.#start(false),
+    );
+  }
+}

@@ -1,0 +1,173 @@
+import { PRIMARY } from '../../../codecs/definitions/check-index.js';
+import type { IndexDefinition, Row } from '../../../codecs/definitions/index-definition.js';
+import type { Key } from '../../../codecs/keys/key.js';
+import { duplicateKeyError } from '../../../log/format/primary-key-migration.js';
+import { rowId } from '../../../log/streams/net-changes.js';
+import type { Steps } from '../../../platform/async/steps.js';
+import type { Pacer } from '../../../platform/scheduling/pacer.js';
+import type { TableIndex } from '../../../projections/indexes/table-index.js';
+import { trackDuplicates } from '../../../projections/tables/duplicate-keys.js';
+import { Engine } from '../../../projections/tables/engine.js';
+import type { TableState } from '../../../projections/tables/table-state.js';
+import type { PinnedState } from '../../../projections/views/view.js';
+
+/** A long move is committed after this many writes, so that no commit blocks for long. */
+const WRITES_PER_COMMIT = 2 ** 12;
+
+/**
+ * One table at one past offset, with only the indexes that are in use. It is either whole, or an *overlay*: the rows
+ * that differ from those of a later state in the store's memory, its *base*.
+ *
+ * It belongs to one reader at a time, who moves it by writing the differences. After a failure, it is discarded.
+ */
+export class PastTable {
+  readonly name: string;
+  offset: number;
+  /** The offset of the base; undefined if the table is whole. */
+  base: number | undefined;
+  /** The number of rows at the offset, including those of the base. */
+  size: number;
+  /** The rows that it has itself. Nothing writes them while a view is open. */
+  own: TableState;
+  /** How many rows of the base scans have passed over. */
+  skipped = 0;
+  #engine: Engine;
+  /** The rows of the base that do not exist at the offset. */
+  readonly #absent = new Set<string>();
+  #writes = 0;
+
+  /** @param base undefined for a table that is whole, and empty so far */
+  constructor(table: TableState, indexes: readonly IndexDefinition[], offset: number, base?: PinnedState) {
+    this.name = table.name;
+    this.offset = offset;
+    this.base = base?.offset;
+    this.size = base === undefined ? 0 : table.rowCountAt(base.version);
+    this.#engine = engineFor(table, indexes);
+    this.own = this.#engine.tables.get(this.name)!;
+  }
+
+  /** The secondary indexes. */
+  get indexes(): readonly IndexDefinition[] {
+    return this.own.definition.indexes;
+  }
+
+  /** The number of entries that it keeps in memory. */
+  get weight(): number {
+    return this.own.rowCountAt(Infinity) + this.#absent.size;
+  }
+
+  /** True if the row of the base with this key does not count. */
+  replaces(key: Key): boolean {
+    return this.own.rowByKey(key) !== undefined || (this.#absent.size > 0 && this.#absent.has(rowId('', key)));
+  }
+
+  get(key: Key, base: PinnedState): Row | undefined {
+    return this.base === undefined || this.replaces(key) ? this.own.rowByKey(key) : this.#inBase(key, base);
+  }
+
+  /** Writes a row as it is at the offset that the table moves to. Call `commit` after the last one. */
+  set(key: Key, row: Row | undefined, base: PinnedState): void {
+    this.size += Number(row !== undefined) - Number(this.get(key, base) !== undefined);
+    this.#write(key, row, base);
+  }
+
+  /** Keeps a row as it is, although it differs in a new base. Call `commit` after the last one. */
+  keep(key: Key, row: Row | undefined, base: PinnedState): void {
+    if (!this.replaces(key)) this.#write(key, row, base);
+  }
+
+  /** Adds a row to a whole table that is being loaded. Call `commit` after the last one. */
+  load(row: Row): void {
+    const { own } = this;
+    const key = own.keyOf(row);
+    if (own.slotOf(key) >= 0) throw duplicateKeyError(this.name, own.definition.bare ? key[0] : key, undefined, []);
+    if (this.#writes++ === 0) this.#engine.begin();
+    own.prepare(row);
+    this.#engine.load(own, own.ensureSlot(key, -1), row);
+    this.size++;
+  }
+
+  commit(): void {
+    if (this.#writes === 0) return;
+    this.#writes = 0;
+    this.#engine.trim(this.#engine.endTransaction(), Infinity);
+  }
+
+  /**
+   * Copies the rows to a table with other indexes. Scans that are under way go on in the old one.
+   *
+   * @param base given to take over the rows of the base, too, which makes the table whole
+   */
+  *rebuild(indexes: readonly IndexDefinition[], pacer: Pacer, base?: PinnedState): Steps<void> {
+    const copy = new PastTable(this.own, indexes, this.offset);
+    for (const row of this.rows(base)) {
+      copy.load(row);
+      if (pacer.isDue()) yield pacer.pause();
+    }
+    copy.commit();
+    this.#engine = copy.#engine;
+    this.own = copy.own;
+    if (base === undefined) return;
+    this.base = undefined;
+    this.#absent.clear();
+  }
+
+  /** Adds those of the indexes that it lacks. */
+  *addIndexes(wanted: readonly IndexDefinition[], pacer: Pacer): Steps<void> {
+    if (wanted.every((index) => this.indexes.includes(index))) return;
+    const others = this.indexes.filter(({ name }) => !wanted.some((index) => index.name === name));
+    yield* this.rebuild([...others, ...wanted], pacer);
+  }
+
+  /** True if it has an index of the store's table, and a scan of that can begin at once. */
+  isSorted({ plan }: TableIndex): boolean {
+    // An index may have been dropped, and its name given to another one.
+    const hasIt = plan.name === PRIMARY || this.indexes.includes(plan);
+    return hasIt && !this.own.registry.named(plan.name).tree.isBehind;
+  }
+
+  /** Completes an index in time slices. Its first scan would do that at once. */
+  *sort(index: string, pacer: Pacer): Steps<void> {
+    const { tree } = this.own.registry.named(index);
+    while (tree.isBehind && !pacer.isSync) {
+      tree.catchUp();
+      if (pacer.isDue()) yield pacer.pause();
+    }
+  }
+
+  /** The rows in any order. Without the base, only its own. */
+  *rows(base?: PinnedState): Generator<Row> {
+    yield* rowsOf(this.own, Infinity);
+    if (base === undefined || this.base === undefined) return;
+    const table = base.tables.get(this.name)!;
+    for (const row of rowsOf(table, base.version)) if (!this.replaces(table.keyOf(row))) yield row;
+  }
+
+  #inBase(key: Key, { tables, version }: PinnedState): Row | undefined {
+    return tables.get(this.name)!.rowByKey(key, version);
+  }
+
+  #write(key: Key, row: Row | undefined, base: PinnedState): void {
+    const { own } = this;
+    if (row !== undefined) own.prepare(row);
+    else if (this.base !== undefined && this.#inBase(key, base) !== undefined) this.#absent.add(rowId('', key));
+    if (row === undefined && own.rowByKey(key) === undefined) return;
+    if (this.#writes++ === 0) this.#engine.begin();
+    this.#engine.put(own, key, own.slotOf(key), row);
+    if (this.#writes === WRITES_PER_COMMIT) this.commit();
+  }
+}
+
+function engineFor({ name, definition }: TableState, indexes: readonly IndexDefinition[]): Engine {
+  const engine = new Engine(new Map([[name, { ...definition, indexes }]]));
+  // Rows can share a key between two writes, and before an index became unique.
+  trackDuplicates(engine);
+  return engine;
+}
+
+function* rowsOf(table: TableState, version: number): Generator<Row> {
+  for (let slot = 0; slot < table.rows.length; slot++) {
+    const row = table.rowAt(slot, version);
+    if (row !== undefined) yield row;
+  }
+}

@@ -1,0 +1,75 @@
+import type { BatchReader } from '../../../log/archive.js';
+import type { AnyBatch, AnyChange } from '../../../log/batch.js';
+import type { RetainedLog } from '../../../log/retained-log.js';
+import { NetChanges } from '../../../log/streams/net-changes.js';
+import type { Steps } from '../../../platform/async/steps.js';
+import { binarySearch } from '../../../platform/collections/binary-search.js';
+import type { Pacer } from '../../../platform/scheduling/pacer.js';
+import { invertChange } from '../../../projections/tables/diff.js';
+
+/** The offsets that one search of the index covers. Up to `SCANNED_MAX` batches are read without a search. */
+const SEARCHED_MAX = 2 ** 16;
+const SCANNED_MAX = 2 ** 6;
+
+/** The result of a search. */
+interface Searched {
+  readonly from: number;
+  readonly to: number;
+  /** Undefined if all batches have to be read. */
+  readonly offsets: readonly number[] | undefined;
+  readonly reader: BatchReader;
+}
+
+/** Reads the batches that may change some tables, oldest first, and skips the others if the log has an index. */
+export class TableBatches {
+  readonly tables: readonly string[];
+  readonly #retained: RetainedLog;
+  readonly #pacer: Pacer;
+  readonly #reader: BatchReader;
+  #searched: Searched | undefined;
+
+  constructor(retained: RetainedLog, tables: readonly string[], pacer: Pacer) {
+    this.tables = tables;
+    this.#retained = retained;
+    this.#pacer = pacer;
+    this.#reader = retained.reader(pacer);
+  }
+
+  /** The first one between two offsets, inclusive. */
+  *first(from: number, to: number): Steps<AnyBatch | undefined> {
+    for (let next = from; next <= to && this.tables.length > 0; next = this.#searched.to + 1) {
+      if (this.#searched === undefined || next < this.#searched.from || next > this.#searched.to)
+        this.#searched = yield* this.#search(next, Math.min(to, next + SEARCHED_MAX - 1));
+      const { offsets, reader } = this.#searched;
+      const found = offsets === undefined ? next : offsets[binarySearch(0, offsets.length, (i) => offsets[i]! >= next)];
+      if (found !== undefined) return found > to ? undefined : yield* reader.at(found);
+    }
+    return undefined;
+  }
+
+  /** The net changes of the tables that lead from one state to another, in either direction. */
+  *diff(from: number, to: number): Steps<Iterable<AnyChange>> {
+    const tables = new Set(this.tables);
+    const net = new NetChanges();
+    const last = Math.max(from, to);
+    for (let batch = yield* this.first(Math.min(from, to) + 1, last); batch !== undefined;) {
+      net.add(batch.changes.filter(({ table }) => tables.has(table)));
+      batch = yield* this.first(batch.offset + 1, last);
+    }
+    return from <= to ? net : inverted(net);
+  }
+
+  *#search(from: number, to: number): Steps<Searched> {
+    const retained = this.#retained;
+    const archive = to - from < SCANNED_MAX ? undefined : retained.archive;
+    const found = archive && (yield* archive.batchesOfTables(this.tables, { from, to }, this.#pacer));
+    // An index lacks the batches that were removed meanwhile.
+    retained.checkBatch(from, this.#pacer);
+    const reader = found?.reader === undefined ? this.#reader : retained.reader(this.#pacer, found.reader);
+    return { from, to, offsets: found?.offsets, reader };
+  }
+}
+
+function* inverted(changes: Iterable<AnyChange>): Generator<AnyChange> {
+  for (const change of changes) yield invertChange(change);
+}

@@ -1,0 +1,87 @@
+import type { HistoryStamp } from '../../../log/history-stamp.js';
+import type { RetainedLog } from '../../../log/retained-log.js';
+import { Cancellation } from '../../../platform/async/abort.js';
+import type { Steps } from '../../../platform/async/steps.js';
+import { platform } from '../../../platform/platform.js';
+import type { Engine } from '../../../projections/tables/engine.js';
+import type { PastTable } from './past-table.js';
+
+/** The cache has as many rows as the store, or this many if that is more. The newest table stays in any case. */
+const ROWS_MIN = 10_000;
+const TABLES_MAX = 32;
+
+/** How often a reader that waits for its turn looks at its signal, in ms. */
+const WAKE_MS = 20;
+
+export interface TableCacheParts {
+  readonly engine: Engine;
+  readonly retained: RetainedLog;
+}
+
+/** The past tables that no reader uses at the moment. The next one often asks for the same offset, or a near one. */
+export class TableCache {
+  readonly #parts: TableCacheParts;
+  /** The most recently used one comes first. */
+  #tables: readonly PastTable[] = [];
+  #stamp: HistoryStamp | undefined;
+  /** The readers that want to load much. The first one does. */
+  readonly #turns = new Set<Cancellation>();
+
+  constructor(parts: TableCacheParts) {
+    this.#parts = parts;
+  }
+
+  /** The cached states of a table. */
+  of(name: string): readonly PastTable[] {
+    if (this.#stamp?.isValid === false) this.clear();
+    return this.#tables.filter((table) => table.name === name);
+  }
+
+  /** Takes a table out. Returns false if another reader has done so. */
+  take(table: PastTable): boolean {
+    const { length } = this.#tables;
+    this.#tables = this.#tables.filter((other) => other !== table);
+    return this.#tables.length < length;
+  }
+
+  /** @param stamp from before the table was read */
+  add(table: PastTable, stamp: HistoryStamp): void {
+    const { engine, retained } = this.#parts;
+    if (!stamp.isValid || retained.isErasing) return;
+    if (this.#stamp?.isValid === false) this.clear();
+    this.#stamp = stamp;
+    let room = Math.max(ROWS_MIN, engine.rows) - table.weight;
+    const others = this.#tables.slice(0, TABLES_MAX - 1).filter(({ weight }) => (room -= weight) >= 0);
+    this.#tables = [table, ...others];
+  }
+
+  /** Drops the states that are no longer retained. */
+  trim(): void {
+    this.#tables = this.#tables.filter(({ offset }) => offset >= this.#parts.retained.retainedFrom - 1);
+  }
+
+  clear(): void {
+    this.#tables = [];
+    this.#stamp = undefined;
+  }
+
+  /**
+   * Waits until the readers that came earlier are done, and returns the function that ends this turn. Concurrent reads
+   * of one state then load it once, and the memory of loads does not add up.
+   */
+  *turn(): Steps<() => void> {
+    const turn = new Cancellation();
+    const end = (): void => {
+      this.#turns.delete(turn);
+      this.#turns.values().next().value?.abort();
+    };
+    if (this.#turns.add(turn).size === 1) return end;
+    try {
+      while (!turn.aborted) yield platform.wait(WAKE_MS, turn);
+      return end;
+    } catch (error) {
+      end();
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,196 @@
+import type { IndexDefinition } from '../../../codecs/definitions/index-definition.js';
+import type { AnyChange } from '../../../log/batch.js';
+import type { SnapshotSink } from '../../../log/format/snapshot-decoder.js';
+import { freezePlain } from '../../../codecs/values/plain-data.js';
+import { settled, type Steps } from '../../../platform/async/steps.js';
+import type { Pacer } from '../../../platform/scheduling/pacer.js';
+import { readableAt } from '../../../projections/indexes/index-registry.js';
+import { definitionsOf } from '../../../projections/tables/engine-definitions.js';
+import type { PinnedState } from '../../../projections/views/view.js';
+import type { StateReconstruction } from '../state-reconstruction.js';
+import { encodedStates, fromFirstUsable, isUnreadable, paced, type EncodedSource } from '../state-sources.js';
+import { PastTable } from './past-table.js';
+import { TableBatches } from './table-batches.js';
+
+// Costs are estimates, in units of one batch that is read and applied.
+
+/** Up to this cost, no other source is looked for. */
+export const CHEAP = 2 ** 8;
+/** The cost of a row that is loaded from a snapshot, and of one that is only passed over by the checksum. */
+const LOADED_ROW_COST = 1 / 3;
+const CHECKED_ROW_COST = 1 / 50;
+/** The number of batches in which those of the tables are counted. */
+const SAMPLE = 2 ** 12;
+
+/** The secondary indexes that are needed, by the name of their table. */
+export type WantedTables = ReadonlyMap<string, readonly IndexDefinition[]>;
+
+/** A state of some tables from which others can be reached. */
+export interface TableSource {
+  readonly offset: number;
+  readonly isStored?: boolean;
+  /** Of loading it and moving it to the offset. */
+  readonly cost: number;
+  readonly load: () => Steps<readonly PastTable[]>;
+}
+
+/** Brings tables to one past offset by the cheapest way. */
+export class TableLoader {
+  readonly offset: number;
+  /** A later state in memory. */
+  readonly base: PinnedState;
+  readonly #reconstruction: StateReconstruction;
+  readonly #pacer: Pacer;
+
+  constructor(reconstruction: StateReconstruction, offset: number, base: PinnedState, pacer: Pacer) {
+    this.#reconstruction = reconstruction;
+    this.offset = offset;
+    this.base = base;
+    this.#pacer = pacer;
+  }
+
+  /** Undefined unless a source in memory is so near that its cost does not matter. */
+  *loadIfCheap(wanted: WantedTables): Steps<readonly PastTable[] | undefined> {
+    const [source] = this.#usable(this.#inMemory(wanted, 1));
+    if (source === undefined || source.cost > CHEAP) return undefined;
+    try {
+      return yield* this.load([source]);
+    } catch (error) {
+      if (isUnreadable(error)) return undefined;
+      throw error;
+    }
+  }
+
+  /** All sources, the cheapest first. */
+  *sources(wanted: WantedTables): Steps<readonly TableSource[]> {
+    const { parts, checkpoints } = this.#reconstruction;
+    const names = [...wanted.keys()];
+    const share = yield* this.#shareOfBatches(names);
+    const encoded = yield* encodedStates(parts, checkpoints.all, this.#pacer);
+    const rows = names.reduce((sum, name) => sum + this.base.tables.get(name)!.rowCountAt(Infinity), 0);
+    const decoding = CHEAP + LOADED_ROW_COST * rows + CHECKED_ROW_COST * parts.engine.rows;
+    const decoded = encoded.map((source) => ({
+      ...source,
+      cost: decoding + share * Math.abs(source.offset - this.offset),
+      load: () => this.#decode(source, wanted),
+    }));
+    parts.retained.checkState(this.offset, this.#pacer);
+    return this.#usable([...this.#inMemory(wanted, share), ...decoded]);
+  }
+
+  /** The tables may lack indexes that their source could not have. */
+  load(sources: readonly TableSource[]): Steps<readonly PastTable[]> {
+    return fromFirstUsable(
+      sources,
+      this.offset,
+      (source) => source.load(),
+      (tables) => this.move(tables),
+    );
+  }
+
+  /**
+   * Moves tables that are all at the same offset, and whose overlays have the same base.
+   *
+   * @param changes those that lead from there to this offset, if they are known
+   */
+  *move(tables: readonly PastTable[], changes?: Iterable<AnyChange>): Steps<void> {
+    const { base, offset } = this;
+    const overlays = tables.filter((table) => table.base !== undefined && table.base !== base.offset);
+    if (overlays.length > 0) {
+      const differences = yield* this.#diff(overlays, overlays[0]!.base!, base.offset);
+      yield* this.#write(overlays, differences, 'keep');
+      for (const table of overlays) table.base = base.offset;
+    }
+    if (tables.length === 0 || tables[0]!.offset === offset) return;
+    for (const table of tables) {
+      // Rows from before an index was added may not fit it.
+      const indexes = this.#readable(table.name, table.indexes, offset);
+      const isHidingMuch = table.base !== undefined && table.skipped > Math.max(SAMPLE, table.size + table.weight);
+      if (isHidingMuch) yield* table.rebuild(indexes, this.#pacer, base);
+      else if (indexes.length < table.indexes.length) yield* table.rebuild(indexes, this.#pacer);
+    }
+    yield* this.#write(tables, changes ?? (yield* this.#diff(tables, tables[0]!.offset, offset)), 'set');
+    for (const table of tables) table.offset = offset;
+  }
+
+  #diff(tables: readonly PastTable[], from: number, to: number): Steps<Iterable<AnyChange>> {
+    const names = tables.map(({ name }) => name);
+    return new TableBatches(this.#reconstruction.parts.retained, names, this.#pacer).diff(from, to);
+  }
+
+  *#write(tables: readonly PastTable[], changes: Iterable<AnyChange>, method: 'set' | 'keep'): Steps<void> {
+    const byName = new Map(tables.map((table) => [table.name, table]));
+    for (const { table: name, key, before, after } of changes) {
+      const table = byName.get(name);
+      table?.[method](table.own.toPrimaryKey(key), method === 'set' ? after : before, this.base);
+      if (this.#pacer.isDue()) yield this.#pacer.pause();
+    }
+    for (const table of tables) table.commit();
+  }
+
+  /** @param share that of the batches which have to be read */
+  #inMemory(wanted: WantedTables, share: number): TableSource[] {
+    const { base, offset } = this;
+    const { tables: cache, parts } = this.#reconstruction;
+    // Tables that are loaded together are moved together, in one pass over the log.
+    const cached = wanted.size === 1 ? [...wanted.keys()].flatMap((name) => cache.of(name)) : [];
+    const overlays = (): readonly PastTable[] => this.#empty(wanted, base.offset, base);
+    return [
+      ...cached
+        .filter((table) => (table.base ?? Infinity) >= parts.retained.floorFor(this.#pacer) - 1)
+        .map((table) => ({
+          offset: table.offset,
+          cost: share * (Math.abs(table.offset - offset) + Math.abs((table.base ?? base.offset) - base.offset)),
+          load: () => settled(cache.take(table) ? [table] : overlays()),
+        })),
+      { offset: base.offset, cost: share * (base.offset - offset), load: () => settled(overlays()) },
+      { offset: 0, cost: share * offset, load: () => settled(this.#empty(wanted, 0)) },
+    ];
+  }
+
+  #usable(sources: readonly TableSource[]): readonly TableSource[] {
+    const { retained } = this.#reconstruction.parts;
+    const oldest = retained.floorFor(this.#pacer) - 1;
+    return sources.filter(({ offset }) => offset >= oldest && offset <= retained.head).sort((a, b) => a.cost - b.cost);
+  }
+
+  #empty(wanted: WantedTables, offset: number, base?: PinnedState): readonly PastTable[] {
+    return Array.from(wanted, ([name, indexes]) => {
+      const readable = offset === 0 ? indexes : this.#readable(name, indexes, offset);
+      return new PastTable(this.base.tables.get(name)!, readable, offset, base);
+    });
+  }
+
+  #readable(name: string, indexes: readonly IndexDefinition[], offset: number): readonly IndexDefinition[] {
+    const readable = readableAt(this.base.tables.get(name)!.registry, offset);
+    return indexes.filter((index) => readable.some(({ plan }) => plan === index));
+  }
+
+  *#decode(source: EncodedSource, wanted: WantedTables): Steps<readonly PastTable[]> {
+    const { schema, engine, development } = this.#reconstruction.parts;
+    const tables = this.#empty(wanted, source.offset);
+    const byName = new Map<string | undefined, PastTable>(tables.map((table) => [table.name, table]));
+    const sink: SnapshotSink = {
+      wants: ({ table }) => byName.has(table),
+      row(row, { table }) {
+        if (development) freezePlain(row);
+        byName.get(table)!.load(row);
+      },
+      state: () => undefined,
+      newestBatch: () => undefined,
+      rememberedId: () => undefined,
+    };
+    yield* paced((yield* source.read()).decode(schema(definitionsOf(engine)), sink), this.#pacer);
+    for (const table of tables) table.commit();
+    return tables;
+  }
+
+  /** Estimates the share of the batches that change the tables, by those after the offset. */
+  *#shareOfBatches(tables: readonly string[]): Steps<number> {
+    const { archive } = this.#reconstruction.parts.retained;
+    const range = { from: this.offset + 1, to: this.offset + SAMPLE };
+    if (archive === undefined || range.to > this.base.offset) return 1;
+    const found = yield* archive.batchesOfTables(tables, range, this.#pacer);
+    return found === undefined ? 1 : (found.offsets.length + 1) / (SAMPLE + 1);
+  }
+}

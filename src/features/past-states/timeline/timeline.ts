@@ -1,0 +1,221 @@
+import type { Observable } from 'rxjs';
+
+import { equalPlain } from '../../../codecs/values/equality.js';
+import { warnOfMissingHistory } from '../../../core/past-reads.js';
+import type { HistoryStamp } from '../../../log/history-stamp.js';
+import { lineageChangedError } from '../../../log/position.js';
+import { GuardedObservable } from '../../../log/streams/guarded-observable.js';
+import type { SafeSink } from '../../../log/streams/safe-sink.js';
+import { Cancellation } from '../../../platform/async/abort.js';
+import { detached } from '../../../platform/async/async-context.js';
+import type { Steps } from '../../../platform/async/steps.js';
+import { checkOptions, MemoirError } from '../../../platform/errors.js';
+import { platform } from '../../../platform/platform.js';
+import { LastResult } from '../../../projections/views/live/last-result.js';
+import { lastErasure } from '../../../txn/metadata/erases.js';
+import { StateWalk, type AnyQuery } from '../partial/state-walk.js';
+import type { PastStateParts } from '../past-states-feature.js';
+import { offsetAt } from '../read-at.js';
+import { readAbortedError, SlicedRead } from '../sliced-read.js';
+import { addIntervals, nextBoundary, parseInterval, type Interval } from './intervals.js';
+import type { TimelineOptions, TimelinePoint } from './timeline-types.js';
+
+const LABEL = 'timeline()';
+
+/** How long after its time a point waits for batches that were dated before it, but are not committed yet, in ms. */
+const COMMIT_WAIT_MS = 1000;
+
+type Point = TimelinePoint<unknown>;
+type Moment = Omit<Point, 'value'>;
+
+/** Implements `timeline`. */
+export function timelineOf(parts: PastStateParts, query: AnyQuery, options: TimelineOptions): Observable<Point> {
+  checkOptions('timeline', options, ['from', 'to', 'every']);
+  const { from, to, every } = options;
+  const interval = every === undefined ? undefined : parseInterval(every);
+  return new GuardedObservable<Point>(parts.settings.onError, (sink) => {
+    const timeline = new Timeline(parts, sink);
+    detached(() => timeline.run(query, { from, to }, interval)).then(
+      () => sink.complete(),
+      (error: unknown) => timeline.fail(error),
+    );
+    return () => timeline.stop();
+  });
+}
+
+/** One subscription. It reads the log at its own pace, also once it has reached the head, so there is no switch. */
+class Timeline {
+  readonly #parts: PastStateParts;
+  readonly #sink: SafeSink<Point>;
+  readonly #stopped = new Cancellation();
+  readonly #read: SlicedRead;
+  readonly #lineage: string;
+  readonly #stamp: HistoryStamp;
+  readonly #erasure: number;
+  /** Undefined if the timeline goes on live. */
+  #end: Moment | undefined;
+  /** Ends the present wait. */
+  #wake: (() => void) | undefined;
+
+  constructor(parts: PastStateParts, sink: SafeSink<Point>) {
+    this.#parts = parts;
+    this.#sink = sink;
+    this.#read = new SlicedRead(parts, this.#stopped);
+    this.#lineage = parts.log.lineage;
+    this.#stamp = parts.log.stamp();
+    this.#erasure = lastErasure(parts);
+  }
+
+  async run(query: AnyQuery, bounds: Bounds, interval: Interval | undefined): Promise<void> {
+    const { log, feed, retention } = this.#parts;
+    const wake = (): void => this.#wake?.();
+    // Until the start is known, all batches in memory stay. Later ones stay until they are read.
+    let next = (): number => log.floor;
+    const release = retention.pinBatches(LABEL, () => (next() < log.floor ? log.head + 1 : next()));
+    const stopListening = feed.add({ deliver: wake, reset: wake, end: wake });
+    let walk: StateWalk | undefined;
+    try {
+      const start = await this.#step(() => this.#findBounds(bounds));
+      if (start === undefined) return;
+      walk = new StateWalk(this.#parts, query, start.offset, LABEL, this.#read.pacer);
+      next = () => walk!.offset + 1;
+      if (interval === undefined) return await this.#atChanges(walk, start.at);
+      await this.#atIntervals(
+        walk,
+        bounds.from instanceof Date ? start.at : nextBoundary(start.at, interval),
+        interval,
+      );
+    } finally {
+      walk?.close();
+      stopListening();
+      release();
+    }
+  }
+
+  stop(): void {
+    this.#stopped.abort();
+    this.#wake?.();
+  }
+
+  fail(error: unknown): void {
+    if (!this.#stopped.aborted) this.#sink.error(this.#interruption() ?? error);
+  }
+
+  /** Sets the end. Returns the start; undefined if it is in the future. */
+  *#findBounds({ from, to }: Bounds): Steps<Moment | undefined> {
+    const { retained } = this.#parts;
+    const oldest = Math.min(retained.retainedFrom, retained.head);
+    const now = this.#now();
+    if (from === undefined) warnOfMissingHistory(this.#parts, 'timeline', this.#read.pacer);
+    const start = yield* this.#momentAt(from ?? oldest);
+    if (to === undefined) return start;
+    const end = yield* this.#momentAt(to);
+    this.#end = { offset: end.offset, at: Math.min(end.at, now) };
+    const isReversed = from instanceof Date && to instanceof Date ? from > to : start.offset > end.offset;
+    if (isReversed && from !== undefined)
+      throw new MemoirError('OptionInvalid', 'a timeline goes forwards, but from is after to', { path: 'from' });
+    return isReversed || start.at > now ? undefined : start;
+  }
+
+  *#momentAt(point: NonNullable<Bounds['from']>): Steps<Moment> {
+    const { retained, retention } = this.#parts;
+    const { pacer } = this.#read;
+    const offset = yield* offsetAt(this.#parts, point, pacer);
+    retained.checkState(offset, pacer);
+    if (point instanceof Date) return { offset, at: point.getTime() };
+    // The state before the oldest batch is known to have lasted until that batch.
+    const dated = Math.max(offset, retained.retainedFrom);
+    if (dated > retained.head) return { offset, at: this.#now() };
+    return { offset, at: retention.times.correctionOf(dated) ?? (yield* retained.reader(pacer).at(dated)).at };
+  }
+
+  async #atChanges(walk: StateWalk, start: number): Promise<void> {
+    const { log, retention } = this.#parts;
+    let last: LastResult | undefined;
+    for (let at: number | undefined = Math.min(start, this.#now()); ;) {
+      if (at !== undefined) {
+        const result = await this.#step(() => walk.evaluate());
+        if (last === undefined || !equalPlain(last.copy, result.value)) {
+          last = new LastResult(result.value, result, last);
+          this.#emit({ offset: walk.offset, at, value: result.value });
+        }
+      }
+      if (walk.offset === this.#end?.offset || (walk.offset === log.head && !(await this.#wait()))) return;
+      const batch = await this.#step(() => walk.toNextChange(this.#end?.offset ?? log.head));
+      at = batch && (retention.times.correctionOf(batch.offset) ?? batch.at);
+    }
+  }
+
+  async #atIntervals(walk: StateWalk, start: number, interval: Interval): Promise<void> {
+    for (let count = 0; ; count++) {
+      const at = addIntervals(start, interval, count);
+      if (!(at <= (this.#end?.at ?? Infinity)) || !(await this.#reach(walk, at))) return;
+      const { value } = await this.#step(() => walk.evaluate());
+      this.#emit({ offset: walk.offset, at, value });
+    }
+  }
+
+  /** Moves to the state at a time, once that is known. Returns false if the store closes before. */
+  async #reach(walk: StateWalk, time: number): Promise<boolean> {
+    const { log, feed } = this.#parts;
+    for (;;) {
+      const last = this.#end?.offset ?? log.head;
+      const left = time + (feed.closed ? 0 : COMMIT_WAIT_MS) - this.#now();
+      await this.#step(() => walk.toTime(time, last));
+      if (this.#end !== undefined || walk.offset < last || left <= 0) return true;
+      // Not longer, since the clock can be set.
+      if (last === log.head && !(await this.#wait(Math.min(left, COMMIT_WAIT_MS)))) return false;
+    }
+  }
+
+  /** Waits for the next batch, or for some time. Returns false if the store is closed. */
+  async #wait(ms?: number): Promise<boolean> {
+    this.#check();
+    if (this.#parts.feed.closed) return false;
+    const woken = new Cancellation();
+    await new Promise<void>((resolve) => {
+      this.#wake = resolve;
+      if (ms !== undefined) void platform.wait(ms, woken).then(resolve);
+    });
+    this.#wake = undefined;
+    woken.abort();
+    return true;
+  }
+
+  #step<A>(work: () => Steps<A>): Promise<A> {
+    const { erasures } = this.#parts;
+    const check = (): void => this.#check();
+    return this.#read.run(function* () {
+      while (erasures.isRunning) yield erasures.whenIdle();
+      check();
+      return yield* work();
+    });
+  }
+
+  #emit(point: Point): void {
+    this.#check();
+    this.#sink.next(point);
+  }
+
+  #check(): void {
+    const error = this.#stopped.aborted ? readAbortedError() : this.#interruption();
+    if (error !== undefined) throw error;
+  }
+
+  /** The error that ends a timeline whose earlier points may no longer be true. */
+  #interruption(): MemoirError | undefined {
+    const offset = lastErasure(this.#parts);
+    if (offset > this.#erasure && this.#parts.log.lineage === this.#lineage) {
+      const message = `batch ${offset} has erased values from the history: discard the points, and subscribe again`;
+      return new MemoirError('LineageChanged', message, { reason: 'HistoryErased', offset });
+    }
+    return this.#stamp.wasRestored ? lineageChangedError(this.#parts.log, this.#lineage) : undefined;
+  }
+
+  #now(): number {
+    const { settings, retention } = this.#parts;
+    return Math.max(settings.clock(), retention.times.newest);
+  }
+}
+
+type Bounds = { readonly [Name in 'from' | 'to']: TimelineOptions[Name] };

@@ -1,0 +1,97 @@
+// Functions, not methods: users implement `ReadableStore`, so it cannot gain members.
+
+import type { Observable } from 'rxjs';
+
+import type { Events } from '../codecs/definitions/event-types.js';
+import type { Tables } from '../codecs/definitions/table-types.js';
+import type { ReadOptions } from '../features/past-states/past-types.js';
+import { queryWork, type PastWork, type PastWorkOptions } from '../features/past-states/read-at.js';
+import type { TimelineOptions, TimelinePoint } from '../features/past-states/timeline/timeline-types.js';
+import type { Position } from '../log/position.js';
+import { runSteps, settled, type Steps } from '../platform/async/steps.js';
+import { checkOptions, MemoirError, show } from '../platform/errors.js';
+import type { View } from '../projections/views/view-types.js';
+import type { ViewFacade } from '../projections/views/view.js';
+import { internalsOf, PAST } from './internals.js';
+import type { ReadableStore } from './types/readable-store.js';
+
+/**
+ * Runs a query on the state after a batch, or at a time. It loads only the rows, tables and indexes that the query
+ * reads, in time slices.
+ *
+ * @example
+ * ```ts
+ * import { createStore, readAt, table } from 'memoir';
+ * import { z } from 'zod';
+ *
+ * const prices = table(z.object({ id: z.string(), cents: z.int() }), { primaryKey: 'id' });
+ * const store = createStore({ tables: { prices } });
+ * store.transact((tx) => tx.prices.put({ id: 'tea', cents: 300 }));
+ * store.transact((tx) => tx.prices.put({ id: 'tea', cents: 350 }));
+ * console.log(await readAt(store, 1, (db) => db.prices.get('tea')?.cents)); // 300
+ * ```
+ *
+ * @param query a synchronous function of the view, without side effects: it runs again if it has had to wait for rows
+ * @throws (rejects) the errors of `asOf`, `WaitAborted`, `LazyResult`, and what the query throws
+ */
+export async function readAt<S extends Tables, E extends Events, A>(
+  store: ReadableStore<S, E>,
+  at: number | Date | Position,
+  query: (view: View<S>) => A,
+  options: ReadOptions = {},
+): Promise<A> {
+  checkArguments('readAt', store, query);
+  checkOptions('readAt', options, ['signal']);
+  return (await runSteps(workOnPast(store, at, queryWork(query), { ...options, label: 'readAt()' }))) as A;
+}
+
+/**
+ * The result of a query through time: at each change, or at intervals. Without `to`, it goes on with new batches until
+ * the store closes. It fails with `LineageChanged` after a restore, and after an erasure, then with the reason
+ * `HistoryErased`.
+ *
+ * @example
+ * ```ts
+ * import { createStore, table, timeline } from 'memoir';
+ * import { z } from 'zod';
+ *
+ * const tickets = table(z.object({ id: z.string() }), { primaryKey: 'id' });
+ * const store = createStore({ tables: { tickets } });
+ * for (const id of ['t1', 't2']) store.transact((tx) => tx.tickets.insert({ id }));
+ * const sizes = timeline(store, (db) => db.tickets.size, { to: store.head });
+ * await sizes.forEach(({ offset, value }) => console.log(offset, value)); // 1 1, then 2 2
+ * ```
+ *
+ * @param query as for `readAt`; it may read only its view
+ */
+export function timeline<S extends Tables, E extends Events, A>(
+  store: ReadableStore<S, E>,
+  query: (view: View<S>) => A,
+  options: TimelineOptions = {},
+): Observable<TimelinePoint<A>> {
+  checkArguments('timeline', store, query);
+  const past = internalsOf(store)[PAST]?.();
+  if (past !== undefined) return past.timeline(query, options) as Observable<TimelinePoint<A>>;
+  throw new MemoirError('OptionInvalid', 'timeline needs the store itself, not a wrapper or one of an older memoir');
+}
+
+/** As `PastReads.workAt`. A user's wrapper of a store, or a store of version 0.4, loads its whole state. */
+export function* workOnPast<A>(
+  store: Pick<ReadableStore<Tables>, 'asOfAsync'>,
+  point: number | Date | Position,
+  work: PastWork<A>,
+  options: PastWorkOptions,
+): Steps<A> {
+  const past = internalsOf(store)[PAST]?.();
+  if (past !== undefined) return yield* past.workAt(point, work, options);
+  const { label, signal } = options;
+  using view = yield* settled(store.asOfAsync(point, { label, ...(signal && { signal }) }));
+  return yield* work(view as unknown as ViewFacade, () => 0);
+}
+
+function checkArguments(name: string, store: unknown, query: unknown): void {
+  if (typeof (store as Partial<ReadableStore<Tables>> | undefined)?.asOfAsync !== 'function')
+    throw new MemoirError('OptionInvalid', `${name} needs a store of memoir as its first argument`);
+  if (typeof query !== 'function')
+    throw new MemoirError('OptionInvalid', `the query of ${name} must be a function of a view, got ${show(query)}`);
+}
