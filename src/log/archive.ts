@@ -118,6 +118,12 @@ export function* offsetsIn({ from, to }: OffsetRange): Generator<number> {
   for (let offset = from; offset <= to; offset++) yield offset;
 }
 
+/** Adds batches that no index has, and that may thus be wanted. They follow those that were searched. */
+export function followedBy(found: FoundBatches, { from, to, limit = Infinity }: SearchRange): FoundBatches {
+  const last = Math.min(to, from + limit - found.offsets.length - 1);
+  return from > last ? found : { ...found, offsets: [...found.offsets, ...offsetsIn({ from, to: last })] };
+}
+
 /** The events of a stream in a batch. */
 export function eventsIn(batch: AnyBatch, name: string): FoundEvent[] {
   const { offset, events } = batch;

@@ -1,5 +1,6 @@
 import type { Pacer } from '../platform/scheduling/pacer.js';
 import type { Steps } from '../platform/async/steps.js';
+import type { SearchRange } from './archive.js';
 import type { LogEntry, WrittenSchema } from './byte-log.js';
 
 /** Computes the keys under which an index lists entries. A key is a 32-bit hash. */
@@ -11,8 +12,12 @@ export interface KeySource {
 
 /** What a log needs from a store to index its entries. */
 export interface Indexer {
-  /** The keys of entries as they were written. */
+  /** The keys of the rows and streams of entries as they were written. */
   readonly written: KeySource;
+  /** The keys of the tables that entries change. */
+  readonly tables: KeySource;
+  /** Both, for one index. Its `id` is that of `written`. */
+  readonly writtenAndTables: KeySource;
   /** Further keys that migration steps give to entries of a schema; undefined if no step applies to them. */
   migrated(schema: WrittenSchema): KeySource | undefined;
   /** The same for entries of all schemas. Its `id` has only letters and digits. */
@@ -21,10 +26,9 @@ export interface Indexer {
   onError(error: unknown): void;
 }
 
-export interface KeySearch {
-  /** The offsets to search between, inclusive. */
-  readonly from: number;
-  readonly to: number;
+export interface KeySearch extends SearchRange {
+  /** True for the keys of tables, which the indexes of memoir 0.4 lack. */
+  readonly isForTables?: boolean;
   /** The keys to look for in entries of a schema, and whether migration steps can have changed them. */
   keysIn(schema: WrittenSchema): { readonly keys: readonly number[]; readonly isMigrated: boolean };
 }
@@ -44,7 +48,7 @@ export interface IndexedLog {
   entries(from: number, to: number): readonly LogEntry[];
   /**
    * The offsets of the entries that have one of the keys, ascending. Keys are hashes, so some may be of other entries.
-   * Entries that are not indexed yet are read first.
+   * Entries that are not indexed yet are read first. Those whose index lacks such keys are all returned.
    */
   find(search: KeySearch, pacer: Pacer): Steps<number[]>;
   /** The offsets of the snapshots, in any order. */
@@ -57,8 +61,11 @@ export interface IndexedLog {
 
 /** The index of a log that can only be read with promises. */
 export interface AsyncIndex {
-  /** As in `IndexedLog`. @throws `OffsetCompacted`, `LineageChanged` */
-  find(search: KeySearch, pacer: Pacer): Steps<FoundEntries>;
+  /**
+   * As in `IndexedLog`. A search for tables returns undefined if their index is far behind, or if it would reach its
+   * limit. @throws `OffsetCompacted`, `LineageChanged`
+   */
+  find(search: KeySearch, pacer: Pacer): Steps<FoundEntries | undefined>;
 }
 
 export interface FoundEntries {

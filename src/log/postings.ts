@@ -1,9 +1,11 @@
+import { binarySearch } from '../platform/collections/binary-search.js';
 import type { Pacer } from '../platform/scheduling/pacer.js';
 import type { Steps } from '../platform/async/steps.js';
+import type { SearchRange } from './archive.js';
 
 const CAPACITY_MIN = 16;
 
-/** Pairs of a key and an entry, in the order in which they were added. Entries are counted from 0 in their index. */
+/** Pairs of a key and an entry, added by ascending entry. Entries are counted from 0 in their index. */
 export class Postings {
   #keys = new Uint32Array(0);
   #entries = new Uint32Array(0);
@@ -22,10 +24,17 @@ export class Postings {
     this.#entries[this.length++] = entry;
   }
 
-  /** Passes the entries with a key to `found`. */
-  find(key: number, found: (entry: number) => void): void {
-    const keys = this.#keys.subarray(0, this.length);
-    for (let i = keys.indexOf(key); i >= 0; i = keys.indexOf(key, i + 1)) found(this.#entries[i]!);
+  /** The first entries in a range that have a key. */
+  find(key: number, { from, to, limit = Infinity }: SearchRange): number[] {
+    const firstFrom = (entry: number): number => binarySearch(0, this.length, (i) => this.#entries[i]! >= entry);
+    const keys = this.#keys.subarray(0, firstFrom(to + 1));
+    const found: number[] = [];
+    for (let next = firstFrom(from); found.length < limit; next++) {
+      next = keys.indexOf(key, next);
+      if (next < 0) break;
+      if (this.#entries[next] !== found.at(-1)) found.push(this.#entries[next]!);
+    }
+    return found;
   }
 
   /** Other pairs, followed by these: key, entry, key, entry … */
@@ -45,6 +54,11 @@ export class Postings {
     for (let i = count; i < this.length; i++) rest.add(this.#keys[i]!, this.#entries[i]!);
     return rest;
   }
+}
+
+/** A range of offsets as one of the entries of an index that begins with the offset `base`. */
+export function entryRange({ from, to, limit = Infinity }: SearchRange, base: number): Required<SearchRange> {
+  return { from: Math.max(0, from - base), to: to - base, limit };
 }
 
 function doubled(array: Uint32Array): Uint32Array<ArrayBuffer> {

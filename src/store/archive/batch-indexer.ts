@@ -4,7 +4,7 @@ import type { Indexer } from '../../log/indexed-log.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { FullParts } from '../full-parts.js';
 import type { EntryDecoders } from './entry-decoders.js';
-import { allMigrationsId, collectKeys, migrationId, rowKey, UNMIGRATED_KEY } from './index-keys.js';
+import { allMigrationsId, collectKeys, collectTableKeys, migrationId, rowKey, UNMIGRATED_KEY } from './index-keys.js';
 
 /** @param mayBeErased whether the log may have erased values of a batch that are still in memory */
 export function batchIndexer(
@@ -19,6 +19,15 @@ export function batchIndexer(
   };
   return {
     written: { id: '', collect: (entry, add) => collectKeys(asWritten(entry), add) },
+    tables: { id: 'tables-1', collect: (entry, add) => collectTableKeys(asWritten(entry), add) },
+    writtenAndTables: {
+      id: '',
+      collect(entry, add) {
+        const batch = asWritten(entry);
+        collectKeys(batch, add);
+        collectTableKeys(batch, add);
+      },
+    },
     migrated(schema) {
       const id = migrationId(decoders().schemaOf(schema).tables);
       return id === undefined ? undefined : { id, collect: (entry, add) => collectChanged(decoders(), entry, add) };

@@ -24,7 +24,7 @@ function hashText(start: number, text: string): number {
 
 /** It does not depend on the types of the parts, which a change of the schema can widen. */
 export function rowKey(table: string, key: Key): number {
-  let hash = hashText(FNV_BASIS, table);
+  let hash = tableKey(table);
   for (const part of key) hash = hashText(hash, String(part instanceof Date ? part.getTime() : part));
   return hash;
 }
@@ -39,6 +39,21 @@ export function streamKey(stream: string, group: number): number {
   return rowKey('', [stream, group]);
 }
 
+/** That of a row without a key. */
+export function tableKey(table: string): number {
+  return hashText(FNV_BASIS, table);
+}
+
+export function collectTableKeys({ changes }: AnyBatch, add: (key: number) => void): void {
+  const tables: string[] = [];
+  for (const { table } of changes) {
+    if (tables.includes(table)) continue;
+    tables.push(table);
+    add(tableKey(table));
+  }
+}
+
+/** Those of rows and streams. */
 export function collectKeys({ changes, events }: AnyBatch, add: (key: number) => void): void {
   for (const { table, key } of changes) add(rowKey(table, tupleOf(key)));
   let last: number | undefined;

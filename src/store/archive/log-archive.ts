@@ -2,14 +2,16 @@ import { ByteReader } from '../../codecs/bytes/byte-reader.js';
 import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import { json } from '../../codecs/json/json-codec.js';
 import type { Key } from '../../codecs/keys/key.js';
-import type {
-  Archive,
-  ArchivedStream,
-  BatchReader,
-  BatchToUndo,
-  FoundBatches,
-  OffsetRange,
-  ScannedStream,
+import {
+  followedBy,
+  type Archive,
+  type ArchivedStream,
+  type BatchReader,
+  type BatchToUndo,
+  type FoundBatches,
+  type OffsetRange,
+  type ScannedStream,
+  type SearchRange,
 } from '../../log/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { ReadableLog, WrittenSchema } from '../../log/byte-log.js';
@@ -26,7 +28,7 @@ import { batchIndexer } from './batch-indexer.js';
 import { EntryCursor } from './entry-cursor.js';
 import { EntryDecoders } from './entry-decoders.js';
 import { foundBatches } from './found-batches.js';
-import { rowKey, streamKey, UNMIGRATED_KEY } from './index-keys.js';
+import { rowKey, streamKey, tableKey, UNMIGRATED_KEY } from './index-keys.js';
 import { IndexedStream } from './indexed-stream.js';
 import { firstWithin } from './retention-limit.js';
 import { ScannedStreams } from './scanned-streams.js';
@@ -34,6 +36,9 @@ import { readUpTo, storedSource, type StoredBatches, type StoredCursor } from '.
 
 /** Up to this many batches in memory are read one by one, which needs no database. */
 const SCANNED_BATCHES_MAX = 2 ** 12;
+
+/** If this share of the batches in a range is wanted, it is faster to read them all. */
+const SCANNED_SHARE = 1 / 4;
 
 export type ArchivedLog = ReadableLog & IndexableLog;
 
@@ -203,7 +208,7 @@ export class LogArchive implements Archive, StoredBatches {
     };
   }
 
-  batchesOfRow(table: string, key: Key, range: OffsetRange, pacer: Pacer): Steps<FoundBatches | undefined> {
+  batchesOfRow(table: string, key: Key, range: SearchRange, pacer: Pacer): Steps<FoundBatches | undefined> {
     const keysIn = (schema: WrittenSchema) => {
       const stored = this.decoders.schemaOf(schema).tables.get(table);
       const isMigrated = stored !== undefined && stored.steps.length > 0;
@@ -213,19 +218,41 @@ export class LogArchive implements Archive, StoredBatches {
     return this.#find({ ...range, keysIn }, pacer);
   }
 
-  batchesOfTables(): Steps<FoundBatches | undefined> {
-    return settled(undefined);
+  *batchesOfTables(
+    tables: readonly string[],
+    { from, to }: OffsetRange,
+    pacer: Pacer,
+  ): Steps<FoundBatches | undefined> {
+    const keysIn = (schema: WrittenSchema) => {
+      const stored = this.decoders.schemaOf(schema).tables;
+      return { keys: tables.flatMap((table) => stored.get(table)?.names ?? []).map(tableKey), isMigrated: false };
+    };
+    const limit = Math.ceil((to - from + 1) * SCANNED_SHARE);
+    const found = yield* this.#find({ from, to, limit, keysIn, isForTables: true }, pacer);
+    return found !== undefined && found.offsets.length < limit ? found : undefined;
   }
 
   *#find(search: KeySearch, pacer: Pacer): Steps<FoundBatches | undefined> {
-    if (this.indexed !== undefined) return { offsets: yield* this.indexed.find(search, pacer) };
+    // Memory can have batches that are not in the log yet.
+    const to = Math.min(search.to, this.log.head);
+    const found = yield* this.#findInLog({ ...search, to }, pacer);
+    return found && followedBy(found, { ...search, from: Math.max(search.from, to + 1) });
+  }
+
+  *#findInLog(search: KeySearch, pacer: Pacer): Steps<FoundBatches | undefined> {
     const { log: memory, streams } = this.#parts;
     const { from, to } = search;
+    if (this.indexed !== undefined) {
+      if (from < this.log.floor) return undefined;
+      // A read with promises opens the file each time, and reads far more than one entry.
+      return { offsets: yield* this.indexed.find(search, pacer), reader: this.reader(SYNC) };
+    }
     // Memory can have batches that the log has removed, and can be read after the store has closed.
     const isScanned =
       from >= memory.floor && (to - from < SCANNED_BATCHES_MAX || from < this.log.floor || !streams.isOpen);
     if (this.#asyncIndex === undefined || pacer.isSync || isScanned) return undefined;
     const found = yield* this.#asyncIndex.find(search, pacer);
+    if (found === undefined) return undefined;
     return foundBatches(found, {
       memory,
       decode: (entry) => this.decoders.decode(entry),

@@ -1,6 +1,6 @@
 import type { Key } from '../../codecs/keys/key.js';
 import {
-  offsetsIn,
+  followedBy,
   type Archive,
   type ArchivedStream,
   type BatchReader,
@@ -8,6 +8,7 @@ import {
   type FoundBatches,
   type OffsetRange,
   type ScannedStream,
+  type SearchRange,
 } from '../../log/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { LogEntry } from '../../log/byte-log.js';
@@ -16,7 +17,7 @@ import type { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import { TimeSlice } from '../../platform/scheduling/time-slices.js';
 import { platform } from '../../platform/platform.js';
-import { runSteps, settled, type Steps } from '../../platform/async/steps.js';
+import { runSteps, type Steps } from '../../platform/async/steps.js';
 import { EntryDecoders } from '../archive/entry-decoders.js';
 import { readUpTo, storedSource, type StoredBatches, type StoredCursor } from '../archive/stored-reader.js';
 import type { FullParts } from '../full-parts.js';
@@ -134,16 +135,23 @@ export class ParentArchive implements Archive, StoredBatches {
     return { batch, isPartial: isPartial || read.isPartial };
   }
 
-  *batchesOfRow(table: string, key: Key, { from, to }: OffsetRange, pacer: Pacer): Steps<FoundBatches | undefined> {
-    const { archive } = this.#parent.retained;
-    // The parent's index knows rows by its own names and keys.
-    if (archive === undefined || this.#decoders !== undefined || from > this.#origin) return undefined;
-    const found = yield* archive.batchesOfRow(table, key, { from, to: Math.min(to, this.#origin) }, pacer);
-    return found && { ...found, offsets: [...found.offsets, ...offsetsIn({ from: this.#origin + 1, to })] };
+  batchesOfRow(table: string, key: Key, range: SearchRange, pacer: Pacer): Steps<FoundBatches | undefined> {
+    return this.#find(range, (archive, inherited) => archive.batchesOfRow(table, key, inherited, pacer));
   }
 
-  batchesOfTables(): Steps<FoundBatches | undefined> {
-    return settled(undefined);
+  batchesOfTables(tables: readonly string[], range: OffsetRange, pacer: Pacer): Steps<FoundBatches | undefined> {
+    return this.#find(range, (archive, inherited) => archive.batchesOfTables(tables, inherited, pacer));
+  }
+
+  *#find(
+    range: SearchRange,
+    search: (archive: Archive, inherited: SearchRange) => Steps<FoundBatches | undefined>,
+  ): Steps<FoundBatches | undefined> {
+    const { archive } = this.#parent.retained;
+    // The parent's index knows rows by its own names and keys.
+    if (archive === undefined || this.#decoders !== undefined || range.from > this.#origin) return undefined;
+    const found = yield* search(archive, { ...range, to: Math.min(range.to, this.#origin) });
+    return found && followedBy(found, { ...range, from: this.#origin + 1 });
   }
 
   stream(name: string): ArchivedStream {

@@ -9,11 +9,11 @@ import type { Pacer } from '../../../platform/scheduling/pacer.js';
 import { TimeSlice } from '../../../platform/scheduling/time-slices.js';
 import { platform } from '../../../platform/platform.js';
 import { runSteps, settled, type Steps } from '../../../platform/async/steps.js';
-import type { OffsetRange } from '../../archive.js';
+import type { OffsetRange, SearchRange } from '../../archive.js';
 import type { KeySource } from '../../indexed-log.js';
 import type { IndexedBlocks } from './indexed-blocks.js';
 import { mergeRuns, runsToMerge } from './merge-runs.js';
-import { pagesWith, type EntryLocation } from './pages.js';
+import { pageStarts, pagesWith, type EntryLocation } from './pages.js';
 import { RunBuilder, runNumberOf } from './run-builder.js';
 import type { RunStore } from './run-store.js';
 import { coverFrom, lastBlockOf, postingsOf, UnreadableRuns, type Run, type RunExtent } from './run.js';
@@ -66,18 +66,47 @@ export class BlockIndex {
     return this.#extending;
   }
 
+  /** Raises `head` by the runs of other processes. */
+  async addStoredRuns(): Promise<void> {
+    const { log, check } = this.#parts;
+    const stored = this.#cover().builder?.number === runNumberOf(log.newest!) ? [] : await this.#newStoredRuns();
+    await log.checkKept(log.newest!);
+    check();
+    for (const run of stored) this.#add(run);
+  }
+
+  /** The offset in a range by which so many pages begin with one of the keys, if there is one. It reads nothing. */
+  offsetOfPage(keys: readonly number[], range: OffsetRange, count: number): number | undefined {
+    const offsets = new Set<number>();
+    for (const { directory } of this.#cover().runs) {
+      for (const key of keys) {
+        for (const offset of pageStarts(directory, key, range))
+          if (offsets.add(offset).size >= count) return [...offsets].reduce((a, b) => Math.max(a, b));
+      }
+    }
+    return undefined;
+  }
+
   /**
    * Passes the entries between two offsets that have one of the keys to `found`, in any order, and some twice.
    *
-   * @param range ends at or before `head`
+   * @param search ends at or before `head`
    * @throws `UnreadableRuns`; a later call does without them
    */
-  *find(keys: readonly number[], range: OffsetRange, pacer: Pacer, found: (entry: EntryLocation) => void): Steps<void> {
+  *find(
+    keys: readonly number[],
+    search: SearchRange,
+    pacer: Pacer,
+    found: (entry: EntryLocation) => void,
+  ): Steps<void> {
+    // The directories show where the limit is reached at the latest, so one request is enough.
+    const last = search.limit === undefined ? undefined : this.offsetOfPage(keys, search, search.limit);
+    const range = { ...search, to: last ?? search.to };
     const { runs, builder } = this.#cover();
     const add = (entry: EntryLocation): void => {
       if (entry.offset >= range.from && entry.offset <= range.to) found(entry);
     };
-    for (const key of keys) builder?.find(key, add);
+    for (const key of keys) builder?.find(key, range).forEach(add);
     const wanted = runs
       .filter(({ from, to }) => from <= range.to && to >= range.from)
       .flatMap((run) => keys.map((key) => ({ run, key, ...pagesWith(run.directory, key, range) })));
@@ -135,10 +164,7 @@ export class BlockIndex {
   async #extend(): Promise<void> {
     const { log, source, check } = this.#parts;
     const { head } = this;
-    const stored = this.#cover().builder?.number === runNumberOf(log.newest!) ? [] : await this.#newStoredRuns();
-    await log.checkKept(log.newest!);
-    check();
-    for (const run of stored) this.#add(run);
+    await this.addStoredRuns();
     if (this.head > head) return;
     const pacer = new TimeSlice(platform, { check });
     let { builder } = this.#cover();

@@ -9,11 +9,15 @@ import { BlockIndex } from './block-index.js';
 import { foundEntries } from './found-entries.js';
 import type { IndexedBlocks } from './indexed-blocks.js';
 import type { EntryLocation } from './pages.js';
+import { RUN_SIZES } from './run-sizes.js';
 import { RunStore } from './run-store.js';
 import { UnreadableRuns } from './run.js';
 
 /** Ends the work on the indexes of a content that the log no longer has. */
 class Replaced extends Error {}
+
+/** A search for tables indexes up to this many runs of entries itself. If more are missing, a scan is faster. */
+const MISSING_RUNS_MAX = 2;
 
 /** The indexes of one content of a log. */
 interface Indexes {
@@ -22,6 +26,8 @@ interface Indexes {
   readonly written: BlockIndex;
   /** The further keys that migration steps give them. It reaches only as far as entries need such steps. */
   readonly migrated: BlockIndex;
+  /** The keys of tables. */
+  readonly tables: BlockIndex;
   /** Whether other indexes have been removed from the database. */
   isAlone: boolean;
 }
@@ -33,7 +39,7 @@ export class LogIndexes implements AsyncIndex {
   readonly #indexer: Indexer;
   #indexes: Indexes | undefined;
   #isClosed = false;
-  /** Called when a lookup has built runs that the database lacks. */
+  /** Called when a lookup has built or missed runs that the database lacks. */
   onUnsavedRuns: () => void = () => undefined;
 
   constructor(store: BlockStore, log: IndexedBlocks, indexer: Indexer) {
@@ -42,12 +48,14 @@ export class LogIndexes implements AsyncIndex {
     this.#indexer = indexer;
   }
 
-  *find(search: KeySearch, pacer: Pacer): Steps<FoundEntries> {
-    const found = yield* this.#repeated((indexes) => this.#locate(indexes, search, pacer));
+  *find(search: KeySearch, pacer: Pacer): Steps<FoundEntries | undefined> {
+    const found = yield* this.#repeated((indexes) =>
+      search.isForTables === true ? this.#locateTables(indexes, search, pacer) : this.#locate(indexes, search, pacer),
+    );
     if (search.from < this.#log.floor) throw compactedError(this.#log, search.from);
-    const { written, migrated } = this.#present();
-    if (written.hasUnsavedRuns || migrated.hasUnsavedRuns) this.onUnsavedRuns();
-    return foundEntries(this.#store, this.#log, found);
+    const { written, migrated, tables } = this.#present();
+    if ([written, migrated, tables].some(({ hasUnsavedRuns }) => hasUnsavedRuns)) this.onUnsavedRuns();
+    return found && foundEntries(this.#store, this.#log, found);
   }
 
   /** Builds and stores the runs that are missing, and removes those that are obsolete. One call at a time. */
@@ -62,24 +70,44 @@ export class LogIndexes implements AsyncIndex {
   }
 
   *#locate({ written, migrated }: Indexes, search: KeySearch, pacer: Pacer): Steps<readonly EntryLocation[]> {
-    const { from, to } = search;
+    const found: EntryLocation[] = [];
+    const add = (entry: EntryLocation): void => void found.push(entry);
+    const { keys, lastMigrated } = yield* this.#keysIn(written, search);
+    yield* written.find(keys, search, pacer, add);
+    yield* this.#extendTo(migrated, lastMigrated);
+    yield* migrated.find(keys, { ...search, to: lastMigrated }, pacer, add);
+    return firstOf(found, search);
+  }
+
+  *#locateTables({ tables }: Indexes, search: KeySearch, pacer: Pacer): Steps<readonly EntryLocation[] | undefined> {
+    const { to, limit = Infinity } = search;
+    const isBehind = (): boolean => to - tables.head > MISSING_RUNS_MAX * RUN_SIZES.entries;
+    if (isBehind()) yield tables.addStoredRuns();
+    if (isBehind()) {
+      this.onUnsavedRuns();
+      return undefined;
+    }
+    const { keys } = yield* this.#keysIn(tables, search);
+    if (tables.offsetOfPage(keys, search, 1 + limit / RUN_SIZES.pagePostings) !== undefined) return undefined;
+    const found: EntryLocation[] = [];
+    yield* tables.find(keys, search, pacer, (entry) => void found.push(entry));
+    return firstOf(found, search);
+  }
+
+  /** Extends an index over a search. Returns the keys, and the last offset at which migration steps can change them. */
+  *#keysIn(index: BlockIndex, { from, to, keysIn }: KeySearch): Steps<{ keys: number[]; lastMigrated: number }> {
     const keys = new Set<number>();
-    const found = new Map<number, EntryLocation>();
-    const add = (entry: EntryLocation): void => void found.set(entry.offset, entry);
     let lastMigrated = 0;
-    yield* this.#extendTo(written, to);
-    for (const [fingerprint, last] of lastOffsetsOfSchemas(written)) {
+    yield* this.#extendTo(index, to);
+    for (const [fingerprint, last] of lastOffsetsOfSchemas(index)) {
       if (last < from) continue;
-      const wanted = search.keysIn(yield* settled(this.#log.schemaOf(fingerprint)));
+      const wanted = keysIn(yield* settled(this.#log.schemaOf(fingerprint)));
       for (const key of wanted.keys) keys.add(key);
       if (wanted.isMigrated) lastMigrated = Math.max(lastMigrated, Math.min(last, to));
     }
     // Again, since a concurrent lookup may have found a run unreadable.
-    yield* this.#extendTo(written, to);
-    yield* written.find([...keys], { from, to }, pacer, add);
-    yield* this.#extendTo(migrated, lastMigrated);
-    yield* migrated.find([...keys], { from, to: lastMigrated }, pacer, add);
-    return [...found.values()].sort((a, b) => a.offset - b.offset);
+    yield* this.#extendTo(index, to);
+    return { keys: [...keys], lastMigrated };
   }
 
   *#extendTo(index: BlockIndex, offset: number): Steps<void> {
@@ -88,7 +116,7 @@ export class LogIndexes implements AsyncIndex {
   }
 
   async #update(indexes: Indexes): Promise<void> {
-    const { written, migrated } = indexes;
+    const { written, migrated, tables } = indexes;
     if (!indexes.isAlone) await written.stored.removeOthers([written.stored, migrated.stored]);
     indexes.isAlone = true;
     await saveUpTo(written, this.#log.head);
@@ -96,6 +124,7 @@ export class LogIndexes implements AsyncIndex {
     for (const [fingerprint, last] of lastOffsetsOfSchemas(written))
       if (this.#indexer.migrated(await this.#log.schemaOf(fingerprint))) lastMigrated = Math.max(lastMigrated, last);
     await saveUpTo(migrated, Math.min(lastMigrated, this.#log.head));
+    await saveUpTo(tables, this.#log.head);
   }
 
   /** Runs work again if the log or its indexes have changed under it. */
@@ -131,14 +160,27 @@ export class LogIndexes implements AsyncIndex {
     const check = (): void => {
       if (this.#present().content !== content) throw new Replaced();
     };
-    const indexOf = (source: KeySource): BlockIndex => {
-      const stored = new RunStore(this.#store, { generation, erasure, source: source.id });
+    const indexOf = (source: KeySource, name = source.id): BlockIndex => {
+      const stored = new RunStore(this.#store, { generation, erasure, source: name });
       return new BlockIndex({ log: this.#log, stored, source, check });
     };
-    const { written, allMigrated } = this.#indexer;
-    this.#indexes = { content, written: indexOf(written), migrated: indexOf(allMigrated()), isAlone: false };
+    const { written, allMigrated, tables } = this.#indexer;
+    this.#indexes = {
+      content,
+      written: indexOf(written),
+      migrated: indexOf(allMigrated()),
+      // memoir 0.4 removes all other folders, and other runs beside its own, but leaves a folder within its own alone.
+      tables: indexOf(tables, `${written.id}/${tables.id}`),
+      isAlone: false,
+    };
     return this.#indexes;
   }
+}
+
+/** By ascending offset, and each once. */
+function firstOf(found: readonly EntryLocation[], { limit }: KeySearch): readonly EntryLocation[] {
+  const sorted = found.toSorted((a, b) => a.offset - b.offset);
+  return sorted.filter(({ offset }, i) => offset !== sorted[i - 1]?.offset).slice(0, limit);
 }
 
 /** Run by run, so that a long log takes little memory, and other processes can use what is done. */

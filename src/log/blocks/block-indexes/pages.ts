@@ -94,13 +94,22 @@ export function* postingsIn(pages: Uint8Array, schemas: readonly string[]): Gene
 
 /** The pages that can have postings of a key between two offsets. */
 export function pagesWith(directory: Directory, key: number, { from, to }: OffsetRange): ByteRange {
-  const pagesUpTo = (offset: number): number =>
-    binarySearch(0, directory.length / 3, (page) => {
-      const firstKey = directory[3 * page]!;
-      return firstKey > key || (firstKey === key && directory[3 * page + 1]! > offset);
-    });
   const startOf = (page: number): number => (page > 0 ? directory[3 * page - 1]! : 0);
-  return { start: startOf(pagesUpTo(from) - 1), end: startOf(pagesUpTo(to)) };
+  return { start: startOf(pagesUpTo(directory, key, from) - 1), end: startOf(pagesUpTo(directory, key, to)) };
+}
+
+/** The first offsets of the pages that begin with a key between two offsets. */
+export function* pageStarts(directory: Directory, key: number, { from, to }: OffsetRange): Generator<number> {
+  const end = pagesUpTo(directory, key, to);
+  for (let page = pagesUpTo(directory, key, from - 1); page < end; page++) yield directory[3 * page + 1]!;
+}
+
+/** The number of pages that begin at or before a posting. */
+function pagesUpTo(directory: Directory, key: number, offset: number): number {
+  return binarySearch(0, directory.length / 3, (page) => {
+    const firstKey = directory[3 * page]!;
+    return firstKey > key || (firstKey === key && directory[3 * page + 1]! > offset);
+  });
 }
 
 /** Writes the bytes of another writer with their length and checksum. */

@@ -1,9 +1,10 @@
 import { crc32c } from '../../../codecs/bytes/crc32c.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
 import type { Steps } from '../../../platform/async/steps.js';
+import type { SearchRange } from '../../archive.js';
 import type { LogEntry } from '../../byte-log.js';
 import type { KeySource } from '../../indexed-log.js';
-import { Postings, sortByKey } from '../../postings.js';
+import { entryRange, Postings, sortByKey } from '../../postings.js';
 import { firstOffset, type Block } from '../block.js';
 import { PageWriter, type EntryLocation } from './pages.js';
 import { RUN_SIZES } from './run-sizes.js';
@@ -62,8 +63,8 @@ export class RunBuilder {
     this.extent = { ...this.extent, last: block.index, lastId: block.id, to: block.head, schemas: [...schemas] };
   }
 
-  find(key: number, found: (location: EntryLocation) => void): void {
-    this.#postings.find(key, (entry) => found(this.#locations[entry]!));
+  find(key: number, range: SearchRange): EntryLocation[] {
+    return this.#postings.find(key, entryRange(range, this.extent.from)).map((entry) => this.#locations[entry]!);
   }
 
   *finish(pacer: Pacer): Steps<Run> {

@@ -1,20 +1,16 @@
 import { crc32c } from '../../../codecs/bytes/crc32c.js';
 import { ValueError } from '../../../codecs/bytes/value-error.js';
+import { binarySearch } from '../../../platform/collections/binary-search.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
 import type { Steps } from '../../../platform/async/steps.js';
+import type { SearchRange } from '../../archive.js';
 import { pairsUpTo } from '../segments/entry-positions.js';
-import { encodeHead, type IndexHead, type StoredHead } from './index-head.js';
+import { encodeHead, encodeTrailer, PAGE_PAIRS, PAIR_BYTES, POSITION_BYTES, type StoredHead } from './index-head.js';
 import type { OpenFiles } from './open-files.js';
 import { sortByKey } from '../../postings.js';
 
-/** Pairs of a key and an entry per page. A lookup reads and verifies whole pages. */
-const PAGE_PAIRS = 64;
-/** The size of such a pair, and of a pair of the directory: the first key of a page, and its checksum. */
-const PAIR_BYTES = 8;
 const PAGE_BYTES = PAGE_PAIRS * PAIR_BYTES;
-/** The size of a pair of an offset and a position. */
-const POSITION_BYTES = 16;
-/** Pages per read when all are read. */
+/** The most pages per read. */
 const PAGES_PER_READ = 2 ** 9;
 
 /** Most lookups read one page or two. */
@@ -29,6 +25,8 @@ export class IndexFile {
   readonly #directoryAt: number;
   #positions: Float64Array | undefined;
   #directory: Uint32Array | undefined;
+  /** For each page, its first entry plus 1, once a search has read it. */
+  #firstEntries: Uint32Array | undefined;
 
   constructor(files: OpenFiles, name: string, head: StoredHead) {
     this.head = head;
@@ -40,11 +38,13 @@ export class IndexFile {
 
   /** The size of what is in memory. */
   get cachedBytes(): number {
-    return (this.#positions?.byteLength ?? 0) + (this.#directory?.byteLength ?? 0);
+    return (
+      (this.#positions?.byteLength ?? 0) + (this.#directory?.byteLength ?? 0) + (this.#firstEntries?.byteLength ?? 0)
+    );
   }
 
   dropCache(): void {
-    this.#positions = this.#directory = undefined;
+    this.#positions = this.#directory = this.#firstEntries = undefined;
   }
 
   get positions(): Float64Array {
@@ -53,12 +53,36 @@ export class IndexFile {
     return this.#positions;
   }
 
-  /** Passes the entries with a key to `found`. */
-  find(key: number, found: (entry: number) => void): void {
-    const directory = this.#loadDirectory();
-    // The page before the first one that begins with the key can end with it.
-    const pairs = this.#readPages(Math.max(0, pairsUpTo(directory, key - 1) - 1), pairsUpTo(directory, key));
-    for (let i = 2 * pairsUpTo(pairs, key - 1); pairs[i] === key; i += 2) found(pairs[i + 1]!);
+  /** The first entries in a range that have a key. */
+  find(key: number, { from, to, limit }: Required<SearchRange>): number[] {
+    const found: number[] = [];
+    const end = pairsUpTo(this.#loadDirectory(), key);
+    // Each read is twice as long as the one before, so that little is read beyond the range or the limit.
+    let count = SCRATCH.length / PAGE_BYTES;
+    for (let page = this.#firstPage(key, from, end); page < end; count = Math.min(PAGES_PER_READ, 2 * count)) {
+      const pairs = this.#readPages(page, Math.min(end, page + count));
+      page += count;
+      for (let i = 2 * pairsUpTo(pairs, key - 1); pairs[i] === key; i += 2) {
+        const entry = pairs[i + 1]!;
+        if (entry > to || found.length >= limit) return found;
+        if (entry >= from && entry !== found.at(-1)) found.push(entry);
+      }
+    }
+    return found;
+  }
+
+  /** The first page that can have a key with an entry from this one on. @param end the page after those of the key */
+  #firstPage(key: number, entry: number, end: number): number {
+    const start = pairsUpTo(this.#loadDirectory(), key - 1);
+    const next = entry === 0 ? start : binarySearch(start, end, (page) => this.#firstEntryOf(page) >= entry);
+    // The page before the first one that begins with them can end with them.
+    return Math.max(0, next - 1);
+  }
+
+  #firstEntryOf(page: number): number {
+    this.#firstEntries ??= new Uint32Array(this.#pages);
+    this.#firstEntries[page] ||= this.#readPages(page, page + 1)[1]! + 1;
+    return this.#firstEntries[page]! - 1;
   }
 
   /** Reads and verifies all of it. */
@@ -102,7 +126,7 @@ function checksumError(byte: number): ValueError {
   return new ValueError('Damaged', `has a wrong checksum for the bytes from ${byte} on`);
 }
 
-export interface IndexContent extends Pick<IndexHead, 'erasure' | 'source' | 'extent' | 'tail'> {
+export interface IndexContent extends Pick<StoredHead, 'erasure' | 'source' | 'extent' | 'tail' | 'keysVersion'> {
   readonly positions: Float64Array;
   /** Pairs of a key and an entry. The entries of each key are ascending. */
   readonly postings: Uint32Array;
@@ -126,7 +150,7 @@ export function* encodeIndex(content: IndexContent, pacer: Pacer): Steps<readonl
     postings: pairs.length / 2,
     directoryCrc: crc32c(bytesOf(directory)),
   });
-  return [head, positions, bytesOf(directory), pages];
+  return [head, positions, bytesOf(directory), pages, encodeTrailer(content.keysVersion)];
 }
 
 function bytesOf({ buffer, byteOffset, byteLength }: Float64Array | Uint32Array): Uint8Array {

@@ -15,6 +15,18 @@ const CRC_BYTES = 4;
 const FIRST_READ_BYTES = 2 ** 12;
 const HEAD_BYTES_MAX = 2 ** 24;
 
+/** The keys that an index has: 1 for those of rows and streams, 2 for those of tables, too. */
+export const KEYS_VERSION = 2;
+
+/** The size of a pair of an offset and a position. */
+export const POSITION_BYTES = 16;
+/** The size of a pair of a key and an entry, and of a pair of the directory: the first key of a page, and its checksum. */
+export const PAIR_BYTES = 8;
+/** Pairs of a key and an entry per page. A lookup reads and verifies whole pages. */
+export const PAGE_PAIRS = 64;
+/** The version of the keys, and its checksum. */
+const TRAILER_BYTES = 8;
+
 /** The end of a block: `previous` and `crc` of its last entry, and the sync marker, which is a hash of the header. */
 export const TAIL_BYTES = 36;
 
@@ -38,6 +50,28 @@ export interface IndexHead {
 export interface StoredHead extends IndexHead {
   /** Its length in the file. */
   readonly bytes: number;
+  /** From the trailer. */
+  readonly keysVersion: number;
+}
+
+/**
+ * The end of an index file. memoir 0.4 does not read it, and leaves it out when it extends a file. In the head, it would
+ * change the length of what 0.4 overwrites at an erasure.
+ */
+export function encodeTrailer(keysVersion: number): Uint8Array {
+  const to = new ByteWriter();
+  writeUint32(to, keysVersion);
+  writeUint32(to, crc32c(to.bytes, 0, to.at));
+  return to.since(0);
+}
+
+function readKeysVersion(files: OpenFiles, name: string, { positions, postings }: IndexHead, bytes: number): number {
+  const at = bytes + positions * POSITION_BYTES + (Math.ceil(postings / PAGE_PAIRS) + postings) * PAIR_BYTES;
+  const trailer = files.read(name, at, at + TRAILER_BYTES);
+  if (trailer.length === 0) return 1;
+  const version = new ByteReader(trailer).uint32();
+  if (!equalBytes(trailer, encodeTrailer(version))) throw new ValueError('Damaged', 'ends with a wrong checksum');
+  return version;
 }
 
 /** Encodes a head. Its length does not depend on `erasure`, which can thus be changed in place. */
@@ -67,7 +101,8 @@ export function readHead(files: OpenFiles, name: string): StoredHead {
   if (length > bytes.length) bytes = files.read(name, 0, length);
   if (new ByteReader(bytes, length - CRC_BYTES).uint32() !== crc32c(bytes, 0, length - CRC_BYTES))
     throw new ValueError('Damaged', 'has a head with a wrong checksum');
-  return { ...decodeFields(new ByteReader(bytes, PREFIX_BYTES)), bytes: length };
+  const head = decodeFields(new ByteReader(bytes, PREFIX_BYTES));
+  return { ...head, bytes: length, keysVersion: readKeysVersion(files, name, head, length) };
 }
 
 function decodeFields(from: ByteReader): IndexHead {

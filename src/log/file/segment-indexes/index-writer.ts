@@ -136,18 +136,20 @@ export class IndexWriter {
     const indexes = this.#indexesOf(segment);
     for (const index of indexes) {
       await runSteps(index.indexUpTo(segment.last.offset, pacer));
-      if (index.unsavedBytes >= unsavedMin) await this.#save(segment, index, pacer);
+      if (index.unsavedBytes >= unsavedMin || index.isOutdated) await this.#save(segment, index, pacer);
     }
-    if (isSealed && indexes.every(({ unsavedBytes }) => unsavedBytes === 0)) this.#done.add(segment);
+    if (isSealed && indexes.every(({ unsavedBytes, isOutdated }) => unsavedBytes === 0 && !isOutdated))
+      this.#done.add(segment);
   }
 
   async #save(segment: Segment, index: SegmentIndex, pacer: Pacer, isClosing = false): Promise<void> {
     const { host, dir, list, syncLog } = this.#parts;
     const { erasure } = list;
-    const chunks = await runSteps(index.encode(pacer));
+    // Closing has no time to read a whole segment.
+    const chunks = await runSteps(index.isOutdated && !isClosing ? index.encodeAnew(pacer) : index.encode(pacer));
     await this.#queue.run(async () => {
-      const isOutdated = erasure !== list.erasure || !list.all.includes(segment) || this.#isClosed !== isClosing;
-      if (chunks === undefined || isOutdated) return;
+      const isOvertaken = erasure !== list.erasure || !list.all.includes(segment) || this.#isClosed !== isClosing;
+      if (chunks === undefined || isOvertaken) return;
       if (segment === list.newest) await syncLog();
       await writeAtomically(host.disk, dir, index.name, chunks).catch((cause: unknown) => {
         throw refusedError(`cannot write ${dir}/${index.name}, so reading old batches is slower`, cause);

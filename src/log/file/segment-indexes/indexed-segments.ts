@@ -73,24 +73,27 @@ export class IndexedSegments implements IndexedLog {
   }
 
   *find(search: KeySearch, pacer: Pacer): Steps<number[]> {
-    const { from, to } = search;
+    const { from, to, limit = Infinity } = search;
     const offsets = new Set<number>();
-    const found = (offset: number): void => void (offset >= from && offset <= to && offsets.add(offset));
+    const segments = this.#parts.list.all.filter(({ base, last }) => base <= to && last.offset >= from);
+    const { newest } = this.#parts.list;
     let cachedBytes = 0;
-    for (const segment of this.#parts.list.all.toReversed()) {
-      if (segment.base > to || segment.last.offset < from) continue;
+    // The indexes that are searched first stay in memory.
+    for (const segment of limit === Infinity ? segments.reverse() : segments) {
+      if (offsets.size >= limit) break;
       const { keys, isMigrated } = search.keysIn(segment.header.schema);
       if (keys.length === 0) continue;
       yield* this.#search(segment, Math.max(from, segment.base), function* ({ written, migrated }) {
         for (const index of isMigrated && migrated !== undefined ? [written, migrated] : [written]) {
-          yield* index.find(keys, to, pacer, found);
-          if (cachedBytes > 0 && cachedBytes + index.cachedBytes > CACHED_BYTES_MAX) index.dropCache();
+          for (const offset of yield* index.find(keys, search, pacer)) offsets.add(offset);
+          const isTooMuch = cachedBytes > 0 && cachedBytes + index.cachedBytes > CACHED_BYTES_MAX;
+          if (isTooMuch && segment !== newest) index.dropCache();
           cachedBytes += index.cachedBytes;
         }
       });
       if (pacer.isDue()) yield pacer.pause();
     }
-    return [...offsets].sort((a, b) => a - b);
+    return [...offsets].sort((a, b) => a - b).slice(0, limit);
   }
 
   snapshots(): readonly number[] {
@@ -132,7 +135,8 @@ export class IndexedSegments implements IndexedLog {
     const index = (source: KeySource, isMigrated: boolean): SegmentIndex =>
       new SegmentIndex({ ...parts, source, name: indexName(segment.base, isMigrated) });
     const migrated = indexer.migrated(segment.header.schema);
-    const indexed = { segment, written: index(indexer.written, false), migrated: migrated && index(migrated, true) };
+    const written = index(indexer.writtenAndTables, false);
+    const indexed = { segment, written, migrated: migrated && index(migrated, true) };
     this.#known.set(listed, indexed);
     return indexed;
   }

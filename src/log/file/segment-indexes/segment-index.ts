@@ -1,12 +1,18 @@
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
 import type { Steps } from '../../../platform/async/steps.js';
+import { offsetsIn, type SearchRange } from '../../archive.js';
+import type { KeySearch } from '../../indexed-log.js';
+import { entryRange } from '../../postings.js';
 import { spanOf, type EntrySpan } from '../segments/entry-positions.js';
 import { IndexBuilder, type IndexParts } from './index-builder.js';
 import { encodeIndex, IndexFile, type IndexContent } from './index-file.js';
-import { matchingHead, type StoredHead } from './index-head.js';
+import { KEYS_VERSION, matchingHead, type StoredHead } from './index-head.js';
 
 /** Before it indexes this many bytes itself, a reader looks whether the writer has saved a newer file. */
 const UNINDEXED_BYTES_MAX = 2 ** 18;
+
+type Saved = Pick<IndexContent, 'positions' | 'postings'>;
+const NOTHING_SAVED: Saved = { positions: new Float64Array(0), postings: new Uint32Array(0) };
 
 export interface SegmentIndexParts extends IndexParts {
   /** The name of the index file. */
@@ -38,6 +44,11 @@ export class SegmentIndex {
   /** Undefined if there is no usable file. */
   get head(): StoredHead | undefined {
     return this.#file?.head;
+  }
+
+  /** True if the file lacks the keys of tables. */
+  get isOutdated(): boolean {
+    return this.#file !== undefined && this.#file.head.keysVersion < KEYS_VERSION;
   }
 
   /** The size of the entries that are not in the file, and of those that are not in memory either. */
@@ -73,13 +84,21 @@ export class SegmentIndex {
     }
   }
 
-  /** Passes the offsets of the entries with these keys to `found`, at least of those up to `last`, in any order. */
-  *find(keys: readonly number[], last: number, pacer: Pacer, found: (offset: number) => void): Steps<void> {
+  /** The offsets of the entries with these keys, in any order. Those that the limit allows are among them. */
+  *find(keys: readonly number[], search: KeySearch, pacer: Pacer): Steps<number[]> {
     const { base } = this.#parts.segment;
-    const add = (entry: number): void => found(base + entry);
-    do yield* this.indexUpTo(last, pacer);
-    while (!this.#findInFile(keys, add));
-    for (const key of keys) this.#builder.postings.find(key, add);
+    const range = entryRange(search, base);
+    // The writer may have replaced it.
+    if (search.isForTables === true && this.isOutdated) this.#load();
+    let entries: number[] | undefined;
+    while (entries === undefined) {
+      yield* this.indexUpTo(search.to, pacer);
+      entries = search.isForTables === true && this.isOutdated ? this.#allInFile(range) : this.#findInFile(keys, range);
+    }
+    // The builder has later entries. With several keys, an entry can be there twice.
+    if (entries.length < range.limit * keys.length)
+      for (const key of keys) entries = entries.concat(this.#builder.postings.find(key, range));
+    return entries.map((entry) => base + entry);
   }
 
   *indexUpTo(offset: number, pacer: Pacer): Steps<void> {
@@ -91,18 +110,31 @@ export class SegmentIndex {
 
   /** The parts of a file with all that is indexed; undefined if there is nothing new, or the old file is damaged. */
   *encode(pacer: Pacer): Steps<readonly Uint8Array[] | undefined> {
-    const { segment, source, erasure } = this.#parts;
     const file = this.#file;
     const builder = this.#builder;
-    let saved: Pick<IndexContent, 'positions' | 'postings'> = {
-      positions: new Float64Array(0),
-      postings: new Uint32Array(0),
-    };
+    let saved = NOTHING_SAVED;
     try {
       if (file !== undefined) saved = yield* file.content(pacer);
     } catch {
       return file === this.#file ? this.#dropFile() : undefined;
     }
+    return yield* this.#encode(saved, builder, file?.head.keysVersion ?? KEYS_VERSION, pacer);
+  }
+
+  /** The parts of a file that owes nothing to the present one, which stays in use meanwhile. */
+  *encodeAnew(pacer: Pacer): Steps<readonly Uint8Array[] | undefined> {
+    const builder = new IndexBuilder(this.#parts, undefined);
+    yield* builder.indexUpTo(this.#parts.segment.last.offset, pacer);
+    return yield* this.#encode(NOTHING_SAVED, builder, KEYS_VERSION, pacer);
+  }
+
+  *#encode(
+    saved: Saved,
+    builder: IndexBuilder,
+    version: number,
+    pacer: Pacer,
+  ): Steps<readonly Uint8Array[] | undefined> {
+    const { segment, source, erasure } = this.#parts;
     // Completes the block that is being indexed.
     yield* builder.indexUpTo(0, pacer);
     if (builder.positions.length === 0) return undefined;
@@ -110,7 +142,9 @@ export class SegmentIndex {
     const extent = { size, last, blocks: segment.blocksUpTo(last.offset) };
     const positions = Float64Array.from([...saved.positions, ...builder.positions]);
     const postings = builder.postings.after(saved.postings);
-    return yield* encodeIndex({ erasure: erasure(), source: source.id, extent, tail, positions, postings }, pacer);
+    const keysVersion = Math.min(version, KEYS_VERSION);
+    const content = { erasure: erasure(), source: source.id, extent, tail, positions, postings, keysVersion };
+    return yield* encodeIndex(content, pacer);
   }
 
   /** Call when the file was written. */
@@ -119,7 +153,7 @@ export class SegmentIndex {
     this.#load();
   }
 
-  /** Uses the file, if it has another extent than the one in use. */
+  /** Uses the file, if it differs from the one in use. */
   #load(): void {
     const { files, name, segment, source, erasure } = this.#parts;
     files.forget(name);
@@ -134,15 +168,18 @@ export class SegmentIndex {
     this.#builder = new IndexBuilder(this.#parts, head && { ...head.extent, tail: head.tail });
   }
 
-  /** Returns false if the file cannot be read: it is no longer used then. */
-  #findInFile(keys: readonly number[], found: (entry: number) => void): boolean {
+  /** Returns undefined if the file cannot be read: it is no longer used then. */
+  #findInFile(keys: readonly number[], range: Required<SearchRange>): number[] | undefined {
     try {
-      for (const key of keys) this.#file?.find(key, found);
-      return true;
+      return keys.reduce<number[]>((found, key) => found.concat(this.#file?.find(key, range) ?? []), []);
     } catch {
-      this.#dropFile();
-      return false;
+      return this.#dropFile();
     }
+  }
+
+  #allInFile({ from, to, limit }: Required<SearchRange>): number[] {
+    const last = this.head!.extent.last.offset - this.#parts.segment.base;
+    return [...offsetsIn({ from, to: Math.min(to, last, from + limit - 1) })];
   }
 
   /** The file is damaged, or the writer has replaced it. */
@@ -155,5 +192,9 @@ export class SegmentIndex {
 }
 
 function isSame(head: StoredHead, other: StoredHead | undefined): boolean {
-  return head.extent.size === other?.extent.size && head.directoryCrc === other.directoryCrc;
+  return (
+    head.extent.size === other?.extent.size &&
+    head.directoryCrc === other.directoryCrc &&
+    head.keysVersion === other.keysVersion
+  );
 }

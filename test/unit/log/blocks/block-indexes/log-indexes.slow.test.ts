@@ -77,6 +77,7 @@ async function filled(options = {}) {
   for (let n = 0; n < 200; n++) await pay(store, RARE.includes(n) ? 'rare' : 'busy', n);
   await store.saveSnapshot();
   await medium.indexed();
+  await medium.indexed(/tables-1\/runs\/(\d+)-(\d+)/);
   return { medium, store };
 }
 
@@ -268,7 +269,7 @@ it('finds a row by the key that a migration gives it', async () => {
   const migrate = { cards: { 2: (row: { id: string }) => ({ ...row, id: row.id.toUpperCase() }) } };
   const writer = await medium.store({ migrate });
   await pay(writer, 'RARE', 200);
-  await medium.indexed(/\w\/runs\/(\d+)-(\d+)/);
+  await medium.indexed(/\.\w+\/runs\/(\d+)-(\d+)/);
   await writer.close();
   const reader = await medium.store({ migrate, readOnly: true });
   medium.reads = 0;
