@@ -28,7 +28,7 @@ export interface OffsetRange {
 
 export interface SearchRange extends OffsetRange {
   /** The search may end when it has found this many. What it returns has no gap: it lacks only later batches. */
-  readonly limit?: number;
+  readonly limit?: number | undefined;
 }
 
 /** A batch whose rows have the fields that the definitions lack. */

@@ -1,7 +1,7 @@
 import { binarySearch } from '../platform/collections/binary-search.js';
 import type { Pacer } from '../platform/scheduling/pacer.js';
 import type { Steps } from '../platform/async/steps.js';
-import type { SearchRange } from './archive.js';
+import type { OffsetRange, SearchRange } from './archive.js';
 
 const CAPACITY_MIN = 16;
 
@@ -25,7 +25,7 @@ export class Postings {
   }
 
   /** The first entries in a range that have a key. */
-  find(key: number, { from, to, limit = Infinity }: SearchRange): number[] {
+  find(key: number, { from, to, limit }: EntryRange): number[] {
     const firstFrom = (entry: number): number => binarySearch(0, this.length, (i) => this.#entries[i]! >= entry);
     const keys = this.#keys.subarray(0, firstFrom(to + 1));
     const found: number[] = [];
@@ -56,8 +56,13 @@ export class Postings {
   }
 }
 
+/** A search for entries of an index. */
+export interface EntryRange extends OffsetRange {
+  readonly limit: number;
+}
+
 /** A range of offsets as one of the entries of an index that begins with the offset `base`. */
-export function entryRange({ from, to, limit = Infinity }: SearchRange, base: number): Required<SearchRange> {
+export function entryRange({ from, to, limit = Infinity }: SearchRange, base: number): EntryRange {
   return { from: Math.max(0, from - base), to: to - base, limit };
 }
 

@@ -38,7 +38,7 @@ import { readUpTo, storedSource, type StoredBatches, type StoredCursor } from '.
 const SCANNED_BATCHES_MAX = 2 ** 12;
 
 /** If this share of the batches in a range is wanted, it is faster to read them all. */
-const SCANNED_SHARE = 1 / 4;
+const SCANNED_SHARE = 1 / 8;
 
 export type ArchivedLog = ReadableLog & IndexableLog;
 
@@ -208,14 +208,19 @@ export class LogArchive implements Archive, StoredBatches {
     };
   }
 
-  batchesOfRow(table: string, key: Key, range: SearchRange, pacer: Pacer): Steps<FoundBatches | undefined> {
+  batchesOfRow(
+    table: string,
+    key: Key,
+    { from, to, limit }: SearchRange,
+    pacer: Pacer,
+  ): Steps<FoundBatches | undefined> {
     const keysIn = (schema: WrittenSchema) => {
       const stored = this.decoders.schemaOf(schema).tables.get(table);
       const isMigrated = stored !== undefined && stored.steps.length > 0;
       const keys = [...(stored?.names.map((name) => rowKey(name, key)) ?? []), ...(isMigrated ? [UNMIGRATED_KEY] : [])];
       return { keys, isMigrated };
     };
-    return this.#find({ ...range, keysIn }, pacer);
+    return this.#find({ from, to, limit, keysIn }, pacer);
   }
 
   *batchesOfTables(
@@ -233,10 +238,11 @@ export class LogArchive implements Archive, StoredBatches {
   }
 
   *#find(search: KeySearch, pacer: Pacer): Steps<FoundBatches | undefined> {
-    // Memory can have batches that are not in the log yet.
-    const to = Math.min(search.to, this.log.head);
-    const found = yield* this.#findInLog({ ...search, to }, pacer);
-    return found && followedBy(found, { ...search, from: Math.max(search.from, to + 1) });
+    const { head } = this.log;
+    if (search.to <= head) return yield* this.#findInLog(search, pacer);
+    // Memory has batches that are not in the log yet.
+    const found = yield* this.#findInLog({ ...search, to: head }, pacer);
+    return found && followedBy(found, { ...search, from: Math.max(search.from, head + 1) });
   }
 
   *#findInLog(search: KeySearch, pacer: Pacer): Steps<FoundBatches | undefined> {

@@ -3,11 +3,10 @@ import { ValueError } from '../../../codecs/bytes/value-error.js';
 import { binarySearch } from '../../../platform/collections/binary-search.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
 import type { Steps } from '../../../platform/async/steps.js';
-import type { SearchRange } from '../../archive.js';
 import { pairsUpTo } from '../segments/entry-positions.js';
 import { encodeHead, encodeTrailer, PAGE_PAIRS, PAIR_BYTES, POSITION_BYTES, type StoredHead } from './index-head.js';
 import type { OpenFiles } from './open-files.js';
-import { sortByKey } from '../../postings.js';
+import { sortByKey, type EntryRange } from '../../postings.js';
 
 const PAGE_BYTES = PAGE_PAIRS * PAIR_BYTES;
 /** The most pages per read. */
@@ -54,7 +53,7 @@ export class IndexFile {
   }
 
   /** The first entries in a range that have a key. */
-  find(key: number, { from, to, limit }: Required<SearchRange>): number[] {
+  find(key: number, { from, to, limit }: EntryRange): number[] {
     const found: number[] = [];
     const end = pairsUpTo(this.#loadDirectory(), key);
     // Each read is twice as long as the one before, so that little is read beyond the range or the limit.

@@ -1,6 +1,6 @@
 import { ValueError } from '../../../codecs/bytes/value-error.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
-import type { Steps } from '../../../platform/async/steps.js';
+import { settled, type Steps } from '../../../platform/async/steps.js';
 import type { LogEntry } from '../../byte-log.js';
 import type { IndexedLog, Indexer, KeySearch, KeySource } from '../../indexed-log.js';
 import { compactedError } from '../../position.js';
@@ -76,24 +76,30 @@ export class IndexedSegments implements IndexedLog {
     const { from, to, limit = Infinity } = search;
     const offsets = new Set<number>();
     const segments = this.#parts.list.all.filter(({ base, last }) => base <= to && last.offset >= from);
-    const { newest } = this.#parts.list;
     let cachedBytes = 0;
     // The indexes that are searched first stay in memory.
     for (const segment of limit === Infinity ? segments.reverse() : segments) {
       if (offsets.size >= limit) break;
       const { keys, isMigrated } = search.keysIn(segment.header.schema);
       if (keys.length === 0) continue;
-      yield* this.#search(segment, Math.max(from, segment.base), function* ({ written, migrated }) {
-        for (const index of isMigrated && migrated !== undefined ? [written, migrated] : [written]) {
-          for (const offset of yield* index.find(keys, search, pacer)) offsets.add(offset);
-          const isTooMuch = cachedBytes > 0 && cachedBytes + index.cachedBytes > CACHED_BYTES_MAX;
-          if (isTooMuch && segment !== newest) index.dropCache();
-          cachedBytes += index.cachedBytes;
-        }
-      });
+      for (const kind of isMigrated ? (['written', 'migrated'] as const) : (['written'] as const)) {
+        const find = (indexed: IndexedSegment) => indexed[kind]?.find(keys, search, pacer) ?? settled([]);
+        for (const offset of yield* this.#search(segment, Math.max(from, segment.base), find)) offsets.add(offset);
+      }
+      cachedBytes += this.#keepCached(segment, cachedBytes);
       if (pacer.isDue()) yield pacer.pause();
     }
     return [...offsets].sort((a, b) => a - b).slice(0, limit);
+  }
+
+  /** Frees the indexes of a segment if others have used up the memory. Returns the size of what remains. */
+  #keepCached(segment: Segment, usedBytes: number): number {
+    const { written, migrated } = this.of(segment);
+    const bytes = written.cachedBytes + (migrated?.cachedBytes ?? 0);
+    if (usedBytes === 0 || usedBytes + bytes <= CACHED_BYTES_MAX || segment === this.#parts.list.newest) return bytes;
+    written.dropCache();
+    migrated?.dropCache();
+    return 0;
   }
 
   snapshots(): readonly number[] {
@@ -148,13 +154,13 @@ export class IndexedSegments implements IndexedLog {
     return frames.map(({ offset, body }) => ({ offset, body, schema }));
   }
 
-  *#search(listed: Segment, offset: number, search: (indexed: IndexedSegment) => Steps<void>): Steps<void> {
+  *#search(listed: Segment, offset: number, search: (indexed: IndexedSegment) => Steps<number[]>): Steps<number[]> {
     try {
-      yield* search(this.of(listed));
+      return yield* search(this.of(listed));
     } catch (error) {
       const rescanned = this.#rescan(error, listed, offset);
       try {
-        yield* search(rescanned);
+        return yield* search(rescanned);
       } catch (again) {
         throw this.#failure(again, listed, offset);
       }

@@ -1,8 +1,8 @@
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
 import type { Steps } from '../../../platform/async/steps.js';
-import { offsetsIn, type SearchRange } from '../../archive.js';
+import { offsetsIn } from '../../archive.js';
 import type { KeySearch } from '../../indexed-log.js';
-import { entryRange } from '../../postings.js';
+import { entryRange, type EntryRange } from '../../postings.js';
 import { spanOf, type EntrySpan } from '../segments/entry-positions.js';
 import { IndexBuilder, type IndexParts } from './index-builder.js';
 import { encodeIndex, IndexFile, type IndexContent } from './index-file.js';
@@ -169,7 +169,7 @@ export class SegmentIndex {
   }
 
   /** Returns undefined if the file cannot be read: it is no longer used then. */
-  #findInFile(keys: readonly number[], range: Required<SearchRange>): number[] | undefined {
+  #findInFile(keys: readonly number[], range: EntryRange): number[] | undefined {
     try {
       return keys.reduce<number[]>((found, key) => found.concat(this.#file?.find(key, range) ?? []), []);
     } catch {
@@ -177,7 +177,7 @@ export class SegmentIndex {
     }
   }
 
-  #allInFile({ from, to, limit }: Required<SearchRange>): number[] {
+  #allInFile({ from, to, limit }: EntryRange): number[] {
     const last = this.head!.extent.last.offset - this.#parts.segment.base;
     return [...offsetsIn({ from, to: Math.min(to, last, from + limit - 1) })];
   }
