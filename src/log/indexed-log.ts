@@ -7,17 +7,16 @@ import type { LogEntry, WrittenSchema } from './byte-log.js';
 export interface KeySource {
   /** Differs between sources that compute different keys for the same entry. */
   readonly id: string;
-  collect(entry: LogEntry, add: (key: number) => void): void;
+  /** @param addTable takes the keys of tables, if the source has them beside others */
+  collect(entry: LogEntry, add: (key: number) => void, addTable: (key: number) => void): void;
 }
 
 /** What a log needs from a store to index its entries. */
 export interface Indexer {
-  /** The keys of the rows and streams of entries as they were written. */
+  /** The keys of the rows, streams and tables of entries as they were written. */
   readonly written: KeySource;
-  /** The keys of the tables that entries change. */
+  /** Only those of tables. */
   readonly tables: KeySource;
-  /** Both, for one index. Its `id` is that of `written`. */
-  readonly writtenAndTables: KeySource;
   /** Further keys that migration steps give to entries of a schema; undefined if no step applies to them. */
   migrated(schema: WrittenSchema): KeySource | undefined;
   /** The same for entries of all schemas. Its `id` has only letters and digits. */

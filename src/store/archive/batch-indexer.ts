@@ -18,16 +18,15 @@ export function batchIndexer(
     return (isSame ? log.find(entry.offset) : undefined) ?? decoders().decodeAsWritten(entry);
   };
   return {
-    written: { id: '', collect: (entry, add) => collectKeys(asWritten(entry), add) },
-    tables: { id: 'tables-1', collect: (entry, add) => collectTableKeys(asWritten(entry), add) },
-    writtenAndTables: {
+    written: {
       id: '',
-      collect(entry, add) {
+      collect(entry, add, addTable) {
         const batch = asWritten(entry);
         collectKeys(batch, add);
-        collectTableKeys(batch, add);
+        collectTableKeys(batch, addTable);
       },
     },
+    tables: { id: 'tables-1', collect: (entry, add) => collectTableKeys(asWritten(entry), add) },
     migrated(schema) {
       const id = migrationId(decoders().schemaOf(schema).tables);
       return id === undefined ? undefined : { id, collect: (entry, add) => collectChanged(decoders(), entry, add) };

@@ -55,13 +55,16 @@ describe('a folder of 9f0e254', () => {
   });
 });
 
-it('reads a folder through the indexes that it was written with', async () => {
+it('reads a folder through the indexes that it was written with, which a writer replaces', async () => {
   const folder = copyOf('ledger-indexed');
   const written = folder.contents('index');
-  const store = await folder.open();
+  const store = await folder.open({ readOnly: true });
   expect([...store.stream('account-0').read()].map(({ data }) => data.cents)).toEqual(tens);
   expect(store.history('accounts', 0).map(({ offset }) => offset)).toEqual(tens);
   await store.close();
   expect(folder.contents('index').slice(0, written.length)).toEqual(written);
+  await using writer = await folder.open();
+  await expect.poll(() => folder.contents('index').filter((content) => written.includes(content))).toEqual([]);
+  expect(writer.history('accounts', 0).map(({ offset }) => offset)).toEqual(tens);
   expect(folder.errors).toEqual([]);
 });

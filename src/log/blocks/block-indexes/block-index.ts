@@ -25,6 +25,8 @@ export interface BlockIndexParts {
   readonly log: IndexedBlocks;
   readonly stored: RunStore;
   readonly source: KeySource;
+  /** Gets a run with each that is built here, so that it need not read and decode the blocks again. */
+  readonly tables?: BlockIndex | undefined;
   /** Throws if the log has another content by now, or is closed. */
   readonly check: () => void;
 }
@@ -54,6 +56,11 @@ export class BlockIndex {
   /** The offset up to which all entries are indexed. */
   get head(): number {
     return this.extents.at(-1)?.to ?? this.#parts.log.floor - 1;
+  }
+
+  /** The offset up to which they are in runs. */
+  get headOfRuns(): number {
+    return this.#cover().runs.at(-1)?.to ?? 0;
   }
 
   get hasUnsavedRuns(): boolean {
@@ -173,12 +180,18 @@ export class BlockIndex {
       builder ??= new RunBuilder(source, block);
       // Blocks of older releases do not count their bytes.
       if (builder.number !== runNumberOf(block) || builder.postings > this.stored.postingsMax)
-        return this.#add(await runSteps(builder.finish(pacer)));
+        return await this.#finish(builder, pacer);
       // A builder with half a block is not used, and a failure discards it.
       this.#builder = undefined;
       await runSteps(builder.add(block, bytes, await log.entries(block), pacer));
       this.#builder = builder;
     }
+  }
+
+  async #finish(builder: RunBuilder, pacer: Pacer): Promise<void> {
+    const { tables } = this.#parts;
+    if (tables !== undefined) tables.#add(await runSteps(builder.finishTables(pacer)));
+    this.#add(await runSteps(builder.finish(pacer)));
   }
 
   async #newStoredRuns(): Promise<readonly Run[]> {

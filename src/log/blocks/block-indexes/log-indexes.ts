@@ -119,12 +119,13 @@ export class LogIndexes implements AsyncIndex {
     const { written, migrated, tables } = indexes;
     if (!indexes.isAlone) await written.stored.removeOthers([written.stored, migrated.stored]);
     indexes.isAlone = true;
-    await saveUpTo(written, this.#log.head);
+    await saveUpTo(written, this.#log.head, tables);
     let lastMigrated = 0;
     for (const [fingerprint, last] of lastOffsetsOfSchemas(written))
       if (this.#indexer.migrated(await this.#log.schemaOf(fingerprint))) lastMigrated = Math.max(lastMigrated, last);
     await saveUpTo(migrated, Math.min(lastMigrated, this.#log.head));
-    await saveUpTo(tables, this.#log.head);
+    // It lacks the runs that memoir 0.4 has built.
+    await saveUpTo(tables, written.headOfRuns);
   }
 
   /** Runs work again if the log or its indexes have changed under it. */
@@ -160,17 +161,19 @@ export class LogIndexes implements AsyncIndex {
     const check = (): void => {
       if (this.#present().content !== content) throw new Replaced();
     };
-    const indexOf = (source: KeySource, name = source.id): BlockIndex => {
+    const indexOf = (source: KeySource, name: string, tables?: BlockIndex): BlockIndex => {
       const stored = new RunStore(this.#store, { generation, erasure, source: name });
-      return new BlockIndex({ log: this.#log, stored, source, check });
+      return new BlockIndex({ log: this.#log, stored, source, tables, check });
     };
-    const { written, allMigrated, tables } = this.#indexer;
+    const { written, tables: ofTables } = this.#indexer;
+    const migrated = this.#indexer.allMigrated();
+    // memoir 0.4 removes all other folders, and other runs beside its own, but leaves a folder within its own alone.
+    const tables = indexOf(ofTables, `${written.id}/${ofTables.id}`);
     this.#indexes = {
       content,
-      written: indexOf(written),
-      migrated: indexOf(allMigrated()),
-      // memoir 0.4 removes all other folders, and other runs beside its own, but leaves a folder within its own alone.
-      tables: indexOf(tables, `${written.id}/${tables.id}`),
+      written: indexOf(written, written.id, tables),
+      migrated: indexOf(migrated, migrated.id),
+      tables,
       isAlone: false,
     };
     return this.#indexes;
@@ -184,10 +187,11 @@ function firstOf(found: readonly EntryLocation[], { limit }: KeySearch): readonl
 }
 
 /** Run by run, so that a long log takes little memory, and other processes can use what is done. */
-async function saveUpTo(index: BlockIndex, offset: number): Promise<void> {
+async function saveUpTo(index: BlockIndex, offset: number, tables?: BlockIndex): Promise<void> {
   do {
     if (index.head < offset) await index.extend();
     await index.save();
+    await tables?.save();
   } while (index.head < offset);
 }
 

@@ -26,6 +26,7 @@ export class RunBuilder {
   extent: RunExtent;
   readonly #source: KeySource;
   readonly #postings = new Postings();
+  readonly #tablePostings = new Postings();
   readonly #locations: EntryLocation[] = [];
 
   /** @param block the first one that will be added */
@@ -44,9 +45,10 @@ export class RunBuilder {
   *add(block: Block, bytes: Uint8Array, entries: readonly LogEntry[], pacer: Pacer): Steps<void> {
     const locations = this.#locations;
     const addKey = (key: number): void => this.#postings.add(key, locations.length);
+    const addTable = (key: number): void => this.#tablePostings.add(key, locations.length);
     for (const entry of entries) {
       const { offset, body } = entry;
-      this.#source.collect(entry, addKey);
+      this.#source.collect(entry, addKey, addTable);
       const at = body.byteOffset - bytes.byteOffset;
       locations.push({
         offset,
@@ -67,8 +69,17 @@ export class RunBuilder {
     return this.#postings.find(key, entryRange(range, this.extent.from)).map((entry) => this.#locations[entry]!);
   }
 
-  *finish(pacer: Pacer): Steps<Run> {
-    const pairs = yield* sortByKey(this.#postings.after(new Uint32Array(0)), pacer);
+  finish(pacer: Pacer): Steps<Run> {
+    return this.#runOf(this.#postings, pacer);
+  }
+
+  /** The run of the same blocks for the index of tables. */
+  finishTables(pacer: Pacer): Steps<Run> {
+    return this.#runOf(this.#tablePostings, pacer);
+  }
+
+  *#runOf(postings: Postings, pacer: Pacer): Steps<Run> {
+    const pairs = yield* sortByKey(postings.after(new Uint32Array(0)), pacer);
     const writer = new PageWriter(this.extent.schemas);
     for (let i = 0; i < pairs.length; i += 2) {
       writer.add(pairs[i]!, this.#locations[pairs[i + 1]!]!);

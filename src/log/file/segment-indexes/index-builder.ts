@@ -88,9 +88,8 @@ export class IndexBuilder {
     const { span, bytes, frames } = blocks;
     const frame = frames[blocks.done]!;
     const { offset, body, at } = frame;
-    source.collect({ offset, body, schema: segment.header.schema }, (key) => {
-      this.postings.add(key, offset - segment.base);
-    });
+    const add = (key: number): void => this.postings.add(key, offset - segment.base);
+    source.collect({ offset, body, schema: segment.header.schema }, add, add);
     if (span.from + at >= (this.positions.at(-1) ?? -Infinity) + POSITION_INTERVAL_BYTES)
       this.positions.push(offset, span.from + at);
     if (++blocks.done < frames.length) return;

@@ -141,8 +141,7 @@ export class IndexedSegments implements IndexedLog {
     const index = (source: KeySource, isMigrated: boolean): SegmentIndex =>
       new SegmentIndex({ ...parts, source, name: indexName(segment.base, isMigrated) });
     const migrated = indexer.migrated(segment.header.schema);
-    const written = index(indexer.writtenAndTables, false);
-    const indexed = { segment, written, migrated: migrated && index(migrated, true) };
+    const indexed = { segment, written: index(indexer.written, false), migrated: migrated && index(migrated, true) };
     this.#known.set(listed, indexed);
     return indexed;
   }
