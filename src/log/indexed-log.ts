@@ -1,6 +1,5 @@
 import type { Pacer } from '../platform/scheduling/pacer.js';
 import type { Steps } from '../platform/async/steps.js';
-import type { SearchRange } from './archive.js';
 import type { LogEntry, WrittenSchema } from './byte-log.js';
 
 /** Computes the keys under which an index lists entries. A key is a 32-bit hash. */
@@ -25,11 +24,16 @@ export interface Indexer {
   onError(error: unknown): void;
 }
 
-export interface KeySearch extends SearchRange {
+export interface KeySearch {
+  /** The offsets to search between, inclusive. */
+  readonly from: number;
+  readonly to: number;
+  /** Only the first so many entries are wanted. */
+  readonly limit?: number | undefined;
   /** True for the keys of tables, which the indexes of memoir 0.4 lack. */
   readonly isForTables?: boolean;
   /** The keys to look for in entries of a schema, and whether migration steps can have changed them. */
-  keysIn(schema: WrittenSchema): { readonly keys: readonly number[]; readonly isMigrated: boolean };
+  readonly keysIn: (schema: WrittenSchema) => { readonly keys: readonly number[]; readonly isMigrated: boolean };
 }
 
 /** Consecutive entries with the same schema. */

@@ -81,7 +81,7 @@ export class IndexFile {
   #firstEntryOf(page: number): number {
     this.#firstEntries ??= new Uint32Array(this.#pages);
     this.#firstEntries[page] ||= this.#readPages(page, page + 1)[1]! + 1;
-    return this.#firstEntries[page]! - 1;
+    return this.#firstEntries[page] - 1;
   }
 
   /** Reads and verifies all of it. */

@@ -87,7 +87,7 @@ class Shared extends BlockMedium {
     const log = sharedLog(() => Promise.resolve(this.openErasable()), { name: 'test', writers: 'many' });
     const store = await openStore({ ...OPTIONS, log, onError: (error) => this.errors.push(error), ...options });
     onTestFinished(() => store.close());
-    return store as never;
+    return store;
   }
 
   namesWith(part: string): string[] {
