@@ -28,7 +28,7 @@ export interface OffsetRange {
 
 export interface SearchRange extends OffsetRange {
   /** The search may end when it has found this many. What it returns has no gap: it lacks only later batches. */
-  readonly limit?: number;
+  readonly limit?: number | undefined;
 }
 
 /** A batch whose rows have the fields that the definitions lack. */
@@ -116,6 +116,12 @@ export interface Archive {
 
 export function* offsetsIn({ from, to }: OffsetRange): Generator<number> {
   for (let offset = from; offset <= to; offset++) yield offset;
+}
+
+/** Adds batches that no index has, and that may thus be wanted. They follow those that were searched. */
+export function followedBy(found: FoundBatches, { from, to, limit = Infinity }: SearchRange): FoundBatches {
+  const last = Math.min(to, from + limit - found.offsets.length - 1);
+  return from > last ? found : { ...found, offsets: [...found.offsets, ...offsetsIn({ from, to: last })] };
 }
 
 /** The events of a stream in a batch. */

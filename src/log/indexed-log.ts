@@ -6,13 +6,16 @@ import type { LogEntry, WrittenSchema } from './byte-log.js';
 export interface KeySource {
   /** Differs between sources that compute different keys for the same entry. */
   readonly id: string;
-  collect(entry: LogEntry, add: (key: number) => void): void;
+  /** @param addTable takes the keys of tables, if the source has them beside others */
+  collect(entry: LogEntry, add: (key: number) => void, addTable: (key: number) => void): void;
 }
 
 /** What a log needs from a store to index its entries. */
 export interface Indexer {
-  /** The keys of entries as they were written. */
+  /** The keys of the rows, streams and tables of entries as they were written. */
   readonly written: KeySource;
+  /** Only those of tables. */
+  readonly tables: KeySource;
   /** Further keys that migration steps give to entries of a schema; undefined if no step applies to them. */
   migrated(schema: WrittenSchema): KeySource | undefined;
   /** The same for entries of all schemas. Its `id` has only letters and digits. */
@@ -25,8 +28,12 @@ export interface KeySearch {
   /** The offsets to search between, inclusive. */
   readonly from: number;
   readonly to: number;
+  /** The most entries that are wanted: the first ones. */
+  readonly limit?: number | undefined;
+  /** True for the keys of tables, which the indexes of memoir 0.4 lack. */
+  readonly isForTables?: boolean;
   /** The keys to look for in entries of a schema, and whether migration steps can have changed them. */
-  keysIn(schema: WrittenSchema): { readonly keys: readonly number[]; readonly isMigrated: boolean };
+  readonly keysIn: (schema: WrittenSchema) => { readonly keys: readonly number[]; readonly isMigrated: boolean };
 }
 
 /** Consecutive entries with the same schema. */
@@ -44,7 +51,7 @@ export interface IndexedLog {
   entries(from: number, to: number): readonly LogEntry[];
   /**
    * The offsets of the entries that have one of the keys, ascending. Keys are hashes, so some may be of other entries.
-   * Entries that are not indexed yet are read first.
+   * Entries that are not indexed yet are read first. Those whose index lacks such keys are all returned.
    */
   find(search: KeySearch, pacer: Pacer): Steps<number[]>;
   /** The offsets of the snapshots, in any order. */
@@ -57,8 +64,11 @@ export interface IndexedLog {
 
 /** The index of a log that can only be read with promises. */
 export interface AsyncIndex {
-  /** As in `IndexedLog`. @throws `OffsetCompacted`, `LineageChanged` */
-  find(search: KeySearch, pacer: Pacer): Steps<FoundEntries>;
+  /**
+   * As in `IndexedLog`. A search for tables returns undefined if their index is far behind, or if it would reach its
+   * limit. @throws `OffsetCompacted`, `LineageChanged`
+   */
+  find(search: KeySearch, pacer: Pacer): Steps<FoundEntries | undefined>;
 }
 
 export interface FoundEntries {

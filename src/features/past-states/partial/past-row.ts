@@ -2,7 +2,7 @@ import type { Row } from '../../../codecs/definitions/index-definition.js';
 import type { Key } from '../../../codecs/keys/key.js';
 import type { RetainedLog } from '../../../log/retained-log.js';
 import type { Steps } from '../../../platform/async/steps.js';
-import { SYNC, type Pacer } from '../../../platform/scheduling/pacer.js';
+import type { Pacer } from '../../../platform/scheduling/pacer.js';
 import { changeIn } from '../../../projections/history/row-history.js';
 import type { TableState } from '../../../projections/tables/table-state.js';
 import type { PinnedState } from '../../../projections/views/view.js';
@@ -28,12 +28,10 @@ export function* rowAt(
     if (found === undefined) return undefined;
     // An index lacks the batches that were removed meanwhile.
     retained.checkBatch(from, pacer);
-    // Reading one entry of a file takes less time than a turn of the event loop.
-    const batches = archive.isSync ? retained.reader(SYNC) : retained.reader(pacer, found.reader);
+    const batches = retained.reader(pacer, found.reader);
     for (const candidate of found.offsets) {
       const change = changeIn(yield* batches.at(candidate), table, key);
       if (change !== undefined) return { row: change.before };
-      if (pacer.isDue()) yield pacer.pause();
     }
     if (found.offsets.length < CANDIDATES) break;
     from = found.offsets.at(-1)! + 1;
