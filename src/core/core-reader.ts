@@ -4,7 +4,7 @@ import type { Events } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import type { AnyBatch, Batch, Change } from '../log/batch.js';
 import { handOutBatch } from '../log/hand-out.js';
-import { offsetOf, type Position } from '../log/position.js';
+import { offsetOf, type Bound, type Position } from '../log/position.js';
 import type { AnyStreamOptions } from '../log/streams/streams.js';
 import { checkOptions, MemoirError, show } from '../platform/errors.js';
 import { SYNC } from '../platform/scheduling/pacer.js';
@@ -24,7 +24,7 @@ import type { CoreReadableStore, HistoryRange, RowChange } from './store-types.j
  * The methods that every store has. Each checks its arguments and calls the part that does the work. The parts do not
  * know the types of the tables: they are added here.
  */
-export abstract class CoreReader<S extends Tables, E extends Events> implements CoreReadableStore<S, E> {
+export abstract class CoreReader<S extends Tables, E extends Events> implements CoreReadableStore<S, E, Date> {
   readonly #parts: StoreParts;
 
   constructor(parts: StoreParts) {
@@ -61,12 +61,12 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
     return this.#parts.views.read(query as (view: ViewFacade) => A);
   }
 
-  diff(from: number | Position, to: number | Position): readonly Change<S>[] {
+  diff(from: Bound, to: Bound): readonly Change<S>[] {
     this.#parts.liveQueries.refuseUntrackedRead();
     return runStepsNow(readDiff(this.#parts, from, to, SYNC)) as readonly Change<S>[];
   }
 
-  history<R>(table: string, key: unknown, range: HistoryRange = {}): readonly RowChange<R>[] {
+  history<R>(table: string, key: unknown, range: HistoryRange<Date> = {}): readonly RowChange<R>[] {
     this.#parts.liveQueries.refuseUntrackedRead();
     checkOptions('history', range, ['from', 'to']);
     return runStepsNow(readRowHistory(this.#parts, { table, key }, range, SYNC)) as readonly RowChange<R>[];

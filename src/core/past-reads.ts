@@ -1,32 +1,30 @@
 import { handOutChanges, handOutHistory } from '../log/hand-out.js';
-import { offsetOf, startOffset, type Position } from '../log/position.js';
+import { startOffset, type Bound } from '../log/position.js';
 import type { AnyChange } from '../log/batch.js';
 import { MemoirError, show } from '../platform/errors.js';
 import type { Pacer } from '../platform/scheduling/pacer.js';
 import type { Steps } from '../platform/async/steps.js';
 import { historyOf, isKnownAt, type AnyRowChange } from '../projections/history/row-history.js';
 import { diff } from '../projections/tables/diff.js';
+import { offsetSince, offsetUntil } from './read-bounds.js';
 import type { StoreParts } from './store-parts.js';
 import type { HistoryRange } from './store-types.js';
 
 /** Implements `diff` and `diffAsync`. */
-export function* readDiff(
-  { retained, settings }: StoreParts,
-  from: number | Position,
-  to: number | Position,
-  pacer: Pacer,
-): Steps<readonly AnyChange[]> {
+export function* readDiff(parts: StoreParts, from: Bound, to: Bound, pacer: Pacer): Steps<readonly AnyChange[]> {
+  const { retained, settings } = parts;
+  const first = yield* offsetUntil(parts, from, pacer);
+  const last = yield* offsetUntil(parts, to, pacer);
   // An offset means the state after its batch, so the batch before the floor is a valid end, too.
-  const checked = (point: number | Position): number =>
-    startOffset(retained, offsetOf(retained, point) + 1, retained.floorFor(pacer)) - 1;
-  return handOutChanges(yield* diff(retained.reader(pacer), checked(from), checked(to)), settings.development);
+  const checked = (offset: number): number => startOffset(retained, offset + 1, retained.floorFor(pacer)) - 1;
+  return handOutChanges(yield* diff(retained.reader(pacer), checked(first), checked(last)), settings.development);
 }
 
 /** Implements `history` and `historyAsync`. */
 export function* readRowHistory(
   parts: StoreParts,
   row: { readonly table: string; readonly key: unknown },
-  { from, to }: HistoryRange,
+  { from, to }: HistoryRange<Date>,
   pacer: Pacer,
 ): Steps<readonly AnyRowChange[]> {
   const { engine, retained } = parts;
@@ -34,8 +32,8 @@ export function* readRowHistory(
   if (table === undefined) throw new MemoirError('OptionInvalid', `the store has no table ${show(row.table)}`);
   const floor = retained.floorFor(pacer);
   const range = {
-    from: from === undefined ? floor : startOffset(retained, from, floor),
-    to: to === undefined ? retained.head : offsetOf(retained, to),
+    from: from === undefined ? floor : startOffset(retained, yield* offsetSince(parts, from, pacer), floor),
+    to: to === undefined ? retained.head : yield* offsetUntil(parts, to, pacer),
   };
   if (to !== undefined) retained.checkState(range.to, pacer);
   const ref = { table, key: table.toPrimaryKey(row.key) };

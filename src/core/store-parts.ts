@@ -18,6 +18,7 @@ import type { TrackReads } from '../txn/expectation.js';
 import { FacadeClasses } from '../txn/facade-classes.js';
 import type { StoreMetadata } from '../txn/metadata/store-metadata.js';
 import { TransactionRunner } from '../txn/transaction-runner.js';
+import { offsetSince } from './read-bounds.js';
 import type { StoreSettings } from './store-settings.js';
 
 /** What differs between a store in memory and one with a log outside the process. */
@@ -95,7 +96,7 @@ export function createStoreParts<P>(init: StorePartsInit, addFeatures: (parts: S
   const views = new ViewFactory({ engine, log, retained, retention, classes, reclaimer });
   const liveQueries = new LiveQueries({ log, feed, views, retention, subscribers, onError, development });
   const streams = createStreams(
-    { settings, log, feed, subscribers, retention },
+    { settings, log, retained, views, feed, subscribers, retention },
     { tables, events: new Set(init.eventTypes) },
   );
   const committer = init.createCommitter(feed, retention);
@@ -136,15 +137,10 @@ export function createStoreParts<P>(init: StorePartsInit, addFeatures: (parts: S
 
 /** @param known the names by which streams can be filtered, including those of tables that are added later */
 function createStreams(
-  {
-    settings,
-    log,
-    feed,
-    subscribers,
-    retention,
-  }: Pick<StoreParts, 'settings' | 'log' | 'feed' | 'subscribers' | 'retention'>,
+  parts: Pick<StoreParts, 'settings' | 'log' | 'retained' | 'views' | 'feed' | 'subscribers' | 'retention'>,
   known: Readonly<Record<'tables' | 'events', ReadonlySet<string>>>,
 ): Streams {
+  const { settings, log, feed, subscribers, retention } = parts;
   return new Streams({
     log,
     feed,
@@ -152,6 +148,9 @@ function createStreams(
     known,
     onError: settings.onError,
     warn: settings.warn,
+    // The clock of a state machine or a fork stands still.
+    clock: () => Math.max(settings.clock(), platform.clock()),
+    offsetSince: (date, pacer) => offsetSince(parts, date, pacer),
     development: settings.development,
     pin: (label, place) => retention.pinBatches(label, place),
     watch: (target, release) => platform.reclaimer.watch(target, release),

@@ -22,15 +22,19 @@ export interface RowChange<R> {
 }
 
 /** The batches in which `history` looks for changes. */
-export interface HistoryRange {
-  /** The offset of the first batch. Default: `floor`; for `historyAsync`, `retainedFrom`. */
-  readonly from?: number | Position;
-  /** The offset of the last batch, inclusive. Default: the head. */
-  readonly to?: number | Position;
+export interface HistoryRange<Time = never> {
+  /** The first batch; for a Date, the first at or after it. Default: `floor`; for `historyAsync`, `retainedFrom`. */
+  readonly from?: number | Time | Position;
+  /** The last batch, inclusive; for a Date, the last at or before it. Default: the head. */
+  readonly to?: number | Time | Position;
 }
 
-/** The read methods that every store has: its current state, recent states, and changes. */
-export interface CoreReadableStore<S extends Tables, E extends Events = NoEvents> {
+/**
+ * The read methods that every store has: its current state, recent states, and changes.
+ *
+ * @typeParam Time `Date` if a Date can bound a read wherever an offset does, as in all stores of memoir
+ */
+export interface CoreReadableStore<S extends Tables, E extends Events = NoEvents, Time = never> {
   /** The id of the log. An offset is valid only together with the lineage it came from. */
   readonly lineage: string;
   /** The offset of the newest batch; 0 if there is none. */
@@ -80,11 +84,11 @@ export interface CoreReadableStore<S extends Tables, E extends Events = NoEvents
   /** The batch at the head; undefined if there is none, or if the store was started from a snapshot without it. */
   lastBatch(): Batch<S, E> | undefined;
   /**
-   * Returns the net change of each row between the states at two offsets. `from` may be later than `to`.
+   * Returns the net change of each row between the states at two offsets or times. `from` may be later than `to`.
    *
    * @throws `OffsetCompacted`, `OffsetInFuture`, `LineageChanged`, `OffsetInvalid`
    */
-  diff(from: number | Position, to: number | Position): readonly Change<S>[];
+  diff(from: number | Time | Position, to: number | Time | Position): readonly Change<S>[];
   /**
    * Returns the changes of one row, oldest first, each with its batch's time and metadata. For changes older than the
    * row versions in memory, a `fileLog` uses its index; other stores read every older batch.
@@ -108,7 +112,7 @@ export interface CoreReadableStore<S extends Tables, E extends Events = NoEvents
   history<N extends keyof S & string>(
     table: N,
     key: KeyOf<S[N]>,
-    range?: HistoryRange,
+    range?: HistoryRange<Time>,
   ): readonly RowChange<RowOf<S[N]>>[];
   /**
    * Returns an Observable of committed batches: by default only new ones; with `from`, first the batches in the log
@@ -127,10 +131,10 @@ export interface CoreReadableStore<S extends Tables, E extends Events = NoEvents
    * ```
    */
   changes<N extends keyof S & string = keyof S & string, M extends keyof E & string = keyof E & string>(
-    options: StreamOptions<S, N, M> & WithMarkers,
+    options: StreamOptions<S, N, M, Time> & WithMarkers,
   ): Observable<Batch<Pick<S, N>, Pick<E, M>> | Marker>;
   changes<N extends keyof S & string = keyof S & string, M extends keyof E & string = keyof E & string>(
-    options?: StreamOptions<S, N, M>,
+    options?: StreamOptions<S, N, M, Time>,
   ): Observable<Batch<Pick<S, N>, Pick<E, M>>>;
   /**
    * Like `changes`, but returns an async iterator, which reads each batch only when you ask for it.
@@ -151,10 +155,10 @@ export interface CoreReadableStore<S extends Tables, E extends Events = NoEvents
    * ```
    */
   follow<N extends keyof S & string = keyof S & string, M extends keyof E & string = keyof E & string>(
-    options: StreamOptions<S, N, M> & FollowOptions & WithMarkers,
+    options: StreamOptions<S, N, M, Time> & FollowOptions & WithMarkers,
   ): AsyncIterableIterator<Batch<Pick<S, N>, Pick<E, M>> | Marker>;
   follow<N extends keyof S & string = keyof S & string, M extends keyof E & string = keyof E & string>(
-    options?: StreamOptions<S, N, M> & FollowOptions,
+    options?: StreamOptions<S, N, M, Time> & FollowOptions,
   ): AsyncIterableIterator<Batch<Pick<S, N>, Pick<E, M>>>;
   /**
    * Runs a query on the current state, and returns its result as `value`. Pass `next` as `from` to `changes` or
@@ -247,7 +251,7 @@ export interface WriteMethods<S extends Tables, E extends Events> {
 
 /** A store in memory as `memoir/core` creates it. The `Store` of `memoir` has all of this, and more. */
 export interface CoreStore<S extends Tables, E extends Events = NoEvents>
-  extends CoreReadableStore<S, E>, TransactMethods<S, E, false>, WriteMethods<S, E>, Disposable {
+  extends CoreReadableStore<S, E, Date>, TransactMethods<S, E, false>, WriteMethods<S, E>, Disposable {
   /**
    * Notifies subscribers once after several transactions. Each transaction is still a batch of its own, and readable at
    * once, but subscribers receive the batches only when `work` returns or throws. A live query then reruns once instead

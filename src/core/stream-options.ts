@@ -3,9 +3,12 @@ import type { Change, ChangeKind } from '../log/batch.js';
 import type { Position } from '../log/position.js';
 
 /** Options of `changes`, `follow` and `consume`: where the change stream starts, and which changes it includes. */
-export interface StreamOptions<S extends Tables, N extends keyof S & string, M extends string = never> {
-  /** The first offset, inclusive. To resume, pass the last one you received plus 1. Default: only new batches. */
-  readonly from?: number | Position;
+export interface StreamOptions<S extends Tables, N extends keyof S & string, M extends string = never, Time = never> {
+  /**
+   * The first offset, inclusive. To resume, pass the last one you received plus 1. A Date means the first batch at or
+   * after it, and must not be in the future. Default: only new batches.
+   */
+  readonly from?: number | Time | Position;
   /** Only changes of these tables. Other batches are skipped, unless they erase rows of these tables. */
   readonly tables?: readonly N[];
   /** Only events of these types. A stream that selects only events gets no row changes, and vice versa. */

@@ -36,6 +36,7 @@ export interface FsmOptions<
   | 'expiry'
   | 'clockJumpMax'
   | 'timers'
+  | 'importing'
 > {
   /** The commands by name, defined with `commandOn`. */
   readonly commands: C;
@@ -100,6 +101,7 @@ export function createFsm<
   if ('expiry' in rest || 'clockJumpMax' in rest)
     throw invalid('a state machine has no options for expiry: rows expire by the time of its entries');
   if ('timers' in rest) throw invalid('a state machine has no option timers: its leader proposes timerEntries()');
+  if ('importing' in rest) throw invalid('a state machine has no option importing: pass `at` to encode()');
   if ('snapshot' in rest) throw invalid('a state machine has no option snapshot: call restore() instead');
   if ('effects' in rest)
     throw invalid(

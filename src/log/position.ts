@@ -11,6 +11,16 @@ export interface Position {
   readonly offset: number;
 }
 
+/** Where a read begins or ends. */
+export type Bound = number | Date | Position;
+
+/** In ms. @throws `OffsetInvalid` */
+export function timeOfBound(date: Date): number {
+  const time = date.getTime();
+  if (Number.isNaN(time)) throw new MemoirError('OffsetInvalid', 'a read cannot begin or end at an invalid Date');
+  return time;
+}
+
 /** Validates an offset or position and returns the offset. @throws `OffsetInvalid`, `LineageChanged` */
 export function offsetOf(log: ReadOnlyLog, position: number | Position): number {
   const offset: unknown = typeof position === 'object' ? (position as Position | null)?.offset : position;

@@ -59,6 +59,8 @@ export type WarningReason =
   | 'EnvironmentDiffers' | 'CopyOutdated'
   // subscriptions
   | 'AckMissing' | 'AckOnRead' | 'AckOutOfOrder' | 'ResetIgnored' | 'SubscriptionStuck'
+  // imports
+  | 'ClockBehind'
   // many stores
   | 'UpgradeMissed' | 'AddressShared'
   // merges
@@ -80,6 +82,8 @@ export interface ErrorFields {
     | 'TimerParked'
     | 'TimersStranded'
     | 'ClockJumped'
+    | 'TimeOutOfOrder'
+    | 'ImportingNeeded'
     | 'AsyncReadNeeded'
     | 'DiskFilling'
     | 'DependencyChanged'

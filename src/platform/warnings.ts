@@ -49,6 +49,7 @@ const CODES: Readonly<Record<WarningReason, ErrorCode>> = {
   AckOutOfOrder: 'OptionInvalid',
   ResetIgnored: 'OptionInvalid',
   SubscriptionStuck: 'ConsumerTooSlow',
+  ClockBehind: 'OptionInvalid',
   UpgradeMissed: 'SchemaIncompatible',
   AddressShared: 'OptionInvalid',
   MergeIncomplete: 'OptionInvalid',

@@ -10,6 +10,7 @@ import { addEvents, type EventParts } from '../features/events/events-feature.js
 import { StreamIndex } from '../features/events/stream-index.js';
 import { addExpiry, type ExpiryParts } from '../features/expiry/expiry-feature.js';
 import { addPastStates } from '../features/past-states/past-states-feature.js';
+import { SlicedRead } from '../features/past-states/sliced-read.js';
 import type { ProjectionGaps } from '../features/derived-tables/build/projection-gaps.js';
 import { addProjections } from '../features/derived-tables/projections-feature.js';
 import { addQuotas } from '../features/quotas/quotas-feature.js';
@@ -25,6 +26,7 @@ import type { Retention } from '../projections/history/retention.js';
 import { createStoreParts, type StorePartsInit } from '../core/store-parts.js';
 import type { Committer } from '../txn/commit/committer.js';
 import type { FullSettings } from './full-settings.js';
+import { addImporting } from './importing.js';
 import { addTimers, type TimerParts } from '../features/timers/timers-feature.js';
 
 export interface FullPartsInit extends Pick<StorePartsInit, 'engine' | 'retained'> {
@@ -81,6 +83,8 @@ export function createFullParts(init: FullPartsInit): FullParts {
     addReleaseOrder(parts);
     addUpgrades(parts);
     addErasure(parts);
+    addImporting(full);
+    parts.streams.inSlices = (work) => new SlicedRead(parts, undefined).run(work);
     return full;
   });
 }

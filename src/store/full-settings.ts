@@ -42,6 +42,7 @@ import {
   tableDefinitions,
   type StoreSettings,
 } from '../core/store-settings.js';
+import { importSettings } from './importing.js';
 import type { StoreOptions } from './types/options.js';
 import { currentSchema } from '../codecs/evolution/current-schema.js';
 import { Releases } from '../codecs/schema-history/releases.js';
@@ -97,6 +98,7 @@ const OPTIONS = [
   'clockJumpMax',
   'timers',
   'repeats',
+  'importing',
   'personalMeta',
 ];
 
@@ -136,6 +138,7 @@ export function resolveStoreOptions(options: StoreOptions<Tables, Events>, isRea
     ...environmentSettings(options),
     ...expirySettings(options),
     ...timerSettings(options),
+    ...importSettings(options),
     upgrades,
     ...erasureSettings(options),
     purityCheckEvery: purityCheckInterval(options.checkPurity),

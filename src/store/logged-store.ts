@@ -7,7 +7,7 @@ import type { UndoRange } from '../features/undo/undo-types.js';
 import { MemoirError } from '../platform/errors.js';
 import type { ConsumerPosition } from '../log/byte-log.js';
 import type { AnyHandler, Consumption } from '../features/consumers/consumer.js';
-import type { Position } from '../log/position.js';
+import type { Bound, Position } from '../log/position.js';
 import {
   followRequest,
   type ConsumerRegistry,
@@ -57,13 +57,10 @@ export class LoggedStore<S extends Tables, E extends Events, IsAsync extends boo
   }
 
   override firstWhere(condition: Condition, options: { readonly from: 'log' }): Promise<FirstState<S, E> | undefined>;
-  override firstWhere(
-    condition: Condition,
-    options?: { readonly from?: number | Position },
-  ): FirstState<S, E> | undefined;
-  override firstWhere(condition: Condition, options: { readonly from?: number | Position | 'log' } = {}): unknown {
+  override firstWhere(condition: Condition, options?: { readonly from?: Bound }): FirstState<S, E> | undefined;
+  override firstWhere(condition: Condition, options: { readonly from?: Bound | 'log' } = {}): unknown {
     if (options.from === 'log') return firstInLog(this.#parts.parts, this.#parts.writer, condition);
-    return super.firstWhere(condition as (view: View<S>) => unknown, options as { readonly from?: number | Position });
+    return super.firstWhere(condition as (view: View<S>) => unknown, options as { readonly from?: Bound });
   }
 
   /** Rejects with errors that a store in memory throws, unless transactions are synchronous here, too. */

@@ -2,6 +2,8 @@ import { currentSchema } from '../codecs/evolution/current-schema.js';
 import type { Events, NoEvents } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import type { Batch } from '../log/batch.js';
+import { offsetAtTime } from '../log/format/stored-entries.js';
+import { timeOfBound } from '../log/position.js';
 import { onAbort, type Abort } from '../platform/async/abort.js';
 import { invalidDefinition as invalid } from '../platform/errors.js';
 import { platform } from '../platform/platform.js';
@@ -14,12 +16,12 @@ import type { FollowingOptions } from './types/following-store.js';
 import { loadHistory } from '../features/encoding/log-history.js';
 
 /** Options of `readLog`. */
-export interface ReadLogOptions<S extends Tables, E extends Events = NoEvents> extends Pick<
+export interface ReadLogOptions<S extends Tables, E extends Events = NoEvents, Time = never> extends Pick<
   FollowingOptions<S, E>,
   'tables' | 'events' | 'projections' | 'migrate' | 'codec' | 'log'
 > {
-  /** The offset of the first batch. Default: the oldest that the log has. */
-  readonly from?: number;
+  /** The first batch; for a Date, the first at or after it. Default: the oldest that the log has. */
+  readonly from?: number | Time;
   /** Keeps waiting for new batches after the newest one, like `tail -f`. Default: false. */
   readonly follow?: boolean;
   /** Ends the reading, also while it waits for new batches. */
@@ -56,13 +58,14 @@ export async function* readLog<
   E extends Events = NoEvents,
   const P extends readonly Projection[] = readonly [],
 >(
-  options: ReadLogOptions<S, E> & { readonly projections?: P },
+  options: ReadLogOptions<S, E, Date> & { readonly projections?: P },
 ): AsyncGenerator<Batch<S & TablesOf<P>, E>, void, undefined> {
-  const { log: plan, from, follow = false, signal, ...definitions } = options as ReadLogOptions<Tables, Events>;
+  const { log: plan, from, follow = false, signal, ...definitions } = options as ReadLogOptions<Tables, Events, Date>;
   checkPlan(plan);
   if (typeof plan.follow !== 'function') throw invalid('log', 'cannot be read while another process writes to it');
   const settings = settingsWith(plan, definitions);
-  const first = limitOrDefault('from', from, 0);
+  const since = from instanceof Date ? timeOfBound(from) : undefined;
+  const first = from instanceof Date ? 0 : limitOrDefault('from', from, 0);
   let source = await plan.follow();
   const isOver = (): boolean => signal?.aborted === true;
   const stopListening = onAbort(signal, () => void source.close());
@@ -78,6 +81,8 @@ export async function* readLog<
       scheduler: platform,
     };
     let next = from === undefined ? source.floor : Math.max(1, first);
+    // From the batch before: if the log has removed that one, it may have removed batches that are asked for.
+    if (since !== undefined) next = Math.max(1, await offsetAtTime(source, since - 1));
     let mayBeginLater = from === undefined;
     for (let isRead = false; !isRead;) {
       try {
@@ -86,7 +91,7 @@ export async function* readLog<
           if (isOver()) return;
           next = batch.offset + 1;
           mayBeginLater = false;
-          yield batch as unknown as Batch<S & TablesOf<P>, E>;
+          if (since === undefined || batch.at >= since) yield batch as unknown as Batch<S & TablesOf<P>, E>;
         }
         isRead = true;
       } catch (error) {

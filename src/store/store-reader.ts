@@ -16,7 +16,7 @@ import type { Abort } from '../platform/async/abort.js';
 import { checkOptions, MemoirError } from '../platform/errors.js';
 import type { Change } from '../log/batch.js';
 import type { AnyHandler, Consumption } from '../features/consumers/consumer.js';
-import { offsetOf, type Position } from '../log/position.js';
+import { offsetOf, type Bound, type Position } from '../log/position.js';
 import type { Skipped } from '../log/skipped.js';
 import { SYNC, type Pacer } from '../platform/scheduling/pacer.js';
 import { runStepsNow, type Steps } from '../platform/async/steps.js';
@@ -66,7 +66,7 @@ export const CHECK_PROJECTIONS = Symbol('checkProjections');
 /** The key of a method that returns what a store that writes to a log adds to a subscription. */
 export const DURABLE_SUBSCRIPTIONS = Symbol('durableSubscriptions');
 
-type From = Pick<HistoryRange, 'from'>;
+type From = Pick<HistoryRange<Date>, 'from'>;
 
 /** The reading methods of the core, and those of the features. */
 export class StoreReader<S extends Tables, E extends Events>
@@ -119,21 +119,17 @@ export class StoreReader<S extends Tables, E extends Events>
     return this.#inSlices(options, (pacer) => this.#parts.views.asOf(point, label, pacer));
   }
 
-  async diffAsync(
-    from: number | Position,
-    to: number | Position,
-    options: ReadOptions = {},
-  ): Promise<readonly Change<S>[]> {
+  async diffAsync(from: Bound, to: Bound, options: ReadOptions = {}): Promise<readonly Change<S>[]> {
     checkOptions('diffAsync', options, ['signal']);
     return this.#inSlices(options, (pacer) => readDiff(this.#parts, from, to, pacer));
   }
 
-  steps(range: StepsRange = {}): Iterable<Step<S, E>> {
+  steps(range: StepsRange<Date> = {}): Iterable<Step<S, E>> {
     this.#parts.liveQueries.refuseUntrackedRead();
     return stepsOf(this.#parts, range) as Iterable<Step<S, E>>;
   }
 
-  stepsAsync(range: StepsRange & ReadOptions = {}): AsyncIterable<Step<S, E>> {
+  stepsAsync(range: StepsRange<Date> & ReadOptions = {}): AsyncIterable<Step<S, E>> {
     return stepsInSlices(this.#parts, range) as AsyncIterable<Step<S, E>>;
   }
 
@@ -154,7 +150,7 @@ export class StoreReader<S extends Tables, E extends Events>
   async historyAsync<R>(
     table: string,
     key: unknown,
-    range: HistoryRange & ReadOptions = {},
+    range: HistoryRange<Date> & ReadOptions = {},
   ): Promise<readonly RowChange<R>[]> {
     checkOptions('historyAsync', range, ['from', 'to', 'signal']);
     // A caller that has seen the batch of an erasure must not get the erased values.
@@ -173,7 +169,7 @@ export class StoreReader<S extends Tables, E extends Events>
     return takeSnapshot(this.#parts, options.label ?? 'snapshot()');
   }
 
-  stateHash(point?: number | Position): string {
+  stateHash(point?: Bound): string {
     return readStateHash(this.#parts, point);
   }
 

@@ -26,6 +26,7 @@ import { eraseRow } from '../features/erasure/erase-row.js';
 import { refusedError } from '../features/erasure/storage/erasure-log.js';
 import type { Appended, Body, DryRun } from '../txn/transaction-types.js';
 import type { FullParts } from './full-parts.js';
+import { hasTime, refuseUndated } from './importing.js';
 import { STORE_PARTS, StoreReader, type StoreReaderParts } from './store-reader.js';
 import { SchemaChanges, type AddIndexOptions } from '../features/schema-changes/schema-changes.js';
 import { insertStoredRows, storedRows } from '../features/schema-changes/stored-rows.js';
@@ -93,6 +94,8 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   }
 
   transact<A>(body: Body<S, A, E>, options: AnyTransactOptions = NO_OPTIONS): Outcome<IsAsync, Appended<S, A, E>> {
+    if (this.#parts.settings.importing && !hasTime(options))
+      return this.#writer.transact(refuseUndated, NO_OPTIONS) as never;
     const result = this.#writer.transact(body as unknown as AnyBody, options);
     return (this.#effects?.transactions.track(result) ?? result) as Outcome<IsAsync, Appended<S, A, E>>;
   }
@@ -100,6 +103,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   async transactAsync<A>(body: AsyncBody<S, A, E>, options: unknown = NO_OPTIONS): Promise<Appended<S, A, E>> {
     this.#asyncTransactions ??= new AsyncTransactionRunner(this.#parts, this.#writer);
     try {
+      if (this.#parts.settings.importing && !hasTime(options)) refuseUndated();
       const result = this.#asyncTransactions.run(body as unknown as AnyAsyncBody, options);
       return (await (this.#effects?.transactions.track(result) ?? result)) as Appended<S, A, E>;
     } catch (error) {

@@ -39,6 +39,8 @@ export class TransactionHooks<Tx> {
   stamp: readonly ((tx: Tx) => void)[] | undefined;
   /** Checks the state with all writes of the transaction. */
   checkState: (() => MemoirError | undefined) | undefined;
+  /** Throws if a transaction with the option `at` must not be committed. */
+  checkDated: ((tx: Tx) => void) | undefined;
 
   /** Adds a hook to the end of a list. */
   add<P extends 'storeEvents' | 'stamp'>(point: P, hook: NonNullable<TransactionHooks<Tx>[P]>[number]): void {

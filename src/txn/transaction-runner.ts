@@ -15,6 +15,7 @@ import { changeOf } from './writes/row-change.js';
 import type { ChangedKeys } from './changed-keys.js';
 import { checkExpectations, type ExpectationParts, type TrackReads } from './expectation.js';
 import type { FacadeClasses } from './facade-classes.js';
+import { TransactionClock } from './transaction-clock.js';
 import { findBatch } from './metadata/find-batch.js';
 import { checkSameInput, withInputDigest } from './metadata/input-digest.js';
 import type { StoreMetadata } from './metadata/store-metadata.js';
@@ -48,9 +49,10 @@ export interface AnyTransactOptions {
   readonly id?: unknown;
   readonly input?: unknown;
   readonly evenEmpty?: unknown;
+  readonly at?: unknown;
 }
 
-const OPTIONS = ['meta', 'expect', 'id', 'input', 'evenEmpty'];
+const OPTIONS = ['meta', 'expect', 'id', 'input', 'evenEmpty', 'at'];
 
 /** The default options. Passing this very object skips their check. */
 export const NO_OPTIONS: AnyTransactOptions = Object.freeze({});
@@ -72,16 +74,17 @@ export type AnyBody = (tx: PublicTransaction) => unknown;
  */
 export class TransactionRunner {
   readonly hooks = new TransactionHooks<OpenTransaction>();
+  readonly clock: TransactionClock;
   readonly #parts: TransactionRunnerParts;
   readonly #expectations: ExpectationParts;
   readonly #unrecorded: UnrecordedIds;
   #running = false;
-  #latestTime = Infinity;
   /** Kept until the next transaction, for the reason that `keepHiddenClass` gives. */
   lastFacade: PublicTransaction | undefined;
 
   constructor(parts: TransactionRunnerParts) {
     this.#parts = parts;
+    this.clock = new TransactionClock(parts);
     this.#unrecorded = new UnrecordedIds(parts, parts.engine.warn);
     const { committer, trackReads, changedKeys } = parts;
     this.#expectations = {
@@ -105,7 +108,7 @@ export class TransactionRunner {
     const given = this.#checkedLabels(options);
     const first = this.#findRepeated(given);
     if (first !== undefined) return { ...handOutBatch(first, this.#parts.development), repeated: true };
-    const at = this.hooks.beforeTransaction?.(body, options.expect !== undefined);
+    const at = this.#begin(body, options);
     if (options.expect !== undefined) checkExpectations(options.expect, this.#expectations);
     retention.checkPinLimit();
     const labels = this.#withId(given);
@@ -121,6 +124,7 @@ export class TransactionRunner {
           return { result: returned, batch: undefined, bytes: 0 };
         }
         const made = batchOf(tx, this.#complete(tx, changes), labels);
+        if (options.at !== undefined) this.hooks.checkDated?.(tx);
         committer.prepare(made);
         return { result: returned, batch: made, bytes: tx.bytes + (tx.housekeeping?.bytes ?? 0) };
       },
@@ -140,6 +144,15 @@ export class TransactionRunner {
     return appended;
   }
 
+  /** Commits what must precede a transaction. Returns its time, if that is given or the clock has been read. */
+  #begin(body: AnyBody, options: AnyTransactOptions): number | undefined {
+    const hasExpectations = options.expect !== undefined;
+    if (options.at === undefined) return this.hooks.beforeTransaction?.(body, hasExpectations);
+    this.clock.datedAt(this.clock.checked(options.at), () => this.hooks.beforeTransaction?.(body, hasExpectations));
+    // A subscriber of those batches may have written a later one.
+    return this.clock.checked(options.at);
+  }
+
   /**
    * Checks the options of a transaction whose writes are prepared before `run` is called.
    *
@@ -149,6 +162,7 @@ export class TransactionRunner {
     this.checkNotNested();
     const labels = this.#checkedLabels(options);
     const isRepeated = this.#findRepeated(labels) !== undefined;
+    if (!isRepeated) this.clock.checked(options.at);
     if (!isRepeated && options.expect !== undefined) checkExpectations(options.expect, this.#expectations);
     return { ...labels, isRepeated };
   }
@@ -266,23 +280,7 @@ export class TransactionRunner {
 
   /** The time of a transaction that begins now. */
   now(): number {
-    const now = Math.trunc(this.#parts.clock());
-    if (!Number.isSafeInteger(now))
-      throw new MemoirError('OptionInvalid', `clock must return milliseconds since 1970, got ${now}`);
-    return Math.max(Math.min(now, this.#latestTime), this.#parts.committer.lastAt);
-  }
-
-  /** Runs work whose transactions get an earlier time than that of the clock, if `timeFor` returns one. */
-  datedBy<A>(clock: { timeFor(now: number): number }, work: () => A): A {
-    const outer = this.#latestTime;
-    const now = this.now();
-    const time = clock.timeFor(now);
-    if (time < now) this.#latestTime = Math.floor(time);
-    try {
-      return work();
-    } finally {
-      this.#latestTime = outer;
-    }
+    return this.clock.now();
   }
 
   /**

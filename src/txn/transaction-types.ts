@@ -104,6 +104,11 @@ export interface TransactOptions<S extends Tables = Tables> {
    * `onError` is warned if such an id comes again and writes; `false` states that it may.
    */
   readonly evenEmpty?: boolean;
+  /**
+   * The time of the batch, as a Date or in ms, to import a history. A time before the last batch, or in the future, is
+   * refused. A store with effects, expiring rows or timers needs the option `importing`. Default: the clock's time.
+   */
+  readonly at?: Date | number;
 }
 
 /** The result of `transact` if it appended a batch: the batch, and what the body returned as `result`. */

@@ -14,6 +14,7 @@ import { followingProjections } from './features/following-projections.js';
 import { forks } from './features/forks.js';
 import { history } from './features/history.js';
 import { ids } from './features/ids.js';
+import { imports } from './features/imports.js';
 import { indexes } from './features/indexes.js';
 import { limits } from './features/limits.js';
 import { liveDeltas } from './features/live-deltas.js';
@@ -83,6 +84,7 @@ export const features = [
   compaction,
   retention,
   history,
+  imports,
   dryRuns,
   forks,
   replays,

@@ -1,19 +1,22 @@
 import { copyGraph } from '../../codecs/values/copy-graph.js';
 import type { Abort } from '../../platform/async/abort.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
+import { givenTime } from '../../txn/transaction-clock.js';
 import type { AnyTransactOptions } from '../../txn/transaction-runner.js';
 
 /** The options of `transactAsync`, with defaults. */
 export interface AsyncOptions {
   /** Those of the transaction that commits what the body has written. */
   readonly commit: AnyTransactOptions;
+  /** The option `at`, in ms. */
+  readonly at: number | undefined;
   readonly retry: { readonly times: number; readonly firstMs: number };
   readonly signal: Abort | undefined;
   readonly pinnedBytesMax: number;
   readonly label: string;
 }
 
-const OPTIONS = ['meta', 'expect', 'id', 'input', 'evenEmpty', 'retry', 'signal', 'pinnedBytesMax', 'label'];
+const OPTIONS = ['meta', 'expect', 'id', 'input', 'evenEmpty', 'at', 'retry', 'signal', 'pinnedBytesMax', 'label'];
 
 /** Checks the options of `transactAsync`, apart from those of every transaction. @throws `OptionInvalid` */
 export function resolveOptions(given: unknown, pinnedBytesDefault: number): AsyncOptions {
@@ -38,6 +41,7 @@ export function resolveOptions(given: unknown, pinnedBytesDefault: number): Asyn
   return {
     // They are used again after the body has waited.
     commit: copyGraph(commit),
+    at: givenTime(commit.at),
     retry: { times: numberFrom0('retry.times', times, 10), firstMs: wait },
     signal: signal as Abort | undefined,
     pinnedBytesMax: numberFrom0('pinnedBytesMax', pinnedBytesMax, pinnedBytesDefault),

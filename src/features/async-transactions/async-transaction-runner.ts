@@ -7,7 +7,7 @@ import { LogMoved } from '../../log/blocks/block.js';
 import type { Position } from '../../log/position.js';
 import type { ErasuresSince } from '../../log/erasures.js';
 import type { StoreWriter } from '../../core/store-writer.js';
-import type { PublicTransaction } from '../../txn/transaction.js';
+import type { OpenTransaction, PublicTransaction } from '../../txn/transaction.js';
 import type { PastStateParts } from '../past-states/past-states-feature.js';
 import { SlicedRead } from '../past-states/sliced-read.js';
 import { AsyncFacade } from './async-facade.js';
@@ -94,7 +94,9 @@ export class AsyncTransactionRunner {
     const { signal, commit } = call.options;
     this.#writer.checkWritable();
     if (signal?.aborted === true) throw abortedError(signal);
-    expirer.deleteDue();
+    // A time that is refused must not delete rows.
+    if (commit.at !== undefined) transactions.prepare({ ...commit, expect: undefined });
+    this.#deleteExpired(call);
     const options = { ...commit, expect: afterOwnBatches(commit.expect, call.taken) };
     const { id, meta, isRepeated } = transactions.prepare(options);
     if (isRepeated) return { committed: this.#writer.transactOnce(() => undefined, { id }) };
@@ -103,6 +105,7 @@ export class AsyncTransactionRunner {
       parts: this.#parts,
       id,
       meta,
+      at: call.options.at,
       scanned: call.scanned,
       takeId: (...given) => this.#takeId(call, ...given),
     });
@@ -117,7 +120,7 @@ export class AsyncTransactionRunner {
         if (slice.isDue()) await slice.pause();
       }
       // From here to the commit there is no `await`, so that no other transaction can run.
-      expirer.deleteDue();
+      this.#deleteExpired(call);
       if (tx.failure !== undefined) throw tx.failure;
       while (conflict === undefined && !check.isDone) conflict = check.step();
       conflict ??= check.last() ?? erasedReads(this.#parts, tx);
@@ -143,16 +146,22 @@ export class AsyncTransactionRunner {
     }
   }
 
+  #deleteExpired({ options }: Call): void {
+    const { transactions, expirer } = this.#parts;
+    transactions.clock.datedAt(options.at, () => expirer.deleteDue());
+  }
+
   /** Takes a number in a batch of its own: a number that was only promised could be given out again after a crash. */
   #takeId(call: Call, name: string, options: unknown): number {
     const { transactions } = this.#parts;
     this.#writer.checkWritable();
     this.#writer.checkSequences?.();
     let id = 0;
-    transactions.append((tx) => {
+    const take = (tx: OpenTransaction): readonly [] => {
       id = tx.nextId(name, options);
       return [];
-    }, {});
+    };
+    transactions.clock.datedAt(call.options.at, () => transactions.append(take, {}));
     call.taken++;
     return id;
   }

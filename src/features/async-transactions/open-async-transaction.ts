@@ -38,6 +38,8 @@ export interface AsyncTransactionStart {
   readonly parts: OpenAsyncParts;
   readonly id: string | undefined;
   readonly meta: Meta;
+  /** Undefined unless the caller has given the time. */
+  readonly at: number | undefined;
   /** The old events that earlier runs have asked for, by stream, if the log cannot be read synchronously. */
   readonly scanned: ReadonlyMap<string, ScannedStream>;
   /** Takes the next number of a sequence, at once and for good. */
@@ -260,7 +262,7 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
     const rows: ReadRow = (name, key) => this.table(name, true).get(name === STREAMS_TABLE ? key[0] : key);
     const openStream: OpenStream = (...given) => this.#withOldEvents(parts.openStream(...given));
     const events = { definitions, openStream, streamState, checkSkipped, rows, metadata: { streams: this.#streams } };
-    const at = Math.max(Math.trunc(clock()), committer.lastAt);
+    const at = this.#start.at ?? Math.max(Math.trunc(clock()), committer.lastAt);
     const { lineage, offset } = this;
     const labels = { lineage, offset: offset + 1, at, id, meta };
     // No hooks for rows: `AsyncTable` follows references itself, because it must first load the rows at their ends.

@@ -29,7 +29,8 @@ export interface ConsumeOptions<
   K extends string,
   P,
   M,
-> extends StreamOptions<S, N, K> {
+  Time = never,
+> extends StreamOptions<S, N, K, Time> {
   /** What happens to batches that arrive while the handler is busy. */
   readonly policy: P;
   /**
@@ -40,7 +41,7 @@ export interface ConsumeOptions<
 }
 
 /** @typeParam Policies those that the store allows: with a durable log, `{ block: n }` makes writers wait */
-export interface ConsumeMethod<S extends Tables, E extends Events, Policies> {
+export interface ConsumeMethod<S extends Tables, E extends Events, Policies, Time = never> {
   /**
    * Calls a handler for each batch, and awaits its result before the next call. The `policy` option decides what
    * happens to batches that arrive in the meantime. If the handler throws or rejects, the consumer stops and the
@@ -48,7 +49,7 @@ export interface ConsumeMethod<S extends Tables, E extends Events, Policies> {
    */
   consume<N extends keyof S & string, const P extends Policies, M extends boolean = false>(
     handler: (item: Consumed<Pick<S, N>, E, P, M>) => unknown,
-    options: ConsumeOptions<S, N, keyof E & string, P, M>,
+    options: ConsumeOptions<S, N, keyof E & string, P, M, Time>,
   ): Consumption;
 }
 

@@ -9,6 +9,8 @@ import type { Outbox } from './outbox.js';
 export interface EffectSettings {
   /** Undefined if the store has no effects. Its tables are among the definitions. */
   readonly outbox: Outbox | undefined;
+  /** True if its events are history: nothing becomes due for them, and no effect runs. */
+  readonly importing: boolean;
 }
 
 interface Outboxes {
@@ -27,11 +29,13 @@ export type EffectParts = Needed & Outboxes & { readonly erasures: Erasures; rea
 /** Stores what is due for effects with each batch. */
 export function addEffects({ settings, log, metadata, feed, views, transactions }: Needed): Outboxes {
   const { outbox, releases, environment } = settings;
-  if (outbox !== undefined) transactions.hooks.add('storeEvents', (tx, changes) => outbox.record(tx, changes));
-  transactions.hooks.add('stamp', (tx) => {
-    const { events } = tx;
-    if (events !== undefined && releases !== undefined) markMissedEvents(tx, events, releases);
-  });
+  if (!settings.importing) {
+    if (outbox !== undefined) transactions.hooks.add('storeEvents', (tx, changes) => outbox.record(tx, changes));
+    transactions.hooks.add('stamp', (tx) => {
+      const { events } = tx;
+      if (events !== undefined && releases !== undefined) markMissedEvents(tx, events, releases);
+    });
+  }
   const newerEffects = (): NewerEffects => releases?.newerEffects() ?? new Map();
   return { outbox: outbox && new OutboxReader({ outbox, log, metadata, environment, feed, views, newerEffects }) };
 }

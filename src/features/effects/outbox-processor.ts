@@ -107,7 +107,7 @@ export class OutboxProcessor implements Listener {
 
   /** Starts or stops running the effects in this process. */
   setActive(isActive: boolean): void {
-    if (isActive === this.#isActive) return;
+    if (isActive === this.#isActive || this.#parts.settings.importing) return;
     this.#isActive = isActive;
     if (!isActive) return this.#stop();
     // Later, since `onError` may use the store, which the program does not have before it is open.

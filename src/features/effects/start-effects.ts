@@ -40,7 +40,7 @@ export function startSharedEffects(
   const { outbox: reader } = parts;
   watchMissingEffects(parts, log, plan, election.changes);
   if (reader === undefined || plan.runsEffects === false) return undefined;
-  if (plan.runsEffects === 'manual') return startEffects(parts, writer, false);
+  if (plan.runsEffects === 'manual' || parts.settings.importing) return startEffects(parts, writer, false);
   const isShared = plan.writers === 'many';
   if (isShared) reader.outbox.process = log.process;
   const effects = startEffects(parts, writer, false)!;

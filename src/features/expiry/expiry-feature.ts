@@ -33,6 +33,6 @@ export function startExpiryAlarm(parts: ExpiryParts, writer: StoreWriter): Alarm
     retryMs: 60_000,
     next: () => expirer.next(),
     timeFor: (at) => expirer.timeFor(at),
-    runDue: () => writer.commit(() => transactions.datedBy(expirer, () => expirer.deleteDue(0, 1))),
+    runDue: () => writer.commit(() => transactions.clock.datedBy(expirer, () => expirer.deleteDue(0, 1))),
   });
 }

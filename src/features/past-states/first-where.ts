@@ -1,7 +1,8 @@
 import { warnOfMissingHistory } from '../../core/past-reads.js';
+import { offsetUntil } from '../../core/read-bounds.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { handOutBatch } from '../../log/hand-out.js';
-import { offsetOf, type Position } from '../../log/position.js';
+import type { Bound } from '../../log/position.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import type { Steps } from '../../platform/async/steps.js';
@@ -31,11 +32,11 @@ export interface SearchedPast {
 export function* firstWhere(
   parts: PastStateParts,
   condition: Condition,
-  start: number | Position | undefined,
+  start: Bound | undefined,
   pacer: Pacer,
 ): Steps<AnyFirstState | undefined> {
   const { retained } = parts;
-  const from = start === undefined ? retained.floorFor(pacer) - 1 : offsetOf(retained, start);
+  const from = start === undefined ? retained.floorFor(pacer) - 1 : yield* offsetUntil(parts, start, pacer);
   retained.checkState(from, pacer);
   if (start === undefined) warnOfMissingHistory(parts, 'firstWhere', pacer);
   const batches = retained.reader(pacer);

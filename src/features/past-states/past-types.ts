@@ -7,11 +7,11 @@ import type { View } from '../../projections/views/view-types.js';
 import type { HistoryRange, RowChange } from '../../core/store-types.js';
 
 /** The batches to step through. If `from` is after `to`, they come newest first. */
-export interface StepsRange {
+export interface StepsRange<Time = never> {
   /** The offset of the first batch. Default: `floor`, with the warning `HistoryIncomplete` if that is above 1. */
-  readonly from?: number | Position;
+  readonly from?: number | Time | Position;
   /** The offset of the last batch, inclusive. Default: the head at the time of the call. */
-  readonly to?: number | Position;
+  readonly to?: number | Time | Position;
 }
 
 /** One item of `store.steps`: a batch, and a view of the state after it. The next iteration closes the view. */
@@ -37,7 +37,7 @@ export interface ReadOptions {
 }
 
 /** Reads of the whole retained history. */
-export interface PastMethods<S extends Tables, E extends Events> {
+export interface PastMethods<S extends Tables, E extends Events, Time = never> {
   /**
    * The offset of the oldest retained batch; 1 if no history was deleted. It is lower than `floor` only with a shared
    * log, whose older batches can be read only by `follow` and by the methods whose names end in `Async`.
@@ -52,7 +52,11 @@ export interface PastMethods<S extends Tables, E extends Events> {
    */
   asOfAsync(point: number | Date | Position, options?: { readonly label?: string } & ReadOptions): Promise<View<S>>;
   /** Like `diff`, but works in time slices, so that it does not block the event loop. */
-  diffAsync(from: number | Position, to: number | Position, options?: ReadOptions): Promise<readonly Change<S>[]>;
+  diffAsync(
+    from: number | Time | Position,
+    to: number | Time | Position,
+    options?: ReadOptions,
+  ): Promise<readonly Change<S>[]>;
   /**
    * Iterates over batches, each with a view of the state after it: `for (const { batch, view } of store.steps())`. The
    * order is oldest first, or newest first if `from` is after `to`. Each iteration closes the previous view. The cost
@@ -62,9 +66,9 @@ export interface PastMethods<S extends Tables, E extends Events> {
    * @throws `OffsetCompacted`, also during iteration if retention removes the next batch; `OffsetInFuture`,
    *   `LineageChanged`
    */
-  steps(range?: StepsRange): Iterable<Step<S, E>>;
+  steps(range?: StepsRange<Time>): Iterable<Step<S, E>>;
   /** Like `steps`, but for `for await`, and without blocking the event loop. `from` defaults to `retainedFrom`. */
-  stepsAsync(range?: StepsRange & ReadOptions): AsyncIterable<Step<S, E>>;
+  stepsAsync(range?: StepsRange<Time> & ReadOptions): AsyncIterable<Step<S, E>>;
   /**
    * Searches history for the first state in which a condition is true, such as `(db) => db.users.has('u1')`. It reads
    * every batch from `from` on, but re-evaluates the condition only after batches that changed data the condition read.
@@ -77,17 +81,17 @@ export interface PastMethods<S extends Tables, E extends Events> {
    */
   firstWhere(
     condition: (view: View<S>) => unknown,
-    options?: { readonly from?: number | Position },
+    options?: { readonly from?: number | Time | Position },
   ): FirstState<S, E> | undefined;
   /** Like `firstWhere`, but does not block the event loop. By default, it starts at the state before `retainedFrom`. */
   firstWhereAsync(
     condition: (view: View<S>) => unknown,
-    options?: { readonly from?: number | Position } & ReadOptions,
+    options?: { readonly from?: number | Time | Position } & ReadOptions,
   ): Promise<FirstState<S, E> | undefined>;
   /** Like `history`, but does not block the event loop. `from` defaults to `retainedFrom`. */
   historyAsync<N extends keyof S & string>(
     table: N,
     key: KeyOf<S[N]>,
-    range?: HistoryRange & ReadOptions,
+    range?: HistoryRange<Time> & ReadOptions,
   ): Promise<readonly RowChange<RowOf<S[N]>>[]>;
 }

@@ -1,8 +1,10 @@
+import { copyGraph } from '../../codecs/values/copy-graph.js';
 import { warnOfMissingHistory } from '../../core/past-reads.js';
+import { datedRange } from '../../core/read-bounds.js';
 import type { OffsetRange } from '../../log/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { handOutBatch } from '../../log/hand-out.js';
-import { lineageChangedError, offsetOf, type Position } from '../../log/position.js';
+import { lineageChangedError, offsetOf, type Bound } from '../../log/position.js';
 import type { Abort } from '../../platform/async/abort.js';
 import { checkOptions } from '../../platform/errors.js';
 import { SYNC, type Pacer } from '../../platform/scheduling/pacer.js';
@@ -20,14 +22,14 @@ export interface AnyStep {
 
 /** Options of `steps`, unchecked. */
 export interface AnyStepsRange {
-  readonly from?: number | Position;
-  readonly to?: number | Position;
+  readonly from?: Bound | undefined;
+  readonly to?: Bound | undefined;
 }
 
 /** The batches between two offsets, each with the state after it. Every iteration reads them lazily. */
 export function stepsOf(parts: PastStateParts, range: AnyStepsRange): Iterable<AnyStep> {
   checkOptions('steps', range, ['from', 'to']);
-  const offsets = offsetsOf(parts, range, SYNC);
+  const offsets = runStepsNow(offsetsOf(parts, range, SYNC));
   return {
     *[Symbol.iterator]() {
       const { lineage } = parts.log;
@@ -48,9 +50,13 @@ export function stepsInSlices(
 ): AsyncIterable<AnyStep> {
   checkOptions('stepsAsync', range, ['from', 'to', 'signal']);
   const read = new SlicedRead(parts, range.signal);
-  const offsets = offsetsOf(parts, range, read.pacer);
+  const bounds = copyGraph({ from: range.from, to: range.to });
+  // Only the search for a Date can have to wait.
+  const hasDate = bounds.from instanceof Date || bounds.to instanceof Date;
+  const known = hasDate ? undefined : runStepsNow(offsetsOf(parts, bounds, read.pacer));
   return {
     async *[Symbol.asyncIterator]() {
+      const offsets = hasDate ? await read.run((pacer) => offsetsOf(parts, bounds, pacer)) : known;
       const stepTo = stepper(parts, offsets, read.pacer);
       for (const offset of each(offsets)) yield* closingAfter(await read.run(() => stepTo(offset)));
     },
@@ -58,9 +64,14 @@ export function stepsInSlices(
 }
 
 /** Returns undefined if there are no steps. */
-function offsetsOf(parts: PastStateParts, range: AnyStepsRange, pacer: Pacer): OffsetRange | undefined {
+function* offsetsOf(parts: PastStateParts, range: AnyStepsRange, pacer: Pacer): Steps<OffsetRange | undefined> {
   const { retained } = parts;
   const { head } = retained;
+  if (range.from instanceof Date || range.to instanceof Date) {
+    const dated = yield* datedRange(parts, range, pacer);
+    if (range.from === undefined) warnOfMissingHistory(parts, 'steps', pacer);
+    return dated && (yield* offsetsOf(parts, dated, pacer));
+  }
   // As in `changes`, offset 0 means the first batch.
   const to = Math.max(1, offsetOf(retained, range.to ?? head));
   const from = Math.max(1, offsetOf(retained, range.from ?? retained.floorFor(pacer)));

@@ -13,7 +13,7 @@ import type { Attempts, DurableSubscribers } from './durable-subscribers.js';
 import { Emitter, type SubscriptionParts } from './emitter.js';
 import { findStart, type Remembered, type StartParts, type SubscribedStore } from './find-start.js';
 import { closedEarlyError, leaseLostError } from './subscription-reports.js';
-import { firstPosition, type SubscriptionSettings } from './subscription-settings.js';
+import { firstPosition, locateStart, type SubscriptionSettings } from './subscription-settings.js';
 import type { AnyMessage } from './subscription-types.js';
 
 /** Delays an end that repeats, so that `retry()` and `repeat()` without a delay do not take a whole core. */
@@ -73,6 +73,10 @@ export class Subscriber {
     }
     try {
       reports.onSubscribed();
+      if (settings.stream.from instanceof Date) {
+        await locateStart(parts, settings, settings.stream.from);
+        if (this.#isOver) return;
+      }
       const claim = (this.#claim = this.#claimPosition());
       if (settings.isDurable) durable?.add(this);
       for (let term = await claim.nextTerm(); term !== undefined && !this.#isOver; term = await claim.nextTerm())

@@ -1,7 +1,8 @@
 import { copyGraph } from '../../codecs/values/copy-graph.js';
 import type { ReadOnlyLog } from '../../log/log.js';
-import { offsetOf, type Position } from '../../log/position.js';
+import { isCompacted, offsetOf, timeOfBound, type Position } from '../../log/position.js';
 import { STREAM_OPTIONS, type AnyStreamOptions } from '../../log/streams/streams.js';
+import { assert } from '../../platform/assert.js';
 import { checkFlag, checkOptions, MemoirError, show } from '../../platform/errors.js';
 import { checkConsumerName, holdLimitOf, type HoldLimit } from '../consumers/consumer-registry.js';
 import type { ProjectionParts } from '../derived-tables/projections-feature.js';
@@ -31,7 +32,8 @@ export interface SubscriptionSettings {
   readonly needsBatches: boolean;
   /** True if acknowledgements out of order are a sign of a wrong copy. */
   readonly needsOrder: boolean;
-  readonly stream: AnyStreamOptions;
+  /** `locateStart` replaces a Date in it. */
+  stream: AnyStreamOptions;
 }
 
 const OPTIONS = [
@@ -57,7 +59,8 @@ export function subscriptionSettings(parts: ProjectionParts, options: AnyChanges
   const { name, initial: _, anyOrder, after, maxUnacked = 1000, ackWaitMs = 30_000, holdLimit, ...rest } = options;
   const { from, ...stream } = copyGraph(rest);
   parts.streams.firstOffset(stream);
-  if (from !== undefined) offsetOf(parts.log, (from as Partial<Position> | null)?.offset ?? from);
+  if (from instanceof Date) timeOfBound(from);
+  else if (from !== undefined) offsetOf(parts.log, (from as Partial<Position> | null)?.offset ?? from);
   if ('name' in options) checkConsumerName(name);
   const initial = checkFlag('initial', options.initial);
   if (initial && stream.kinds !== undefined)
@@ -96,8 +99,21 @@ function invalid(message: string): MemoirError {
   return new MemoirError('OptionInvalid', message);
 }
 
+/** Replaces a Date in `from` by its offset, for all subscribers of the Observable. */
+export async function locateStart({ streams }: ProjectionParts, settings: SubscriptionSettings, date: Date) {
+  let from = 1;
+  try {
+    from = await streams.locate(date);
+  } catch (error) {
+    // Batch 1 is gone then, too. That matters only to a subscriber without a position.
+    if (!isCompacted(error)) throw error;
+  }
+  settings.stream = { ...settings.stream, from };
+}
+
 /** The position before the first batch of a subscriber that has no position yet. */
 export function firstPosition({ lineage, head }: ReadOnlyLog, { stream: { from } }: SubscriptionSettings): Position {
+  assert(!(from instanceof Date), 'the start is located');
   const first = typeof from === 'object' ? from : { lineage, offset: from ?? head + 1 };
   return { lineage: first.lineage, offset: Math.max(0, first.offset - 1) };
 }

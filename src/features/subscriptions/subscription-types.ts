@@ -36,10 +36,12 @@ interface SubscriptionFields extends Pick<FollowOptions, 'holdLimit'> {
 }
 
 /** Options of `changes` that make it a subscription, whose messages are acknowledged: `name`, `initial` or `after`. */
-export type SubscriptionOptions<S extends Tables, N extends keyof S & string, M extends string = never> = Omit<
-  StreamOptions<S, N, M>,
-  'erasures'
-> &
+export type SubscriptionOptions<
+  S extends Tables,
+  N extends keyof S & string,
+  M extends string = never,
+  Time = never,
+> = Omit<StreamOptions<S, N, M, Time>, 'erasures'> &
   SubscriptionFields & {
     /** Ends the warning that a subscription without `initial` does not get the rows that an erasure removes. */
     readonly erasures?: 'handled';

@@ -120,7 +120,9 @@ export class TimerRunner implements DueWork {
     };
     const outcomes = this.#parts.timerQueue.due(time, GROUP_MAX).map(() => {
       // The times of batches never decrease, so a wrong date would outlast the correction of the clock.
-      const outcome = this.#writer.commit(() => this.#parts.transactions.datedBy(this, () => this.#fireFirst(time)));
+      const outcome = this.#writer.commit(() =>
+        this.#parts.transactions.clock.datedBy(this, () => this.#fireFirst(time)),
+      );
       return outcome instanceof Promise ? outcome.then(report) : report(outcome);
     });
     return outcomes.some(isThenable) ? Promise.all(outcomes as Promise<Outcome>[]) : (outcomes as Outcome[]);

@@ -1,9 +1,10 @@
+import { MemoirError } from '../../platform/errors.js';
 import type { AnyBatch } from '../batch.js';
 import { erasesOf } from '../erasure-batch.js';
 import type { BatchFilter } from './change-filter.js';
 import type { Log } from '../log.js';
 import type { Feed } from '../memory/feed.js';
-import { lineageChangedError, startOffset, type Position } from '../position.js';
+import { lineageChangedError, startOffset, type Bound } from '../position.js';
 import type { HistoryStamp } from '../history-stamp.js';
 
 /** A status item that a change stream with `markers: true` emits between batches. */
@@ -23,8 +24,8 @@ export interface Marker {
 
 /** How to read a stream. */
 export interface StreamPlan {
-  /** The first offset to read; only new batches if undefined. */
-  readonly from: number | Position | undefined;
+  /** Where to begin; only new batches if undefined. */
+  readonly from: Bound | undefined;
   readonly narrow: BatchFilter;
   /** The number of skipped batches after which a progress marker is sent; no markers at all if undefined. */
   readonly progressEvery: number | undefined;
@@ -54,10 +55,12 @@ export interface StreamSource {
   readonly feed: Feed;
   /** Undefined if there are no batches but those in memory. */
   readonly stored: StoredSource | undefined;
+  /** See `Streams.locate`. */
+  readonly locate: (date: Date) => number | Promise<number>;
 }
 
 /** The oldest batch that a stream can read. A shared log holds batches for names before `retainedFrom`. */
-export function streamFloor({ log, stored }: StreamSource): number {
+export function streamFloor({ log, stored }: Pick<StreamSource, 'log' | 'stored'>): number {
   return Math.min(log.floor, stored?.floor ?? Infinity);
 }
 
@@ -73,6 +76,8 @@ export class Cursor {
   readonly #plan: StreamPlan;
   readonly #stored: StoredSourceReader | undefined;
   #next: number;
+  /** Set while the first batch is searched by its time, and if that has failed. Throws what `take` must throw. */
+  #checkSearch: (() => void) | undefined;
   #skipped = 0;
   #caughtUp: boolean;
   #lineage: string;
@@ -82,11 +87,32 @@ export class Cursor {
     const { log, stored } = source;
     this.#log = log;
     this.#plan = plan;
-    this.#next = plan.from === undefined ? log.head + 1 : startOffset(log, plan.from, streamFloor(source));
+    const floor = streamFloor(source);
+    const from = plan.from instanceof Date ? source.locate(plan.from) : plan.from;
+    if (from instanceof Promise) void this.#beginAt(from, source.feed);
+    this.#next = from instanceof Promise ? floor : startOffset(log, from ?? log.head + 1, floor);
     this.#stored = stored?.open(this.#next, () => this.onLoaded?.());
     this.#caughtUp = plan.progressEvery === undefined;
     this.#lineage = log.lineage;
     this.#stamp = log.stamp();
+  }
+
+  async #beginAt(search: Promise<number>, feed: Feed): Promise<void> {
+    const checkOpen = (this.#checkSearch = (): void => {
+      if (feed.closed) throw new MemoirError('StoreClosed', 'the store was closed before the stream has begun');
+    });
+    const [found] = await Promise.allSettled([search]);
+    // A restore has moved the stream.
+    if (this.#checkSearch !== checkOpen) return;
+    if (found.status === 'fulfilled') {
+      this.#next = found.value;
+      this.#checkSearch = undefined;
+    } else {
+      this.#checkSearch = () => {
+        throw found.reason;
+      };
+    }
+    this.onLoaded?.();
   }
 
   /** The next offset to read. */
@@ -125,6 +151,7 @@ export class Cursor {
       const reset = this.#handleReset();
       if (reset !== undefined) return reset;
     }
+    if (this.#checkSearch !== undefined) return void this.#checkSearch();
     while (this.#next <= upTo) {
       const whole = this.#stored === undefined ? this.#log.at(this.#next) : this.#stored.read(this.#next);
       if (whole === undefined) return undefined;
@@ -167,6 +194,7 @@ export class Cursor {
       return undefined;
     }
     this.#next = head + 1;
+    this.#checkSearch = undefined;
     this.#skipped = 0;
     this.#caughtUp = true;
     return { marker: 'reset', offset: head, lineage };

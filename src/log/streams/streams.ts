@@ -2,6 +2,9 @@ import { copyGraph } from '../../codecs/values/copy-graph.js';
 import type { Observable } from 'rxjs';
 
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
+import { ignoreRejection } from '../../platform/async/promises.js';
+import { runStepsNow, type Steps } from '../../platform/async/steps.js';
+import { SYNC, type Pacer } from '../../platform/scheduling/pacer.js';
 import type { Warn } from '../../platform/warnings.js';
 import type { AnyBatch } from '../batch.js';
 import { compileFilter, type BatchFilter, type KnownNames } from './change-filter.js';
@@ -13,7 +16,7 @@ import { observeStream } from './stream-observable.js';
 import type { Feed } from '../memory/feed.js';
 import type { OnError } from './guarded-subscriber.js';
 import type { Log } from '../log.js';
-import { offsetOf, type Position } from '../position.js';
+import { offsetOf, timeOfBound, type Bound } from '../position.js';
 import type { Subscribers } from './subscribers.js';
 
 /**
@@ -36,11 +39,14 @@ export interface StreamParts {
   readonly watch: OnCollected;
   readonly onError: OnError;
   readonly warn: Warn;
+  /** The offset of the first batch at or after a time. */
+  readonly offsetSince: (date: Date, pacer: Pacer) => Steps<number>;
+  readonly clock: () => number;
 }
 
 /** Options of `changes` and `follow` for any store. */
 export interface AnyStreamOptions extends ErasureOptions {
-  readonly from?: number | Position;
+  readonly from?: Bound;
   readonly progressEvery?: number;
   readonly hold?: boolean;
 }
@@ -62,6 +68,9 @@ export const STREAM_OPTIONS = [
 export class Streams {
   /** Where streams read the batches that are no longer in memory; undefined if there is no such place. */
   stored: StoredSource | undefined;
+  /** Runs a search that has to wait for the stored log. */
+  inSlices: ((work: (pacer: Pacer) => Steps<number>) => Promise<number>) | undefined;
+  readonly #times: Pick<StreamParts, 'offsetSince' | 'clock'>;
   readonly #log: Log;
   readonly #feed: Feed;
   readonly #pin: PinCursor;
@@ -73,7 +82,8 @@ export class Streams {
   readonly #warn: Warn;
   #open = true;
 
-  constructor({ log, feed, pin, known, subscribers, watch, onError, warn, development }: StreamParts) {
+  constructor({ log, feed, pin, known, subscribers, watch, onError, warn, development, ...times }: StreamParts) {
+    this.#times = times;
     this.#development = development;
     this.#log = log;
     this.#feed = feed;
@@ -93,7 +103,7 @@ export class Streams {
   }
 
   follow(options: AnyStreamOptions, tracker?: PositionTracker): StreamIterator {
-    const plan = this.#plan(options);
+    const plan = this.#plan(tracker === undefined ? options : this.#withOffset(options));
     const narrow: BatchFilter = (batch) => {
       tracker!.inspect(batch);
       return plan.narrow(batch);
@@ -120,9 +130,35 @@ export class Streams {
 
   /** Checks the options of a stream, and returns the offset at which it would begin. */
   firstOffset(options: AnyStreamOptions): number {
-    const cursor = this.cursor(options);
+    const cursor = this.cursor(this.#withOffset(options));
     cursor.close();
     return cursor.next;
+  }
+
+  /** The offset at which a stream from a Date begins. A promise if the search has to wait for the stored log. */
+  locate(date: Date): number | Promise<number> {
+    const { offsetSince, clock } = this.#times;
+    // Batches before that time may still come.
+    if (timeOfBound(date) > Math.max(clock(), this.#log.lastAt))
+      throw new MemoirError('OffsetInFuture', `a stream cannot begin at ${show(date)}, which is in the future`);
+    try {
+      return runStepsNow(offsetSince(date, SYNC));
+    } catch (error) {
+      if ((error as Partial<MemoirError>).reason !== 'AsyncReadNeeded') throw error;
+      return this.inSlices!((pacer) => offsetSince(date, pacer));
+    }
+  }
+
+  /** For a reader whose position is stored at once. */
+  #withOffset(options: AnyStreamOptions): AnyStreamOptions {
+    if (!(options.from instanceof Date)) return options;
+    const from = this.locate(options.from);
+    if (typeof from === 'number') return { ...options, from };
+    ignoreRejection(from);
+    const message =
+      `a named follower cannot begin at ${show(options.from)}, since the batches of that time are not in memory. ` +
+      'Pass an offset, or use `changes({ name, from })`';
+    throw new MemoirError('OffsetCompacted', message, { reason: 'AsyncReadNeeded' });
   }
 
   get isOpen(): boolean {
@@ -146,14 +182,14 @@ export class Streams {
   }
 
   get source(): StreamSource {
-    return { log: this.#log, feed: this.#feed, stored: this.stored };
+    return { log: this.#log, feed: this.#feed, stored: this.stored, locate: (date) => this.locate(date) };
   }
 
   #plan(options: AnyStreamOptions): StreamPlan {
     this.checkOpen();
     checkOptions('a stream', options, STREAM_OPTIONS);
     const { from, markers, progressEvery = 1000 } = options;
-    const first = from === undefined ? undefined : offsetOf(this.#log, from);
+    const first = from === undefined || from instanceof Date ? undefined : offsetOf(this.#log, from);
     if (!Number.isInteger(progressEvery) || progressEvery < 1) {
       throw new MemoirError('OptionInvalid', `progressEvery must be a whole number from 1, got ${show(progressEvery)}`);
     }

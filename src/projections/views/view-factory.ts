@@ -1,10 +1,9 @@
 import type { RetainedLog } from '../../log/retained-log.js';
-import { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import type { Reclaimer } from '../../platform/platform.js';
 import type { Listener } from '../../log/memory/feed.js';
 import type { Log } from '../../log/log.js';
-import { offsetOf, type Position } from '../../log/position.js';
+import { offsetOf, timeOfBound, type Position } from '../../log/position.js';
 import type { Steps } from '../../platform/async/steps.js';
 import type { Engine } from '../tables/engine.js';
 import type { Retention } from '../history/retention.js';
@@ -167,8 +166,7 @@ export class ViewFactory implements Listener {
   /** @throws `OffsetInvalid`, `OffsetCompacted` */
   *offsetAt(date: Date, pacer: Pacer): Steps<number> {
     const { retained, retention } = this.#parts;
-    const time = date.getTime();
-    if (Number.isNaN(time)) throw new MemoirError('OffsetInvalid', 'asOf got an invalid Date');
+    const time = timeOfBound(date);
     return retention.times.correctedOffsetAt(time) ?? (yield* retained.offsetAt(time, pacer));
   }
 }

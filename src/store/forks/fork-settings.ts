@@ -24,6 +24,7 @@ export function forkSettings(parent: FullParts, given: GivenOptions, clock: () =
   const own = resolveStoreOptions({
     ...inheritedOptions(settings, given.tables !== undefined),
     lineage: lineageOfCopy(platform.lineage()),
+    importing: false,
     keep: keepsAll(parent) ? 'all' : DEFAULT_KEEP,
     ...Object.fromEntries(Object.entries<unknown>(given).filter(([, value]) => value !== undefined)),
     clock,

@@ -69,7 +69,7 @@ export class ForkStore extends WritableStore<Tables, Events, false> implements H
     return super.snapshot(options);
   }
 
-  override stateHash(point?: number | Position): string {
+  override stateHash(point?: number | Date | Position): string {
     this.#checkOpen();
     return super.stateHash(point);
   }

@@ -7,13 +7,12 @@ import type { VerifiedSnapshotFile } from '../../features/snapshots/verified-sna
 import { LoggedLimits } from '../../features/state-machines/logged-limits.js';
 import { missingUpgrades } from '../../features/upgrades/pending-upgrades.js';
 import { runUpgradesNow } from '../../features/upgrades/run-upgrades.js';
-import { offsetOf } from '../../log/position.js';
 import type { Abort } from '../../platform/async/abort.js';
 import { detached } from '../../platform/async/async-context.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
-import type { Steps } from '../../platform/async/steps.js';
 import { isPlainObject } from '../../codecs/values/plain-data.js';
+import { offsetUntil } from '../../core/read-bounds.js';
 import { prepareForWrites } from '../../core/store-parts.js';
 import type { FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
@@ -116,7 +115,7 @@ interface Origin {
 }
 
 function* loadOrigin(parent: FullParts, { at = parent.log.head, settings, isConverted }: Origin, pacer: Pacer) {
-  const head = at instanceof Date ? yield* offsetAt(parent, at, pacer) : offsetOf(parent.retained, at);
+  const head = yield* offsetUntil(parent, at, pacer);
   const whole = yield* wholeStateAt(parent, head, pacer);
   try {
     const missing = missingUpgrades(settings.upgrades, { ...whole, head });
@@ -128,11 +127,6 @@ function* loadOrigin(parent: FullParts, { at = parent.log.head, settings, isConv
   } finally {
     whole.pinned.release();
   }
-}
-
-function offsetAt({ views }: FullParts, date: Date, pacer: Pacer): Steps<number> {
-  if (Number.isNaN(date.getTime())) throw new MemoirError('OffsetInvalid', 'fork got an invalid Date');
-  return views.offsetAt(date, pacer);
 }
 
 /** Does what opening a store does after it has loaded its state. @param image that state, if it was converted */

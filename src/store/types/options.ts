@@ -97,6 +97,11 @@ export interface StoreOptions<S extends Tables, E extends Events = NoEvents> ext
    * no effect on rows with `expiry: 'transactions'`, or on timers with `timers: 'manual'`.
    */
   readonly clockJumpMax?: number;
+  /**
+   * Opens the store to import a history: each transaction needs the option `at`, and its events cause no effects, now
+   * or later. No batch is dated today: rows expire by `at`, timers wait, and effects do not run. Default: false.
+   */
+  readonly importing?: boolean;
 }
 
 /** Options of `openStore`. */

@@ -77,9 +77,13 @@ export interface ProjectedStore<S extends Tables> extends CheckableStore<S>, Dis
   close(): void;
 }
 
-/** The read methods of a store: its current state, past states, and changes. */
-export interface ReadableStore<S extends Tables, E extends Events = NoEvents>
-  extends CoreReadableStore<S, E>, PastMethods<S, E>, StreamMethods<E>, ConsumeMethod<S, E, Policy> {
+/**
+ * The read methods of a store: its current state, past states, and changes.
+ *
+ * @typeParam Time `Date` if a Date can bound a read wherever an offset does, as in every `CheckableStore`
+ */
+export interface ReadableStore<S extends Tables, E extends Events = NoEvents, Time = never>
+  extends CoreReadableStore<S, E, Time>, PastMethods<S, E, Time>, StreamMethods<E>, ConsumeMethod<S, E, Policy, Time> {
   /**
    * Resolves once the store has the batch at an offset, and has delivered it to subscribers.
    *
@@ -103,7 +107,7 @@ export interface ReadableStore<S extends Tables, E extends Events = NoEvents>
    *
    * @throws `OptionInvalid` if the store keeps no hash, `OffsetCompacted`, `OffsetInFuture`, `LineageChanged`
    */
-  stateHash(offset?: number | Position): string;
+  stateHash(offset?: number | Time | Position): string;
   /**
    * Verifies the store's integrity: checks its internal structures against each other, and recomputes its projections
    * to compare their tables. The time is linear in the number of rows and retained batches. It warns of each
@@ -143,7 +147,7 @@ export interface CheckReport {
  * A `ReadableStore` that has subscriptions, and whose `check` can return a report. All stores of `memoir` are, but a
  * wrapper of yours need not be.
  */
-export interface CheckableStore<S extends Tables, E extends Events = NoEvents> extends ReadableStore<S, E> {
+export interface CheckableStore<S extends Tables, E extends Events = NoEvents> extends ReadableStore<S, E, Date> {
   /**
    * With `name`, `initial` or `after`: a subscription, whose position moves over a message when you call its `ack`.
    * Subscribing again delivers the rest again. It never delays the writer.
@@ -165,18 +169,18 @@ export interface CheckableStore<S extends Tables, E extends Events = NoEvents> e
    * ```
    */
   changes<N extends keyof S & string = keyof S & string, M extends keyof E & string = keyof E & string>(
-    options: SubscriptionOptions<S, N, M>,
+    options: SubscriptionOptions<S, N, M, Date>,
   ): Observable<ChangeMessage<Pick<S, N>, Pick<E, M>>>;
   /** Returns an Observable of committed batches and markers. */
   changes<N extends keyof S & string = keyof S & string, M extends keyof E & string = keyof E & string>(
-    options: StreamOptions<S, N, M> & WithMarkers,
+    options: StreamOptions<S, N, M, Date> & WithMarkers,
   ): Observable<Batch<Pick<S, N>, Pick<E, M>> | Marker>;
   /**
    * Returns an Observable of committed batches: by default only new ones; with `from`, first the batches in the log
    * from that offset on, then new ones, without gaps or duplicates. The writer waits for the subscriber.
    */
   changes<N extends keyof S & string = keyof S & string, M extends keyof E & string = keyof E & string>(
-    options?: StreamOptions<S, N, M>,
+    options?: StreamOptions<S, N, M, Date>,
   ): Observable<Batch<Pick<S, N>, Pick<E, M>>>;
   /** Verifies the store's structures and projections, and warns of each projection that it cannot verify. */
   check(): void;

@@ -102,13 +102,13 @@ export interface DurableStore<S extends Tables, E extends Events = NoEvents>
   ): Promise<FirstState<S, E> | undefined>;
   firstWhere(
     condition: (view: View<S>) => unknown,
-    options?: { readonly from?: number | Position },
+    options?: { readonly from?: number | Date | Position },
   ): FirstState<S, E> | undefined;
   /**
    * Calls a handler for each batch, as on any `ReadableStore`. A durable store has one more policy:
    * `{ block: n }` makes writers wait for the consumer.
    */
-  consume: ConsumeMethod<S, E, Policy | Block>['consume'];
+  consume: ConsumeMethod<S, E, Policy | Block, Date>['consume'];
   /**
    * Saves a snapshot beside the log, so that the store opens faster, and drops batches that the log no longer needs.
    *

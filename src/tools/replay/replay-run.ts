@@ -60,7 +60,7 @@ export class ReplayRun {
     const { base, parent } = this.#settings.link;
     const { to = parent.retained.head } = this.#settings;
     const pacer = new TimeSlice(platform);
-    const last = to instanceof Date ? yield* parent.retained.offsetAt(to.getTime(), pacer) : to;
+    const last = to instanceof Date ? yield* parent.views.offsetAt(to, pacer) : to;
     if (last < base) throw invalidOption('to', `is offset ${last}, but the fork has all batches up to ${base} already`);
     parent.retained.checkState(last, pacer);
     return last;

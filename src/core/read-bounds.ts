@@ -1,0 +1,46 @@
+// What a Date means where it bounds a read: for a state, the state at that time; for a first batch, the first at or
+// after it; for a last batch, the last at or before it.
+
+import type { OffsetRange } from '../log/archive.js';
+import { offsetOf, timeOfBound, type Bound } from '../log/position.js';
+import type { RetainedLog } from '../log/retained-log.js';
+import type { Steps } from '../platform/async/steps.js';
+import type { Pacer } from '../platform/scheduling/pacer.js';
+import type { ViewFactory } from '../projections/views/view-factory.js';
+
+interface Parts {
+  readonly retained: RetainedLog;
+  readonly views: ViewFactory;
+}
+
+/** The offset of a state, which is also that of a last batch. @throws `OffsetInvalid`, `OffsetCompacted` */
+export function* offsetUntil({ retained, views }: Parts, bound: Bound, pacer: Pacer): Steps<number> {
+  return bound instanceof Date ? yield* views.offsetAt(bound, pacer) : offsetOf(retained, bound);
+}
+
+/** The offset of a first batch; for a Date after all batches, the head plus 1. */
+export function* offsetSince(parts: Parts, bound: Bound, pacer: Pacer): Steps<number> {
+  if (!(bound instanceof Date)) return offsetOf(parts.retained, bound);
+  return 1 + (yield* offsetUntil(parts, new Date(timeOfBound(bound) - 1), pacer));
+}
+
+/**
+ * The batches between two bounds, of which at least one is a Date; undefined if there are none. `from` is the higher
+ * offset if both bounds are given, and it is the later one.
+ */
+export function* datedRange(
+  parts: Parts,
+  { from, to }: { readonly from?: Bound | undefined; readonly to?: Bound | undefined },
+  pacer: Pacer,
+): Steps<OffsetRange | undefined> {
+  const { retained } = parts;
+  const first = Math.max(1, yield* offsetSince(parts, from ?? retained.floorFor(pacer), pacer));
+  const last = yield* offsetUntil(parts, to ?? retained.head, pacer);
+  if (first <= last) return { from: first, to: last };
+  if (from === undefined || to === undefined) return undefined;
+  const newest = yield* offsetUntil(parts, from, pacer);
+  const oldest = Math.max(1, yield* offsetSince(parts, to, pacer));
+  // An offset beside a Date has no direction if only its own batch is in question.
+  const isBackward = from instanceof Date && to instanceof Date ? newest >= oldest : newest > oldest;
+  return isBackward ? { from: newest, to: oldest } : undefined;
+}

@@ -1,0 +1,67 @@
+// A batch that is dated today ends an import for good, since the time of a log never goes back. So a store that would
+// make such batches by itself refuses `at` before that can happen, and a store with `importing` makes none.
+
+import { TIMERS_SEQUENCE } from '../codecs/schema/timers-schema.js';
+import type { EffectParts } from '../features/effects/effects-feature.js';
+import type { ExpiryParts } from '../features/expiry/expiry-feature.js';
+import type { TimerParts } from '../features/timers/timers-feature.js';
+import { invalidDefinition as invalid, MemoirError, show } from '../platform/errors.js';
+import { platform } from '../platform/platform.js';
+import type { AnyTransactOptions } from '../txn/transaction-runner.js';
+import type { OpenTransaction } from '../txn/transaction.js';
+
+type Needed = EffectParts & ExpiryParts & TimerParts & { readonly settings: { readonly machine: unknown } };
+
+/** A clock that is further behind the log is being used to date batches, in ms. */
+const BEHIND_MAX_MS = 3_600_000;
+
+/** They replace the settings of expiry and timers. @throws `DefinitionInvalid` */
+export function importSettings({ importing = false }: { readonly importing?: unknown }) {
+  if (typeof importing !== 'boolean') throw invalid('importing', `must be true or false, got ${show(importing)}`);
+  return { importing, ...(importing && ({ expiry: 'transactions', timers: 'manual' } as const)) };
+}
+
+export function addImporting(parts: Needed): void {
+  const { settings, transactions } = parts;
+  if (settings.importing) return transactions.clock.stop();
+  transactions.hooks.checkDated = (tx) => refuseOwnBatches(parts, tx);
+  if (settings.clock !== platform.clock && settings.machine === undefined)
+    transactions.hooks.add('stamp', (tx) => warnIfMoved(parts, tx));
+}
+
+export function hasTime(options: unknown): boolean {
+  return (options as AnyTransactOptions | null)?.at !== undefined;
+}
+
+/** Runs in place of a body, so that the writer throws or rejects as it does for other errors. */
+export function refuseUndated(): never {
+  const message = 'a store with `importing: true` needs `at` in each transaction. After the import, open it without';
+  throw new MemoirError('OptionInvalid', message, { path: 'at' });
+}
+
+function refuseOwnBatches(parts: Needed, tx: OpenTransaction): void {
+  const work = ownWork(parts, tx);
+  if (work === undefined) return;
+  const message =
+    `\`at\` needs a store that is opened with \`importing: true\`: this one would ${work} in batches that are dated ` +
+    'today, and no earlier time can follow those';
+  throw new MemoirError('OptionInvalid', message, { reason: 'ImportingNeeded', path: 'at' });
+}
+
+function ownWork({ settings, expirer }: Needed, tx: OpenTransaction): string | undefined {
+  const hasEffects = settings.outbox !== undefined || (settings.releases?.newerEffects().size ?? 0) > 0;
+  if (hasEffects) return 'run its effects for old events, and record that';
+  if (expirer.isActive && settings.expiry === 'timer') return 'delete expired rows';
+  if (settings.timers === 'automatic' && tx.changedSequences?.has(TIMERS_SEQUENCE) === true) return 'fire timers';
+  return undefined;
+}
+
+function warnIfMoved({ settings, transactions }: Needed, { at, offset }: OpenTransaction): void {
+  const { lastReading } = transactions.clock;
+  // If the log is dated in the future, the clock may well be right.
+  if (at - lastReading <= BEHIND_MAX_MS || at > platform.clock()) return;
+  const message = (): string =>
+    `\`clock\` has returned ${show(new Date(lastReading))}, but batch ${offset} is dated ${show(new Date(at))}, since ` +
+    'the time of a log never goes back. To import a history, sort it by time, and pass `at` to `transact`';
+  settings.warn('ClockBehind', { path: 'clock', offset }, message);
+}
