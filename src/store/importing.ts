@@ -12,8 +12,8 @@ import type { OpenTransaction } from '../txn/transaction.js';
 
 type Needed = EffectParts & ExpiryParts & TimerParts & { readonly settings: { readonly machine: unknown } };
 
-/** A clock that is further behind the log is being used to date batches, in ms. */
-const BEHIND_MAX_MS = 3_600_000;
+/** A clock that goes back further, in ms, is probably being set to date batches. */
+const BACK_MAX_MS = 3_600_000;
 
 /** They replace the settings of expiry and timers. @throws `DefinitionInvalid` */
 export function importSettings({ importing = false }: { readonly importing?: unknown }) {
@@ -25,8 +25,7 @@ export function addImporting(parts: Needed): void {
   const { settings, transactions } = parts;
   if (settings.importing) return transactions.clock.stop();
   transactions.hooks.checkDated = (tx) => refuseOwnBatches(parts, tx);
-  if (settings.clock !== platform.clock && settings.machine === undefined)
-    transactions.hooks.add('stamp', (tx) => warnIfMoved(parts, tx));
+  if (settings.clock !== platform.clock && settings.machine === undefined) watchClock(parts);
 }
 
 export function hasTime(options: unknown): boolean {
@@ -56,12 +55,17 @@ function ownWork({ settings, expirer }: Needed, tx: OpenTransaction): string | u
   return undefined;
 }
 
-function warnIfMoved({ settings, transactions }: Needed, { at, offset }: OpenTransaction): void {
-  const { lastReading } = transactions.clock;
-  // If the log is dated in the future, the clock may well be right.
-  if (at - lastReading <= BEHIND_MAX_MS || at > platform.clock()) return;
-  const message = (): string =>
-    `\`clock\` has returned ${show(new Date(lastReading))}, but batch ${offset} is dated ${show(new Date(at))}, since ` +
-    'the time of a log never goes back. To import a history, sort it by time, and pass `at` to `transact`';
-  settings.warn('ClockBehind', { path: 'clock', offset }, message);
+/** Warns of a batch that has got a later time than the clock has returned, because the clock has gone far back. */
+function watchClock({ settings, transactions }: Needed): void {
+  let latestReading = -Infinity;
+  transactions.hooks.add('stamp', ({ at, offset }) => {
+    const { lastReading } = transactions.clock;
+    latestReading = Math.max(latestReading, lastReading);
+    // If the log is dated in the future, the clock may have been corrected.
+    if (Math.min(at, latestReading) - lastReading <= BACK_MAX_MS || at > platform.clock()) return;
+    const message = (): string =>
+      `\`clock\` has gone back to ${show(new Date(lastReading))}, but the time of a log never does: batch ${offset} ` +
+      `is dated ${show(new Date(at))}. To import a history, sort it by time, and pass \`at\` to \`transact\``;
+    settings.warn('ClockBehind', { path: 'clock', offset }, message);
+  });
 }

@@ -16,7 +16,7 @@ interface ClockParts {
  */
 export class TransactionClock {
   /** What the clock has returned last, in ms. */
-  lastReading = Infinity;
+  lastReading = -Infinity;
   readonly #parts: ClockParts;
   #latestTime = Infinity;
 
@@ -92,7 +92,7 @@ function checkOrder(time: number, now: number, committer: Committer): void {
 
 function adviceFor(meta: Meta = {}): string {
   const kind = OWN_BATCHES.find((name) => name in meta);
-  const again = 'import into a new log, which only a store with `importing: true` opens until the end';
+  const again = 'import into a new log, and open it only with `importing: true` until you are done';
   return kind === undefined
     ? `Sort all that you import by time. If that batch is not imported, or has deleted expired rows, ${again}`
     : `The store has made it by itself, see its meta.${kind}: ${again}`;

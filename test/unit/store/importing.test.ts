@@ -143,7 +143,7 @@ describe('a store with importing', () => {
   });
 });
 
-it('warns once if a clock of the program is more than an hour behind the log', () => {
+it('warns once if a clock of the program goes back by more than an hour', () => {
   let now = day(3);
   const onError = vi.fn();
   const store = createStore({ tables, clock: () => now, onError });
