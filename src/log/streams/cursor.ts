@@ -151,7 +151,10 @@ export class Cursor {
       const reset = this.#handleReset();
       if (reset !== undefined) return reset;
     }
-    if (this.#checkSearch !== undefined) return void this.#checkSearch();
+    if (this.#checkSearch !== undefined) {
+      this.#checkSearch();
+      return undefined;
+    }
     while (this.#next <= upTo) {
       const whole = this.#stored === undefined ? this.#log.at(this.#next) : this.#stored.read(this.#next);
       if (whole === undefined) return undefined;

@@ -66,14 +66,15 @@ describe('the option at', () => {
 
   it('is refused by a store that would write batches of today', () => {
     const mails = effects({ name: 'mails', events, on: { Joined() {} } });
+    const expiring = { ...tables, sessions };
     const cases = {
       'run its effects': createStore({ tables, events, effects: [mails] }),
-      'delete expired rows': createStore({ tables: { sessions }, events }),
+      'delete expired rows': createStore<typeof tables, typeof events>({ tables: expiring, events }),
       'fire timers': createStore({ tables, events }),
     };
     for (const [work, store] of Object.entries(cases)) {
-      const body = (tx: never) => schedule(tx, 'Joined' as never, { who: 'ada' } as never, { at: day(2) });
-      const write = () => (store as (typeof cases)['fire timers']).transact(body as never, { at: day(1) });
+      const write = () =>
+        store.transact((tx) => schedule(tx, 'Joined', { who: 'ada' }, { at: day(2) }), { at: day(1) });
       expect(write).toThrow(refusal('ImportingNeeded', work));
       expect(store.head).toBe(0);
     }
