@@ -24,7 +24,7 @@ import { BackgroundEncoder } from './background-encoder.js';
 import type { EncodedLog } from './encoded-log.js';
 import type { SegmentCodec } from './encoded-segment.js';
 import type { MetadataContent, StoredMetadata } from './stored-metadata.js';
-import { UnknownTables } from './unknown-tables.js';
+import { UnknownTables } from '../../log/format/unknown-tables.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import { SkippedEvents } from './skipped-events.js';
 import type { TableHistory } from '../../codecs/definitions/table-history.js';

@@ -10,7 +10,7 @@ import { RecentTransactionIds } from '../../txn/metadata/recent-transaction-ids.
 import { currentProjections, streamPrefixesIn } from '../../txn/metadata/reserved-sequences.js';
 import { StoreMetadata } from '../../txn/metadata/store-metadata.js';
 import { StateHashHistory } from '../state-hashes/state-hash-history.js';
-import { UnknownTables } from './unknown-tables.js';
+import { UnknownTables } from '../../log/format/unknown-tables.js';
 import { SequenceJumps } from './sequence-jumps.js';
 import type { Log } from '../../log/log.js';
 

@@ -11,7 +11,7 @@ import { detached } from '../../platform/async/async-context.js';
 import type { Scheduler } from '../../platform/scheduling/time-slices.js';
 import { PinnedView } from '../../projections/views/view.js';
 import { Snapshot } from '../snapshots/snapshot.js';
-import { UnknownTables } from '../encoding/unknown-tables.js';
+import { UnknownTables } from '../../log/format/unknown-tables.js';
 import type { Engine } from '../../projections/tables/engine.js';
 import type { Retention } from '../../projections/history/retention.js';
 

@@ -20,7 +20,7 @@ import type { SnapshotSink, SnapshotMetadata } from '../../log/format/snapshot-d
 import type { SnapshotLayout } from '../../log/format/snapshot-layout.js';
 import { Snapshot } from './snapshot.js';
 import type { TableState } from '../../projections/tables/table-state.js';
-import { UnknownTables } from '../encoding/unknown-tables.js';
+import { UnknownTables } from '../../log/format/unknown-tables.js';
 import { verifySnapshot, type ReadSnapshotOptions, type VerifiedSnapshotFile } from './verified-snapshot.js';
 import { PinnedView } from '../../projections/views/view.js';
 

@@ -2,7 +2,7 @@ import { MemoirError, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { INSPECT, sizesOf, summary } from '../../projections/views/summary.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
-import { encodeSnapshot, type SnapshotState } from './snapshot-encoder.js';
+import { encodeSnapshot, type SnapshotState } from '../../log/format/snapshot-encoder.js';
 import type { SnapshotLayout } from '../../log/format/snapshot-layout.js';
 import { inSlices, SLICE_MS, type Scheduler } from '../../platform/scheduling/time-slices.js';
 import type { PinnedView } from '../../projections/views/view.js';

@@ -1,6 +1,6 @@
 import type { StateHash } from '../../codecs/values/state-hash.js';
 import type { MetadataStart } from '../../features/encoding/stored-metadata.js';
-import { UnknownTables } from '../../features/encoding/unknown-tables.js';
+import { UnknownTables } from '../../log/format/unknown-tables.js';
 import { DependencyRecord, type DependencySources } from '../../features/derived-tables/build/dependency-record.js';
 import type { RetryPolicy } from '../../features/derived-tables/build/fold-retry.js';
 import type { Parked } from '../../features/derived-tables/build/parked-batches.js';

@@ -5,13 +5,13 @@ import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import { tableLabel, StateHash } from '../../codecs/values/state-hash.js';
 import { withUnknownFields } from '../../codecs/values/unknown-fields.js';
 import type { RowCoder } from '../../codecs/schema/byte-codec.js';
-import type { AnyBatch, RememberedId } from '../../log/batch.js';
-import { writeSequences } from '../../log/format/batch-coder.js';
-import { dependencyNotes, hashedSequences } from '../../log/format/dependency-sequences.js';
-import { SETTING_PREFIX, type SnapshotLayout } from '../../log/format/snapshot-layout.js';
-import type { UnknownTables } from '../encoding/unknown-tables.js';
+import type { AnyBatch, RememberedId } from '../batch.js';
+import { writeSequences } from './batch-coder.js';
+import { dependencyNotes, hashedSequences } from './dependency-sequences.js';
+import { SETTING_PREFIX, type SnapshotLayout } from './snapshot-layout.js';
+import type { UnknownTables } from './unknown-tables.js';
 import { needsHistory } from '../../codecs/evolution/unknown-fields.js';
-import { withoutRecording } from '../../log/command-record.js';
+import { withoutRecording } from '../command-record.js';
 
 type Row = Readonly<Record<string, unknown>>;
 

@@ -5,7 +5,7 @@ import type { KeptSchema, UnknownTable } from '../../codecs/evolution/unknown-ta
 import { compareKeys, toKey, type Key } from '../../codecs/keys/key.js';
 import { encodeKey } from '../../codecs/keys/key-encoding.js';
 import { schemaText } from '../../codecs/schema/store-schema.js';
-import { tupleOf } from '../../log/batch.js';
+import { tupleOf } from '../batch.js';
 import { MemoirError } from '../../platform/errors.js';
 
 interface KeptTable {
