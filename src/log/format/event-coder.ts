@@ -37,6 +37,15 @@ export function omittedFrom(events: readonly AnyEvent[]): OmittedEvents | undefi
   return omissions.get(events);
 }
 
+/** Sets the last position of each stream to what it was before the events of a batch. */
+export function takeBackEvents(streams: Map<string, number>, events: readonly AnyEvent[]): void {
+  for (const { stream, position } of [...events, ...(omittedFrom(events)?.skipped ?? [])]) {
+    if (stream === undefined || position! > (streams.get(stream) ?? 0)) continue;
+    if (position === 1) streams.delete(stream);
+    else streams.set(stream, position! - 1);
+  }
+}
+
 /** Copies the record of omitted events to a modified list of the same batch's events. */
 export function keepOmissions(decoded: readonly AnyEvent[], changed: readonly AnyEvent[]): void {
   const omitted = omissions.get(decoded);

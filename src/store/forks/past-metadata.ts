@@ -1,8 +1,8 @@
 import { TIMERS_SEQUENCE } from '../../codecs/schema/timers-schema.js';
 import type { MetadataContent } from '../../features/encoding/stored-metadata.js';
 import { offsetsIn, type BatchToUndo } from '../../log/archive.js';
-import type { AnyBatch, RememberedId } from '../../log/batch.js';
-import { omittedFrom } from '../../log/format/event-coder.js';
+import type { RememberedId } from '../../log/batch.js';
+import { takeBackEvents } from '../../log/format/event-coder.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import type { Steps } from '../../platform/async/steps.js';
@@ -22,7 +22,7 @@ export function* metadataAt(parts: FullParts, offset: number, pacer: Pacer): Ste
   for (let later = head; later > offset; later--) {
     const batch = yield* batches.at(later);
     if (!present.unknown.isEmpty && (yield* batchToUndo(parts, later, pacer)).isPartial) throw partialError(later);
-    takeBackEvents(streams, batch);
+    takeBackEvents(streams, batch.events);
     for (const [name, after] of Object.entries(batch.sequences ?? {})) {
       const isKnown = metadata.jumps.covers(later);
       const before = isKnown || isCounter(name) ? metadata.jumps.before(later, name, after) : undefined;
@@ -54,14 +54,6 @@ export function* batchToUndo({ retained, metadata }: FullParts, offset: number, 
 /** True for the sequences of `nextId`, and for the serial numbers of timers. */
 export function isCounter(sequence: string): boolean {
   return sequence === TIMERS_SEQUENCE || !sequence.startsWith(RESERVED_PREFIX);
-}
-
-function takeBackEvents(streams: Map<string, number>, { events }: AnyBatch): void {
-  for (const { stream, position } of [...events, ...(omittedFrom(events)?.skipped ?? [])]) {
-    if (stream === undefined || position! > (streams.get(stream) ?? 0)) continue;
-    if (position === 1) streams.delete(stream);
-    else streams.set(stream, position! - 1);
-  }
 }
 
 /** The ids that have left the window between an offset and the head, as far as their batches are retained. */

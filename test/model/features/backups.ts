@@ -1,6 +1,4 @@
 // A backup that is updated now and then, while the store runs. Each of its moments restores to the model's state there.
-import { readdirSync } from 'node:fs';
-
 import { openStore, type Projection } from '../../../src/entries/index.js';
 import { fileLog, type RestoredLog } from '../../../src/entries/log-file.js';
 import { isSameLog } from '../../../src/log/lineage.js';
@@ -22,11 +20,8 @@ interface Backup {
   source?: 'erased' | 'restored';
 }
 
-/** A restore goes forward from a snapshot, or from the first batch. */
-function oldestRestorable(dir: string, floor: number): number {
-  const snapshots = readdirSync(dir).flatMap((name) => /^snapshot-(\d+)\./.exec(name)?.[1] ?? []);
-  return floor === 1 ? 0 : Math.min(...snapshots.map(Number).filter((offset) => offset >= floor - 1));
-}
+/** The most batches that a restore goes back. This many stand for the oldest state. */
+const BACK_MAX = 10;
 
 export const backups = feature({
   name: 'backups',
@@ -53,20 +48,19 @@ export const backups = feature({
         backup = undefined;
         return update();
       }
-      const { floor, head, isReplaced } = value;
+      const { head, isReplaced } = value;
       expectTrue('a backup lacks batches', head >= model.head, value);
       expectMatch('whether a backup is replaced', isReplaced, backup?.source === 'erased');
       // The store may have deleted expired rows meanwhile.
       await world.settle();
       expectNotInFiles(world, dir);
-      const kept = backup === undefined || isReplaced ? world.oldestCertain() - 1 : backup.oldest;
-      const oldest = Math.max(kept, oldestRestorable(dir, floor));
+      const oldest = backup === undefined || isReplaced ? world.oldestCertain() - 1 : backup.oldest;
       if (head > 0) tookEffect();
       return (backup = { dir, head, oldest, lineage: world.writer.lineage });
     }
 
     async function restore({ dir: from, head, oldest }: Backup, back: number): Promise<void> {
-      const at = Math.max(head - back, oldest);
+      const at = back === BACK_MAX ? oldest : Math.max(head - back, oldest);
       const dir = world.newDir();
       const restored = await logIn(dir).restore(from, { at, laterReleases: 'forget' });
       expectMatch('the head of a restored backup', restored.head, at);
@@ -100,7 +94,7 @@ export const backups = feature({
         'update the backup': step({ weight: 2, run: async () => void (await update()) }),
         'restore the backup to a moment': step({
           weight: 2,
-          draw: (random) => random.below(10),
+          draw: (random) => random.below(BACK_MAX + 1),
           run: async (back) =>
             restore(backup !== undefined && backup.source === undefined ? backup : await update(), back),
         }),

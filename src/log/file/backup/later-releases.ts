@@ -1,11 +1,12 @@
 import { avro } from '../../../codecs/avro/avro-codec.js';
 import { json } from '../../../codecs/json/json-codec.js';
+import { allIdentities } from '../../../codecs/schema-history/schema-history.js';
 import type { StoreSchema } from '../../../codecs/schema/store-schema.js';
 import { MemoirError, show } from '../../../platform/errors.js';
 import type { ReadableLog, WrittenSchema } from '../../byte-log.js';
 import { schemaInNotes } from '../../format/schema-notes.js';
 import { readSnapshotHeader } from '../../format/snapshot-decoder.js';
-import { sequencesOf } from '../../format/stored-entries.js';
+import { entryAt, sequencesOf } from '../../format/stored-entries.js';
 import { readIntactSnapshot } from './verify-contents.js';
 
 /** The sequence that each batch of an upgrade sets. */
@@ -34,6 +35,17 @@ export async function schemaToKeep(
   throw new MemoirError('OptionInvalid', message, { offset });
 }
 
+/** True if a snapshot knows a release after an offset that has a `drop` or a migration step for rows. */
+export async function hasLostValues(log: ReadableLog, offset: number, snapshot: Uint8Array): Promise<boolean> {
+  const history = readSnapshotHeader(snapshot, [avro, json]).schema.record?.history;
+  if (history === undefined) return false;
+  const next = releaseCount(await schemaAt(log, offset));
+  return (
+    allIdentities(history).some(({ dropped = -1 }) => dropped >= next) ||
+    history.tables.some(({ versions }) => versions.slice(1).some(({ since }) => since >= next))
+  );
+}
+
 /** @throws `OptionInvalid` */
 export function checkLaterReleases(choice: unknown, at: unknown): void {
   if (choice === undefined) return;
@@ -47,8 +59,9 @@ function releaseCount({ record }: StoreSchema): number {
 }
 
 async function schemaAt(log: ReadableLog, offset: number): Promise<StoreSchema> {
-  if (offset >= log.floor) for await (const { schema } of log.read(offset, offset)) return schemaInNotes(schema.notes);
-  return readSnapshotHeader(await readIntactSnapshot(log, offset), [avro, json]).schema;
+  if (offset < log.floor && (await log.shelf.list()).includes(offset))
+    return readSnapshotHeader(await readIntactSnapshot(log, offset), [avro, json]).schema;
+  return schemaInNotes((await entryAt(log, Math.max(offset, log.floor)))!.schema.notes);
 }
 
 /** It has to run again, and would not find what its own release or a later one has dropped. */

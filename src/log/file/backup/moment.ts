@@ -3,7 +3,8 @@ import type { ReadableLog } from '../../byte-log.js';
 import { offsetAtTime, sequencesOf } from '../../format/stored-entries.js';
 import { inFutureError } from '../../position.js';
 import type { FrozenLog } from './copy-contents.js';
-import { schemaToKeep } from './later-releases.js';
+import { earlierSnapshot } from './earlier-snapshot.js';
+import { hasLostValues, schemaToKeep } from './later-releases.js';
 import { missingStateError, usableSnapshots } from './verify-contents.js';
 
 /** The past of a log, as if nothing had followed. */
@@ -25,11 +26,12 @@ export async function logUntil(
   const usable = await usableSnapshots(log);
   const oldest = floor === 1 ? 0 : usable[0];
   if (oldest === undefined) throw missingStateError(log);
-  const head = await offsetOfMoment(log, at, oldest);
+  const head = await offsetOfMoment(log, at);
   const kept = await schemaToKeep(log, head, laterReleases);
+  const earlier = head < oldest ? await stateBefore(log, oldest, head, laterReleases) : undefined;
   // A later release may have saved the snapshot at the head, and built those at older offsets.
   const end = laterReleases === 'forget' ? oldest : head;
-  const snapshots = usable.filter((offset) => offset < end || offset === oldest).reverse();
+  const snapshots = earlier ? [head] : usable.filter((offset) => offset < end || offset === oldest).reverse();
   return {
     log: {
       lineage,
@@ -39,24 +41,42 @@ export async function logUntil(
       retention,
       read: (from, to = head) => log.read(from, Math.min(to, head)),
       ...(kept !== undefined && { newestSchema: () => Promise.resolve(kept) }),
-      shelf: { list: () => Promise.resolve(snapshots), open: (offset) => log.shelf.open(offset) },
+      shelf: { list: () => Promise.resolve(snapshots), open: async (offset) => earlier ?? log.shelf.open(offset) },
     },
     positions,
     staleProjections: await staleProjectionsAt(log, head),
   };
 }
 
-async function offsetOfMoment(log: ReadableLog, at: number | Date, oldest: number): Promise<number> {
+async function offsetOfMoment(log: ReadableLog, at: number | Date): Promise<number> {
   const isTime = at instanceof Date;
   if (isTime ? Number.isNaN(at.getTime()) : !Number.isSafeInteger(at) || at < 0)
     throw new MemoirError('OffsetInvalid', `at must be a whole number from 0 or a valid Date, got ${show(at)}`);
   const { floor, head } = log;
   const offset = isTime ? await offsetAtTime(log, at.getTime()) : at;
   if (offset > head) throw inFutureError(log, offset);
-  if (offset >= oldest && (offset >= floor || !isTime)) return offset;
+  if (offset >= (isTime ? floor : floor - 1)) return offset;
   const moment = isTime ? at.toISOString() : `offset ${at}`;
-  const message = `the history does not reach back to ${moment}: the offsets ${oldest} to ${head} can be restored`;
+  const message = `the history does not reach back to ${moment}: the offsets ${floor - 1} to ${head} can be restored`;
   throw new MemoirError('OffsetCompacted', message, { requested: offset, floor, head });
+}
+
+/** The snapshot for an offset before the oldest one. */
+async function stateBefore(log: ReadableLog, oldest: number, offset: number, choice: unknown): Promise<Uint8Array> {
+  const { floor, head } = log;
+  const refusal = (cause: string): MemoirError => {
+    const message =
+      `offset ${offset} is before the oldest snapshot, and a release in between has ${cause}: the offsets ${oldest} ` +
+      `to ${head} can be restored. With the newest program, \`store.fork({ at })\` and its \`save\` reach the others`;
+    return new MemoirError('OffsetCompacted', message, { requested: offset, floor, head });
+  };
+  const snapshot = await earlierSnapshot(log, oldest, offset).catch((error: unknown) => {
+    const isMigrated = error instanceof MemoirError && error.code === 'SchemaIncompatible';
+    throw isMigrated ? refusal(`a migration step for the table ${error.table}`) : error;
+  });
+  if (choice === 'forget' && (await hasLostValues(log, offset, snapshot)))
+    throw refusal('dropped or migrated values, which cannot be brought back');
+  return snapshot;
 }
 
 async function staleProjectionsAt(log: ReadableLog, offset: number): Promise<readonly string[]> {

@@ -73,7 +73,7 @@ describe('an update', () => {
       await program.store.saveSnapshot();
       expect(await update()).toMatchObject({ copied: 1, isReplaced: false });
     }
-    await expect(restore(3)).rejects.toThrow('the offsets 4 to 9 can be restored');
+    await expect(restore(2)).rejects.toThrow('the offsets 3 to 9 can be restored');
     await restore(4);
     expect(await idsIn(logIn(restored))).toEqual([2, 3, 4]);
   });

@@ -1,0 +1,156 @@
+// A shortened log can have batches before its oldest snapshot. A state among them is that snapshot with the later
+// batches taken back. There are no definitions here, so all tables are kept as a store keeps those that it lacks.
+import { avro } from '../../../codecs/avro/avro-codec.js';
+import { concatBytes } from '../../../codecs/bytes/byte-arrays.js';
+import { ByteReader } from '../../../codecs/bytes/byte-reader.js';
+import { byName, type CurrentSchema } from '../../../codecs/evolution/current-schema.js';
+import { SchemaMapping } from '../../../codecs/evolution/schema-mapping.js';
+import { unconvertedReaders } from '../../../codecs/evolution/schema-readers.js';
+import { unknownTable, type UnknownTable } from '../../../codecs/evolution/unknown-table.js';
+import { json } from '../../../codecs/json/json-codec.js';
+import { Releases } from '../../../codecs/schema-history/releases.js';
+import { idsOf } from '../../../codecs/schema-history/schema-history.js';
+import type { StoreSchema } from '../../../codecs/schema/store-schema.js';
+import { TIMERS_SEQUENCE } from '../../../codecs/schema/timers-schema.js';
+import { getOrInsert } from '../../../platform/collections/maps.js';
+import type { AnyBatch, RememberedId } from '../../batch.js';
+import type { LogEntry, ReadableLog } from '../../byte-log.js';
+import { BatchDecoder, readBatchHead } from '../../format/batch-coder.js';
+import { takeBackEvents } from '../../format/event-coder.js';
+import { codecOf, schemaInNotes } from '../../format/schema-notes.js';
+import { decodeSnapshot, readSnapshotHeader, type SnapshotFile } from '../../format/snapshot-decoder.js';
+import { encodeSnapshot } from '../../format/snapshot-encoder.js';
+import { SnapshotLayout } from '../../format/snapshot-layout.js';
+import { UnknownTables } from '../../format/unknown-tables.js';
+import { readIntactSnapshot } from './verify-contents.js';
+
+const RESERVED_PREFIX = 'memoir.';
+const VERSION_PREFIX = 'memoir.projection.';
+
+/**
+ * A snapshot of the state at an offset, made from a later one, whose releases it knows.
+ *
+ * @throws (rejects) `Damaged`; `SchemaIncompatible` if it would have rows from before and after a migration step
+ */
+export async function earlierSnapshot(log: ReadableLog, later: number, offset: number): Promise<Uint8Array> {
+  const state = new EarlierState(readSnapshotHeader(await readIntactSnapshot(log, later), [avro, json]));
+  const entries: LogEntry[] = [];
+  for await (const entry of log.read(offset + 1, later)) entries.push(entry);
+  for (const entry of entries.reverse()) state.takeBack(entry);
+  if (offset >= log.floor) for await (const entry of log.read(log.floor, offset)) state.recall(entry);
+  return state.encode(offset);
+}
+
+class EarlierState {
+  readonly #file: SnapshotFile;
+  readonly #noDefinitions: CurrentSchema;
+  readonly #rows = new UnknownTables();
+  readonly #ids = new Map<string, RememberedId>();
+  #sequences = new Map<string, number>();
+  #streams = new Map<string, number>();
+  #at = -Infinity;
+  /** The sequences that later batches have set. A batch does not say what they were before. */
+  readonly #uncertain = new Set<string>();
+  /** The version sequences of projections that later batches have rebuilt. */
+  readonly #rebuilt = new Set<string>();
+  /** By fingerprint. */
+  readonly #decoders = new Map<string, BatchDecoder>();
+  readonly #tables = new Map<StoreSchema, ReadonlyMap<string, UnknownTable>>();
+
+  constructor(file: SnapshotFile) {
+    const releases = new Releases({ tables: [], events: undefined });
+    releases.start([file.schema]);
+    this.#file = file;
+    this.#noDefinitions = { tables: [], events: undefined, tableOrder: [], releases };
+    const tables = this.#tablesOf(file.schema);
+    const steps = decodeSnapshot(file, unconvertedReaders(file.codec, file.schema), {
+      state: ({ sequences, streams }) => {
+        this.#sequences = new Map(sequences);
+        this.#streams = new Map(streams);
+      },
+      wants: ({ table }) => tables.has(table!),
+      row: (row, { table, keyOf }) => this.#rows.put(tables.get(table!)!, keyOf(row), row),
+      newestBatch: () => undefined,
+      rememberedId: (id) => this.#ids.set(id.id, id),
+    });
+    for (const _ of steps);
+  }
+
+  /** Call for the batches after the state, newest first. */
+  takeBack({ body, schema: { fingerprint, notes } }: LogEntry): void {
+    const schema = schemaInNotes(notes);
+    const createDecoder = (): BatchDecoder => new BatchDecoder(unconvertedReaders(codecOf(notes, avro), schema));
+    const batch = getOrInsert(this.#decoders, fingerprint, createDecoder).decode(body);
+    const tables = this.#tablesOf(schema);
+    for (const { table, key, before } of batch.changes.toReversed())
+      if (tables.has(table)) this.#rows.put(tables.get(table)!, key, before);
+    if (batch.id !== undefined) this.#ids.delete(batch.id);
+    takeBackEvents(this.#streams, batch.events);
+    this.#takeBackSequences(batch);
+  }
+
+  #takeBackSequences({ sequences = {} }: AnyBatch): void {
+    for (const [name, after] of Object.entries(sequences)) {
+      // Unless `recall` finds its value, a counter gets the highest that it can have had, so that no id is used twice.
+      const isCounter = name === TIMERS_SEQUENCE || !name.startsWith(RESERVED_PREFIX);
+      if (isCounter && after > 1) this.#sequences.set(name, after - 1);
+      else this.#sequences.delete(name);
+      this.#uncertain.add(name);
+      if (name.startsWith(VERSION_PREFIX) && after > 0) this.#rebuilt.add(name);
+    }
+  }
+
+  /** Call afterwards for the batches up to the state, oldest first. */
+  recall({ body, schema }: LogEntry): void {
+    const { offset, at, id, hasGeneratedId, sequences = {} } = readBatchHead(new ByteReader(body));
+    this.#at = at;
+    if (id !== undefined && !hasGeneratedId) this.#ids.set(id, { id, offset, at });
+    for (const [name, last] of Object.entries(sequences)) {
+      // The rebuild by another release may lack the rows that it has replaced. Without a version, opening rebuilds them.
+      const mayLackRows = this.#rebuilt.has(name) && !this.#isSameRelease(schemaInNotes(schema.notes));
+      if (this.#uncertain.has(name) && !mayLackRows) this.#sequences.set(name, last);
+    }
+  }
+
+  encode(offset: number): Uint8Array {
+    const { codec, schema, lineage } = this.#file;
+    const unknown = this.#rows;
+    const kept = [...this.#tablesOf(schema).values()].map(({ general, asWritten }) => {
+      const { name } = general.schema;
+      return { name, ...(unknown.names.includes(name) ? unknown.schemaOf(name) : asWritten) };
+    });
+    const tables = kept.map((table) => table.schema).sort(byName);
+    const tableIds = Object.fromEntries(kept.map((table) => [`tables.${table.schema.name}`, table.ids]));
+    const record = schema.record && { ...schema.record, ids: { ...schema.record.ids, ...tableIds } };
+    const rowsOf = (table: string) => unknown.rowsOf(kept.find((one) => one.schema.name === table)!.name) ?? [];
+    const chunks = encodeSnapshot(new SnapshotLayout(codec, { ...schema, tables, record }), {
+      view: { lineage, offset, reader: (table) => ({ scan: () => rowsOf(table) }) },
+      at: this.#at,
+      sequences: this.#sequences,
+      streams: this.#streams,
+      unknown: new UnknownTables(),
+      ids: [...this.#ids.values()].sort((a, b) => a.offset - b.offset),
+      newest: undefined,
+    });
+    return concatBytes([...chunks].filter((chunk) => chunk !== undefined));
+  }
+
+  /** By stored name, without the dropped ones. Rows of the snapshot's release can be written again as they are. */
+  #tablesOf(schema: StoreSchema): ReadonlyMap<string, UnknownTable> {
+    return getOrInsert(this.#tables, schema, () => {
+      const mapping = SchemaMapping.of(schema, this.#noDefinitions);
+      const tables = schema.tables.filter(({ name }) => !mapping.isDropped('tables', name));
+      return new Map(
+        tables.map((stored) => {
+          const table = unknownTable(mapping, stored);
+          const asWritten = { schema: stored, ids: idsOf(schema.record?.ids, 'tables', stored.name) };
+          return [stored.name, this.#isSameRelease(schema) ? { ...table, asWritten } : table];
+        }),
+      );
+    });
+  }
+
+  #isSameRelease({ record }: StoreSchema): boolean {
+    return record?.release === this.#file.schema.record?.release;
+  }
+}
