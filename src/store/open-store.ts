@@ -15,6 +15,7 @@ import { checkPlan, openLog, settingsWith } from './open-log.js';
 import { readOnlyStore, durableStore } from './compose-store.js';
 import type { Projection, TablesOf } from '../features/derived-tables/definition/projection-types.js';
 import { followLog } from './replication/log-follower.js';
+import { restrictViews, withLoadedTables } from './replication/restricted-reads.js';
 import { initializeLog } from './recovery/initialize-log.js';
 import type { AnyStore, DurableStore, SyncStore } from './types/writable-store.js';
 import type { OpenOptions, SyncOptions } from './types/options.js';
@@ -204,7 +205,7 @@ async function openToRead(options: FollowingOptions<Tables>): Promise<ReadableSt
   checkPlan(plan);
   const ignored = WRITE_OPTIONS.find((name) => name in rest);
   if (ignored !== undefined) throw invalid(ignored, 'is not an option of a read-only store: leave it out');
-  const settings = settingsWith(plan, rest, true);
+  const settings = withLoadedTables(settingsWith(plan, rest, true), plan);
   if (typeof plan.follow !== 'function')
     throw invalid('log', 'cannot be followed while another process writes to it: open it without `readOnly`');
   const follower = await followLog(settings, () => plan.follow!(settings.onError));
@@ -217,5 +218,6 @@ async function openToRead(options: FollowingOptions<Tables>): Promise<ReadableSt
     throw error;
   }
   if ('join' in plan) follower.parts.projectionGuard.activate();
+  restrictViews(follower.parts, plan);
   return readOnlyStore(follower.parts, () => follower.close(), follower.archive);
 }

@@ -9,6 +9,7 @@ import type { Projection, TablesOf } from '../features/derived-tables/definition
 import { limitOrDefault } from '../core/store-settings.js';
 import { checkPlan, settingsWith } from './open-log.js';
 import { reopenErasedLog } from './replication/reopen-erased-log.js';
+import { withLoadedTables } from './replication/restricted-reads.js';
 import { decodeBatches } from '../features/encoding/stored-batches.js';
 import type { FollowingOptions } from './types/following-store.js';
 import { loadHistory } from '../features/encoding/log-history.js';
@@ -61,7 +62,7 @@ export async function* readLog<
   const { log: plan, from, follow = false, signal, ...definitions } = options as ReadLogOptions<Tables, Events>;
   checkPlan(plan);
   if (typeof plan.follow !== 'function') throw invalid('log', 'cannot be read while another process writes to it');
-  const settings = settingsWith(plan, definitions);
+  const settings = withLoadedTables(settingsWith(plan, definitions), plan);
   const first = limitOrDefault('from', from, 0);
   let source = await plan.follow();
   const isOver = (): boolean => signal?.aborted === true;

@@ -4,6 +4,7 @@ import { changesOf, ChangeJson, changeText, keyId, type AnyChange } from '../out
 import { EXIT, Failure } from '../failure.js';
 import type { DataOptions } from '../data/locate.js';
 import { Source } from '../data/source.js';
+import { refuseUnbuilt, type UnbuiltTables } from '../data/unbuilt-tables.js';
 import { warnOfSkipped } from '../output/log-facts.js';
 import { LineWriter, printable, type Terminal } from '../output/terminal.js';
 
@@ -25,8 +26,9 @@ export async function runDiff(
   const to = second === undefined ? source.summary.head : await source.offsetAt(second);
   const json = new ChangeJson(source.schema);
   const lines = new LineWriter(terminal);
-  for (const change of await differences(terminal, source, from, to)) {
-    if (options.table !== undefined && change.table !== options.table) continue;
+  const unbuilt = await unbuiltTables(terminal, source, options.table, Math.min(from, to));
+  for (const change of await differences(terminal, source, options.table, from, to)) {
+    if (unbuilt.has(change.table) || (options.table !== undefined && change.table !== options.table)) continue;
     await lines.line(
       options.json === true ? JSON.stringify(json.change(change)) : printable(changeText(terminal, change)),
     );
@@ -34,10 +36,30 @@ export async function runDiff(
   await lines.end();
 }
 
+/** The tables to leave out, since the older state lacks their projection. Fails if the user has named one. */
+async function unbuiltTables(
+  terminal: Terminal,
+  source: Source,
+  named: string | undefined,
+  offset: number,
+): Promise<UnbuiltTables> {
+  const unbuilt = await source.unbuiltTables(
+    named === undefined ? source.schema.tables.map(({ name }) => name) : [named],
+    offset,
+  );
+  if (named !== undefined) refuseUnbuilt(unbuilt, named, offset);
+  for (const [table, { projection, builtAt }] of unbuilt)
+    warnOfSkipped(terminal, [
+      { message: `the table ${table}, since batch ${builtAt} has built the projection ${projection}` },
+    ]);
+  return unbuilt;
+}
+
 /** The net changes from one state to another, which may be older. */
 async function differences(
   terminal: Terminal,
   source: Source,
+  named: string | undefined,
   from: number,
   to: number,
 ): Promise<readonly AnyChange[]> {
@@ -50,7 +72,7 @@ async function differences(
     );
   const net = new Map<string, Pick<AnyChange, 'table' | 'key' | 'before' | 'after'>>();
   if (start < end)
-    for await (const batch of source.batches({ from: start + 1 })) {
+    for await (const batch of source.batches({ from: start + 1, tables: named === undefined ? undefined : [named] })) {
       if (batch.offset > end) break;
       if (erasesOf(batch) !== undefined)
         warnOfSkipped(terminal, [{ message: `what batch ${batch.offset} has erased, which both states lack` }]);

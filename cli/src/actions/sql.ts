@@ -17,7 +17,7 @@ export async function runSql(terminal: Terminal, data: string, statement: string
   const source = await Source.open(terminal, data, options);
   const prepared = await prepare(statement === '-' ? await readStatement(terminal) : statement, source.schema.tables);
   const at = options.at === undefined ? undefined : await source.offsetAt(options.at);
-  await source.view(at, async (view) => {
+  await source.view(prepared.tables, at, async (view) => {
     const rows = prepared.rows(view, options.maxSteps);
     const names = prepared.columns.map(({ name }) => name);
     if (options.json !== true) return void (await printTable(terminal, names, cellsOf(rows)));

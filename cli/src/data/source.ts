@@ -7,7 +7,8 @@ import {
   type RowChange,
   type Tables,
 } from 'memoir';
-import { offsetAtTime, skippedBefore } from 'memoir/internal';
+import { offsetAtTime, skippedBefore, type ReadRestrictions } from 'memoir/internal';
+import type { ReadableLog } from 'memoir/log';
 
 import { loadDefinitions, OWN_LIBRARY, type Definitions, type Library } from './definitions.js';
 import { EXIT, Failure } from '../failure.js';
@@ -18,10 +19,19 @@ import { warnOfSkipped } from '../output/log-facts.js';
 import { ReadProgress } from '../output/read-progress.js';
 import { parseSchema, type Row, type RowSchema, type StoreSchema, type TableSchema } from './schema.js';
 import { storedSchema } from './stored-schema.js';
+import { findUnbuiltTables, refuseUnbuilt, type UnbuiltTables } from './unbuilt-tables.js';
 import { printable, type Terminal } from '../output/terminal.js';
 import { startOfDay, timeOf } from '../options/time.js';
 
 export type AnyBatch = Batch<Tables, Events>;
+
+interface BatchOptions {
+  /** Default: the oldest batch. */
+  readonly from?: number;
+  readonly follow?: boolean;
+  /** Leaves out the changes of other tables, if the program's version of memoir can. */
+  readonly tables?: ReadRestrictions['onlyTables'];
+}
 
 /** A log to read, with the definitions to read it by: those that it has stored, or the program's. */
 export class Source {
@@ -71,14 +81,9 @@ export class Source {
     );
   }
 
-  /** The batches from an offset on; by default, from the oldest. */
-  async *batches({ from, follow = false }: { readonly from?: number; readonly follow?: boolean } = {}): AsyncGenerator<
-    AnyBatch,
-    void,
-    undefined
-  > {
+  async *batches({ from, follow = false, tables }: BatchOptions = {}): AsyncGenerator<AnyBatch, void, undefined> {
     // Other reads end with the process: part of an answer would look like all of it.
-    const log = await this.#log(!follow);
+    const log = { ...(await this.#log(!follow)), onlyTables: tables };
     const options = {
       ...this.#definitions,
       log,
@@ -89,14 +94,18 @@ export class Source {
     for await (const batch of this.#library.memoir.readLog(options)) yield batch;
   }
 
-  /** Calls `use` with the state after a batch; by default, after the newest. */
-  async view<A>(at: number | undefined, use: (view: object) => Promise<A>): Promise<A> {
-    return this.reading(async (store) => use(at === undefined ? store.now() : await store.asOfAsync(at)));
+  /** Calls `use` with the state of some tables after a batch; by default, after the newest. */
+  async view<A>(tables: readonly string[], at: number | undefined, use: (view: object) => Promise<A>): Promise<A> {
+    if (at !== undefined) {
+      const unbuilt = await this.unbuiltTables(tables, at);
+      for (const table of tables) refuseUnbuilt(unbuilt, table, at);
+    }
+    return this.reading(async (store) => use(at === undefined ? store.now() : await store.asOfAsync(at)), tables);
   }
 
   /** Calls `use` with the rows of a table after a batch; by default, after the newest. */
   async rows<A>(table: string, at: number | undefined, use: (rows: Iterable<Row>) => Promise<A>): Promise<A> {
-    return this.view(at, async (view) => {
+    return this.view([table], at, async (view) => {
       const reader = (view as TablesOfRows)[table];
       if (reader === undefined) throw new Failure(EXIT.usage, `the definitions have no table ${table}`);
       return await use(reader.scan());
@@ -105,11 +114,14 @@ export class Source {
 
   /** All changes of a row, oldest first. */
   async history(table: string, key: unknown): Promise<readonly RowChange<Row>[]> {
-    return this.reading(async (store) => {
-      const from = store.retainedFrom;
-      warnOfSkipped(this.#terminal, skippedBefore(from));
-      return (await store.historyAsync(table, key, { from })) as readonly RowChange<Row>[];
-    });
+    return this.reading(
+      async (store) => {
+        const from = store.retainedFrom;
+        warnOfSkipped(this.#terminal, skippedBefore(from));
+        return (await store.historyAsync(table, key, { from })) as readonly RowChange<Row>[];
+      },
+      [table],
+    );
   }
 
   /**
@@ -118,31 +130,54 @@ export class Source {
    * @param batches limits it to this many of the newest batches, whose states it then has in memory
    */
   async follow(batches: number | undefined): Promise<FollowingStore<Tables>> {
-    if (batches === undefined) return this.#openStore({ log: await this.#log(true) });
-    return this.#openStore({ log: withHistory(await this.#log(true), batches), keep: { batches } });
+    const tables = this.schema.tables.map(({ name }) => name);
+    const unbuilt = await this.unbuiltTables(tables, this.summary.floor - 1);
+    const restrictions: ReadRestrictions = { checkTable: (table, offset) => refuseUnbuilt(unbuilt, table, offset) };
+    const log = { ...(await this.#log(true)), ...restrictions };
+    return this.#openStore(batches === undefined ? { log } : { log: withHistory(log, batches), keep: { batches } });
+  }
+
+  /** Those of some tables whose projection was built after an offset. */
+  async unbuiltTables(tables: readonly string[], at: number): Promise<UnbuiltTables> {
+    const batchAt = async (from: number): Promise<AnyBatch | undefined> => {
+      for await (const batch of this.batches({ from })) return batch;
+      return undefined;
+    };
+    return this.#withEntries((log) => findUnbuiltTables(log, tables, at, batchAt));
   }
 
   /** The offset that the user means: itself, or that of the last batch until a time. */
   async offsetAt(point: string): Promise<number> {
     if (/^\d+$/.test(point)) return Number(point);
     const time = parseTime(point);
-    const log = await (await this.#log(true)).follow();
-    try {
-      return await offsetAtTime(log, time);
-    } finally {
-      await log.close();
-    }
+    return this.#withEntries((log) => offsetAtTime(log, time));
   }
 
-  /** Calls `read` with a read-only store, and closes that afterwards. */
-  async reading<A>(read: (store: FollowingStore<Tables>) => A | Promise<A>): Promise<A> {
-    const log = await this.#log(true);
+  /**
+   * Calls `read` with a read-only store, and closes that afterwards.
+   *
+   * @param onlyTables the tables to load; by default, all
+   */
+  async reading<A>(
+    read: (store: FollowingStore<Tables>) => A | Promise<A>,
+    onlyTables?: readonly string[],
+  ): Promise<A> {
+    const log = { ...(await this.#log(true)), onlyTables };
     // On a shared log, a store first loads all batches that it keeps in memory, which one answer does not need.
     const store = await this.#openStore('join' in log ? { log, keep: { batches: 1 }, retain: 'all' } : { log });
     try {
       return await read(store);
     } finally {
       await store.close();
+    }
+  }
+
+  async #withEntries<A>(read: (log: ReadableLog) => Promise<A>): Promise<A> {
+    const log = await (await this.#log(true)).follow();
+    try {
+      return await read(log);
+    } finally {
+      await log.close();
     }
   }
 

@@ -23,6 +23,8 @@ import { parse } from './syntax/parse.js';
 export interface Prepared {
   /** The output columns. No two have the same name. */
   readonly columns: readonly Output[];
+  /** The names of the tables that it reads. */
+  readonly tables: readonly string[];
   /**
    * The rows of the result in a view, which must stay open while they are read.
    *
@@ -38,6 +40,7 @@ export async function prepare(text: string, tables: readonly TableSchema[]): Pro
   const checked = bind(syntax, tables);
   return {
     columns: withDistinctNames(checked.select.outputs),
+    tables: checked.sources.map(({ table }) => table.name),
     rows(view, maxSteps) {
       // Finding the types has a budget of its own: `maxSteps` limits the work that the statement asks for.
       const typing = startExecution(view, checked.sources, undefined);

@@ -49,6 +49,8 @@ export interface CurrentSchema {
   readonly unknownFields?: TablesWithUnknownFields | undefined;
   /** Undefined if data are converted without a history, as in a state machine. */
   readonly releases?: Releases | undefined;
+  /** If set, stored rows of all other tables are left out. */
+  readonly loadedTables?: ReadonlySet<string> | undefined;
 }
 
 /** What the definition of an event type says about its data. */
@@ -70,6 +72,7 @@ export interface StoreDefinitions {
   readonly drop?: Drop;
   readonly unknownFields?: TablesWithUnknownFields;
   readonly releases?: Releases | undefined;
+  readonly loadedTables?: CurrentSchema['loadedTables'];
   readonly projections?: readonly { readonly tables: ReadonlyMap<string, unknown> }[];
 }
 
@@ -81,6 +84,7 @@ export function currentSchema({
   drop,
   unknownFields,
   releases,
+  loadedTables,
   projections = [],
 }: StoreDefinitions): CurrentSchema {
   if (!isObject(migrate)) throw invalid('migrate', `must be { table: { 2: (row) => … } }, got ${show(migrate)}`);
@@ -95,7 +99,7 @@ export function currentSchema({
   for (const { name, row } of tables) notesOf(row, `tables.${name}`);
   for (const { name, row } of types ?? []) notesOf(row, `events.${name}`);
   const tableOrder = [...definitions.keys()];
-  return { tables: tables.sort(byName), events: types, tableOrder, drop, unknownFields, releases };
+  return { tables: tables.sort(byName), events: types, tableOrder, drop, unknownFields, releases, loadedTables };
 }
 
 function eventsToday(events: StoreDefinitions['events']): readonly CurrentRowSchema[] | undefined {

@@ -19,7 +19,7 @@ import { systemTable } from '../schema/table-roles.js';
 
 /** Reads a stored table's rows and converts them to the current schema. */
 export interface TableReader {
-  /** The current name of the table; undefined if the definitions lack it. */
+  /** The current name of the table; undefined if the definitions lack it, or if it is not loaded. */
   readonly table: string | undefined;
   /** Set for a table that the definitions lack, unless it is dropped. */
   readonly unknown?: UnknownTable | undefined;
@@ -93,6 +93,7 @@ export function isCurrentSchema(written: StoreSchema, today: CurrentSchema): boo
 function tableReader(codec: ByteCodec, mapping: SchemaMapping, stored: TableSchema): TableReader {
   const { read } = storedRowCoder(codec, stored);
   const now = mapping.tableOf(stored.name);
+  if (mapping.today.loadedTables?.has(now?.name ?? '') === false) return readingOf(undefined, stored, read);
   if (now === undefined || isOutdated(mapping, stored, now)) {
     const isKept = now === undefined && !mapping.isDropped('tables', stored.name);
     return { ...readingOf(undefined, stored, read), unknown: isKept ? unknownTable(mapping, stored) : undefined };

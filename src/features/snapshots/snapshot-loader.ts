@@ -51,6 +51,18 @@ export interface EncodedState {
   decode(today: CurrentSchema, sink: SnapshotSink): Generator<undefined>;
 }
 
+const ignore = (): void => undefined;
+
+/** With this sink, a snapshot whose checksum is trusted is verified without decoding its rows. */
+const NO_ROWS: VerifyingSink = {
+  wants: () => false,
+  state: ignore,
+  row: ignore,
+  newestBatch: ignore,
+  rememberedId: ignore,
+  verified: ignore,
+};
+
 /** The state of a snapshot, loaded into an engine of its own. */
 export class LoadedState implements VerifyingSink, SnapshotMetadata {
   readonly engine: Engine;
@@ -113,9 +125,11 @@ export class LoadedState implements VerifyingSink, SnapshotMetadata {
   ): Promise<{ readonly image: VerifiedSnapshotFile; readonly loaded: LoadedState }> {
     const { today, sliceMs, scheduler, stateHash, isOwn = false } = plan;
     const loaded = new LoadedState(engine, plan, true);
-    const isCurrent = (schema: StoreSchema): boolean => isCurrentSchema(schema, today);
-    const sinkFor = (schema: StoreSchema): LoadedState | undefined => {
+    const isWhole = today.loadedTables === undefined;
+    const isCurrent = (schema: StoreSchema): boolean => isWhole && isCurrentSchema(schema, today);
+    const sinkFor = (schema: StoreSchema): VerifyingSink | undefined => {
       plan.beforeRows?.(schema);
+      if (!isWhole) return NO_ROWS;
       return isCurrent(schema) ? loaded : undefined;
     };
     const image = await verifySnapshot(bytes, reading, scheduler, {
@@ -158,6 +172,10 @@ export class LoadedState implements VerifyingSink, SnapshotMetadata {
     this.sequences = sequences;
     this.streams = streams;
     this.tables = tables;
+  }
+
+  wants({ table, unknown }: TableReader): boolean {
+    return table !== undefined || unknown !== undefined;
   }
 
   row(row: Row, reading: TableReader): void {

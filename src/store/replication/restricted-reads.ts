@@ -1,0 +1,39 @@
+import { assert } from '../../platform/assert.js';
+import type { FullParts } from '../full-parts.js';
+import type { FullSettings } from '../full-settings.js';
+
+/**
+ * What the command line adds to the plan of a log that it only reads. These are no options, since it may call an older
+ * copy of memoir, which would refuse them.
+ */
+export interface ReadRestrictions {
+  /** The tables to load. Views refuse the others, and batches lack their changes. Default: all. */
+  readonly onlyTables?: readonly string[] | undefined;
+  /** Throws if a view must not show a table. */
+  readonly checkTable?: (table: string, offset: number) => void;
+}
+
+export function withLoadedTables(settings: FullSettings, plan: object): FullSettings {
+  const { onlyTables } = plan as ReadRestrictions;
+  if (onlyTables === undefined) return settings;
+  const loadedTables = new Set(onlyTables);
+  // Only the changes of its input tell whether a projection is up to date. Each comes after those that it reads.
+  for (const { tables, sources } of settings.projections.toReversed())
+    if ([...tables.keys()].some((name) => loadedTables.has(name)))
+      for (const name of [...tables.keys(), ...sources.keys()]) loadedTables.add(name);
+  return { ...settings, loadedTables };
+}
+
+export function restrictViews({ views, settings }: FullParts, plan: object): void {
+  const { onlyTables, checkTable } = plan as ReadRestrictions;
+  if (onlyTables === undefined && checkTable === undefined) return;
+  const tableCheck = views.tableCheck!;
+  views.tableCheck = () => {
+    const ownCheck = tableCheck();
+    return (table, offset) => {
+      assert(settings.loadedTables?.has(table) !== false, 'a store reads only the tables that it has loaded');
+      ownCheck(table, offset);
+      checkTable?.(table, offset);
+    };
+  };
+}
