@@ -12,6 +12,7 @@ import { expectNotInFiles } from './erased-texts.js';
 
 interface Backup {
   readonly dir: string;
+  readonly floor: number;
   readonly head: number;
   readonly lineage: string;
   /** The oldest state that it must have. */
@@ -48,7 +49,7 @@ export const backups = feature({
         backup = undefined;
         return update();
       }
-      const { head, isReplaced } = value;
+      const { floor, head, isReplaced } = value;
       expectTrue('a backup lacks batches', head >= model.head, value);
       expectMatch('whether a backup is replaced', isReplaced, backup?.source === 'erased');
       // The store may have deleted expired rows meanwhile.
@@ -56,13 +57,23 @@ export const backups = feature({
       expectNotInFiles(world, dir);
       const oldest = backup === undefined || isReplaced ? world.oldestCertain() - 1 : backup.oldest;
       if (head > 0) tookEffect();
-      return (backup = { dir, head, oldest, lineage: world.writer.lineage });
+      return (backup = { dir, floor, head, oldest, lineage: world.writer.lineage });
     }
 
-    async function restore({ dir: from, head, oldest }: Backup, back: number): Promise<void> {
+    async function restore({ dir: from, floor, head, oldest }: Backup, back: number): Promise<void> {
       const at = back === BACK_MAX ? oldest : Math.max(head - back, oldest);
       const dir = world.newDir();
-      const restored = await logIn(dir).restore(from, { at, laterReleases: 'forget' });
+      const { code, value: restored } = await attemptAsync(() =>
+        logIn(dir).restore(from, { at, laterReleases: 'forget' }),
+      );
+      // Only the program can take a snapshot back through a migration step.
+      const isBeforeStep = floor > 1 && world.migrations.length > 0 && at <= world.redefinedAt;
+      expectMatch(
+        'the error of restoring a backup',
+        code,
+        isBeforeStep ? anyOf('OffsetCompacted', undefined) : undefined,
+      );
+      if (restored === undefined) return;
       expectMatch('the head of a restored backup', restored.head, at);
       expectNotInFiles(world, dir);
       await checkRestored(restored);
