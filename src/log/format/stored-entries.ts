@@ -51,6 +51,14 @@ export function timeOf({ body }: LogEntry): number {
   return readBatchHead(new ByteReader(body)).at;
 }
 
+/**
+ * The sequences that a batch has set, with their values.
+ *
+ * @example
+ * ```ts ignore it needs a log
+ * for await (const entry of log.read(1)) console.log(sequencesOf(entry));
+ * ```
+ */
 export function sequencesOf({ body }: LogEntry): readonly (readonly [string, number])[] {
   return Object.entries(readBatchHead(new ByteReader(body)).sequences ?? {});
 }

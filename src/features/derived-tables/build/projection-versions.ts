@@ -47,7 +47,14 @@ export function markMissed(tx: OpenTransaction, projection: string): void {
   if (version > 0) tx.recordSequence(sequence, -version);
 }
 
-/** The projection whose rebuilt tables a batch has; undefined for other batches. */
+/**
+ * The projection whose rebuilt tables a batch has; undefined for other batches.
+ *
+ * @example
+ * ```ts ignore it needs a store
+ * const projection = rebuiltBy(store.batch(store.head));
+ * ```
+ */
 export function rebuiltBy({ meta, sequences }: Pick<AnyBatch, 'meta' | 'sequences'>): string | undefined {
   if (sequences === undefined) return undefined;
   const name = meta['projection'];

@@ -106,7 +106,7 @@ class EarlierState {
     this.#at = at;
     if (id !== undefined && !hasGeneratedId) this.#ids.set(id, { id, offset, at });
     for (const [name, last] of Object.entries(sequences)) {
-      // The rebuild by another release may lack the rows that it has replaced. Without a version, opening rebuilds them.
+      // A rebuild by another release may lack the rows that it replaced. Without a version, opening rebuilds them.
       const mayLackRows = this.#rebuilt.has(name) && !this.#isSameRelease(schemaInNotes(schema.notes));
       if (this.#uncertain.has(name) && !mayLackRows) this.#sequences.set(name, last);
     }

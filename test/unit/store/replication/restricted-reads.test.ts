@@ -26,7 +26,7 @@ async function openRestricted(restrictions: ReadRestrictions) {
 it('loads only the named tables, and refuses the others', async () => {
   await using store = await openRestricted({ onlyTables: ['prices'] });
   expect([1, 2, 3].map((at) => store.asOf(at).prices.size)).toEqual([1, 2, 3]);
-  expect(store.stats().tables['orders']!.rows).toBe(0);
+  expect(store.stats().tables.orders.rows).toBe(0);
   for (const at of [1, 3]) expect(() => store.asOf(at).orders).toThrow('only the tables that it has loaded');
 });
 
