@@ -1,4 +1,5 @@
-import { offsetOf, type Position } from '../../log/position.js';
+import { offsetUntil } from '../../core/read-bounds.js';
+import type { Bound } from '../../log/position.js';
 import type { Abort } from '../../platform/async/abort.js';
 import { settled, type Steps } from '../../platform/async/steps.js';
 import { SYNC, type Pacer } from '../../platform/scheduling/pacer.js';
@@ -28,7 +29,7 @@ export interface PastWorkOptions {
 /** Runs work on the state at a point, and loads only what it reads. It also begins again after an erasure. */
 export function* workAt<A>(
   parts: PastStateParts,
-  point: number | Date | Position,
+  point: Bound,
   work: PastWork<A>,
   { signal, label, preloaded = [] }: PastWorkOptions,
 ): Steps<A> {
@@ -62,9 +63,7 @@ export function queryWork(query: AnyQuery): PastWork<unknown> {
   };
 }
 
-export function* offsetAt(parts: PastStateParts, point: number | Date | Position, pacer: Pacer): Steps<number> {
-  const { retained, views } = parts;
-  if (!(point instanceof Date)) return offsetOf(retained, point);
-  // The search reads some twenty entries. From a file, that takes less time than as many turns of the event loop.
-  return yield* views.offsetAt(point, retained.archive?.isSync === true ? SYNC : pacer);
+export function offsetAt(parts: PastStateParts, point: Bound, pacer: Pacer): Steps<number> {
+  // The search for a time reads some twenty entries. From a file, that is faster than as many turns of the event loop.
+  return offsetUntil(parts, point, parts.retained.archive?.isSync === true ? SYNC : pacer);
 }
