@@ -2,9 +2,10 @@ import { offsetUntil } from '../../core/read-bounds.js';
 import type { Bound } from '../../log/position.js';
 import type { Abort } from '../../platform/async/abort.js';
 import { settled, type Steps } from '../../platform/async/steps.js';
-import { SYNC, type Pacer } from '../../platform/scheduling/pacer.js';
+import type { Pacer } from '../../platform/scheduling/pacer.js';
 import { checkNotLazy } from '../../projections/views/lazy-result.js';
-import type { PinnedState, ViewFacade } from '../../projections/views/view.js';
+import type { TrackedView } from '../../projections/views/live/live-queries.js';
+import type { ViewFacade } from '../../projections/views/view.js';
 import { PartialState } from './partial/partial-state.js';
 import type { AnyQuery } from './partial/state-walk.js';
 import type { PastStateParts } from './past-states-feature.js';
@@ -27,31 +28,34 @@ export interface PastWorkOptions {
 }
 
 /** Runs work on the state at a point, and loads only what it reads. It also begins again after an erasure. */
-export function* workAt<A>(
+export function workAt<A>(parts: PastStateParts, point: Bound, work: PastWork<A>, options: PastWorkOptions): Steps<A> {
+  return new SlicedRead(parts, options.signal).steps((pacer) => attempt(parts, point, work, options, pacer));
+}
+
+function* attempt<A>(
   parts: PastStateParts,
   point: Bound,
   work: PastWork<A>,
-  { signal, label, preloaded = [] }: PastWorkOptions,
+  { label, preloaded = [] }: PastWorkOptions,
+  pacer: Pacer,
 ): Steps<A> {
-  return yield* new SlicedRead(parts, signal).steps(function* (pacer) {
-    // A caller that has seen the batch of an erasure must not get the erased values.
-    while (parts.erasures.isRunning) yield parts.erasures.whenIdle();
-    const offset = yield* offsetAt(parts, point, pacer);
-    const past = new PartialState(parts.reconstruction, label, pacer);
-    function* onView(state: PinnedState): Steps<A> {
-      const { view, facade } = parts.views.trackedOn(state);
-      try {
-        return yield* work(facade, () => past.bytes);
-      } finally {
-        view.close();
-      }
-    }
-    try {
-      return yield* past.run(offset, onView, { preloaded });
-    } finally {
-      past.close();
-    }
-  });
+  // A caller that has seen the batch of an erasure must not get the erased values.
+  while (parts.erasures.isRunning) yield parts.erasures.whenIdle();
+  const offset = yield* offsetUntil(parts, point, pacer);
+  const past = new PartialState(parts.reconstruction, label, pacer);
+  try {
+    return yield* past.run(offset, (state) => onView(parts.views.trackedOn(state), work, past), { preloaded });
+  } finally {
+    past.close();
+  }
+}
+
+function* onView<A>({ view, facade }: TrackedView, work: PastWork<A>, past: PartialState): Steps<A> {
+  try {
+    return yield* work(facade, () => past.bytes);
+  } finally {
+    view.close();
+  }
 }
 
 /** The work of `readAt`. */
@@ -61,9 +65,4 @@ export function queryWork(query: AnyQuery): PastWork<unknown> {
     checkNotLazy(value);
     return settled(value);
   };
-}
-
-export function offsetAt(parts: PastStateParts, point: Bound, pacer: Pacer): Steps<number> {
-  // The search for a time reads some twenty entries. From a file, that is faster than as many turns of the event loop.
-  return offsetUntil(parts, point, parts.retained.archive?.isSync === true ? SYNC : pacer);
 }

@@ -1,12 +1,16 @@
-import { toBase64Url } from '../../codecs/bytes/base64url.js';
 import { equalPlain } from '../../codecs/values/equality.js';
-import { encodeKey } from '../../codecs/keys/key-encoding.js';
 import type { Key } from '../../codecs/keys/key.js';
 import { kindOf, tupleOf, type AnyChange } from '../batch.js';
 
-/** A text that is different for each row of a store. */
+/** A text that is different for each row of a store. It is not for storing: its form may change. */
 export function rowId(table: string, key: Key): string {
-  return `${table} ${toBase64Url(encodeKey(key))}`;
+  let id = table;
+  for (const part of key) {
+    if (typeof part === 'string') id += ` ${part.length}:${part}`;
+    else if (part instanceof Date) id += ` @${part.getTime()}`;
+    else id += typeof part === 'bigint' ? ` ${part}n` : ` ${part}`;
+  }
+  return id;
 }
 
 /** Merges changes into one net change per row. */
@@ -18,8 +22,9 @@ export class NetChanges {
     for (const change of changes) {
       const { table, key, after } = change;
       const id = rowId(table, tupleOf(key));
-      const before = this.#byRow.has(id) ? this.#byRow.get(id)!.before : change.before;
-      this.#byRow.delete(id);
+      const earlier = this.#byRow.get(id);
+      const { before } = earlier ?? change;
+      if (earlier !== undefined) this.#byRow.delete(id);
       // A row that was inserted and deleted again has no net change.
       if (before === undefined && after === undefined) continue;
       this.#byRow.set(id, { table, key, kind: kindOf(before, after), before, after });

@@ -10,6 +10,8 @@ const ENTRIES_MAX = 2 ** 13;
 const BYTES_MAX = 2 ** 20;
 /** While entries are asked for in order, each read has this many times as many as the one before. */
 const GROWTH = 8;
+/** Up to this many are read without promises: a read with them opens the file, and reads at least a whole block. */
+const SYNC_ENTRIES_MAX = 2 ** 6;
 
 /** The log that entries come from. Both can change. */
 export interface EntrySource {
@@ -43,7 +45,8 @@ export class EntryCursor {
       if (entry !== undefined) return entry;
       const { version, indexed } = this.#source;
       const [from, to] = this.#rangeAround(offset);
-      this.#entries = this.#pacer.isSync ? indexed!.entries(from, to) : yield* settled(this.#read(from, to));
+      const isSync = this.#pacer.isSync || (indexed !== undefined && to - from < SYNC_ENTRIES_MAX);
+      this.#entries = isSync ? indexed!.entries(from, to) : yield* settled(this.#read(from, to));
       this.#version = version;
       assert(this.#entries[0]?.offset === from, 'the log has every entry up to its head');
     }

@@ -250,8 +250,7 @@ export class LogArchive implements Archive, StoredBatches {
     const { from, to } = search;
     if (this.indexed !== undefined) {
       if (from < this.log.floor) return undefined;
-      // A read with promises opens the file each time, and reads far more than one entry.
-      return { offsets: yield* this.indexed.find(search, pacer), reader: this.reader(SYNC) };
+      return { offsets: yield* this.indexed.find(search, pacer) };
     }
     // Memory can have batches that the log has removed, and can be read after the store has closed.
     const isScanned =

@@ -35,6 +35,8 @@ export class PastTable {
   /** The rows of the base that do not exist at the offset. */
   readonly #absent = new Set<string>();
   #writes = 0;
+  /** Until the first commit, rows are loaded: their index entries cost little unless the index is read. */
+  #isLoading = true;
 
   /** @param base undefined for a table that is whole, and empty so far */
   constructor(table: TableState, indexes: readonly IndexDefinition[], offset: number, base?: PinnedState) {
@@ -88,6 +90,7 @@ export class PastTable {
   }
 
   commit(): void {
+    this.#isLoading = false;
     if (this.#writes === 0) return;
     this.#writes = 0;
     this.#engine.trim(this.#engine.endTransaction(), Infinity);
@@ -107,6 +110,7 @@ export class PastTable {
     copy.commit();
     this.#engine = copy.#engine;
     this.own = copy.own;
+    this.#isLoading = false;
     if (base === undefined) return;
     this.base = undefined;
     this.#absent.clear();
@@ -153,6 +157,7 @@ export class PastTable {
     else if (this.base !== undefined && this.#inBase(key, base) !== undefined) this.#absent.add(rowId('', key));
     if (row === undefined && own.rowByKey(key) === undefined) return;
     if (this.#writes++ === 0) this.#engine.begin();
+    if (this.#isLoading) return this.#engine.load(own, own.ensureSlot(key), row);
     this.#engine.put(own, key, own.slotOf(key), row);
     if (this.#writes === WRITES_PER_COMMIT) this.commit();
   }

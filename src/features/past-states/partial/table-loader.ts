@@ -51,7 +51,7 @@ export class TableLoader {
 
   /** Undefined unless a source in memory is so near that its cost does not matter. */
   *loadIfCheap(wanted: WantedTables): Steps<readonly PastTable[] | undefined> {
-    const [source] = this.#usable(this.#inMemory(wanted, 1));
+    const [source] = this.#usable(this.#inMemory(wanted, 1, 0));
     if (source === undefined || source.cost > CHEAP) return undefined;
     try {
       return yield* this.load([source]);
@@ -75,7 +75,9 @@ export class TableLoader {
       load: () => this.#decode(source, wanted),
     }));
     parts.retained.checkState(this.offset, this.#pacer);
-    return this.#usable([...this.#inMemory(wanted, share), ...decoded]);
+    // A batch can have many rows. Those that a snapshot has take longer to insert from batches.
+    const inserting = encoded.some(({ offset }) => offset <= this.offset) ? rows : 0;
+    return this.#usable([...this.#inMemory(wanted, share, inserting), ...decoded]);
   }
 
   /** The tables may lack indexes that their source could not have. */
@@ -101,7 +103,8 @@ export class TableLoader {
       yield* this.#write(overlays, differences, 'keep');
       for (const table of overlays) table.base = base.offset;
     }
-    if (tables.length === 0 || tables[0]!.offset === offset) return;
+    if (tables.length === 0) return;
+    if (tables[0]!.offset === offset) return yield* this.#write(tables, [], 'set');
     for (const table of tables) {
       // Rows from before an index was added may not fit it.
       const indexes = this.#readable(table.name, table.indexes, offset);
@@ -128,8 +131,11 @@ export class TableLoader {
     for (const table of tables) table.commit();
   }
 
-  /** @param share that of the batches which have to be read */
-  #inMemory(wanted: WantedTables, share: number): TableSource[] {
+  /**
+   * @param share that of the batches which have to be read
+   * @param inserting the further cost of beginning with the empty state
+   */
+  #inMemory(wanted: WantedTables, share: number, inserting: number): TableSource[] {
     const { base, offset } = this;
     const { tables: cache, parts } = this.#reconstruction;
     // Tables that are loaded together are moved together, in one pass over the log.
@@ -144,7 +150,7 @@ export class TableLoader {
           load: () => settled(cache.take(table) ? [table] : overlays()),
         })),
       { offset: base.offset, cost: share * (base.offset - offset), load: () => settled(overlays()) },
-      { offset: 0, cost: share * offset, load: () => settled(this.#empty(wanted, 0)) },
+      { offset: 0, cost: inserting + share * offset, load: () => settled(this.#empty(wanted, 0)) },
     ];
   }
 

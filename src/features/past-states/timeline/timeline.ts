@@ -2,6 +2,7 @@ import type { Observable } from 'rxjs';
 
 import { equalPlain } from '../../../codecs/values/equality.js';
 import { warnOfMissingHistory } from '../../../core/past-reads.js';
+import { offsetUntil } from '../../../core/read-bounds.js';
 import type { HistoryStamp } from '../../../log/history-stamp.js';
 import { lineageChangedError } from '../../../log/position.js';
 import { GuardedObservable } from '../../../log/streams/guarded-observable.js';
@@ -15,7 +16,6 @@ import { LastResult } from '../../../projections/views/live/last-result.js';
 import { lastErasure } from '../../../txn/metadata/erases.js';
 import { StateWalk, type AnyQuery } from '../partial/state-walk.js';
 import type { PastStateParts } from '../past-states-feature.js';
-import { offsetAt } from '../read-at.js';
 import { readAbortedError, SlicedRead } from '../sliced-read.js';
 import { addIntervals, nextBoundary, parseInterval, type Interval } from './intervals.js';
 import type { TimelineOptions, TimelinePoint } from './timeline-types.js';
@@ -120,7 +120,7 @@ class Timeline {
   *#momentAt(point: NonNullable<Bounds['from']>): Steps<Moment> {
     const { retained, retention } = this.#parts;
     const { pacer } = this.#read;
-    const offset = yield* offsetAt(this.#parts, point, pacer);
+    const offset = yield* offsetUntil(this.#parts, point, pacer);
     retained.checkState(offset, pacer);
     if (point instanceof Date) return { offset, at: point.getTime() };
     // The state before the oldest batch is known to have lasted until that batch.
@@ -183,13 +183,14 @@ class Timeline {
   }
 
   #step<A>(work: () => Steps<A>): Promise<A> {
+    return this.#read.run(() => this.#unlessInterrupted(work));
+  }
+
+  *#unlessInterrupted<A>(work: () => Steps<A>): Steps<A> {
     const { erasures } = this.#parts;
-    const check = (): void => this.#check();
-    return this.#read.run(function* () {
-      while (erasures.isRunning) yield erasures.whenIdle();
-      check();
-      return yield* work();
-    });
+    while (erasures.isRunning) yield erasures.whenIdle();
+    this.#check();
+    return yield* work();
   }
 
   #emit(point: Point): void {
