@@ -3,7 +3,7 @@ export { onAbort, unlessAborted } from '../platform/async/abort.js';
 export { detached } from '../platform/async/async-context.js';
 export { ignoreRejection, isThenable } from '../platform/async/promises.js';
 export { settlesWithin } from '../platform/async/settles-within.js';
-export { checked, settled, type Steps } from '../platform/async/steps.js';
+export { checked, runSteps, settled, type Steps } from '../platform/async/steps.js';
 export { answerTo, IndexedDb, type ObjectStore, type ObjectStores } from '../platform/browser/indexed-db.js';
 export { binarySearch } from '../platform/collections/binary-search.js';
 export { DURATION_LIMITS, type DurationStats } from '../platform/collections/duration-histogram.js';

@@ -5,6 +5,7 @@ export type { AnyFact, Decider } from '../features/events/decider.js';
 export type { OldEvents } from '../features/events/old-events.js';
 export type { PersonalFields } from '../features/events/personal-fields.js';
 export type { MergePreview } from '../features/merge/merge-types.js';
+export { nextBoundary } from '../features/past-states/timeline/intervals.js';
 export { smallerRecording, type CommandRecorder } from '../features/recorded-commands/command-recorder.js';
 export { createRecorders } from '../features/recorded-commands/create-recorders.js';
 export { recordedCommand } from '../features/recorded-commands/recorded-command.js';
@@ -18,7 +19,7 @@ export type { IndexStats, StoreStats, TableStats } from '../features/statistics/
 export type { CommandStacks, StackTop, UndoStep } from '../features/undo/command-stacks.js';
 export type { UndoRange } from '../features/undo/undo-types.js';
 export { createStore } from './create-store.js';
-export { workOnPast } from './past-functions.js';
+export { timeline, workOnPast } from './past-functions.js';
 export { openStore } from './open-store.js';
 export type { FollowingOptions, FollowingStore } from './types/following-store.js';
 export type { OpenOptions, Sampling, StoreOptions, SyncOptions } from './types/options.js';

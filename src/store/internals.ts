@@ -45,6 +45,7 @@ export interface ReaderInternals {
 /** Reads of the past that load only what they need. */
 export interface PastReads {
   workAt<A>(point: number | Date | Position, work: PastWork<A>, options: PastWorkOptions): Steps<A>;
+  batches(from: number, to: number): Promise<readonly AnyBatch[]>;
   timeline(query: (view: never) => unknown, options: TimelineOptions): Observable<TimelinePoint<unknown>>;
 }
 

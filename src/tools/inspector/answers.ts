@@ -57,7 +57,7 @@ export interface MomentInfo extends Bounds, Pick<Schema, 'schemaId'> {
   readonly offset: number;
   /** Absent for the state before the oldest readable batch. */
   readonly batch?: BatchLine;
-  /** The number of rows by table. A table that could not be read at this offset is missing. */
+  /** The number of rows by table. Of a state that is not in memory, only that of the table that was asked for. */
   readonly sizes: readonly (readonly [table: string, rows: number])[];
 }
 
@@ -175,6 +175,23 @@ export type SqlAnswer =
     }
   | { readonly problem: string };
 
+/** A part of a chart, oldest first, or why there is none. */
+export type SeriesAnswer =
+  | {
+      /** The time between two points, in ms. */
+      readonly every: number;
+      readonly points: readonly SeriesPoint[];
+      /** The parameters to add to the request for the rest. */
+      readonly next?: Readonly<Record<string, number>>;
+    }
+  | { readonly problem: string };
+
+export interface SeriesPoint {
+  readonly offset: number;
+  readonly at: number;
+  readonly values: readonly (readonly [line: string, value: number])[];
+}
+
 /** Sizes, and who reads the store. */
 export interface ActivityAnswer extends Bounds {
   readonly tables: readonly TableSize[];
@@ -235,6 +252,7 @@ export interface Answers {
   readonly find: FindAnswer;
   readonly query: QueryAnswer;
   readonly sql: SqlAnswer;
+  readonly series: SeriesAnswer;
   readonly activity: ActivityAnswer;
   readonly undo: { readonly offset: number };
 }

@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import type { MemoirError } from '../../core/facade.js';
 import type { Answers, Bounds } from './answers.js';
 import { RequestProblem, type RequestParameters } from './request-parameters.js';
-import type { Moment, Source } from './source.js';
+import { oldestBatch, type Moment, type Source } from './source.js';
 import type { SqlRunner } from './sql-runner.js';
 import type { StoreAccess } from './store-access.js';
 
@@ -46,8 +46,8 @@ export type Answer<N extends keyof Answers> = (
   context: RequestContext,
 ) => Answers[N] | Promise<Answers[N]>;
 
-export function boundsOf({ lineage, head, floor }: Source): Bounds {
-  return { lineage, head, floor };
+export function boundsOf(source: Source): Bounds {
+  return { lineage: source.lineage, head: source.head, floor: oldestBatch(source) };
 }
 
 /** The name of a table that the request is about. */

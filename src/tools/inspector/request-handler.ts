@@ -9,6 +9,7 @@ import { momentAnswer, schemaAnswer } from './answers/moment.js';
 import { queryAnswer } from './answers/query.js';
 import { rowAnswer, valueAnswer } from './answers/row.js';
 import { rowsAnswer } from './answers/rows.js';
+import { seriesAnswer } from './answers/series.js';
 import { sqlAnswer } from './answers/sql.js';
 import { undoAnswer } from './answers/undo.js';
 import type { Answers } from './answers.js';
@@ -28,6 +29,7 @@ const ANSWERS: { readonly [N in keyof Answers]: Answer<N> } = {
   find: findAnswer,
   query: queryAnswer,
   sql: sqlAnswer,
+  series: seriesAnswer,
   activity: activityAnswer,
   undo: undoAnswer,
 };

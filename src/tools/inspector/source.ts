@@ -1,5 +1,8 @@
-import type { ChangeKind, Explanation, Meta } from '../../core/facade.js';
-import type { StoreStats } from '../../store/facade.js';
+import { runSteps, settled, type ChangeKind, type Explanation, type Meta } from '../../core/facade.js';
+import { internalsOf, PAST, workOnPast, type StoreStats } from '../../store/facade.js';
+
+/** Batches that a search reads between two looks at its limit of work. */
+export const BATCHES_AT_ONCE = 64;
 
 export type Row = Readonly<Record<string, unknown>>;
 
@@ -12,7 +15,6 @@ export interface Source {
   readonly head: number;
   readonly floor: number;
   readonly retainedFrom: number;
-  asOfAsync(point: number | Date, options: { readonly label: string }): Promise<Moment>;
   batch(offset: number): AnyBatch;
   historyAsync(table: string, key: unknown, range: { readonly from: number }): Promise<readonly AnyRowChange[]>;
   stats(): StoreStats;
@@ -25,7 +27,6 @@ export interface Source {
 export interface Moment {
   readonly offset: number;
   readonly lineage: string;
-  close(): void;
 }
 
 /** A table in a view. */
@@ -76,14 +77,35 @@ export interface AnyRowChange extends BatchHead {
   readonly after: Row | undefined;
 }
 
-/** Calls `read` with the state after a batch, and closes the view afterwards. */
-export async function readAt<A>(source: Source, offset: number, read: (moment: Moment) => A | Promise<A>): Promise<A> {
-  const moment = await source.asOfAsync(offset, { label: 'inspector' });
-  try {
-    return await read(moment);
-  } finally {
-    moment.close();
-  }
+/**
+ * Calls `read` with the state after a batch, or at a time. It is ended by an exception and called again whenever a part
+ * of the state has to be loaded, so it must keep nothing but its result. It must not wait for another `readAt`, since
+ * reads that load take turns.
+ */
+export function readAt<A>(source: Source, point: number | Date, read: (moment: Moment) => A | Promise<A>): Promise<A> {
+  const work = (view: object) => settled(read(view as Moment));
+  return runSteps(workOnPast(source as never, point, work, { label: 'inspector' }));
+}
+
+/** The oldest batch that `batchesIn` can read. A user's wrapper of a store has only `batch` for that. */
+export function oldestBatch(source: Source): number {
+  return PAST in source ? source.retainedFrom : source.floor;
+}
+
+/** The batches between two offsets, both inclusive. */
+export async function batchesIn(source: Source, from: number, to: number): Promise<readonly AnyBatch[]> {
+  const past = internalsOf(source)[PAST]?.();
+  if (past !== undefined) return past.batches(from, to);
+  return Array.from({ length: to - from + 1 }, (_, i) => source.batch(from + i));
+}
+
+export async function batchAt(source: Source, offset: number): Promise<AnyBatch> {
+  return (await batchesIn(source, offset, offset))[0]!;
+}
+
+/** The next batches of a search that goes forwards, up to `last`. */
+export function batchesFrom(source: Source, first: number, last: number): Promise<readonly AnyBatch[]> {
+  return batchesIn(source, first, Math.min(last, first + BATCHES_AT_ONCE - 1));
 }
 
 /** The number of rows by table. A table that cannot be read at this offset is left out. */

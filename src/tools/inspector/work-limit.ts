@@ -22,9 +22,13 @@ export class WorkLimit {
     this.#end = elapsed() + REQUEST_MS;
   }
 
+  get isOver(): boolean {
+    return this.#elapsed() >= this.#end;
+  }
+
   /** True if the search may go on. */
   async goOn(): Promise<boolean> {
-    if (this.#elapsed() >= this.#end) return false;
+    if (this.isOver) return false;
     return this.takeTurns();
   }
 

@@ -3,13 +3,11 @@ import { withoutRecording } from '../../../core/facade.js';
 import type { BatchLine } from '../answers.js';
 import { offsetAsked, type Answer } from '../inspected.js';
 import { CELL, cutText, DETAIL, shown, shownChange, shownFields } from '../shown.js';
-import type { AnyBatch } from '../source.js';
+import { batchAt, BATCHES_AT_ONCE, batchesIn, oldestBatch, type AnyBatch } from '../source.js';
 import { WorkLimit } from '../work-limit.js';
 
 /** Batches in an answer. */
 const BATCHES_MAX = 200;
-/** Batches that are read at once. */
-const CHUNK = 64;
 /** Changes and types of events in the line of a batch. */
 const FIRST = 3;
 /** Changes and events of a single batch in an answer. */
@@ -25,21 +23,22 @@ export const batchesAnswer: Answer<'batches'> = async ({ source }, parameters) =
     (event === undefined || events.some(({ type }) => type === event));
   const work = new WorkLimit();
   const batches: BatchLine[] = [];
-  const { floor, head } = source;
-  let offset = Math.min(head, parameters.count('before', Infinity) - 1);
-  for (; offset >= floor && batches.length < limit; offset--) {
-    if (offset % CHUNK === 0 && !(await work.goOn())) break;
-    // The program may drop old batches in the meantime.
-    if (offset < source.floor) break;
-    const batch = source.batch(offset);
-    if (isWanted(batch)) batches.push(batchLine(batch));
+  let next = Math.min(source.head + 1, parameters.count('before', Infinity));
+  // The program may drop old batches in the meantime.
+  const hasOlder = (): boolean => next > oldestBatch(source);
+  while (batches.length < limit && (await work.goOn()) && hasOlder()) {
+    const older = await batchesIn(source, Math.max(oldestBatch(source), next - BATCHES_AT_ONCE), next - 1);
+    for (const batch of older.toReversed()) {
+      next = batch.offset;
+      if (isWanted(batch) && batches.push(batchLine(batch)) === limit) break;
+    }
   }
-  return { batches, ...(offset >= source.floor && { next: offset + 1 }) };
+  return { batches, ...(hasOlder() && { next }) };
 };
 
 /** A batch with a part of its changes, and its first events. */
-export const batchAnswer: Answer<'batch'> = (inspected, parameters) => {
-  const batch = inspected.source.batch(offsetAsked(inspected, parameters));
+export const batchAnswer: Answer<'batch'> = async (inspected, parameters) => {
+  const batch = await batchAt(inspected.source, offsetAsked(inspected, parameters));
   const from = parameters.count('from', 0);
   const { changes, events } = batch;
   const command = recordedCommand(batch);

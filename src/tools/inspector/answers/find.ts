@@ -1,12 +1,9 @@
 import type { FindAnswer } from '../answers.js';
 import { conditionOf } from '../condition.js';
 import { tableName, type Answer } from '../inspected.js';
-import { readAt, tableIn } from '../source.js';
+import { batchesFrom, oldestBatch, readAt, tableIn, type AnyChange } from '../source.js';
 import { WorkLimit } from '../work-limit.js';
 import { findRows } from './row-search.js';
-
-/** Batches that are read at once. */
-const CHUNK = 64;
 
 /**
  * The first readable state in which a row of a table fulfils a condition. After the oldest state, only rows that a
@@ -20,7 +17,7 @@ export const findAnswer: Answer<'find'> = async (inspected, parameters): Promise
   const work = new WorkLimit();
   let offset = parameters.count('from', undefined);
   if (offset === undefined) {
-    const oldest = source.floor - 1;
+    const oldest = oldestBatch(source) - 1;
     const isInOldest = await readAt(source, oldest, async (moment) => {
       const search = { index: 'primaryKey', reverse: false, condition, limit: 1, after: undefined };
       const { rows } = await findRows(moment, tableIn(moment, name), search, { goOn: () => work.takeTurns() });
@@ -29,11 +26,14 @@ export const findAnswer: Answer<'find'> = async (inspected, parameters): Promise
     if (isInOldest) return { found: oldest };
     offset = oldest + 1;
   }
-  for (; offset <= source.head; offset++) {
-    if (offset % CHUNK === 0 && !(await work.goOn())) return { next: offset };
-    const { changes } = source.batch(Math.max(offset, source.floor));
-    if (changes.some(({ table, after }) => table === name && after !== undefined && condition(after)))
-      return { found: offset };
+  const fulfils = ({ table, after }: AnyChange): boolean => table === name && after !== undefined && condition(after);
+  while (offset <= source.head) {
+    if (!(await work.goOn())) return { next: offset };
+    offset = Math.max(offset, oldestBatch(source));
+    const batches = await batchesFrom(source, offset, source.head);
+    const found = batches.find(({ changes }) => changes.some(fulfils));
+    if (found !== undefined) return { found: found.offset };
+    offset += batches.length;
   }
   return {};
 };

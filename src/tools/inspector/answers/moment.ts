@@ -4,7 +4,7 @@ import { MemoirError, systemTable } from '../../../core/facade.js';
 import type { StoreStats } from '../../../store/facade.js';
 import type { TableInfo } from '../answers.js';
 import { boundsOf, offsetAsked, type Answer } from '../inspected.js';
-import { readAt, sizesIn, tableIn, type Source } from '../source.js';
+import { batchAt, oldestBatch, readAt, sizesIn, tableIn, type Source } from '../source.js';
 import { batchLine } from './batches.js';
 
 /** The tables with their keys and indexes, and the queries. */
@@ -33,19 +33,22 @@ export const schemaAnswer: Answer<'schema'> = async ({ source, title, canUndo, q
   }));
 };
 
-/** The sizes of all tables after a batch, or at a time, and what the batch did. */
+/** What the batch at an offset or a time did, and the sizes of the tables after it. */
 export const momentAnswer: Answer<'moment'> = async (inspected, parameters) => {
   const { source } = inspected;
   const time = parameters.count('time', undefined);
   const offset = time === undefined ? offsetAsked(inspected, parameters) : await offsetAt(source, time);
-  const { tables } = source.stats();
-  return readAt(source, offset, (moment) => ({
+  const { tables, history } = source.stats();
+  // In a state that is not in memory, a table has to be loaded for its size. The open one is loaded anyway.
+  const counted = Object.keys(tables).filter((name) => offset >= history.from || name === parameters.text('table'));
+  const sizes = await readAt(source, offset, (moment) => sizesIn(moment, counted));
+  return {
     ...boundsOf(source),
     offset,
     schemaId: schemaId(tables),
-    ...(offset >= source.floor && { batch: batchLine(source.batch(offset)) }),
-    sizes: sizesIn(moment, Object.keys(tables)),
-  }));
+    ...(offset >= oldestBatch(source) && { batch: batchLine(await batchAt(source, offset)) }),
+    sizes,
+  };
 };
 
 /** Tables and indexes can be added and dropped while the page is open. */
@@ -57,11 +60,9 @@ function schemaId(tables: StoreStats['tables']): string {
 /** The offset of the last batch until a time; if that is no longer readable, the oldest state. */
 async function offsetAt(source: Source, time: number): Promise<number> {
   try {
-    const moment = await source.asOfAsync(new Date(time), { label: 'inspector' });
-    moment.close();
-    return moment.offset;
+    return await readAt(source, new Date(time), ({ offset }) => offset);
   } catch (error) {
-    if (error instanceof MemoirError && error.code === 'OffsetCompacted') return source.floor - 1;
+    if (error instanceof MemoirError && error.code === 'OffsetCompacted') return oldestBatch(source) - 1;
     throw error;
   }
 }

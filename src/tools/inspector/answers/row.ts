@@ -23,25 +23,25 @@ export const rowAnswer: Answer<'row'> = async (inspected, parameters) => {
   const { source } = inspected;
   const name = tableName(inspected, parameters);
   const parts = keyFromText(parameters.required('key'));
-  return readAt(source, offsetAsked(inspected, parameters), async (moment) => {
-    const { offset } = moment;
+  const offset = offsetAsked(inspected, parameters);
+  const { key, row } = await readAt(source, offset, (moment) => {
     const table = tableIn(moment, name);
     const key = keyArgument(table, parts);
-    const row = table.get(key);
-    const near = changesNear(source, name, key, offset);
-    const isHot = near.length === CHANGES_MAX;
-    const all = isHot ? near : (await source.historyAsync(name, key, { from: source.retainedFrom })).toReversed();
-    const later = all.filter((change) => change.offset > offset).length;
-    const start = isHot ? 0 : Math.max(0, Math.min(later - LATER_MAX, all.length - CHANGES_MAX));
-    const history = all.slice(start, start + CHANGES_MAX);
-    return {
-      offset,
-      keyParts: shownKey(parts),
-      ...(row !== undefined && { fields: shownFields(row, DETAIL) }),
-      history: history.map(eventOf),
-      isCut: isHot || history.length < all.length,
-    };
+    return { key, row: table.get(key) };
   });
+  const near = offset < source.floor - 1 ? [] : changesNear(source, name, key, offset);
+  const isHot = near.length === CHANGES_MAX;
+  const all = isHot ? near : (await source.historyAsync(name, key, { from: source.retainedFrom })).toReversed();
+  const later = all.filter((change) => change.offset > offset).length;
+  const start = isHot ? 0 : Math.max(0, Math.min(later - LATER_MAX, all.length - CHANGES_MAX));
+  const history = all.slice(start, start + CHANGES_MAX);
+  return {
+    offset,
+    keyParts: shownKey(parts),
+    ...(row !== undefined && { fields: shownFields(row, DETAIL) }),
+    history: history.map(eventOf),
+    isCut: isHot || history.length < all.length,
+  };
 };
 
 /**

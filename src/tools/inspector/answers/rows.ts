@@ -1,9 +1,9 @@
-import type { RowsAnswer, ShownRow } from '../answers.js';
+import type { ShownRow } from '../answers.js';
 import { conditionOf } from '../condition.js';
 import { offsetAsked, tableName, type Answer } from '../inspected.js';
 import { RequestProblem } from '../request-parameters.js';
 import { CELL, differentNames, keyToText, shownFields } from '../shown.js';
-import { readAt, tableIn, type AnyTable, type Row } from '../source.js';
+import { oldestBatch, readAt, tableIn, type AnyTable, type Row } from '../source.js';
 import { WorkLimit } from '../work-limit.js';
 import { findRows, type Search } from './row-search.js';
 import { sortedRows } from './sorted-rows.js';
@@ -25,28 +25,31 @@ export const rowsAnswer: Answer<'rows'> = async (inspected, parameters) => {
     after: parameters.text('after'),
   };
   if (search.limit === 0) throw new RequestProblem(400, 'limit must be at least 1');
-  const work = new WorkLimit();
-  return readAt(source, offsetAsked(inspected, parameters), async (moment): Promise<RowsAnswer> => {
+  const offset = offsetAsked(inspected, parameters);
+  const { rows, next, searched, size, keyFields } = await readAt(source, offset, async (moment) => {
     const table = tableIn(moment, name);
-    const { rows, next, searched } = await (sort === undefined
+    const { size } = table;
+    // Loading the table does not count as searching.
+    const work = new WorkLimit();
+    const found = await (sort === undefined
       ? findRows(moment, table, search, work)
       : sortedRows(moment, table, { ...search, sort, beyond: parameters.text('beyond') }, work));
-    const since = parameters.count('since', undefined);
-    const isReadable = since !== undefined && since >= source.floor - 1 && since <= source.head;
-    const keyFields = table.explain('primaryKey').order;
-    const show = (earlier: AnyTable | undefined): readonly ShownRow[] =>
-      rows.map(({ row, position }) => ({
-        ...shownRow(row, keyFields, earlier),
-        ...(position !== undefined && { position }),
-      }));
-    return {
-      offset: moment.offset,
-      size: table.size,
-      rows: isReadable ? await readAt(source, since, (before) => show(tableIn(before, name))) : show(undefined),
-      ...(next !== undefined && { next }),
-      searched,
-    };
+    return { ...found, size, keyFields: table.explain('primaryKey').order };
   });
+  const since = parameters.count('since', undefined);
+  const isReadable = since !== undefined && since >= oldestBatch(source) - 1 && since <= source.head;
+  const show = (earlier: AnyTable | undefined): readonly ShownRow[] =>
+    rows.map(({ row, position }) => ({
+      ...shownRow(row, keyFields, earlier),
+      ...(position !== undefined && { position }),
+    }));
+  return {
+    offset,
+    size,
+    rows: isReadable ? await readAt(source, since, (before) => show(tableIn(before, name))) : show(undefined),
+    ...(next !== undefined && { next }),
+    searched,
+  };
 };
 
 function shownRow(row: Row, keyFields: readonly string[], earlier: AnyTable | undefined): ShownRow {

@@ -3,12 +3,16 @@ import type { Answers } from '../answers.js';
 export type RequestValues = Readonly<Record<string, string | number | boolean | undefined>>;
 
 /** Asks the inspector. Undefined, empty and false parameters are left out. */
-export async function ask<N extends keyof Answers>(name: N, values: RequestValues = {}): Promise<Answers[N]> {
+export async function ask<N extends keyof Answers>(
+  name: N,
+  values: RequestValues = {},
+  signal: AbortSignal | null = null,
+): Promise<Answers[N]> {
   const search = new URLSearchParams();
   for (const [key, value] of Object.entries(values))
     if (value !== undefined && value !== '' && value !== false) search.set(key, value === true ? '1' : String(value));
   const writes = { method: 'POST', headers: { 'x-memoir-inspector': '1' } };
-  const response = await fetch(`./${name}?${search}`, name === 'undo' ? writes : {});
+  const response = await fetch(`./${name}?${search}`, name === 'undo' ? writes : { signal });
   const type = response.headers.get('content-type') ?? '';
   if (type.startsWith('text/plain')) throw new Error(await response.text());
   // Such as the page to sign in, from what protects a mounted inspector.

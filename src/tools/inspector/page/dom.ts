@@ -28,7 +28,11 @@ export function dim(...children: readonly (Node | string)[]): HTMLElement {
 
 const SVG = 'http://www.w3.org/2000/svg';
 
-function svg(name: string, attributes: Readonly<Record<string, string>>, ...children: readonly Node[]): Element {
+export function svg(
+  name: string,
+  attributes: Readonly<Record<string, string>>,
+  ...children: readonly (Node | string)[]
+): Element {
   const element = document.createElementNS(SVG, name);
   for (const [key, value] of Object.entries(attributes)) element.setAttribute(key, value);
   element.append(...children);

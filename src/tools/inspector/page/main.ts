@@ -135,7 +135,8 @@ class Page implements Screen {
   }
 
   async #showMoment(): Promise<void> {
-    const moment = await ask('moment', { at: this.at });
+    const { view, name } = this.place;
+    const moment = await ask('moment', { at: this.at, table: view === 'table' && name });
     this.#bar.show(moment);
     if (moment.schemaId !== this.schema.schemaId) {
       this.schema = await ask('schema');

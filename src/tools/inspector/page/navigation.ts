@@ -52,7 +52,7 @@ export class Navigation {
       if (view !== 'table') continue;
       const size = sizes.get(name);
       note.textContent = size === undefined ? '' : formatNumber(size);
-      element.classList.toggle('changed', this.#sizes.has(name) && this.#sizes.get(name) !== size);
+      element.classList.toggle('changed', sizes.has(name) && this.#sizes.has(name) && this.#sizes.get(name) !== size);
     }
     this.#sizes = sizes;
   }

@@ -12,6 +12,8 @@ export interface Place {
   readonly reverse: boolean;
   /** The statement of the SQL tab. */
   readonly sql: string;
+  /** True if the count of the table, or the result of the statement, is drawn through time. */
+  readonly chart: boolean;
   /** The log: only batches of this table, actor and event type. */
   readonly table: string;
   readonly actor: string;
@@ -35,6 +37,7 @@ export function placeIn(hash: string): Place {
     sort: text('sort'),
     reverse: text('reverse') !== '',
     sql: text('sql'),
+    chart: text('chart') !== '',
     table: text('table'),
     actor: text('actor'),
     event: text('event'),

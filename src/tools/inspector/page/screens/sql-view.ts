@@ -3,6 +3,7 @@ import { ask, Newest } from '../client.js';
 import { button, countOf, h } from '../dom.js';
 import type { Part, Screen } from '../screen.js';
 import { textNodes } from '../values.js';
+import { ChartPanel } from './chart-panel.js';
 import { RowGrid } from './row-grid.js';
 
 /** A statement is sent in the URL, and Node takes 16 KiB with all headers. */
@@ -19,6 +20,7 @@ export class SqlView implements Part {
   readonly #screen: Screen;
   readonly #editor = h('textarea', { rows: 4, ariaLabel: 'Statement', spellcheck: false });
   readonly #status = h('span', { className: 'dim', role: 'status' });
+  readonly #chart: ChartPanel;
   readonly #loads: Newest;
   #output = note('');
   /** The grid stays while the columns do, so that it keeps its scroll position. */
@@ -29,6 +31,10 @@ export class SqlView implements Part {
   constructor(screen: Screen) {
     this.#screen = screen;
     this.#loads = new Newest((error) => screen.fail(error));
+    this.#chart = new ChartPanel(screen, () => {
+      const text = this.#statement;
+      return text.trim() === '' || isTooLong(text) ? undefined : { text };
+    });
     const { hasSql, tables } = screen.schema;
     if (!hasSql) {
       this.element.append(note(WITHOUT_SQL));
@@ -41,8 +47,8 @@ export class SqlView implements Part {
       this.#run();
     };
     const run = button('Run', 'Run (Ctrl+Enter)', () => this.#run());
-    const bar = h('div', { className: 'bar statement' }, this.#editor, run);
-    this.element.append(bar, this.#output, h('footer', {}, this.#status));
+    const bar = h('div', { className: 'bar statement' }, this.#editor, run, this.#chart.toggle);
+    this.element.append(bar, this.#chart.element, this.#output, h('footer', {}, this.#status));
   }
 
   update(): void {
@@ -52,14 +58,19 @@ export class SqlView implements Part {
       this.#statement = place.sql;
       this.#editor.value = place.sql;
     }
+    this.#chart.update();
     this.#loads.run(async () => {
       const text = this.#statement;
       if (text.trim() === '')
         return this.#show(note('Write a SELECT, and press Ctrl+Enter. Its result follows the slider.'), '');
-      if (new URLSearchParams({ text }).toString().length > ENCODED_LENGTH_MAX)
+      if (isTooLong(text))
         return this.#showAnswer({ problem: 'The statement is too long for this page: use "memoir sql".' });
       this.#showAnswer(await ask('sql', { text, at: this.#screen.at }));
     });
+  }
+
+  close(): void {
+    this.#chart.close();
   }
 
   focusFilter(): void {
@@ -95,6 +106,10 @@ export class SqlView implements Part {
     this.#output = output;
     this.#status.textContent = status;
   }
+}
+
+function isTooLong(text: string): boolean {
+  return new URLSearchParams({ text }).toString().length > ENCODED_LENGTH_MAX;
 }
 
 function note(text: string): HTMLElement {

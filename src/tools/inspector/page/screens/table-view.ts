@@ -1,6 +1,7 @@
 import type { RowsAnswer, ShownRow } from '../../answers.js';
 import { ask, Newest } from '../client.js';
 import { countOf, formatNumber, h } from '../dom.js';
+import { ChartPanel } from './chart-panel.js';
 import { RowGrid } from './row-grid.js';
 import { rowAt, rowPlace, ZONE, type Part, type Screen } from '../screen.js';
 
@@ -31,6 +32,7 @@ export class TableView implements Part {
   readonly #previous = h('button', { type: 'button' }, 'Previous');
   readonly #next = h('button', { type: 'button' }, 'Next');
   readonly #grid: RowGrid;
+  readonly #chart: ChartPanel;
   readonly #loads: Newest;
   /** Where each page up to the present one begins. */
   #starts: readonly string[] = [''];
@@ -42,6 +44,7 @@ export class TableView implements Part {
     this.#screen = screen;
     this.#table = table;
     this.#loads = new Newest((error) => this.#fail(error));
+    this.#chart = new ChartPanel(screen, () => ({ table, where: screen.place.where, zone: ZONE }));
     const info = screen.schema.tables.find(({ name }) => name === table);
     const indexes = info?.indexes ?? [];
     this.#grid = new RowGrid({
@@ -59,9 +62,16 @@ export class TableView implements Part {
     this.#order.onchange = () => screen.go({ index: this.#order.value, sort: '', reverse: false });
     this.#previous.onclick = () => this.#turn(this.#starts.slice(0, -1));
     this.#next.onclick = () => this.#turn([...this.#starts, this.#following]);
-    const bar = h('div', { className: 'bar' }, this.#filter, this.#first, this.#order);
+    const bar = h('div', { className: 'bar' }, this.#filter, this.#first, this.#chart.toggle, this.#order);
     const pages = h('footer', {}, this.#status, this.#previous, this.#next);
-    this.element = h('section', { className: 'view', ariaLabel: table }, bar, this.#grid.element, pages);
+    this.element = h(
+      'section',
+      { className: 'view', ariaLabel: table },
+      bar,
+      this.#chart.element,
+      this.#grid.element,
+      pages,
+    );
   }
 
   update(): void {
@@ -72,7 +82,12 @@ export class TableView implements Part {
     const listed = JSON.stringify([where, index, sort, reverse]);
     if (listed !== this.#listed) this.#starts = [''];
     this.#listed = listed;
+    this.#chart.update();
     this.#loads.run((isStale) => this.#load(isStale));
+  }
+
+  close(): void {
+    this.#chart.close();
   }
 
   focusFilter(): void {

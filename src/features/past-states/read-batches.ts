@@ -1,0 +1,16 @@
+import type { AnyBatch } from '../../log/batch.js';
+import { handOutBatch } from '../../log/hand-out.js';
+import type { PastStateParts } from './past-states-feature.js';
+import { SlicedRead } from './sliced-read.js';
+
+/** Reads the batches between two offsets, both inclusive, also those that a shared log has only in its database. */
+export function readBatches(parts: PastStateParts, from: number, to: number): Promise<readonly AnyBatch[]> {
+  return new SlicedRead(parts, undefined).run(function* (pacer) {
+    while (parts.erasures.isRunning) yield parts.erasures.whenIdle();
+    const reader = parts.retained.reader(pacer);
+    const batches: AnyBatch[] = [];
+    for (let offset = from; offset <= to; offset++)
+      batches.push(handOutBatch(yield* reader.at(offset), parts.settings.development));
+    return batches;
+  });
+}

@@ -1,0 +1,59 @@
+import type { SeriesAnswer, SeriesPoint } from '../answers.js';
+import type { RequestParameters } from '../request-parameters.js';
+import { batchesFrom, readAt, tableIn, type Moment, type Row, type Source } from '../source.js';
+import type { RowTest } from '../where.js';
+import { WorkLimit } from '../work-limit.js';
+import { CHUNK, readPage } from './row-search.js';
+import type { Span } from './series-span.js';
+
+interface Counted {
+  readonly table: string;
+  readonly condition: RowTest | undefined;
+}
+
+/**
+ * The number of rows through time. It counts once, and then adds what each batch has changed. `timeline` would test
+ * the whole table for each point, and not stop in between.
+ */
+export async function countSeries(
+  source: Source,
+  counted: Counted,
+  { from, every, to, end }: Span,
+  parameters: RequestParameters,
+): Promise<SeriesAnswer> {
+  const { table, condition } = counted;
+  const weightOf = (row: Row | undefined): number => (row !== undefined && (condition?.(row) ?? true) ? 1 : 0);
+  let { offset, count } = parameters.flag('offset')
+    ? { offset: parameters.count('offset', 0), count: parameters.count('count', 0) }
+    : await readAt(source, from < end ? new Date(from) : to, (moment) => countRows(moment, counted));
+  const pointAt = (at: number): SeriesPoint => ({ offset, at, values: [['rows', count]] });
+  const points: SeriesPoint[] = [];
+  const work = new WorkLimit();
+  let at = from;
+  while (offset < to) {
+    if (!(await work.goOn())) return { every, points, next: { from: at, every, to, offset, count } };
+    for (const batch of await batchesFrom(source, offset + 1, to)) {
+      for (; at < Math.min(batch.at, end); at += every) points.push(pointAt(at));
+      for (const change of batch.changes)
+        if (change.table === table) count += weightOf(change.after) - weightOf(change.before);
+      ({ offset } = batch);
+    }
+  }
+  return { every, points: [...points, pointAt(end)] };
+}
+
+async function countRows(moment: Moment, counted: Counted): Promise<{ offset: number; count: number }> {
+  const { offset } = moment;
+  const { condition } = counted;
+  const table = tableIn(moment, counted.table);
+  if (condition === undefined) return { offset, count: table.size };
+  const work = new WorkLimit();
+  let count = 0;
+  let after: string | undefined;
+  do {
+    const { rows, next } = readPage(moment, table, { index: 'primaryKey', reverse: false, after }, CHUNK);
+    count += rows.filter((row) => condition(row)).length;
+    after = next?.key;
+  } while (after !== undefined && (await work.takeTurns()));
+  return { offset, count };
+}

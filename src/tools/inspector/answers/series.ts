@@ -1,0 +1,58 @@
+import { messageOf } from '../../../core/facade.js';
+import { nextBoundary } from '../../../store/facade.js';
+import { conditionOf } from '../condition.js';
+import { tableName, type Answer } from '../inspected.js';
+import { RequestProblem, type RequestParameters } from '../request-parameters.js';
+import { batchAt, oldestBatch, type Source } from '../source.js';
+import { countSeries } from './count-series.js';
+import type { Span } from './series-span.js';
+import { sqlSeries } from './sql-series.js';
+
+/** Intervals in a chart. */
+const INTERVALS_MAX = 200;
+
+const SECOND = 1000;
+const MINUTE = 60 * SECOND;
+const HOUR = 60 * MINUTE;
+const DAY = 24 * HOUR;
+const WEEK = 7 * DAY;
+
+/** The default is the shortest of these intervals with which the chart covers all batches. */
+const INTERVALS = [
+  [1, 10, 100],
+  [SECOND, 5 * SECOND, 15 * SECOND],
+  [MINUTE, 5 * MINUTE, 15 * MINUTE],
+  [HOUR, 3 * HOUR, 6 * HOUR],
+  [DAY, 2 * DAY],
+  [WEEK, 4 * WEEK, 52 * WEEK],
+].flat();
+
+/** The numbers in the result of a statement, or the number of a table's rows that fulfil a filter, through time. */
+export const seriesAnswer: Answer<'series'> = async (inspected, parameters, { signal }) => {
+  const { source, sql } = inspected;
+  const span = await spanAsked(source, parameters);
+  if (span === undefined) return { problem: 'The store has no batches to draw.' };
+  const text = parameters.text('text');
+  if (text === undefined) {
+    const where = parameters.text('where');
+    const condition = where === undefined ? undefined : conditionOf(where, parameters.text('zone'));
+    return countSeries(source, { table: tableName(inspected, parameters), condition }, span, parameters);
+  }
+  if (sql === undefined) throw new RequestProblem(404, 'this inspector has no SQL: use memoir studio or memoir sql');
+  return sqlSeries(source, (view) => sql(text, view), span, signal).catch((error: unknown) => ({
+    problem: messageOf(error),
+  }));
+};
+
+/** With a short interval, the chart has only the newest batches. */
+async function spanAsked(source: Source, parameters: RequestParameters): Promise<Span | undefined> {
+  const to = parameters.count('to', source.head);
+  if (to < oldestBatch(source)) return undefined;
+  const { at: start } = await batchAt(source, oldestBatch(source));
+  const { at: end } = await batchAt(source, to);
+  const fitting = INTERVALS.find((ms) => end - start <= ms * INTERVALS_MAX) ?? INTERVALS.at(-1)!;
+  const every = parameters.count('every', fitting);
+  if (every === 0) throw new RequestProblem(400, 'every must be at least 1');
+  const earliest = Math.max(start, end - every * INTERVALS_MAX, parameters.count('from', start));
+  return { from: nextBoundary(earliest, { ms: every }), every, to, end };
+}
