@@ -6,16 +6,20 @@ import { printTable, textOf } from '../output/text-table.js';
 import { jsonRow } from '../sql/json-row.js';
 import { LIMITS } from '../sql/limits.js';
 import { prepare } from '../sql/prepare.js';
+import { POINT_COLUMNS, printSeries, type SeriesOptions } from './sql-series.js';
 
-interface Options extends DataOptions {
+interface Options extends DataOptions, SeriesOptions {
   readonly at?: string;
-  readonly maxSteps?: number;
-  readonly json?: boolean;
 }
 
 export async function runSql(terminal: Terminal, data: string, statement: string, options: Options): Promise<void> {
+  const { every, from, to } = options;
+  if (every === undefined && (from ?? to) !== undefined)
+    throw new Failure(EXIT.usage, '--from and --to are for a series: add --every, or use --at for one moment');
   const source = await Source.open(terminal, data, options);
-  const prepared = await prepare(statement === '-' ? await readStatement(terminal) : statement, source.schema.tables);
+  const text = statement === '-' ? await readStatement(terminal) : statement;
+  const prepared = await prepare(text, source.schema.tables, every === undefined ? [] : POINT_COLUMNS);
+  if (every !== undefined) return printSeries(terminal, source, prepared, { ...options, every });
   const at = options.at === undefined ? undefined : await source.offsetAt(options.at);
   await source.view(prepared.tables, at, async (view) => {
     const rows = prepared.rows(view, options.maxSteps);

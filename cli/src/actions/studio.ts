@@ -110,7 +110,8 @@ async function openLog(terminal: Terminal, data: string, options: Options): Prom
   const sql: SqlRunner = async (text, view) => {
     const { prepare } = await import('../sql/prepare.js');
     const prepared = await prepare(text, source.schema.tables);
-    return { columns: prepared.columns.map(({ name }) => name), rows: prepared.rows(view) };
+    const rowsIn = (other: object) => prepared.rows(other);
+    return { columns: prepared.columns.map(({ name }) => name), rows: rowsIn(view), rowsIn };
   };
   const { stored } = source;
   return { stored, store, handler: inspector(store, { title: stored.label, sql }), schema: schemaText(source.summary) };

@@ -7,14 +7,13 @@ import {
   type RowChange,
   type Tables,
 } from 'memoir';
-import { offsetAtTime, skippedBefore, type ReadRestrictions } from 'memoir/internal';
+import { offsetAtTime, runSteps, settled, skippedBefore, workOnPast, type ReadRestrictions } from 'memoir/internal';
 import type { ReadableLog } from 'memoir/log';
 
 import { loadDefinitions, OWN_LIBRARY, type Definitions, type Library } from './definitions.js';
 import { EXIT, Failure } from '../failure.js';
 import { locate, type DataOptions } from './locate.js';
 import { definitionsToRead, type Contents, type ReadablePlan, type StoredLog } from './stored-log.js';
-import { withHistory } from './log-with-history.js';
 import { warnOfSkipped } from '../output/log-facts.js';
 import { ReadProgress } from '../output/read-progress.js';
 import { parseSchema, type Row, type RowSchema, type StoreSchema, type TableSchema } from './schema.js';
@@ -70,6 +69,11 @@ export class Source {
     return new Source(terminal, stored, summary, { library: OWN_LIBRARY, definitions });
   }
 
+  /** False if the definitions are from a copy of memoir that is too old for `timeline`. */
+  get hasTimeline(): boolean {
+    return 'timeline' in this.#library.memoir;
+  }
+
   /** The schema of a table. Fails with the names of all tables if there is none. */
   table(name: string): TableSchema {
     const { tables } = this.schema;
@@ -100,7 +104,13 @@ export class Source {
       const unbuilt = await this.unbuiltTables(tables, at);
       for (const table of tables) refuseUnbuilt(unbuilt, table, at);
     }
-    return this.reading(async (store) => use(at === undefined ? store.now() : await store.asOfAsync(at)), tables);
+    return this.reading((store) => {
+      const preloaded = tables.filter((table) => Object.hasOwn(store.stats().tables, table));
+      // An erasure begins the work again, but `use` prints, and must run only once.
+      let used: Promise<A> | undefined;
+      const work = (view: object) => settled((used ??= use(view)));
+      return runSteps(workOnPast(store, at ?? store.head, work, { label: 'command line', preloaded }));
+    }, tables);
   }
 
   /** Calls `use` with the rows of a table after a batch; by default, after the newest. */
@@ -127,14 +137,14 @@ export class Source {
   /**
    * A store that follows the log.
    *
-   * @param batches limits it to this many of the newest batches, whose states it then has in memory
+   * @param batches limits it to this many of the newest batches
    */
   async follow(batches: number | undefined): Promise<FollowingStore<Tables>> {
     const tables = this.schema.tables.map(({ name }) => name);
     const unbuilt = await this.unbuiltTables(tables, this.summary.floor - 1);
     const restrictions: ReadRestrictions = { checkTable: (table, offset) => refuseUnbuilt(unbuilt, table, offset) };
     const log = { ...(await this.#log(true)), ...restrictions };
-    return this.#openStore(batches === undefined ? { log } : { log: withHistory(log, batches), keep: { batches } });
+    return this.#openStore(batches === undefined ? withAllHistory(log) : { log, keep: { batches } });
   }
 
   /** Those of some tables whose projection was built after an offset. */
@@ -163,8 +173,7 @@ export class Source {
     onlyTables?: readonly string[],
   ): Promise<A> {
     const log = { ...(await this.#log(true)), onlyTables };
-    // On a shared log, a store first loads all batches that it keeps in memory, which one answer does not need.
-    const store = await this.#openStore('join' in log ? { log, keep: { batches: 1 }, retain: 'all' } : { log });
+    const store = await this.#openStore(withAllHistory(log));
     try {
       return await read(store);
     } finally {
@@ -181,9 +190,7 @@ export class Source {
     }
   }
 
-  async #openStore(
-    options: Pick<FollowingOptions<Tables>, 'log' | 'keep' | 'retain'>,
-  ): Promise<FollowingStore<Tables>> {
+  async #openStore(options: ReadingOptions): Promise<FollowingStore<Tables>> {
     return this.#library.memoir.openStore({
       ...this.#definitions,
       ...options,
@@ -197,6 +204,13 @@ export class Source {
     const { bytes } = new ReadProgress(this.#terminal, `reading ${this.stored.label}`, this.summary.bytes);
     return this.stored.toRead(this.#library, hasProgress ? bytes : undefined);
   }
+}
+
+type ReadingOptions = Pick<FollowingOptions<Tables>, 'log' | 'keep' | 'retain'>;
+
+/** On a shared log, a store first loads all batches that it keeps in memory. Reads of the past do not need them. */
+function withAllHistory(log: ReadablePlan): ReadingOptions {
+  return 'join' in log ? { log, keep: { batches: 1 }, retain: 'all' } : { log };
 }
 
 type TablesOfRows = Readonly<Record<string, { scan(): Iterable<Row> } | undefined>>;

@@ -9,7 +9,7 @@ const WIDTH_MAX = 40;
 export async function printTable(
   terminal: Terminal,
   header: readonly string[],
-  rows: Iterable<readonly string[]>,
+  rows: Iterable<readonly string[]> | AsyncIterable<readonly string[]>,
 ): Promise<number> {
   const lines = new LineWriter(terminal);
   const measured: (readonly string[])[] = [header.map(printable)];
@@ -28,7 +28,7 @@ export async function printTable(
     );
     for (const cells of measured) await print(cells);
   };
-  for (const row of rows) {
+  for await (const row of rows) {
     const cells = row.map(printable);
     count++;
     if (widths !== undefined) await print(cells);

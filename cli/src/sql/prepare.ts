@@ -34,12 +34,21 @@ export interface Prepared {
   rows(view: object, maxSteps?: number): Iterable<readonly Value[]>;
 }
 
-/** Parses a `select`, and checks it against the tables. @throws `Failure`, with the place in the text */
-export async function prepare(text: string, tables: readonly TableSchema[]): Promise<Prepared> {
+/**
+ * Parses a `select`, and checks it against the tables.
+ *
+ * @param reserved names that no output column gets, since the caller adds such columns
+ * @throws `Failure`, with the place in the text
+ */
+export async function prepare(
+  text: string,
+  tables: readonly TableSchema[],
+  reserved: readonly string[] = [],
+): Promise<Prepared> {
   const syntax = await parse(text);
   const checked = bind(syntax, tables);
   return {
-    columns: withDistinctNames(checked.select.outputs),
+    columns: withDistinctNames(checked.select.outputs, reserved),
     tables: checked.sources.map(({ table }) => table.name),
     rows(view, maxSteps) {
       // Finding the types has a budget of its own: `maxSteps` limits the work that the statement asks for.
@@ -76,9 +85,9 @@ function tableSize(view: object, { table, place }: Source): number {
 }
 
 /** Renames the second `name` to `name:1`, as SQLite does in a view, so that an object can have both. */
-function withDistinctNames(outputs: readonly Output[]): readonly Output[] {
+function withDistinctNames(outputs: readonly Output[], reserved: readonly string[]): readonly Output[] {
   const written = new Set(outputs.map(({ name }) => name));
-  const assigned = new Set<string>();
+  const assigned = new Set(reserved);
   const numbered = (name: string): string => {
     for (let suffix = 1; ; suffix++) {
       const candidate = `${name}:${suffix}`;

@@ -1,4 +1,4 @@
-import { Command } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 
 import { lazyAction } from '../lazy-action.js';
 import { countOption, definitionsOption, examples, jsonOption } from '../options/command-options.js';
@@ -14,6 +14,13 @@ export function sqlCommand(terminal: Terminal): Command {
     .argument('<data>', 'the data folder, or a PostgreSQL URL')
     .argument('<select>', 'the statement, or - to read it from standard input')
     .option('--at <offset|time>', 'the tables after this batch, or at this time')
+    .addOption(
+      new Option('--every <interval>', 'the result through time, at intervals such as 15m, 1h, 1d, 1w or 1mo')
+        .argParser(parseInterval)
+        .conflicts('at'),
+    )
+    .option('--from <offset|time>', 'with --every: where the series begins (default: the oldest batch)')
+    .option('--to <offset|time>', 'with --every: where it ends (default: now)')
     .addOption(countOption('--max-steps <steps>', 'the limit of work, about one step for each row that is read'))
     .addOption(definitionsOption())
     .addOption(jsonOption())
@@ -23,8 +30,14 @@ export function sqlCommand(terminal: Terminal): Command {
       examples({
         'Count by group': 'memoir sql ./data "select queue, count(*) from tasks group by queue"',
         'As it was yesterday at noon': `memoir sql ./data "select * from tasks where id = 't1'" --at 2026-03-01T12:00`,
+        'On each day': 'memoir sql ./data "select count(*) from tasks where not done" --every 1d',
         'From a file, for another program': 'memoir sql ./data - --json < report.sql',
       }),
     )
     .action(lazyAction(terminal, async () => (await import('../actions/sql.js')).runSql));
+}
+
+function parseInterval(text: string): string {
+  if (/^[1-9]\d*(ms|s|m|h|d|w|mo|y)$/.test(text)) return text;
+  throw new InvalidArgumentError('It must be a whole number with a unit, such as 1d: ms, s, m, h, d, w, mo or y.');
 }

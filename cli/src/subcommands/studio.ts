@@ -9,9 +9,7 @@ export function studioCommand(terminal: Terminal): Command {
     .description('Show a store in the browser: tables at any moment, rows with their history, and the log.')
     .argument('<data>', 'the data folder, or a PostgreSQL URL')
     .addOption(countOption('--port <port>', 'the port on 127.0.0.1 (default: a free one)'))
-    .addOption(
-      countOption('--keep <batches>', 'show only this many of the newest batches (default: all; 100,000 for a URL)'),
-    )
+    .addOption(countOption('--keep <batches>', 'show only this many of the newest batches (default: all)'))
     .addOption(definitionsOption())
     .addHelpText(
       'after',
