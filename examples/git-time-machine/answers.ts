@@ -1,5 +1,7 @@
 import { posix } from 'node:path';
 
+import { readAt } from 'memoir';
+
 import { GitError } from './git.js';
 import { formatTree } from './ls-tree.js';
 import { formatNameStatus, statusOf } from './name-status.js';
@@ -11,8 +13,8 @@ import { verifyTrees } from './verify.js';
 
 /** Prints the tree of a revision or date, like `git ls-tree -r`. */
 export async function answerTree(machine: TimeMachine, point: string): Promise<void> {
-  using view = machine.store.asOf(await machine.offsetAt(point));
-  print(formatTree(tree(view), machine.source.format));
+  const files = await readAt(machine.store, await machine.offsetAt(point), (db) => [...tree(db)]);
+  print(formatTree(files, machine.source.format));
 }
 
 /** Prints the files that differ, like `git diff-tree --name-status`. */

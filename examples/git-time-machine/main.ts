@@ -75,7 +75,7 @@ async function answer(
     case 'tour':
       await machine.catchUp();
       bar.end();
-      tour(machine);
+      await tour(machine);
       if (request.watch || (process.stdin.isTTY && process.stdout.isTTY)) await followUntilStopped(machine);
       return true;
   }

@@ -1,3 +1,6 @@
+import { readAt } from 'memoir';
+
+import { growthChart } from './growth.js';
 import { offsetOf } from './importer.js';
 import { statusOf } from './name-status.js';
 import {
@@ -21,23 +24,22 @@ const LINES_MAX = 5;
 type Show = (path: string) => string;
 
 /** Prints the results of all queries, each with its code. */
-export function tour({ store, source }: TimeMachine): void {
+export async function tour({ store, source }: TimeMachine): Promise<void> {
   const show: Show = (path) => showPath(path, source.format.quotePath);
   const db = store.now();
   const { commits } = summary(db);
   const half = offsetOf(store, commitAt(Math.ceil(commits / 2))(db)!.id)!;
-  using past = store.asOf(half);
 
   section(source.name, 'summary(store.now())', describe(db));
-  const earlier = moments(commits).map((place) => {
-    using then = store.asOf(offsetOf(store, commitAt(place)(db)!.id)!);
-    return describe(then).join('; ');
-  });
-  section('The same, after the first commit, half of all, and all', 'summary(store.asOf(offset))', earlier);
+  const offsets = moments(commits).map((place) => offsetOf(store, commitAt(place)(db)!.id)!);
+  const earlier = await Promise.all(offsets.map(async (at) => (await readAt(store, at, describe)).join('; ')));
+  section('The same, after the first commit, half of all, and all', 'await readAt(store, offset, summary)', earlier);
+  section('Files through time', 'timeline(store, summary, { to: store.head })', await growthChart(store));
   section('Files by extension', "db.files.scan('byExtension', { prefix: [extension] })", byExtension(show)(db));
   section('Files by who changed them last', "db.files.scan('byAuthor', { prefix: [author] })", byAuthor(db));
   section('Most changed paths', 'mostChanged(5)(store.now())', changes(show)(db));
-  section('Most changed paths, half of all commits ago', `mostChanged(5)(store.asOf(${half}))`, changes(show)(past));
+  const past = await readAt(store, half, changes(show));
+  section('Most changed paths, half of all commits ago', `await readAt(store, ${half}, mostChanged(5))`, past);
 
   const [file] = mostChanged(1)(db);
   if (file !== undefined) {
