@@ -42,5 +42,12 @@ await shoot('inspector-log', { colorScheme: 'dark' }, async (page) => {
   await page.getByRole('button', { name: 'Log' }).click();
   await page.locator('.batches button').nth(3).click();
 });
+await shoot('inspector-chart', {}, async (page) => {
+  await page.getByLabel('Filter').fill('state = sent and total > 150');
+  await page.keyboard.press('Enter');
+  await page.getByRole('button', { name: 'Chart' }).click();
+  await page.getByRole('button', { name: 'Draw again' }).waitFor();
+  await page.getByLabel('Point of the chart').click({ position: { x: 520, y: 40 } });
+});
 await browser.close();
 process.exit();

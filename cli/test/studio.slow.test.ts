@@ -10,12 +10,12 @@ import { memoir, memoirIn, scratch } from './support/memoir.js';
 import { openTasks, tables, writeTasks } from './support/task-store.js';
 
 /** Starts the command, and asks it as its page does. */
-async function studio(dir: string) {
+async function studio(dir: string, ...options: readonly string[]) {
   const interrupted = new AbortController();
   const { signal } = interrupted;
   let ended: ReturnType<typeof memoirIn> | undefined;
   const url = await new Promise<string>((resolve) => {
-    ended = memoirIn({ signal, onWrite: resolve }, 'studio', dir);
+    ended = memoirIn({ signal, onWrite: resolve }, 'studio', dir, ...options);
   });
   const page = await fetch(url);
   expect(await page.text()).toContain('inspector.js');
@@ -55,6 +55,18 @@ it('memoir studio shows a folder, follows its program, and learns of new tables'
     ).status,
   ).toBe(403);
 
+  expect(await stop()).toMatchObject({ code: 0 });
+});
+
+it('memoir studio --keep shows only the newest batches', async () => {
+  const dir = join(scratch(), 'data');
+  await writeTasks(dir);
+  const store = await openTasks(dir);
+  await store.saveSnapshot();
+  await store.close();
+  const { get, stop } = await studio(dir, '--keep', '2');
+  expect(JSON.parse(await get('/moment?at=2'))).toMatchObject({ floor: 2, head: 3, batch: { offset: 2 } });
+  expect(JSON.parse(await get('/rows?table=tasks&at=1'))).toMatchObject({ size: 2 });
   expect(await stop()).toMatchObject({ code: 0 });
 });
 

@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 
 import type { FollowingStore, Tables } from 'memoir';
-import { inspector, serveInspector, type InspectorHandler, type SqlRunner } from 'memoir/inspector';
+import { inspector, serveInspector, type InspectorHandler } from 'memoir/inspector';
 
 import { failureOf } from '../error-report.js';
 import { isMemoirError } from '../failure.js';
@@ -10,6 +10,7 @@ import type { Contents, StoredLog } from '../data/stored-log.js';
 import type { DataOptions } from '../data/locate.js';
 import { Source } from '../data/source.js';
 import type { Terminal } from '../output/terminal.js';
+import { sqlRunner } from '../sql/runner.js';
 
 /** Time between two looks at the schema of the log, in ms. */
 const LOOK_MS = 2000;
@@ -107,12 +108,7 @@ async function openLog(terminal: Terminal, data: string, options: Options): Prom
   const source = await Source.open(terminal, data, options);
   const store = await source.follow(options.keep);
   terminal.progress('');
-  const sql: SqlRunner = async (text, view) => {
-    const { prepare } = await import('../sql/prepare.js');
-    const prepared = await prepare(text, source.schema.tables);
-    const rowsIn = (other: object) => prepared.rows(other);
-    return { columns: prepared.columns.map(({ name }) => name), rows: rowsIn(view), rowsIn };
-  };
+  const sql = sqlRunner(source.schema.tables);
   const { stored } = source;
   return { stored, store, handler: inspector(store, { title: stored.label, sql }), schema: schemaText(source.summary) };
 }

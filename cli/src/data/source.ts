@@ -24,6 +24,9 @@ import { startOfDay, timeOf } from '../options/time.js';
 
 export type AnyBatch = Batch<Tables, Events>;
 
+/** The batches of a shared log that a following store keeps in memory, where they are quick to step through. */
+const RECENT_BATCHES = 1000;
+
 interface BatchOptions {
   /** Default: the oldest batch. */
   readonly from?: number;
@@ -144,7 +147,7 @@ export class Source {
     const unbuilt = await this.unbuiltTables(tables, this.summary.floor - 1);
     const restrictions: ReadRestrictions = { checkTable: (table, offset) => refuseUnbuilt(unbuilt, table, offset) };
     const log = { ...(await this.#log(true)), ...restrictions };
-    return this.#openStore(batches === undefined ? withAllHistory(log) : { log, keep: { batches } });
+    return this.#openStore(batches === undefined ? withAllHistory(log, RECENT_BATCHES) : { log, keep: { batches } });
   }
 
   /** Those of some tables whose projection was built after an offset. */
@@ -173,7 +176,7 @@ export class Source {
     onlyTables?: readonly string[],
   ): Promise<A> {
     const log = { ...(await this.#log(true)), onlyTables };
-    const store = await this.#openStore(withAllHistory(log));
+    const store = await this.#openStore(withAllHistory(log, 1));
     try {
       return await read(store);
     } finally {
@@ -209,8 +212,8 @@ export class Source {
 type ReadingOptions = Pick<FollowingOptions<Tables>, 'log' | 'keep' | 'retain'>;
 
 /** On a shared log, a store first loads all batches that it keeps in memory. Reads of the past do not need them. */
-function withAllHistory(log: ReadablePlan): ReadingOptions {
-  return 'join' in log ? { log, keep: { batches: 1 }, retain: 'all' } : { log };
+function withAllHistory(log: ReadablePlan, batches: number): ReadingOptions {
+  return 'join' in log ? { log, keep: { batches }, retain: 'all' } : { log };
 }
 
 type TablesOfRows = Readonly<Record<string, { scan(): Iterable<Row> } | undefined>>;

@@ -2,9 +2,17 @@ import { request, type RequestOptions } from 'node:http';
 
 import * as t from 'io-ts';
 import { createStore, table } from 'memoir';
-import { inspector, serveInspector, type InspectorHandler, type InspectorOptions } from 'memoir/inspector';
+import {
+  inspector,
+  serveInspector,
+  type InspectorHandler,
+  type InspectorOptions,
+  type SqlRunner,
+} from 'memoir/inspector';
 import { onTestFinished } from 'vitest';
 
+import { parseSchema } from '../../../cli/src/data/schema.js';
+import { sqlRunner } from '../../../cli/src/sql/runner.js';
 import type { Answers } from '../../../src/tools/inspector/answers.js';
 
 const Task = t.strict({
@@ -46,6 +54,11 @@ export function createInspectedStore(count = 250) {
   store.transact((tx) => tx.tasks.update('t0001', { done: true }), { meta: { actor: 'bob' } });
   store.transact((tx) => tx.tasks.delete('t0002'), { meta: { actor: 'ada' } });
   return store;
+}
+
+/** The SQL of `memoir studio`, for the result of `describeSchema`. */
+export function sqlOn(schema: string): SqlRunner {
+  return sqlRunner(parseSchema(schema).tables);
 }
 
 export interface Reply {

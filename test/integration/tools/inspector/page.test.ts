@@ -1,13 +1,18 @@
 import * as t from 'io-ts';
 import { createStore, describeSchema, table } from 'memoir';
-import { inspector, serveInspector, type SqlRunner } from 'memoir/inspector';
+import { inspector, serveInspector } from 'memoir/inspector';
 import { sessionTables } from 'memoir/server';
 import { chromium, type Browser, type Page } from 'playwright';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import { parseSchema } from '../../../../cli/src/data/schema.js';
-import { prepare } from '../../../../cli/src/sql/prepare.js';
-import { createInspectedStore, HOSTILE, serve, serveStore, tables } from '../../../support/stores/inspected-store.js';
+import {
+  createInspectedStore,
+  HOSTILE,
+  serve,
+  serveStore,
+  sqlOn,
+  tables,
+} from '../../../support/stores/inspected-store.js';
 
 let browser: Browser;
 
@@ -220,11 +225,37 @@ describe('the page', () => {
   });
 });
 
+describe('the chart', () => {
+  it('counts the rows that fulfil the filter, and moves the slider by a click or a key', async () => {
+    const { page } = await open();
+    await page.getByLabel('Filter').fill('done = false');
+    await page.keyboard.press('Enter');
+    await page.getByRole('button', { name: 'Chart' }).click();
+    await see(page, '121 points');
+    const chart = page.getByLabel('Point of the chart');
+    const moment = page.getByLabel('Moment', { exact: true });
+    await chart.click({ position: { x: (await chart.boundingBox())!.width * 0.75, y: 20 } });
+    expect(await moment.inputValue()).toBe('2');
+    expect(await chart.getAttribute('aria-valuetext')).toMatch(/#2, rows 249$/);
+    await page.keyboard.press('Home');
+    expect(await moment.inputValue()).toBe('1');
+    await page.keyboard.press('ArrowRight');
+    expect([await chart.getAttribute('aria-valuenow'), await moment.inputValue()]).toEqual(['1', '1']);
+  });
+
+  it('can be stopped, and drawn again', async () => {
+    const { page } = await open();
+    await page.route('**/series?*', () => undefined, { times: 1 });
+    await Promise.all([page.waitForRequest('**/series?*'), page.getByRole('button', { name: 'Chart' }).click()]);
+    await page.getByRole('button', { name: 'Stop' }).click();
+    await see(page, 'Stopped before the newest batch');
+    await page.getByRole('button', { name: 'Draw again' }).click();
+    await see(page, '121 points');
+  });
+});
+
 describe('the SQL tab', () => {
-  const sql: SqlRunner = async (text, view) => {
-    const prepared = await prepare(text, parseSchema(describeSchema({ tables })).tables);
-    return { columns: prepared.columns.map(({ name }) => name), rows: prepared.rows(view) };
-  };
+  const sql = sqlOn(describeSchema({ tables }));
 
   async function run(page: Page, text: string): Promise<void> {
     await page.getByRole('button', { name: 'SQL' }).click();
@@ -259,6 +290,17 @@ describe('the SQL tab', () => {
     expect(await page.locator('img, tbody').count()).toBe(0);
     await run(page, `select '${'é'.repeat(3000)}'`);
     await see(page, 'too long for this page');
+  });
+
+  it('draws a line for each number, whose name is text', async () => {
+    const { page } = await open({ sql });
+    await run(page, 'select count(*) as "<img src=x>", max(priority) as top from tasks');
+    await page.getByRole('button', { name: 'Chart' }).click();
+    await see(page, '121 points, 1 second apart');
+    expect(await page.locator('.legend').textContent()).toMatch(/#3<img src=x> 249top 99$/);
+    expect([await page.locator('.plot path').count(), await page.locator('img').count()]).toEqual([2, 0]);
+    await run(page, 'select max(title) from tasks');
+    await see(page, 'no numbers to draw');
   });
 
   it('says what to do where there is no parser', async () => {

@@ -31,7 +31,7 @@ export class ChartPanel implements Part {
     this.#subject = subject;
     this.#chart = new LineChart((at) => screen.go({ at }));
     this.#every.append(
-      h('option', { value: '' }, 'All history'),
+      h('option', { value: '' }, 'All batches'),
       ...Object.entries(UNITS)
         .filter(([, ms]) => ms >= UNITS.second)
         .map(([unit, ms]) => h('option', { value: String(ms) }, `By ${unit}`)),

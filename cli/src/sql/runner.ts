@@ -1,0 +1,13 @@
+import type { SqlRunner } from 'memoir/inspector';
+
+import type { TableSchema } from '../data/schema.js';
+
+/** Runs the statements of the inspector. It loads the parser for the first one. */
+export function sqlRunner(tables: readonly TableSchema[]): SqlRunner {
+  return async (text, view) => {
+    const { prepare } = await import('./prepare.js');
+    const prepared = await prepare(text, tables);
+    const rowsIn = (other: object) => prepared.rows(other);
+    return { columns: prepared.columns.map(({ name }) => name), rows: rowsIn(view), rowsIn };
+  };
+}
