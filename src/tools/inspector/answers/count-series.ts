@@ -54,6 +54,7 @@ async function countRows(moment: Moment, counted: Counted): Promise<{ offset: nu
     const { rows, next } = readPage(moment, table, { index: 'primaryKey', reverse: false, after }, CHUNK);
     count += rows.filter((row) => condition(row)).length;
     after = next?.key;
-  } while (after !== undefined && (await work.takeTurns()));
+    await work.takeTurns();
+  } while (after !== undefined);
   return { offset, count };
 }

@@ -26,8 +26,8 @@ export const rowAnswer: Answer<'row'> = async (inspected, parameters) => {
   const offset = offsetAsked(inspected, parameters);
   const { key, row } = await readAt(source, offset, (moment) => {
     const table = tableIn(moment, name);
-    const key = keyArgument(table, parts);
-    return { key, row: table.get(key) };
+    const argument = keyArgument(table, parts);
+    return { key: argument, row: table.get(argument) };
   });
   const near = offset < source.floor - 1 ? [] : changesNear(source, name, key, offset);
   const isHot = near.length === CHANGES_MAX;

@@ -28,13 +28,13 @@ export const rowsAnswer: Answer<'rows'> = async (inspected, parameters) => {
   const offset = offsetAsked(inspected, parameters);
   const { rows, next, searched, size, keyFields } = await readAt(source, offset, async (moment) => {
     const table = tableIn(moment, name);
-    const { size } = table;
-    // Loading the table does not count as searching.
+    // This loads the table, which does not count as searching.
+    const facts = { size: table.size, keyFields: table.explain('primaryKey').order };
     const work = new WorkLimit();
     const found = await (sort === undefined
       ? findRows(moment, table, search, work)
       : sortedRows(moment, table, { ...search, sort, beyond: parameters.text('beyond') }, work));
-    return { ...found, size, keyFields: table.explain('primaryKey').order };
+    return { ...found, ...facts };
   });
   const since = parameters.count('since', undefined);
   const isReadable = since !== undefined && since >= oldestBatch(source) - 1 && since <= source.head;
