@@ -47,7 +47,10 @@ export async function openShop(kind: (typeof KINDS)[number], batches: number) {
   const open = {
     folder: () => openStore({ ...small, log: new LedgerFolder().plan({ snapshotEvery }) }),
     'shared log': () =>
-      openStore({ ...small, log: sharedLog(async () => medium.openErasable(), { name: 'shop', snapshotEvery }) }),
+      openStore({
+        ...small,
+        log: sharedLog(() => Promise.resolve(medium.openErasable()), { name: 'shop', snapshotEvery }),
+      }),
     memory: () => createStore({ ...options, keep: 'all', history: { batches: 10, checkpointEvery: 150 } }),
   };
   const store = (await open[kind]()) as Shop;

@@ -15,13 +15,13 @@ function pages(db: Db) {
 }
 
 const QUERIES: readonly ((db: Db) => unknown)[] = [
-  (db) => [db.offset, db.orders.get(5), db.orders.has(99), db.orders.find('primaryKey' as never, 6 as never)],
+  (db) => [db.offset, db.orders.get(5), db.orders.has(99), db.orders.has(6)],
   (db) => [db.orders.size, db.customers.size],
   (db) => [...db.orders.scan('byCustomer', { prefix: ['c3'], reverse: true })],
   (db) => [...db.orders.scan({ filter: ({ cents }) => cents % 3 === 0, limit: 4 })],
   (db) => [db.orders.count('byTag', { gte: ['b'] }), db.orders.last('byHalf'), pages(db)],
   (db) => [...db.orders.scan({ limit: 9 })].map(({ customer }) => db.customers.get(customer)?.email),
-  (db) => [db.customers.find('byEmail', '300@example.com'), db.customers.longestPrefix('c1x')],
+  (db) => [db.customers.find('byEmail', '300@example.com'), db.customers.longestPrefix(['c1x'])],
   (db) => db.orders.explain('byTag').tableRows,
   query('orders', { groupBy: ['customer'], measures: { cents: { sum: 'cents' } } }),
 ];
@@ -77,8 +77,13 @@ describe('readAt', () => {
 
   it('refuses results that would read the view later, and passes on what the query throws', async () => {
     const { store } = await openShop('folder', 200);
-    for (const lazy of [(db: Db) => db.orders.scan(), (db: Db) => ({ db }), async (db: Db) => db.orders.size])
-      await expect(readAt<typeof tables, never, unknown>(store, 20, lazy)).rejects.toMatchObject({
+    const lazyQueries: ((db: Db) => unknown)[] = [
+      (db: Db) => db.orders.scan(),
+      (db: Db) => ({ db }),
+      (db: Db) => Promise.resolve(db.orders.size),
+    ];
+    for (const lazy of lazyQueries)
+      await expect(readAt(store, 20, lazy)).rejects.toMatchObject({
         code: 'LazyResult',
       });
     await expect(readAt(store, 20, (db) => db.orders.getOrThrow(99))).rejects.toMatchObject({ code: 'RowNotFound' });

@@ -9,9 +9,9 @@ import { fakeMinutes } from '../../../support/async/fake-time.js';
 import { HOUR, KINDS, openShop, START, tables, write, type Db } from '../../../support/stores/shop-history.js';
 
 const all = <A>(points: Observable<A>) => firstValueFrom(points.pipe(toArray()));
-const email = (db: Db) => db.customers.get('c2')?.email;
+const email = (db: Db): unknown => db.customers.get('c2')?.email;
 /** Reads a second table only in some states. */
-const mixed = (db: Db) => {
+const mixed = (db: Db): unknown => {
   const order = db.orders.last('byCustomer', { prefix: ['c3'] });
   return order !== undefined && order.cents % 2 === 0 ? db.customers.get('c3') : order?.id;
 };
@@ -40,12 +40,8 @@ describe.each(KINDS)('timeline on a store in a %s', (kind) => {
   it('has a point for each change of the result', async () => {
     const { store, model } = await openShop(kind, 500);
     for (const query of [email, mixed]) {
-      expect(await all(timeline<typeof tables, never, unknown>(store, query, { to: 500 }))).toEqual(
-        changesOf(model, query, 1, 500),
-      );
-      expect(await all(timeline<typeof tables, never, unknown>(store, query, { from: 333, to: 470 }))).toEqual(
-        changesOf(model, query, 333, 470),
-      );
+      expect(await all(timeline(store, query, { to: 500 }))).toEqual(changesOf(model, query, 1, 500));
+      expect(await all(timeline(store, query, { from: 333, to: 470 }))).toEqual(changesOf(model, query, 333, 470));
     }
   });
 
@@ -59,7 +55,7 @@ describe.each(KINDS)('timeline on a store in a %s', (kind) => {
         const view = model.asOf(new Date(at));
         return { offset: view.offset, at, value: query(view) };
       });
-      expect(await all(timeline<typeof tables, never, unknown>(store, query, options))).toEqual(expected);
+      expect(await all(timeline(store, query, options))).toEqual(expected);
     }
   });
 
