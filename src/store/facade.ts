@@ -5,6 +5,7 @@ export type { AnyFact, Decider } from '../features/events/decider.js';
 export type { OldEvents } from '../features/events/old-events.js';
 export type { PersonalFields } from '../features/events/personal-fields.js';
 export type { MergePreview } from '../features/merge/merge-types.js';
+export type { PastWork } from '../features/past-states/read-at.js';
 export { smallerRecording, type CommandRecorder } from '../features/recorded-commands/command-recorder.js';
 export { createRecorders } from '../features/recorded-commands/create-recorders.js';
 export { recordedCommand } from '../features/recorded-commands/recorded-command.js';

@@ -23,6 +23,8 @@ export interface PastWorkOptions {
   readonly label: string;
   /** Tables that are loaded beforehand, with all their indexes. Reading them never ends a run. */
   readonly preloaded?: readonly string[];
+  /** True if the caller limits `heldBytes` itself. The history that it pins then never makes the store refuse a write. */
+  readonly isMetered?: boolean;
 }
 
 /** Runs work on the state at a point, and loads only what it reads. It also begins again after an erasure. */
@@ -30,13 +32,13 @@ export function* workAt<A>(
   parts: PastStateParts,
   point: number | Date | Position,
   work: PastWork<A>,
-  { signal, label, preloaded = [] }: PastWorkOptions,
+  { signal, label, preloaded = [], isMetered }: PastWorkOptions,
 ): Steps<A> {
   return yield* new SlicedRead(parts, signal).steps(function* (pacer) {
     // A caller that has seen the batch of an erasure must not get the erased values.
     while (parts.erasures.isRunning) yield parts.erasures.whenIdle();
     const offset = yield* offsetAt(parts, point, pacer);
-    const past = new PartialState(parts.reconstruction, label, pacer);
+    const past = new PartialState(parts.reconstruction, label, pacer, isMetered);
     function* onView(state: PinnedState): Steps<A> {
       const { view, facade } = parts.views.trackedOn(state);
       try {

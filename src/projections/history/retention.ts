@@ -165,11 +165,16 @@ export class Retention {
     this.#oldestRetained = floor;
   }
 
-  /** Keeps the state at an offset in memory until it is released. */
-  pinState(offset: number, label: string): PinnedState {
-    const pin = this.#pins.addView(offset, label);
+  /**
+   * Keeps the state at an offset in memory until it is released.
+   *
+   * @param isExempt true if it does not count towards `pinnedBytesMax`, as the pin of a transaction does not
+   */
+  pinState(offset: number, label: string, isExempt = false): PinnedState {
+    const pins = isExempt ? this.#transactions : this.#pins;
+    const pin = pins.addView(offset, label);
     const release = (): void => {
-      if (this.#pins.removeView(pin)) this.#requestMaintenance();
+      if (pins.removeView(pin)) this.#requestMaintenance();
     };
     return { version: this.versions.at(offset), offset, tables: this.#engine.tables, release };
   }

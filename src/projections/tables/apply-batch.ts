@@ -50,7 +50,7 @@ export function applyChange(engine: Engine, offset: number, change: AnyChange): 
 }
 
 /** Applies a batch without undo and history, for loading. After the last batch, call `engine.endTransaction()`. */
-export function loadBatch(engine: Engine, { offset, changes }: AnyBatch): void {
+export function loadBatch(engine: Engine, { offset, changes }: Pick<AnyBatch, 'offset' | 'changes'>): void {
   for (const change of changes) {
     const table = tableOf(engine, offset, change);
     const primaryKey = table.toPrimaryKey(change.key);

@@ -11,6 +11,7 @@ import { platform } from '../../platform/platform.js';
 import { settled, type Steps } from '../../platform/async/steps.js';
 import { SLICE_MS } from '../../platform/scheduling/time-slices.js';
 import { trackDuplicates } from '../../projections/tables/duplicate-keys.js';
+import { hasSameDefinitions } from '../../projections/tables/engine-definitions.js';
 import { Engine } from '../../projections/tables/engine.js';
 import type { FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
@@ -19,15 +20,22 @@ import { snapshotOf, type WholeState } from './whole-state.js';
 /** The first state of a fork with the definitions of its parent. Both have the same row objects. */
 export function* sharedState(state: WholeState, settings: FullSettings, pacer: Pacer): Steps<ReplacementState> {
   const { pinned, unknown } = state;
-  const engine = new Engine(settings.definitions, settings.filterRows);
-  trackDuplicates(engine);
-  yield* paced(copyRowsInSteps(pinned.tables, pinned.version, engine), pacer);
+  const engine = yield* engineWith(state, settings, pacer);
   checkUniqueKeys(engine);
   settings.unknownFields.addAll(state.unknownFields);
   const rows = yield* settled(hashRows(engine, settings.stateHash, platform));
   if (rows !== undefined)
     for (const name of unknown.names) for (const row of unknown.rowsOf(name)!) rows.add(tableLabel(name), row);
   return { ...state, engine, rows, head: pinned.offset };
+}
+
+/** Copies the rows, unless the state has an engine of its own that suits the fork. */
+function* engineWith({ engine: own, pinned }: WholeState, settings: FullSettings, pacer: Pacer): Steps<Engine> {
+  const engine = new Engine(settings.definitions, settings.filterRows);
+  if (own?.filterRows === engine.filterRows && hasSameDefinitions(own, engine)) return own;
+  trackDuplicates(engine);
+  yield* paced(copyRowsInSteps(pinned.tables, pinned.version, engine), pacer);
+  return engine;
 }
 
 /** Conversions and upgrades read encoded rows. */

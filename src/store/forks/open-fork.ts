@@ -121,8 +121,10 @@ function* loadOrigin(parent: FullParts, { at = parent.log.head, settings, isConv
   try {
     const missing = missingUpgrades(settings.upgrades, { ...whole, head });
     checkRepeatedUpgrades(parent, missing);
+    // The tables of a read-only store lack the constraints that those of its fork have.
+    const engine = parent.settings.isReadOnly ? undefined : whole.engine;
     if (!isConverted && missing.length === 0)
-      return { state: yield* sharedState(whole, settings, pacer), image: undefined };
+      return { state: yield* sharedState({ ...whole, engine }, settings, pacer), image: undefined };
     const image = yield* encodedState(parent, whole);
     return { state: yield* convertedState(image, settings), image };
   } finally {

@@ -3,36 +3,45 @@ import type { TablesWithUnknownFields } from '../../codecs/evolution/unknown-fie
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import { snapshotLayoutFor } from '../../features/encoding/encoding-feature.js';
 import type { MetadataContent } from '../../features/encoding/stored-metadata.js';
+import { paced } from '../../features/past-states/state-sources.js';
 import { readState } from '../../features/snapshots/read-state.js';
+import { copyRowsInSteps } from '../../features/snapshots/snapshot-loader.js';
 import { Snapshot } from '../../features/snapshots/snapshot.js';
 import type { ReadableLog } from '../../log/byte-log.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import { platform } from '../../platform/platform.js';
 import { settled, type Steps } from '../../platform/async/steps.js';
+import { loadBatch } from '../../projections/tables/apply-batch.js';
+import { diff } from '../../projections/tables/diff.js';
+import { trackDuplicates } from '../../projections/tables/duplicate-keys.js';
 import { definitionsOf } from '../../projections/tables/engine-definitions.js';
+import { Engine } from '../../projections/tables/engine.js';
 import { PinnedView, type PinnedState } from '../../projections/views/view.js';
 import { versionSequence } from '../../txn/metadata/reserved-sequences.js';
 import { LogArchive } from '../archive/log-archive.js';
 import type { FullParts } from '../full-parts.js';
-import { metadataAt } from './past-metadata.js';
+import { isCounter, metadataAt } from './past-metadata.js';
 
 /** The rows and the metadata of a store at one offset. */
 export interface WholeState extends MetadataContent {
   /** The caller must release it. */
   readonly pinned: PinnedState;
+  /** The engine of `pinned`, if nothing else uses it. */
+  readonly engine?: Engine | undefined;
   /** The time of its batch; −Infinity if that is not known. */
   readonly at: number;
   readonly unknownFields: TablesWithUnknownFields;
 }
 
+type Rows = Pick<WholeState, 'pinned' | 'engine'>;
+
 /** @throws `OffsetCompacted`, `OffsetInFuture` */
 export function* wholeStateAt(parts: FullParts, offset: number, pacer: Pacer): Steps<WholeState> {
-  const { retained, metadata } = parts;
+  const { retained } = parts;
   retained.checkState(offset, pacer);
   if (retained.archive !== undefined) yield* retained.archive.inspectState(offset, pacer);
-  const isInMemory = offset === retained.head || (metadata.jumps.covers(offset + 1) && metadata.lastPartial <= offset);
-  const stored = isInMemory ? undefined : yield* storedLogUpTo(parts, offset);
+  const stored = (yield* canTakeBack(parts, offset, pacer)) ? undefined : yield* storedLogUpTo(parts, offset);
   const state = yield* stored === undefined ? fromPresent(parts, offset, pacer) : fromStoredLog(parts, stored);
   return { ...state, sequences: withoutStaleProjections(parts, state) };
 }
@@ -48,20 +57,74 @@ export function snapshotOf(
   return new Snapshot(snapshotLayoutFor(codec, today, state), { ...state, view }, platform);
 }
 
+/** How many batches can be taken back in less time than it takes to load the rows of a snapshot. */
+function reachOf({ engine }: FullParts): number {
+  return Math.max(1024, engine.rows / 8);
+}
+
+/** True if taking back the batches in memory leads to the exact state at an offset, in a short time. */
+function* canTakeBack(parts: FullParts, offset: number, pacer: Pacer): Steps<boolean> {
+  const { log, retained, metadata, settings } = parts;
+  if (offset === log.head) return true;
+  if (metadata.lastPartial > offset) return false;
+  if (metadata.jumps.covers(offset + 1)) return true;
+  const isNear = offset >= Math.max(log.floor, log.head - reachOf(parts));
+  const hasIds = retained.retainedFrom <= Math.max(1, offset - settings.idWindow);
+  // Other definitions may have seen the rows that they replaced differently.
+  return isNear && hasIds && metadata.lastConverted < offset && (yield* hasSequencesAt(parts, offset, pacer));
+}
+
+/** A batch has only the new value of a sequence, so the old one must be in an earlier batch that is near. */
+function* hasSequencesAt(parts: FullParts, offset: number, pacer: Pacer): Steps<boolean> {
+  const { log, retained } = parts;
+  const batches = retained.reader(pacer);
+  const missing = new Set<string>();
+  for (let later = offset + 1; later <= log.head; later++)
+    for (const name of Object.keys((yield* batches.at(later)).sequences ?? {})) missing.add(name);
+  // The others mark upgrades, erasures and rebuilds, which do more than their batches show.
+  if (![...missing].every(isCounter)) return false;
+  for (let earlier = offset; missing.size > 0 && earlier >= Math.max(log.floor, offset - reachOf(parts)); earlier--)
+    for (const name of Object.keys((yield* batches.at(earlier)).sequences ?? {})) missing.delete(name);
+  return missing.size === 0;
+}
+
 function* fromPresent(parts: FullParts, offset: number, pacer: Pacer): Steps<WholeState> {
-  const { retention, reconstruction, log, settings } = parts;
+  const { retention, log, settings } = parts;
   // The store goes on, and must not drop batches while they are read.
   const { floor } = log;
   const release = retention.pinBatches('fork()', () => floor);
   try {
     const content = yield* metadataAt(parts, offset, pacer);
     const at = content.newest?.at ?? (offset === log.floor - 1 ? log.timeOf(offset) : -Infinity);
-    const isInMemory = offset >= retention.oldestInMemory;
-    const pinned = isInMemory ? retention.pinState(offset, 'fork()') : yield* reconstruction.rebuild(offset, pacer);
-    return { ...content, pinned, at, unknownFields: settings.unknownFields };
+    return { ...content, ...(yield* rowsAt(parts, offset, pacer)), at, unknownFields: settings.unknownFields };
   } finally {
     release();
   }
+}
+
+function* rowsAt(parts: FullParts, offset: number, pacer: Pacer): Steps<Rows> {
+  const { retention, retained, reconstruction, engine: present } = parts;
+  const distance = retention.oldestInMemory - offset;
+  if (distance <= 0) return { pinned: retention.pinState(offset, 'fork()') };
+  if (distance > reachOf(parts)) return { pinned: yield* reconstruction.rebuild(offset, pacer) };
+  const engine = new Engine(definitionsOf(present, offset), present.filterRows);
+  trackDuplicates(engine);
+  const later = retention.pinState(retention.oldestInMemory, 'fork()');
+  try {
+    yield* paced(copyRowsInSteps(later.tables, later.version, engine), pacer);
+  } finally {
+    later.release();
+  }
+  for (const change of yield* diff(retained.reader(pacer), later.offset, offset)) {
+    loadBatch(engine, { offset, changes: [change] });
+    if (pacer.isDue()) yield pacer.pause();
+  }
+  engine.endTransaction();
+  return ownRows(engine, offset);
+}
+
+function ownRows(engine: Engine, offset: number): Rows {
+  return { engine, pinned: { version: engine.version, tables: engine.tables, offset, release: () => undefined } };
 }
 
 /** Recovers a state as opening does, from the snapshot before it. */
@@ -69,8 +132,7 @@ function* fromStoredLog({ settings, engine }: FullParts, log: ReadableLog): Step
   // Fields that only old rows have must not become part of what the store writes.
   const unknownFields = settings.unknownFields.copy();
   const state = yield* settled(readState({ engine, settings: { ...settings, unknownFields, stateHash: false } }, log));
-  const { version, tables } = state.engine;
-  return { ...state, unknownFields, pinned: { version, tables, offset: log.head, release: () => undefined } };
+  return { ...state, ...ownRows(state.engine, log.head), unknownFields };
 }
 
 /** The stored log as if it ended at an offset; undefined unless a state can be recovered from that. */

@@ -42,6 +42,7 @@ export class PartialState implements PastRows {
   readonly #reconstruction: StateReconstruction;
   readonly #label: string;
   readonly #pacer: Pacer;
+  readonly #isMetered: boolean;
   readonly #tables = new Map<string, PastTable>();
   readonly #lookedUp = new Map<string, LookedUp>();
   readonly #suspension = new Suspension();
@@ -53,8 +54,12 @@ export class PartialState implements PastRows {
   #preloaded: readonly string[] = [];
   #endTurn: (() => void) | undefined;
 
-  /** @param label names the reader among the holders of history */
-  constructor(reconstruction: StateReconstruction, label: string, pacer: Pacer) {
+  /**
+   * @param label names the reader among the holders of history
+   * @param isMetered see `PastWorkOptions`
+   */
+  constructor(reconstruction: StateReconstruction, label: string, pacer: Pacer, isMetered = false) {
+    this.#isMetered = isMetered;
     this.#reconstruction = reconstruction;
     this.#label = label;
     this.#pacer = pacer;
@@ -105,9 +110,9 @@ export class PartialState implements PastRows {
     retained.checkState(offset, this.#pacer);
     const isInMemory = offset >= retention.oldestInMemory;
     if (isInMemory || !this.#stamp.isValid) this.close();
-    if (isInMemory) return retention.pinState(offset, this.#label);
+    if (isInMemory) return retention.pinState(offset, this.#label, this.#isMetered);
     // Readers that overlap would hold an older one for ever.
-    const base = retention.pinState(retention.oldestKept, this.#label);
+    const base = retention.pinState(retention.oldestKept, this.#label, this.#isMetered);
     const release = (): void => {
       this.#loader = undefined;
       this.#leaveTurn();
@@ -186,14 +191,22 @@ export class PartialState implements PastRows {
     const known = getOrInsert(this.#lookedUp, name, () => ({ rows: new Map(), spentMs: 0, tableMs: undefined }));
     if (known.spentMs > CHEAP * MS_PER_COST)
       known.tableMs ??= MS_PER_COST * (yield* loader.sources(new Map([[name, []]])))[0]!.cost;
-    const isCached = this.#reconstruction.tables.of(name).some(({ offset }) => offset === loader.offset);
-    const found = isCached || known.spentMs > (known.tableMs ?? Infinity) ? undefined : yield* this.#rowAt(table, key);
+    const isSlow = known.spentMs > (known.tableMs ?? Infinity);
+    const found = this.#cachedRow(name, key) ?? (isSlow ? undefined : yield* this.#rowAt(table, key));
     if (found === undefined) return (yield* this.#loadTable(table)).get(key, loader.base);
     const now = platform.elapsed();
     known.spentMs += now - this.#countedUntil;
     this.#countedUntil = now;
     known.rows.set(id, found.row);
     return found.row;
+  }
+
+  /** Leaves the table in the cache, so that a reader of a few rows does not hold all of them. */
+  #cachedRow(name: string, key: Key): { readonly row: Row | undefined } | undefined {
+    const { offset, base } = this.#loader!;
+    const fits = (table: PastTable) => table.offset === offset && (table.base ?? base.offset) === base.offset;
+    const cached = this.#reconstruction.tables.of(name).find(fits);
+    return cached && { row: cached.get(key, base) };
   }
 
   *#rowAt(table: TableState, key: Key): ReturnType<typeof rowAt> {

@@ -1,5 +1,5 @@
 // The memory that a server holds for its users, in estimated bytes. Whatever grows with a request is a charge: a
-// partial result, a subscription, a rebuilt state, pinned history, an answer that the client has yet to read.
+// partial result, a subscription, a past state, pinned history, an answer that the client has yet to read.
 //
 // Invariants:
 // - A charge counts once for the process, and once for each user who has a request among its holders. Without holders,

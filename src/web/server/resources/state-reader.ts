@@ -11,9 +11,10 @@ import {
   type Tables,
   type View,
 } from '../../../core/facade.js';
+import { internalsOf, PAST, workOnPast, type PastWork } from '../../../store/facade.js';
 import { host } from '../host.js';
 import type { Charge } from './memory-account.js';
-import { StoreStates, type ServedStore } from './store-states.js';
+import { LABEL, StoreStates, type ServedStore } from './store-states.js';
 
 /** What a row takes in a rebuilt state, with its index entries. */
 const REBUILT_ROW_BYTES = 250;
@@ -38,8 +39,8 @@ export class StateReader {
   #changes: Readonly<HistoryChanges> | undefined;
   /** Resolves when the last job that has asked for a rebuilt state is done with it. */
   #lastRebuild = detached(() => Promise.resolve());
-  /** The number of jobs that have asked for one and are not done. */
-  #rebuilds = 0;
+  /** The number of jobs that read a state which is not in memory. */
+  #loadingJobs = 0;
   /** The offset of the newest erasure that is known to have ended. */
   #endedErasure = 0;
 
@@ -61,7 +62,12 @@ export class StateReader {
     return this.#repeated((check) => this.#inMemory(request, this.states.head, check, work));
   }
 
-  /** The same for a past state. @throws the errors of `asOf` */
+  /**
+   * The same for a past state. An exception also ends the work whenever a part of the state has to be loaded, and it
+   * begins again. So it must not catch what it does not know, and must reset what it has charged.
+   *
+   * @throws the errors of `asOf`
+   */
   past<A>(request: Requester, point: Point, work: Work<A>): Steps<A> {
     return this.#repeated((check) => this.#past(request, point, check, work));
   }
@@ -77,9 +83,9 @@ export class StateReader {
     this.#endedErasure = lastErasure;
   }
 
-  /** True if `past` would wait for the rebuild of another state. */
+  /** True if `past` may have to wait until another state is loaded. */
   wouldWaitFor(position: Position): boolean {
-    return this.#rebuilds > 0 && !this.#isInMemory(position);
+    return this.#loadingJobs > 0 && !this.#isInMemory(position);
   }
 
   #isInMemory(point: Point): point is number | Position {
@@ -98,7 +104,7 @@ export class StateReader {
           if (!stamp.isValid) throw new Outdated();
         });
       } catch (error) {
-        if (!(error instanceof Outdated || isIndexDropped(error))) throw error;
+        if (stamp.isValid && !isIndexDropped(error)) throw error;
         yield;
       }
     }
@@ -107,8 +113,17 @@ export class StateReader {
   *#past<A>(request: Requester, point: Point, check: () => void, work: Work<A>): Steps<A> {
     yield* this.awaitErasure();
     check();
-    if (!this.#isInMemory(point)) return yield* this.#rebuilt(request, point, check, work);
-    return yield* this.#inMemory(request, typeof point === 'number' ? point : point.offset, check, work);
+    if (this.#isInMemory(point))
+      return yield* this.#inMemory(request, typeof point === 'number' ? point : point.offset, check, work);
+    const canLoadParts = internalsOf(this.#store)[PAST] !== undefined;
+    this.#loadingJobs++;
+    try {
+      return yield* canLoadParts
+        ? this.#partial(request, point, check, work)
+        : this.#rebuilt(request, point, check, work);
+    } finally {
+      this.#loadingJobs--;
+    }
   }
 
   *#inMemory<A>(request: Requester, offset: number, check: () => void, work: Work<A>): Steps<A> {
@@ -125,19 +140,40 @@ export class StateReader {
     }
   }
 
-  /** One state is rebuilt at a time. A user waits here with one job at most, so users take turns. */
+  /** Loads only what the work reads. A table is charged once it is loaded; the store loads one large one at a time. */
+  *#partial<A>(request: Requester, point: Point, check: () => void, work: Work<A>): Steps<A> {
+    const { signal } = request;
+    using charge = request.charge();
+    let heldBytes = (): number => 0;
+    const onView: PastWork<A> = (view, bytes) => {
+      // A date can turn out to be recent.
+      if (this.#isInMemory(view.offset)) return this.#inMemory(request, view.offset, check, work);
+      heldBytes = bytes;
+      charge.resize(heldBytes());
+      return work(view as unknown as View<Tables>);
+    };
+    return yield* checked(workOnPast(this.#store, point, onView, { label: LABEL, signal, isMetered: true }), () => {
+      signal.throwIfAborted();
+      check();
+      charge.resize(heldBytes());
+    });
+  }
+
+  /**
+   * A user's wrapper of a store, or a store of version 0.4, rebuilds whole states, and here only one at a time. A user
+   * waits with one job at most, so users take turns.
+   */
   *#rebuilt<A>(request: Requester, point: Point, check: () => void, work: Work<A>): Steps<A> {
     const previous = this.#lastRebuild;
     let done!: () => void;
     this.#lastRebuild = new Promise((resolve) => (done = resolve));
     const ended = new AbortController();
     const stopListening = onAbort(request.signal, () => ended.abort());
-    this.#rebuilds++;
     try {
       yield previous;
       request.signal.throwIfAborted();
       using charge = request.charge();
-      const opening = this.#store.asOfAsync(point, { label: 'memoir/server', signal: ended.signal });
+      const opening = this.#store.asOfAsync(point, { label: LABEL, signal: ended.signal });
       // A state that the store has at hand, such as that of a recent date, comes without a turn of the event loop.
       const isAtHand = (yield Promise.race([opening, host.pause()])) !== undefined;
       if (!isAtHand) charge.resize(this.#rebuiltBytes());
@@ -153,7 +189,6 @@ export class StateReader {
       done();
       return yield* this.#inMemory(request, offset, check, work);
     } finally {
-      this.#rebuilds--;
       stopListening();
       ended.abort();
       done();

@@ -18,7 +18,8 @@ export type StateListener = Omit<Maintainer, 'subscribe'>;
 /** Keeps a state and the later ones in memory. Unlike a view, it never makes the store refuse a write. */
 export type StatePin = ReturnType<MaintainerHost['pin']>;
 
-const LABEL = 'memoir/server';
+/** Names the server among the holders of history. */
+export const LABEL = 'memoir/server';
 
 /**
  * Gives the server the states and batches of a store as they are stored. It is a `Maintainer` of live queries that

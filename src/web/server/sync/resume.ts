@@ -53,7 +53,7 @@ export function* heldRows(parts: ResumeParts, resume: SyncResume, request: Resum
   const held = tokens.read(resume, request.user, tokens.digestOf(queries.map((query) => query?.key ?? '')));
   if (held === undefined || !canResumeFrom(held, store)) return undefined;
   const position = { lineage: held.lineage, offset: held.offset };
-  // After a restart, each client asks for another state. A whole state is sent sooner than all of those are rebuilt.
+  // After a restart, each client asks for another state. A whole state is sent sooner than all of those are loaded.
   if (reader.wouldWaitFor(position)) return undefined;
   const served = queries.filter((query, i) => !held.failed.includes(i) && isServedAsRows(query!.selection));
   const charge = request.charge();
@@ -86,6 +86,8 @@ function* rowsIn(
   parts: ResumeParts,
   charge: Charge,
 ): Steps<RowsVersion[]> {
+  // It begins again when a part of the state has been loaded.
+  charge.resize(0);
   const sets: RowsVersion[] = [];
   for (const query of queries) {
     const selection = rowSelection(query.selection, parts.policy);

@@ -3,11 +3,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import * as t from 'io-ts';
-import { expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { createStore, openStore, valueProjection } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
+import { LoadedState } from '../../../../src/features/snapshots/snapshot-loader.js';
+import { Engine } from '../../../../src/projections/tables/engine.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { accounts, bank, pay } from '../../../support/stores/forked-bank.js';
 
@@ -46,6 +48,45 @@ it.each([
   await using saved = await openStore({ ...bank, log });
   expect(saved.stateHash()).toBe(fork.stateHash());
   expect([...saved.stream('ada').read()]).toEqual(events);
+});
+
+describe('after a restart', () => {
+  /** Has snapshots at 2 and at its head, 6. The sequence `bob` begins in batch 4. */
+  async function reopened(more: object = {}) {
+    const log = newFolder();
+    const writer = await openStore({ ...bank, log });
+    const hashes = [writer.stateHash()];
+    for (const id of ['ada', 'ada', 'ada', 'bob', 'ada', 'bob']) {
+      await writer.transact(pay(id, 3), { id: `${writer.head}` });
+      hashes.push(writer.stateHash());
+      if (writer.head === 2 || writer.head === 6) await writer.saveSnapshot();
+    }
+    await writer.close();
+    const store = await openStore({ ...bank, log, ...more });
+    const spies = { snapshots: vi.spyOn(LoadedState, 'verified'), rows: vi.spyOn(Engine.prototype, 'load') };
+    onTestFinished(() => void vi.restoreAllMocks());
+    return { store, hashes, ...spies };
+  }
+
+  it.each([
+    ['memory', 4, 0],
+    ['a snapshot if the old value of a sequence is unknown', 3, 1],
+  ])('takes the rows from %s, with one copy', async (_, at, loads) => {
+    const { store, hashes, snapshots, rows } = await reopened();
+    using fork = await store.fork({ at });
+    expect([fork.stateHash(), snapshots.mock.calls.length]).toEqual([hashes[at], loads]);
+    expect(new Set(rows.mock.contexts).size).toBe(1);
+    fork.transact(pay('ada', 1));
+    expect([fork, store].map((one) => one.now().accounts.get('ada')?.cents)).toEqual([10, 12]);
+    await store.close();
+  });
+
+  it('takes back no batches of another schema', async () => {
+    const { store, snapshots } = await reopened({ events: { Paid: t.type({ cents: t.union([t.number, t.string]) }) } });
+    using fork = await store.fork({ at: 4 });
+    expect([fork.head, snapshots.mock.calls.length]).toEqual([4, 1]);
+    await store.close();
+  });
 });
 
 it('has the past rows of tables that the parent does not define', async () => {

@@ -6,6 +6,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { createStore, table, type Transaction } from '../../../../../src/entries/index.js';
 import { serve } from '../../../../../src/entries/server.js';
+import { PAST } from '../../../../../src/store/internals.js';
 import { MemoryAccount } from '../../../../../src/web/server/resources/memory-account.js';
 import { turn, useSteppingClock, watchJobs } from '../../../../support/servers/scheduling.js';
 import { authenticate } from '../../../../support/servers/served-bank.js';
@@ -258,10 +259,11 @@ describe('memory', () => {
     expect(types.filter((type) => type !== 'state')).toEqual(['error']);
   });
 
-  it('for a rebuilt state is charged, and one state is rebuilt at a time', async () => {
+  it('for the rebuilt state of a wrapped store is charged, and one state is rebuilt at a time', async () => {
     useSteppingClock(() => 0.1);
     const options = { history: { batches: 1, checkpointEvery: 1 } };
     const { as, store, write } = desk(2000, {}, options);
+    Object.defineProperty(store, PAST, { value: undefined });
     for (const text of 'abc') write(text);
     await expect.poll(() => store.stats().history.from).toBeGreaterThan(3);
     const asOfAsync = store.asOfAsync.bind(store);
@@ -277,6 +279,7 @@ describe('memory', () => {
       [1, 1, 1],
     ]);
     const small = desk(2000, { memoryPerUser: 100_000 }, options);
+    Object.defineProperty(small.store, PAST, { value: undefined });
     for (const text of 'abc') small.write(text);
     await expect.poll(() => small.store.stats().history.from).toBeGreaterThan(2);
     expect(await small.as('ada').ask(FIRST, 2)).toMatchObject(exceeds('memoryPerUser', 413));
