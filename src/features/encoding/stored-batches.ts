@@ -24,7 +24,7 @@ export interface LogReadOptions {
   readonly onError: (error: unknown) => void;
   readonly scheduler: Scheduler;
   /** Receives the rows of tables that are not defined. Default: they are ignored. */
-  readonly unknown?: (Pick<UnknownDataSink, 'changeUnknown'> & { lastConverted?: number }) | undefined;
+  readonly unknown?: Pick<UnknownDataSink, 'changeUnknown'> | undefined;
   readonly skippedEvents?: SkippedEvents;
   readonly codecCheck?: EncodingParts['settings']['codecCheck'];
   /** Called for each entry before it is decoded. */
@@ -171,7 +171,6 @@ function createBatchReader(
     const decode = (body: Uint8Array, offset: number): AnyBatch => {
       const batch = decodeBatch(decoder, body, offset);
       if (development) for (const part of [...batch.changes, ...batch.events]) freezePlain(part);
-      if (!isCurrent && unknown !== undefined) unknown.lastConverted = Math.max(unknown.lastConverted ?? 0, offset);
       codecCheck?.checkBatch(batch, isCurrent);
       return batch;
     };

@@ -54,8 +54,6 @@ export class StoredMetadata extends StoreMetadata {
   #unknownCaptured = false;
   /** The batch that was decoded last of those that changed tables which the definitions lack. */
   lastPartial = 0;
-  /** The newest of the decoded batches that were written with another schema or codec. */
-  lastConverted = 0;
   /** The readable batches that did so: their changes are incomplete. */
   readonly partial = new Set<number>();
   /** The projections in the state that this began with, with their versions. */

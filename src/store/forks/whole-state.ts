@@ -3,7 +3,7 @@ import type { TablesWithUnknownFields } from '../../codecs/evolution/unknown-fie
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import { snapshotLayoutFor } from '../../features/encoding/encoding-feature.js';
 import type { MetadataContent } from '../../features/encoding/stored-metadata.js';
-import { paced } from '../../features/past-states/state-sources.js';
+import { isUnreadable, paced } from '../../features/past-states/state-sources.js';
 import { readState } from '../../features/snapshots/read-state.js';
 import { copyRowsInSteps } from '../../features/snapshots/snapshot-loader.js';
 import { Snapshot } from '../../features/snapshots/snapshot.js';
@@ -21,7 +21,8 @@ import { PinnedView, type PinnedState } from '../../projections/views/view.js';
 import { versionSequence } from '../../txn/metadata/reserved-sequences.js';
 import { LogArchive } from '../archive/log-archive.js';
 import type { FullParts } from '../full-parts.js';
-import { isCounter, metadataAt } from './past-metadata.js';
+import { canTakeBack, reachOf } from './near-past.js';
+import { metadataAt } from './past-metadata.js';
 
 /** The rows and the metadata of a store at one offset. */
 export interface WholeState extends MetadataContent {
@@ -38,11 +39,12 @@ type Rows = Pick<WholeState, 'pinned' | 'engine'>;
 
 /** @throws `OffsetCompacted`, `OffsetInFuture` */
 export function* wholeStateAt(parts: FullParts, offset: number, pacer: Pacer): Steps<WholeState> {
-  const { retained } = parts;
+  const { retained, metadata } = parts;
   retained.checkState(offset, pacer);
   if (retained.archive !== undefined) yield* retained.archive.inspectState(offset, pacer);
-  const stored = (yield* canTakeBack(parts, offset, pacer)) ? undefined : yield* storedLogUpTo(parts, offset);
-  const state = yield* stored === undefined ? fromPresent(parts, offset, pacer) : fromStoredLog(parts, stored);
+  const isInMemory = offset === retained.head || (metadata.jumps.covers(offset + 1) && metadata.lastPartial <= offset);
+  const stored = isInMemory ? undefined : yield* storedLogUpTo(parts, offset);
+  const state = yield* stored === undefined ? fromPresent(parts, offset, pacer) : fromNearest(parts, stored, pacer);
   return { ...state, sequences: withoutStaleProjections(parts, state) };
 }
 
@@ -57,35 +59,14 @@ export function snapshotOf(
   return new Snapshot(snapshotLayoutFor(codec, today, state), { ...state, view }, platform);
 }
 
-/** How many batches can be taken back in less time than it takes to load the rows of a snapshot. */
-function reachOf({ engine }: FullParts): number {
-  return Math.max(1024, engine.rows / 8);
-}
-
-/** True if taking back the batches in memory leads to the exact state at an offset, in a short time. */
-function* canTakeBack(parts: FullParts, offset: number, pacer: Pacer): Steps<boolean> {
-  const { log, retained, metadata, settings } = parts;
-  if (offset === log.head) return true;
-  if (metadata.lastPartial > offset) return false;
-  if (metadata.jumps.covers(offset + 1)) return true;
-  const isNear = offset >= Math.max(log.floor, log.head - reachOf(parts));
-  const hasIds = retained.retainedFrom <= Math.max(1, offset - settings.idWindow);
-  // Other definitions may have seen the rows that they replaced differently.
-  return isNear && hasIds && metadata.lastConverted < offset && (yield* hasSequencesAt(parts, offset, pacer));
-}
-
-/** A batch has only the new value of a sequence, so the old one must be in an earlier batch that is near. */
-function* hasSequencesAt(parts: FullParts, offset: number, pacer: Pacer): Steps<boolean> {
-  const { log, retained } = parts;
-  const batches = retained.reader(pacer);
-  const missing = new Set<string>();
-  for (let later = offset + 1; later <= log.head; later++)
-    for (const name of Object.keys((yield* batches.at(later)).sequences ?? {})) missing.add(name);
-  // The others mark upgrades, erasures and rebuilds, which do more than their batches show.
-  if (![...missing].every(isCounter)) return false;
-  for (let earlier = offset; missing.size > 0 && earlier >= Math.max(log.floor, offset - reachOf(parts)); earlier--)
-    for (const name of Object.keys((yield* batches.at(earlier)).sequences ?? {})) missing.delete(name);
-  return missing.size === 0;
+/** The state at the head of `stored`. Recovery does not need the later batches, which may be unreadable. */
+function* fromNearest(parts: FullParts, stored: ReadableLog, pacer: Pacer): Steps<WholeState> {
+  try {
+    if (yield* canTakeBack(parts, stored.head, pacer)) return yield* fromPresent(parts, stored.head, pacer);
+  } catch (error) {
+    if (!isUnreadable(error)) throw error;
+  }
+  return yield* fromStoredLog(parts, stored);
 }
 
 function* fromPresent(parts: FullParts, offset: number, pacer: Pacer): Steps<WholeState> {

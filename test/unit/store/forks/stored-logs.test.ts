@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
-import { createStore, openStore, valueProjection } from '../../../../src/entries/index.js';
+import { createStore, openStore, table, valueProjection } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
 import { LoadedState } from '../../../../src/features/snapshots/snapshot-loader.js';
@@ -52,7 +52,7 @@ it.each([
 
 describe('after a restart', () => {
   /** Has snapshots at 2 and at its head, 6. The sequence `bob` begins in batch 4. */
-  async function reopened(more: object = {}) {
+  async function reopened() {
     const log = newFolder();
     const writer = await openStore({ ...bank, log });
     const hashes = [writer.stateHash()];
@@ -62,14 +62,15 @@ describe('after a restart', () => {
       if (writer.head === 2 || writer.head === 6) await writer.saveSnapshot();
     }
     await writer.close();
-    const store = await openStore({ ...bank, log, ...more });
+    const store = await openStore({ ...bank, log });
     const spies = { snapshots: vi.spyOn(LoadedState, 'verified'), rows: vi.spyOn(Engine.prototype, 'load') };
     onTestFinished(() => void vi.restoreAllMocks());
+    onTestFinished(() => store.close());
     return { store, hashes, ...spies };
   }
 
   it.each([
-    ['memory', 4, 0],
+    ['the present', 4, 0],
     ['a snapshot if the old value of a sequence is unknown', 3, 1],
   ])('takes the rows from %s, with one copy', async (_, at, loads) => {
     const { store, hashes, snapshots, rows } = await reopened();
@@ -78,14 +79,24 @@ describe('after a restart', () => {
     expect(new Set(rows.mock.contexts).size).toBe(1);
     fork.transact(pay('ada', 1));
     expect([fork, store].map((one) => one.now().accounts.get('ada')?.cents)).toEqual([10, 12]);
-    await store.close();
   });
 
-  it('takes back no batches of another schema', async () => {
-    const { store, snapshots } = await reopened({ events: { Paid: t.type({ cents: t.union([t.number, t.string]) }) } });
-    using fork = await store.fork({ at: 4 });
-    expect([fork.head, snapshots.mock.calls.length]).toEqual([4, 1]);
-    await store.close();
+  it('has the past values of fields that the parent does not define', async () => {
+    const log = newFolder();
+    const narrow = { accounts: table(t.strict({ id: t.string, cents: t.number }), { primaryKey: 'id' }) };
+    const wide = await openStore({ tables: { accounts }, log });
+    await wide.transact((tx) => tx.accounts.put({ id: 'a', owner: 'ada', cents: 1 }));
+    await wide.close();
+    const open = () => openStore({ tables: narrow, log, stateHash: true });
+    const writer = await open();
+    await writer.transact((tx) => tx.accounts.update('a', { cents: 2 }));
+    const hash = writer.stateHash();
+    await writer.transact((tx) => tx.accounts.delete('a'));
+    await writer.saveSnapshot();
+    await writer.close();
+    await using store = await open();
+    expect((await store.fork({ at: 2 })).stateHash()).toBe(hash);
+    expect((await store.fork({ at: 2, tables: { accounts } })).now().accounts.get('a')?.owner).toBe('ada');
   });
 });
 

@@ -1,0 +1,42 @@
+// A state shortly before the present is reached sooner by taking back the last batches than from an older snapshot.
+
+import type { Steps } from '../../platform/async/steps.js';
+import type { Pacer } from '../../platform/scheduling/pacer.js';
+import { EntryCursor } from '../archive/entry-cursor.js';
+import { LogArchive } from '../archive/log-archive.js';
+import type { FullParts } from '../full-parts.js';
+import { isCounter } from './past-metadata.js';
+
+/** About how many batches can be taken back in the time that loading the rows of a snapshot takes. */
+export function reachOf({ engine }: FullParts): number {
+  return Math.max(1024, engine.rows / 16);
+}
+
+/** True if an offset is within reach, and taking back the stored batches gives exactly the state that recovery would. */
+export function* canTakeBack(parts: FullParts, offset: number, pacer: Pacer): Steps<boolean> {
+  const { archive, head, retainedFrom } = parts.retained;
+  if (!(archive instanceof LogArchive) || head > archive.log.head) return false;
+  const isNear = offset >= Math.max(archive.log.floor, head - reachOf(parts));
+  const hasIds = retainedFrom <= Math.max(1, offset - parts.settings.idWindow);
+  if (!isNear || !hasIds) return false;
+  // Other definitions may have had other tables and fields, or have seen the rows that they replaced differently.
+  const entries = new EntryCursor(archive, pacer);
+  for (let at = offset; at <= head; at++)
+    if (!archive.decoders.schemaOf((yield* entries.at(at)).schema).isCurrent) return false;
+  return yield* hasSequencesAt(parts, offset, pacer);
+}
+
+/** A batch has only the new value of a sequence, so the old one must be in an earlier batch that is within reach. */
+function* hasSequencesAt(parts: FullParts, offset: number, pacer: Pacer): Steps<boolean> {
+  const { retained } = parts;
+  const batches = retained.reader(pacer);
+  const missing = new Set<string>();
+  for (let later = offset + 1; later <= retained.head; later++)
+    for (const name of Object.keys((yield* batches.at(later)).sequences ?? {})) missing.add(name);
+  // The others mark upgrades, erasures and rebuilds, which do more than their batches show.
+  if (![...missing].every(isCounter)) return false;
+  const oldest = Math.max(retained.retainedFrom, offset - reachOf(parts));
+  for (let earlier = offset; missing.size > 0 && earlier >= oldest; earlier--)
+    for (const name of Object.keys((yield* batches.at(earlier)).sequences ?? {})) missing.delete(name);
+  return missing.size === 0;
+}
