@@ -23,7 +23,7 @@ export interface PastWorkOptions {
   readonly label: string;
   /** Tables that are loaded beforehand, with all their indexes. Reading them never ends a run. */
   readonly preloaded?: readonly string[];
-  /** True if the caller limits `heldBytes` itself. The history that it pins then never makes the store refuse a write. */
+  /** True if the caller limits `heldBytes` itself. The history that it pins then makes no write fail. */
   readonly isMetered?: boolean;
 }
 

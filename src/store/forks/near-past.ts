@@ -12,7 +12,7 @@ export function reachOf({ engine }: FullParts): number {
   return Math.max(1024, engine.rows / 16);
 }
 
-/** True if an offset is within reach, and taking back the stored batches gives exactly the state that recovery would. */
+/** True if an offset is within reach, and taking back the stored batches gives the same state as recovery. */
 export function* canTakeBack(parts: FullParts, offset: number, pacer: Pacer): Steps<boolean> {
   const { archive, head, retainedFrom } = parts.retained;
   if (!(archive instanceof LogArchive) || head > archive.log.head) return false;
