@@ -25,6 +25,8 @@ export interface PastWorkOptions {
   readonly label: string;
   /** Tables that are loaded beforehand, with all their indexes. Reading them never ends a run. */
   readonly preloaded?: readonly string[];
+  /** True if the caller limits `heldBytes` itself. The history that it pins then makes no write fail. */
+  readonly isMetered?: boolean;
 }
 
 /** Runs work on the state at a point, and loads only what it reads. It also begins again after an erasure. */
@@ -36,13 +38,13 @@ function* attempt<A>(
   parts: PastStateParts,
   point: Bound,
   work: PastWork<A>,
-  { label, preloaded = [] }: PastWorkOptions,
+  { label, preloaded = [], isMetered }: PastWorkOptions,
   pacer: Pacer,
 ): Steps<A> {
   // A caller that has seen the batch of an erasure must not get the erased values.
   while (parts.erasures.isRunning) yield parts.erasures.whenIdle();
   const offset = yield* offsetUntil(parts, point, pacer);
-  const past = new PartialState(parts.reconstruction, label, pacer);
+  const past = new PartialState(parts.reconstruction, label, pacer, isMetered);
   try {
     return yield* past.run(offset, (state) => onView(parts.views.trackedOn(state), work, past), { preloaded });
   } finally {

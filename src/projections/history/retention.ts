@@ -109,7 +109,7 @@ export class Retention {
 
   /** The oldest state that the options keep in memory. Older ones are only there while something holds them. */
   get oldestKept(): number {
-    return Math.max(this.oldestState, this.#log.head - this.#history.batches, this.oldestInMemory);
+    return Math.max(this.#oldestRetained - 1, this.#oldestWithVersions, this.oldestInMemory);
   }
 
   /** The oldest batch that a holding follower has yet to read, in memory or from the stored log; Infinity if none. */
@@ -165,11 +165,16 @@ export class Retention {
     this.#oldestRetained = floor;
   }
 
-  /** Keeps the state at an offset in memory until it is released. */
-  pinState(offset: number, label: string): PinnedState {
-    const pin = this.#pins.addView(offset, label);
+  /**
+   * Keeps the state at an offset in memory until it is released.
+   *
+   * @param isExempt true if it does not count towards `pinnedBytesMax`, as the pin of a transaction does not
+   */
+  pinState(offset: number, label: string, isExempt = false): PinnedState {
+    const pins = isExempt ? this.#transactions : this.#pins;
+    const pin = pins.addView(offset, label);
     const release = (): void => {
-      if (this.#pins.removeView(pin)) this.#requestMaintenance();
+      if (pins.removeView(pin)) this.#requestMaintenance();
     };
     return { version: this.versions.at(offset), offset, tables: this.#engine.tables, release };
   }
@@ -326,7 +331,11 @@ export class Retention {
       this.#pins.oldestView?.offset ?? Infinity,
       this.#transactions.oldestView?.offset ?? Infinity,
     );
-    return Math.min(this.oldestKept, this.#nextCheckpoint, viewed);
+    return Math.min(this.#oldestWithVersions, this.#nextCheckpoint, viewed);
+  }
+
+  get #oldestWithVersions(): number {
+    return Math.max(this.oldestState, this.#log.head - this.#history.batches, this.#erasedBefore);
   }
 
   /** Infinity if all retained states stay in memory, so that there are no checkpoints. */

@@ -3,11 +3,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import * as t from 'io-ts';
-import { expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
-import { createStore, openStore, valueProjection } from '../../../../src/entries/index.js';
+import { createStore, openStore, table, valueProjection } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
+import { LoadedState } from '../../../../src/features/snapshots/snapshot-loader.js';
+import { Engine } from '../../../../src/projections/tables/engine.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { accounts, bank, pay } from '../../../support/stores/forked-bank.js';
 
@@ -46,6 +48,56 @@ it.each([
   await using saved = await openStore({ ...bank, log });
   expect(saved.stateHash()).toBe(fork.stateHash());
   expect([...saved.stream('ada').read()]).toEqual(events);
+});
+
+describe('after a restart', () => {
+  /** Has snapshots at 2 and at its head, 6. The sequence `bob` begins in batch 4. */
+  async function reopened() {
+    const log = newFolder();
+    const writer = await openStore({ ...bank, log });
+    const hashes = [writer.stateHash()];
+    for (const id of ['ada', 'ada', 'ada', 'bob', 'ada', 'bob']) {
+      await writer.transact(pay(id, 3), { id: `${writer.head}` });
+      hashes.push(writer.stateHash());
+      if (writer.head === 2 || writer.head === 6) await writer.saveSnapshot();
+    }
+    await writer.close();
+    const store = await openStore({ ...bank, log });
+    const spies = { snapshots: vi.spyOn(LoadedState, 'verified'), rows: vi.spyOn(Engine.prototype, 'load') };
+    onTestFinished(() => void vi.restoreAllMocks());
+    onTestFinished(() => store.close());
+    return { store, hashes, ...spies };
+  }
+
+  it.each([
+    ['the present', 4, 0],
+    ['a snapshot if the old value of a sequence is unknown', 3, 1],
+  ])('takes the rows from %s, with one copy', async (_, at, loads) => {
+    const { store, hashes, snapshots, rows } = await reopened();
+    using fork = await store.fork({ at });
+    expect([fork.stateHash(), snapshots.mock.calls.length]).toEqual([hashes[at], loads]);
+    expect(new Set(rows.mock.contexts).size).toBe(1);
+    fork.transact(pay('ada', 1));
+    expect([fork, store].map((one) => one.now().accounts.get('ada')?.cents)).toEqual([10, 12]);
+  });
+
+  it('has the past values of fields that the parent does not define', async () => {
+    const log = newFolder();
+    const narrow = { accounts: table(t.strict({ id: t.string, cents: t.number }), { primaryKey: 'id' }) };
+    const wide = await openStore({ tables: { accounts }, log });
+    await wide.transact((tx) => tx.accounts.put({ id: 'a', owner: 'ada', cents: 1 }));
+    await wide.close();
+    const open = () => openStore({ tables: narrow, log, stateHash: true });
+    const writer = await open();
+    await writer.transact((tx) => tx.accounts.update('a', { cents: 2 }));
+    const hash = writer.stateHash();
+    await writer.transact((tx) => tx.accounts.delete('a'));
+    await writer.saveSnapshot();
+    await writer.close();
+    await using store = await open();
+    expect((await store.fork({ at: 2 })).stateHash()).toBe(hash);
+    expect((await store.fork({ at: 2, tables: { accounts } })).now().accounts.get('a')?.owner).toBe('ada');
+  });
 });
 
 it('has the past rows of tables that the parent does not define', async () => {
