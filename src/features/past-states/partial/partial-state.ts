@@ -17,7 +17,8 @@ import { rowAt } from './past-row.js';
 import { PastTableReader, type PastRows } from './past-table-reader.js';
 import type { PastTable } from './past-table.js';
 import { Suspension } from './suspension.js';
-import { CHEAP, TableLoader, type WantedTables } from './table-loader.js';
+import { TableLoader, type WantedTables } from './table-loader.js';
+import { THRESHOLDS } from './thresholds.js';
 
 /** About how long one unit of the loader's costs takes, in ms. */
 const MS_PER_COST = 0.005;
@@ -184,7 +185,7 @@ export class PartialState implements PastRows {
     const { name } = table;
     const loader = this.#loader!;
     const known = getOrInsert(this.#lookedUp, name, () => ({ rows: new Map(), spentMs: 0, tableMs: undefined }));
-    if (known.spentMs > CHEAP * MS_PER_COST)
+    if (known.spentMs > THRESHOLDS.cheap * MS_PER_COST)
       known.tableMs ??= MS_PER_COST * (yield* loader.sources(new Map([[name, []]])))[0]!.cost;
     const isCached = this.#reconstruction.tables.of(name).some(({ offset }) => offset === loader.offset);
     const found = isCached || known.spentMs > (known.tableMs ?? Infinity) ? undefined : yield* this.#rowAt(table, key);

@@ -6,10 +6,7 @@ import type { Steps } from '../../../platform/async/steps.js';
 import { binarySearch } from '../../../platform/collections/binary-search.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
 import { invertChange } from '../../../projections/tables/diff.js';
-
-/** The offsets that one search of the index covers. Up to `SCANNED_MAX` batches are read without a search. */
-const SEARCHED_MAX = 2 ** 16;
-const SCANNED_MAX = 2 ** 6;
+import { THRESHOLDS } from './thresholds.js';
 
 /** The result of a search. */
 interface Searched {
@@ -39,7 +36,7 @@ export class TableBatches {
   *first(from: number, to: number): Steps<AnyBatch | undefined> {
     for (let next = from; next <= to && this.tables.length > 0; next = this.#searched.to + 1) {
       if (this.#searched === undefined || next < this.#searched.from || next > this.#searched.to)
-        this.#searched = yield* this.#search(next, Math.min(to, next + SEARCHED_MAX - 1));
+        this.#searched = yield* this.#search(next, Math.min(to, next + THRESHOLDS.searchedMax - 1));
       const { offsets, reader } = this.#searched;
       const found = offsets === undefined ? next : offsets[binarySearch(0, offsets.length, (i) => offsets[i]! >= next)];
       if (found !== undefined) return found > to ? undefined : yield* reader.at(found);
@@ -61,7 +58,7 @@ export class TableBatches {
 
   *#search(from: number, to: number): Steps<Searched> {
     const retained = this.#retained;
-    const archive = to - from < SCANNED_MAX ? undefined : retained.archive;
+    const archive = to - from < THRESHOLDS.scannedMax ? undefined : retained.archive;
     const found = archive && (yield* archive.batchesOfTables(this.tables, { from, to }, this.#pacer));
     // An index lacks the batches that were removed meanwhile.
     retained.checkBatch(from, this.#pacer);

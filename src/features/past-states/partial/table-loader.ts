@@ -11,16 +11,13 @@ import type { StateReconstruction } from '../state-reconstruction.js';
 import { encodedStates, fromFirstUsable, isUnreadable, paced, type EncodedSource } from '../state-sources.js';
 import { PastTable } from './past-table.js';
 import { TableBatches } from './table-batches.js';
+import { THRESHOLDS } from './thresholds.js';
 
 // Costs are estimates, in units of one batch that is read and applied.
 
-/** Up to this cost, no other source is looked for. */
-export const CHEAP = 2 ** 8;
 /** The cost of a row that is loaded from a snapshot, and of one that is only passed over by the checksum. */
 const LOADED_ROW_COST = 1 / 3;
 const CHECKED_ROW_COST = 1 / 50;
-/** The number of batches in which those of the tables are counted. */
-const SAMPLE = 2 ** 12;
 
 /** The secondary indexes that are needed, by the name of their table. */
 export type WantedTables = ReadonlyMap<string, readonly IndexDefinition[]>;
@@ -52,7 +49,7 @@ export class TableLoader {
   /** Undefined unless a source in memory is so near that its cost does not matter. */
   *loadIfCheap(wanted: WantedTables): Steps<readonly PastTable[] | undefined> {
     const [source] = this.#usable(this.#inMemory(wanted, 1));
-    if (source === undefined || source.cost > CHEAP) return undefined;
+    if (source === undefined || source.cost > THRESHOLDS.cheap) return undefined;
     try {
       return yield* this.load([source]);
     } catch (error) {
@@ -68,7 +65,7 @@ export class TableLoader {
     const share = yield* this.#shareOfBatches(names);
     const encoded = yield* encodedStates(parts, checkpoints.all, this.#pacer);
     const rows = names.reduce((sum, name) => sum + this.base.tables.get(name)!.rowCountAt(Infinity), 0);
-    const decoding = CHEAP + LOADED_ROW_COST * rows + CHECKED_ROW_COST * parts.engine.rows;
+    const decoding = THRESHOLDS.cheap + LOADED_ROW_COST * rows + CHECKED_ROW_COST * parts.engine.rows;
     const decoded = encoded.map((source) => ({
       ...source,
       cost: decoding + share * Math.abs(source.offset - this.offset),
@@ -105,7 +102,8 @@ export class TableLoader {
     for (const table of tables) {
       // Rows from before an index was added may not fit it.
       const indexes = this.#readable(table.name, table.indexes, offset);
-      const isHidingMuch = table.base !== undefined && table.skipped > Math.max(SAMPLE, table.size + table.weight);
+      const isHidingMuch =
+        table.base !== undefined && table.skipped > Math.max(THRESHOLDS.sample, table.size + table.weight);
       if (isHidingMuch) yield* table.rebuild(indexes, this.#pacer, base);
       else if (indexes.length < table.indexes.length) yield* table.rebuild(indexes, this.#pacer);
     }
@@ -188,9 +186,9 @@ export class TableLoader {
   /** Estimates the share of the batches that change the tables, by those after the offset. */
   *#shareOfBatches(tables: readonly string[]): Steps<number> {
     const { archive } = this.#reconstruction.parts.retained;
-    const range = { from: this.offset + 1, to: this.offset + SAMPLE };
+    const range = { from: this.offset + 1, to: this.offset + THRESHOLDS.sample };
     if (archive === undefined || range.to > this.base.offset) return 1;
     const found = yield* archive.batchesOfTables(tables, range, this.#pacer);
-    return found === undefined ? 1 : (found.offsets.length + 1) / (SAMPLE + 1);
+    return found === undefined ? 1 : (found.offsets.length + 1) / (THRESHOLDS.sample + 1);
   }
 }
