@@ -1,6 +1,7 @@
 import type { Measured } from '../harness/measure.js';
 import { below } from './below.js';
 import { closing, compacting } from './history-removal.js';
+import { pastCommands, pastFork, pastReads, pastSqlite, pastTimeline, pastWholeStates, pastWrite } from './past.js';
 import { postgresCommits, postgresOpening, postgresReads, postgresWrite } from './postgres.js';
 import { storedCommands, storedCommits, storedOpening, storedReads, storedWrite } from './stored.js';
 import { head, opening, viewReads } from './window.js';
@@ -23,6 +24,13 @@ const PARTS: Readonly<Record<string, Part>> = {
   postgresOpening,
   postgresReads,
   postgresCommits,
+  pastWrite,
+  pastReads,
+  pastSqlite,
+  pastWholeStates,
+  pastFork,
+  pastTimeline,
+  pastCommands,
 };
 
 const order = JSON.parse(process.argv[2]!) as { readonly part: string };

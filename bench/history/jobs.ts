@@ -42,3 +42,26 @@ export function postgresJobs(lengths: readonly number[], times: number): readonl
     { heap: 4096, times, part: 'postgresCommits', rows: Math.min(50_000, ...lengths), rounds: 1 },
   ];
 }
+
+/** The jobs for single answers from the past of stores with these numbers of rows. @param updates batches of history */
+export function pastJobs(
+  sizes: readonly number[],
+  updates: number,
+  rounds: number,
+  hasSqlite: boolean,
+): readonly Job[] {
+  const base = { heap: 4096, updates, far: (2 * updates) / 3, near: updates / 300, repeats: updates / 300 };
+  const logs = ['folder', 'postgres'];
+  const sqlite = hasSqlite ? ['sqlite'] : [];
+  const each = (part: string, places: readonly string[], times = rounds): Job[] =>
+    sizes.flatMap((rows) => places.map((place) => ({ ...base, part, place, rows, rounds: times })));
+  return [
+    ...each('pastWrite', [...logs, ...sqlite], 1),
+    ...each('pastReads', logs),
+    ...each('pastSqlite', sqlite),
+    ...each('pastWholeStates', logs),
+    ...each('pastFork', logs),
+    ...each('pastTimeline', logs, 1),
+    ...each('pastCommands', ['folder']),
+  ];
+}

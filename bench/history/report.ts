@@ -2,6 +2,7 @@ import type { Figures } from '../harness/figures.js';
 import type { Order } from '../harness/launch.js';
 import { count, digits, shownRatio, shownRounds, size, table } from '../harness/markdown.js';
 import { median, ratioOf } from '../peers/statistics.js';
+import { pastReport } from './past-report.js';
 import { postgresReport, storedReport } from './stored-report.js';
 
 const READS: Readonly<Record<string, string>> = {
@@ -22,6 +23,7 @@ export function report(figures: Figures): string {
     historyRemoval(figures),
     ...storedReport(figures),
     ...postgresReport(figures),
+    ...pastReport(figures),
   ];
   return parts.filter((part) => part !== '').join('\n\n');
 }

@@ -86,10 +86,14 @@ async function followAll(bank: Bank): Promise<void> {
   for await (const { offset } of bank.follow({ from: 1 })) if (offset === bank.head) return;
 }
 
-export async function storedCommands(order: StoredOrder): Promise<Measured> {
+/** The time of a call of the command line, with its start-up. */
+export function timeCommand(...args: readonly string[]): Promise<number> {
   const program = join(import.meta.dirname, '../../../../dist/cli/memoir.js');
-  const run = (command: string, ...args: string[]): Promise<number> =>
-    timed(() => execFileSync(process.execPath, [program, command, folderOf(order), 'accounts', ...args]));
+  return timed(() => execFileSync(process.execPath, [program, ...args]));
+}
+
+export async function storedCommands(order: StoredOrder): Promise<Measured> {
+  const run = (command: string, ...args: string[]) => timeCommand(command, folderOf(order), 'accounts', ...args);
   const at = String(1 + Math.floor(Math.random() * order.rows));
   return { figures: { history: await run('history', 'account-7'), rows: await run('rows', '--at', at) } };
 }

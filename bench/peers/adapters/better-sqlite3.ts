@@ -4,6 +4,7 @@ import type { Row } from '../rows.js';
 export interface Statement {
   run(...values: unknown[]): unknown;
   get(...values: unknown[]): unknown;
+  all(...values: unknown[]): unknown[];
   iterate(...values: unknown[]): IterableIterator<unknown>;
 }
 
