@@ -23,6 +23,7 @@ import { merges } from './features/merges.js';
 import { migrations } from './features/migrations.js';
 import { mirrors } from './features/mirrors.js';
 import { modifyingCaller } from './features/modifying-caller.js';
+import { partialReads } from './features/partial-reads.js';
 import { pending } from './features/pending.js';
 import { personalFields } from './features/personal-fields.js';
 import { projections } from './features/projections.js';
@@ -40,6 +41,7 @@ import { streamsAsState } from './features/streams-as-state.js';
 import { stuckRows } from './features/stuck-rows.js';
 import { subscriptions } from './features/subscriptions.js';
 import { syncedClients } from './features/synced-clients.js';
+import { timelines } from './features/timelines.js';
 import { timers } from './features/timers.js';
 import { undo } from './features/undo.js';
 
@@ -83,6 +85,8 @@ export const features = [
   compaction,
   retention,
   history,
+  partialReads,
+  timelines,
   dryRuns,
   forks,
   replays,

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { beforeEach, expect, it } from 'vitest';
 
 import { useSmallRuns } from '../support/logs/small-runs.js';
+import { useSmallThresholds } from '../support/logs/small-thresholds.js';
 import { randomSeed } from '../support/random/random-seed.js';
 import { features } from './features.js';
 import { Crossings } from './harness/crossings.js';
@@ -20,6 +21,7 @@ function report({ program, error }: Failure, advice: string): Error {
 }
 
 beforeEach(useSmallRuns);
+beforeEach(useSmallThresholds);
 
 it('a whole store does what the model does, in programs that cross all pairs of features', async () => {
   if (MEMOIR_PROGRAM !== undefined) {

@@ -7,9 +7,8 @@ import type { Store } from '../harness/store-types.js';
 import { KEYS } from './rows.js';
 
 /** The synchronous methods that read the past, or those that return promises. They reach back to `oldest`. */
-function pastOf(store: Store, isAsync: boolean, keptFrom: number) {
-  // A shared log deletes in the background, and other processes notice that late.
-  const oldest = isAsync ? Math.min(store.floor, Math.max(store.retainedFrom, keptFrom)) : store.floor;
+function pastOf(store: Store, isAsync: boolean, oldestRetained: number) {
+  const oldest = isAsync ? oldestRetained : store.floor;
   const range = { from: oldest };
   return {
     oldest,
@@ -75,7 +74,7 @@ export const history = feature({
     };
 
     async function read({ method, isAsync }: { method: keyof typeof readers; isAsync: boolean }): Promise<void> {
-      for (const store of world.stores) await readers[method](pastOf(store, isAsync, model.keptFrom));
+      for (const store of world.stores) await readers[method](pastOf(store, isAsync, world.oldestRetained(store)));
       if (model.head > 0) tookEffect();
     }
 

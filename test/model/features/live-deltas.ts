@@ -17,7 +17,7 @@ const relations = {
 const pricesOf = (orders: readonly Row[]) => orders.flatMap(({ price }) => (price as number | null) ?? []);
 
 /** Each query with what the model expects of it. */
-const QUERIES = {
+export const DECLARED = {
   window: {
     from: 'people',
     options: {
@@ -56,7 +56,12 @@ const QUERIES = {
   },
 };
 
-type Name = keyof typeof QUERIES;
+type Name = keyof typeof DECLARED;
+
+export function declare(tables: Tables, name: Name): Query<readonly unknown[]> {
+  const { from, options } = DECLARED[name];
+  return queryOn(tables, { relations: relations as never }).parse({ from, ...options }) as Query<readonly unknown[]>;
+}
 
 interface Running {
   subscription?: Subscription;
@@ -74,10 +79,7 @@ export const liveDeltas = feature({
     function start(name: Name): void {
       const one: Running = { patched: [] };
       running.set(name, one);
-      const { from, options } = QUERIES[name];
-      const query = queryOn(tables, { relations: relations as never }).parse({ from, ...options }) as Query<
-        readonly unknown[]
-      >;
+      const query = declare(tables, name);
       const error = (thrown: unknown) => void (one.error = thrown);
       one.subscription = world.reader.live(query).subscribe({
         next(result) {
@@ -97,7 +99,7 @@ export const liveDeltas = feature({
       steps: {
         'start or stop a live query by deltas': step({
           weight: 3,
-          draw: (random) => random.pick(Object.keys(QUERIES) as Name[]),
+          draw: (random) => random.pick(Object.keys(DECLARED) as Name[]),
           run(name) {
             running.get(name)?.subscription?.unsubscribe();
             if (!running.delete(name)) start(name);
@@ -106,7 +108,7 @@ export const liveDeltas = feature({
       },
       check() {
         for (const [name, { shown, patched, error }] of running) {
-          const expected = QUERIES[name].expected(world.model.last.state);
+          const expected = DECLARED[name].expected(world.model.last.state);
           expectMatch('a live query by deltas', error ?? shown, expected);
           expectMatch('the sum of its changes', patched, expected);
           tookEffect();

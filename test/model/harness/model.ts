@@ -124,6 +124,11 @@ export class Model {
     return (this.entries[offset] ?? this.last).state;
   }
 
+  /** The last batch that was made at a time or before. */
+  offsetAt(time: number): number {
+    return this.entries.findLastIndex(({ at }) => at <= time);
+  }
+
   /** All events up to an offset, each with the offset of its batch. */
   events(upTo = this.head): (Event & { readonly offset: number })[] {
     return this.entries.slice(0, upTo + 1).flatMap(({ events }, offset) => events.map((one) => ({ ...one, offset })));

@@ -84,6 +84,11 @@ export class World implements Site {
     return Math.max(this.model.keptFrom, store.floor);
   }
 
+  /** The oldest batch that asynchronous reads must find. A shared log deletes in the background, unnoticed at first. */
+  oldestRetained(store: Store): number {
+    return Math.min(store.floor, Math.max(store.retainedFrom, this.model.keptFrom));
+  }
+
   now(): number {
     return this.time;
   }

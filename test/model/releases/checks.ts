@@ -1,10 +1,12 @@
 // Compares what a process reads with the model.
+import { readAt, timeline } from '../../../src/entries/index.js';
 import { expectMatch, matches, Mismatch } from '../harness/match.js';
 import { attemptAsync } from '../harness/outcome.js';
 import type { Dice } from './dice.js';
 import type { Data } from './migration.js';
 import { KEYS, STREAMS, tablesOf } from './model.js';
 import { mirroredIn, mirrorOf } from './options.js';
+import { drawQuery, pointsOf, type PastQuery } from './past-queries.js';
 import { idOf, Misfit } from './values.js';
 import type { Process, World } from './world.js';
 import type { Change } from '../harness/store-types.js';
@@ -26,6 +28,20 @@ function stateAt({ model }: World, { store, bound }: Process, offset?: number): 
   };
   const expected = () => tables.map((table) => ({ [table.definition.name]: model.rows(table, offset) }));
   return [offset === undefined ? 'the state' : 'a past state', actual, expected];
+}
+
+function partAt({ store }: Process, { run, expected }: PastQuery, offset: number): Read {
+  return ['a part of a past state', () => readAt(store, offset, run), () => expected(offset)];
+}
+
+function timelineFrom({ model }: World, { store }: Process, query: PastQuery, from: number): Read {
+  const actual = async () => {
+    const points: unknown[] = [];
+    const found = timeline(store, query.run, { from, to: model.head });
+    await found.forEach(({ offset, value }) => points.push({ offset, value }));
+    return points;
+  };
+  return ['a timeline', actual, () => pointsOf(query, from, model.head)];
 }
 
 function streamOf({ model }: World, { store, bound }: Process, name: string): Read {
@@ -122,6 +138,8 @@ export async function checkPast(world: World, process: Process, dice: Dice): Pro
   const reads = [
     ...STREAMS.map((name) => streamOf(world, process, name)),
     batchesFrom(world, process, dice.chance('all batches', 70) ? 1 : 1 + dice.below('from', head)),
+    partAt(process, drawQuery(world, process, dice.for('part')), dice.below('offset of a part', head)),
+    timelineFrom(world, process, drawQuery(world, process, dice.for('timeline')), dice.below('start', head)),
     stateAt(world, process, 1 + dice.below('offset', head)),
     stateAt(world, process, head - 1),
     historyOf(world, process, table.definition.name, dice.oneOf('key', KEYS)),

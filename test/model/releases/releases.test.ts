@@ -2,6 +2,7 @@
 import { beforeEach, it } from 'vitest';
 
 import { useSmallRuns } from '../../support/logs/small-runs.js';
+import { useSmallThresholds } from '../../support/logs/small-thresholds.js';
 import { changes } from './changes.js';
 import { drawLife } from './life.js';
 import { checkLives } from './lives.js';
@@ -32,9 +33,12 @@ const REQUIRED = [
   'a release is refused',
   'a decision is refused',
   'a process stops',
+  'a timeline goes on live',
+  'an erasure ends a timeline',
 ];
 
 beforeEach(useSmallRuns);
+beforeEach(useSmallThresholds);
 
 it.skipIf(MEMOIR_PROGRAM !== undefined)('a store keeps every value through a life of releases', () =>
   checkLives({ draw: drawLife, run: runLife, count: 24, required: REQUIRED }),

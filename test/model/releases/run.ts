@@ -12,6 +12,7 @@ import { lacksDefault } from './history.js';
 import type { Life, Move } from './life.js';
 import { Subscribers } from './subscribers.js';
 import { canOpenTab, Tab } from './tab.js';
+import { Timelines } from './timelines.js';
 import { World } from './world.js';
 import { emit, writeRow } from './writes.js';
 
@@ -30,6 +31,7 @@ class Run {
   readonly results: { refusals: string[]; head: number; answers: unknown[] }[] = [];
   readonly #planned: Planned[] = [];
   readonly #subscribers: Subscribers;
+  readonly #timelines: Timelines;
   #tab: Tab | undefined;
 
   readonly #moves: Record<Move | 'deploy', (world: World, dice: Dice) => Promise<void>> = {
@@ -51,6 +53,7 @@ class Run {
   ) {
     this.world = new World(life.setup, savesSnapshots);
     this.#subscribers = new Subscribers(this.world, life.seed);
+    this.#timelines = new Timelines(this.world);
   }
 
   async toEnd(): Promise<void> {
@@ -85,6 +88,7 @@ class Run {
     }
     if ((await this.#tab?.check()) === false) await this.#closeTab();
     await this.#subscribers.check(dice.for('subscribers'));
+    await this.#timelines.check(dice.for('timelines'));
     this.results.push({ refusals: world.refusals.splice(0), head: world.model.head, answers });
   }
 
