@@ -25,7 +25,7 @@ export const partialReads = feature({
     /** @param states those that the answer may be of */
     function judge(asked: Asked, { code, value }: Outcome, states: readonly State[]): void {
       if (code !== undefined) return expectTrue('readAt fails', asked.mayFailWith(code), code);
-      expectMatch('the result of readAt', world.share(value), anyOf(...states.map(asked.expected)));
+      expectMatch('the result of readAt', value, anyOf(...states.map(asked.expected)));
       tookEffect();
     }
 
@@ -33,19 +33,21 @@ export const partialReads = feature({
       const asked = ask(world, question);
       const time = question.isByTime ? asked.time : undefined;
       const offset = time === undefined ? asked.offset : model.offsetAt(time.getTime());
-      judge(asked, await attemptAsync(() => readAt(asked.store, time ?? offset, asked.query)), [model.stateAt(offset)]);
+      judge(asked, await attemptAsync(() => readAt(asked.store as never, time ?? offset, asked.query)), [
+        model.stateAt(offset),
+      ]);
     }
 
     /** Has all tables and indexes, also those of projections and timers. */
     async function readAll(question: Question): Promise<void> {
       const { store, offset } = ask(world, question);
-      await readAt(store, offset, (db) => world.checkView(db, offset));
+      await readAt(store as never, offset, (db) => world.checkView(db, offset));
     }
 
     function begin(question: Question & { readonly pauses: number; readonly steps: number }): void {
       const asked = ask(world, question);
       const hold = new Hold(question.pauses);
-      const outcome = attemptAsync(() => hold.on(() => readAt(asked.store, asked.offset, asked.query)));
+      const outcome = attemptAsync(() => hold.on(() => readAt(asked.store as never, asked.offset, asked.query)));
       running.add({ ...asked, hold, outcome, states: [model.stateAt(asked.offset)], stepsLeft: question.steps });
     }
 

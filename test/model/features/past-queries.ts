@@ -105,7 +105,8 @@ export function ask(world: World, { name, key, moment, store: which }: Question)
     store,
     offset,
     time: offset < oldest ? undefined : new Date(model.entries[offset]!.at),
-    query: (db) => run(db, key, tables),
+    // Concurrent reads can get the same row object, which a modifying caller changes.
+    query: (db) => world.share(run(db, key, tables)),
     expected: (state) => expected(state, key),
     mayFailWith: (code) =>
       code === 'OffsetCompacted'

@@ -68,7 +68,7 @@ export const timelines = feature({
       const hold = new Hold(pauses);
       const one: Running = { ...asked, to, every, hold, points: [], stepsLeft: steps, hasLateBatches: false };
       const options = { from: every ? asked.time! : asked.offset, ...(!isLive && { to }), ...(every && { every }) };
-      const points = timeline(asked.store, asked.query, options as never);
+      const points = timeline(asked.store as never, asked.query, options as never);
       const follow = () => points.forEach((point) => one.points.push(world.share(point)));
       void attemptAsync(() => hold.on(follow)).then((outcome) => (one.outcome = outcome));
       running.add(one);

@@ -3,7 +3,7 @@ import { Mismatch } from './match.js';
 
 /** What a call has returned, or the code of the error that it has thrown. */
 export type Outcome<A = unknown> =
-  | { readonly value: A; readonly code?: undefined }
+  | { readonly value: A; readonly code?: undefined; readonly reason?: undefined }
   | {
       readonly value?: undefined;
       readonly code: string;

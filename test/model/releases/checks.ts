@@ -6,7 +6,7 @@ import type { Dice } from './dice.js';
 import type { Data } from './migration.js';
 import { KEYS, STREAMS, tablesOf } from './model.js';
 import { mirroredIn, mirrorOf } from './options.js';
-import { drawQuery, pointsOf, type PastQuery } from './past-queries.js';
+import { drawQuery, pointsOf } from './past-queries.js';
 import { idOf, Misfit } from './values.js';
 import type { Process, World } from './world.js';
 import type { Change } from '../harness/store-types.js';
@@ -30,18 +30,22 @@ function stateAt({ model }: World, { store, bound }: Process, offset?: number): 
   return [offset === undefined ? 'the state' : 'a past state', actual, expected];
 }
 
-function partAt({ store }: Process, { run, expected }: PastQuery, offset: number): Read {
-  return ['a part of a past state', () => readAt(store, offset, run), () => expected(offset)];
-}
-
-function timelineFrom({ model }: World, { store }: Process, query: PastQuery, from: number): Read {
+/** Asks a query at an offset, or from there on. */
+function partRead(world: World, process: Process, dice: Dice): Read {
+  const { store } = process;
+  const query = drawQuery(world, process, dice);
+  const to = world.model.head;
+  const from = dice.below('offset', to);
+  if (dice.chance('is one state', 75))
+    return ['a part of a past state', () => readAt(store as never, from, query.run), () => query.expected(from)];
   const actual = async () => {
     const points: unknown[] = [];
-    const found = timeline(store, query.run, { from, to: model.head });
-    await found.forEach(({ offset, value }) => points.push({ offset, value }));
+    await timeline(store as never, query.run, { from, to }).forEach(({ offset, value }) =>
+      points.push({ offset, value }),
+    );
     return points;
   };
-  return ['a timeline', actual, () => pointsOf(query, from, model.head)];
+  return ['a timeline', actual, () => pointsOf(query, from, to)];
 }
 
 function streamOf({ model }: World, { store, bound }: Process, name: string): Read {
@@ -138,8 +142,7 @@ export async function checkPast(world: World, process: Process, dice: Dice): Pro
   const reads = [
     ...STREAMS.map((name) => streamOf(world, process, name)),
     batchesFrom(world, process, dice.chance('all batches', 70) ? 1 : 1 + dice.below('from', head)),
-    partAt(process, drawQuery(world, process, dice.for('part')), dice.below('offset of a part', head)),
-    timelineFrom(world, process, drawQuery(world, process, dice.for('timeline')), dice.below('start', head)),
+    partRead(world, process, dice.for('part')),
     stateAt(world, process, 1 + dice.below('offset', head)),
     stateAt(world, process, head - 1),
     historyOf(world, process, table.definition.name, dice.oneOf('key', KEYS)),

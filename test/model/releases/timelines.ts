@@ -29,7 +29,7 @@ export class Timelines {
   #begin(process: Process, dice: Dice): void {
     const query = drawQuery(this.world, process, dice);
     const running: Running = { query, from: this.world.model.head, points: [] };
-    const points = timeline(process.store, query.run, { from: running.from });
+    const points = timeline(process.store as never, query.run, { from: running.from });
     const follow = () => points.forEach(({ offset, value }) => running.points.push({ offset, value }));
     void attemptAsync(follow).then((outcome) => (running.outcome = outcome));
     this.#running.set(process, running);
