@@ -16,7 +16,7 @@ interface PastQuery {
 const hasBuyer = ({ person }: Row): boolean => person !== null;
 
 const declared = (name: keyof typeof DECLARED): PastQuery => ({
-  run: (db, _, tables) => declare(tables, name)(db as never),
+  run: (db, _, tables) => declare(tables, name)(db),
   expected: DECLARED[name].expected,
 });
 

@@ -1,18 +1,32 @@
+import { TableCache } from '../../../src/features/past-states/partial/table-cache.js';
 import { SlicedRead } from '../../../src/features/past-states/sliced-read.js';
 import { signal } from './outcome.js';
 
-/** Other reads may wait for the one that is held, so it goes on by itself after this time, in ms. */
-const HELD_MS = 100;
+/** A read goes on by itself after this time, in ms, since another one may have been waiting for its turn already. */
+const HELD_MS = 1000;
+
+const holding = new Set<Hold>();
+
+// A read that is held may have the turn that another one asks for.
+// oxlint-disable-next-line typescript/unbound-method -- it is called with its object
+const { turn } = TableCache.prototype;
+TableCache.prototype.turn = function (this: TableCache) {
+  for (const hold of holding) hold.release();
+  return turn.call(this);
+};
 
 /** Holds a read of the past at one of the points where it can pause. A short one would end before the next step. */
 export class Hold {
-  isHolding = false;
   readonly #released = signal();
   #left: number;
 
   /** @param pauses the number of points that the read passes first */
   constructor(pauses: number) {
     this.#left = pauses;
+  }
+
+  get isHolding(): boolean {
+    return holding.has(this);
   }
 
   /** Applies to the read that `begin` starts. */
@@ -36,10 +50,10 @@ export class Hold {
   }
 
   async #pause(): Promise<void> {
-    const timer = setTimeout(this.#released.resolve, HELD_MS);
-    this.isHolding = true;
+    holding.add(this);
+    const timer = setTimeout(() => this.release(), HELD_MS);
     await this.#released.promise;
-    this.isHolding = false;
     clearTimeout(timer);
+    holding.delete(this);
   }
 }
