@@ -13,6 +13,8 @@ interface Gap {
   readonly from: number;
   /** Infinity until the projection is rebuilt. */
   to: number;
+  /** True if the states after it have not been looked at, so that it may go on. */
+  readonly mayBeLonger?: true;
 }
 
 /**
@@ -46,7 +48,7 @@ export class ProjectionGaps {
   addOlderSchema(written: StoreSchema, today: CurrentSchema, offset: number): void {
     for (const name of this.#missingIn(written, today)) {
       const others = this.#gaps.get(name)?.filter(({ to }) => to > offset) ?? [];
-      if (others[0]?.from !== 0) this.#gaps.set(name, [{ from: 0, to: offset }, ...others]);
+      if (others[0]?.from !== 0) this.#gaps.set(name, [{ from: 0, to: offset, mayBeLonger: true }, ...others]);
     }
   }
 
@@ -172,10 +174,9 @@ export class ProjectionGaps {
     if (offset >= first) return;
     const cause =
       gap === undefined ? 'a later release has changed the input or the options of' : 'its batch was written without';
+    const where = gap?.mayBeLonger ? 'a later offset, when the projection was built' : `offset ${first} or later`;
     const hint =
-      first === Infinity
-        ? 'open the log for writing with this projection, which rebuilds it'
-        : `read it at offset ${first} or later`;
+      first === Infinity ? 'open the log for writing with this projection, which rebuilds it' : `read it at ${where}`;
     throw new MemoirError(
       'ProjectionStale',
       `table ${table} is not up to date at offset ${offset}, because ${cause} the projection ` +

@@ -114,12 +114,15 @@ export class PartialState implements PastRows {
     if (isInMemory) return retention.pinState(offset, this.#label, this.#isMetered);
     // Readers that overlap would hold an older one for ever.
     const base = retention.pinState(retention.oldestKept, this.#label, this.#isMetered);
+    const loader = new TableLoader(this.#reconstruction, offset, base, this.#pacer);
+    this.#loader = loader;
     const release = (): void => {
+      base.release();
+      // The finalizer of a view calls this again, when another state may be open.
+      if (this.#loader !== loader) return;
       this.#loader = undefined;
       this.#leaveTurn();
-      base.release();
     };
-    this.#loader = new TableLoader(this.#reconstruction, offset, base, this.#pacer);
     try {
       yield* this.#move(changes);
       yield* this.#preload(preloaded);

@@ -1,11 +1,15 @@
+import { roleOf } from '../../../codecs/schema/table-roles.js';
+import type { BatchReader } from '../../../log/archive.js';
 import type { AnyBatch } from '../../../log/batch.js';
 import { NetChanges } from '../../../log/streams/net-changes.js';
 import { settled, type Steps } from '../../../platform/async/steps.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
 import { ConflictCheck } from '../../../projections/views/live/conflict-check.js';
 import type { ResultSource } from '../../../projections/views/live/last-result.js';
+import type { OpenTracked } from '../../../projections/views/live/live-queries.js';
 import { tablesOf } from '../../../projections/views/read-set.js';
 import type { PinnedState } from '../../../projections/views/view.js';
+import { projectionsIn } from '../../../txn/metadata/reserved-sequences.js';
 import type { PastStateParts } from '../past-states-feature.js';
 import { PartialState } from './partial-state.js';
 import { TableBatches } from './table-batches.js';
@@ -16,16 +20,25 @@ export type AnyQuery = (view: never) => unknown;
 /** The result of a query, and what it has read. */
 export interface Evaluation extends ResultSource {
   readonly value: unknown;
+  /** The tables that it has asked for, including those that the view has refused. */
+  readonly opened: readonly string[];
 }
 
 /** @throws `LazyResult`, `UntrackedRead`, and what the query throws */
 export function evaluate({ liveQueries, views }: PastStateParts, query: AnyQuery, state: PinnedState): Evaluation {
   let value: unknown;
-  const reads = liveQueries.readsOf(
-    (view) => (value = query(view)),
-    (readSet) => views.trackedOn(state, readSet),
-  );
-  return { value, reads, tables: state.tables };
+  const opened: string[] = [];
+  const open: OpenTracked = (readSet) => {
+    const tracked = views.trackedOn(state, readSet);
+    const { checkTable } = tracked.view;
+    tracked.view.checkTable = (table, offset) => {
+      opened.push(table);
+      checkTable?.(table, offset);
+    };
+    return tracked;
+  };
+  const reads = liveQueries.readsOf((view) => (value = query(view)), open);
+  return { value, reads, opened, tables: state.tables };
 }
 
 /** Follows a query forwards through the log, in one pass over the batches of the tables that it reads. */
@@ -39,6 +52,12 @@ export class StateWalk {
   #changes = new NetChanges();
   #batches: TableBatches;
   #reads = new ConflictCheck([]);
+  /**
+   * The tables of the last evaluation that views refuse in some states, and whether they were readable. That changes
+   * without a change of their rows, when a release without their projection begins or ends.
+   */
+  #refusable: readonly (readonly [table: string, isReadable: boolean])[] = [];
+  readonly #allBatches: BatchReader;
 
   constructor(parts: PastStateParts, query: AnyQuery, offset: number, label: string, pacer: Pacer) {
     this.offset = offset;
@@ -47,6 +66,7 @@ export class StateWalk {
     this.#pacer = pacer;
     this.#state = new PartialState(parts.reconstruction, label, pacer);
     this.#batches = new TableBatches(parts.retained, [], pacer);
+    this.#allBatches = parts.retained.reader(pacer);
   }
 
   /** Runs the query at the present offset. */
@@ -56,6 +76,9 @@ export class StateWalk {
     const result = yield* this.#state.run(this.offset, work, { changes: this.#changes });
     this.#changes = new NetChanges();
     this.#reads = new ConflictCheck(result.reads);
+    this.#refusable = result.opened
+      .map((table) => [table, this.#isReadable(table)] as const)
+      .filter(([table, isReadable]) => !isReadable || roleOf(this.#parts, table).owner === 'projection');
     const tables = [...new Set([...this.#state.names, ...tablesOf(result.reads)])];
     if (tables.some((name) => !this.#batches.tables.includes(name)))
       this.#batches = new TableBatches(this.#parts.retained, tables, this.#pacer);
@@ -64,9 +87,17 @@ export class StateWalk {
 
   /** Moves to the next batch that may change the result, and returns it; or to `last`, if there is none. */
   *toNextChange(last: number): Steps<AnyBatch | undefined> {
-    for (let batch = yield* this.#next(last); batch !== undefined; batch = yield* this.#next(last)) {
+    const { archive } = this.#parts.retained;
+    const isWatching = this.#refusable.length > 0;
+    while (this.offset < last) {
+      const batch = yield* isWatching ? this.#allBatches.at(this.offset + 1) : this.#next(last);
+      if (batch === undefined) break;
+      // A shared log learns only in this way that a release has lacked a projection.
+      if (isWatching && archive !== undefined && projectionsIn(Object.keys(batch.sequences ?? {})).length > 0)
+        yield* archive.inspectState(batch.offset, this.#pacer);
       this.#pass(batch);
       if (this.#reads.firstConflict(batch) !== undefined) return batch;
+      if (this.#refusable.some(([table, wasReadable]) => this.#isReadable(table) !== wasReadable)) return batch;
     }
     this.offset = last;
     return undefined;
@@ -74,15 +105,14 @@ export class StateWalk {
 
   /** Moves to the last batch up to `last` that was made at a time or before. */
   *toTime(time: number, last: number): Steps<void> {
-    const { retained, retention } = this.#parts;
+    const { retention } = this.#parts;
     const isLater = ({ offset, at }: AnyBatch): boolean => (retention.times.correctionOf(offset) ?? at) > time;
     let later = yield* this.#next(last);
     for (; later !== undefined && !isLater(later); later = yield* this.#next(last)) this.#pass(later);
     // The batches in between are of other tables. The search begins with small steps, since time may have stood still.
-    const batches = retained.reader(this.#pacer);
     for (let end = later?.offset ?? last + 1, step = 1; this.offset + 1 < end; step *= 2) {
       const probe = this.offset + Math.min(step, Math.floor((end - this.offset) / 2));
-      if (isLater(yield* batches.at(probe))) end = probe;
+      if (isLater(yield* this.#allBatches.at(probe))) end = probe;
       else this.offset = probe;
     }
   }
@@ -93,6 +123,15 @@ export class StateWalk {
 
   #next(last: number): Steps<AnyBatch | undefined> {
     return this.#batches.first(this.offset + 1, last);
+  }
+
+  #isReadable(table: string): boolean {
+    try {
+      this.#parts.views.tableCheck?.()(table, this.offset);
+      return true;
+    } catch {
+      return false;
+    }
   }
 
   #pass({ offset, changes }: AnyBatch): void {

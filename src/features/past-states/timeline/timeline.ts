@@ -105,7 +105,8 @@ class Timeline {
   *#findBounds({ from, to }: Bounds): Steps<Moment | undefined> {
     const { retained } = this.#parts;
     const oldest = Math.min(retained.retainedFrom, retained.head);
-    const now = this.#now();
+    // The clock of a fork or a state machine stands still.
+    const now = Math.max(this.#now(), platform.clock());
     if (from === undefined) warnOfMissingHistory(this.#parts, 'timeline', this.#read.pacer);
     const start = yield* this.#momentAt(from ?? oldest);
     if (to === undefined) return start;
@@ -171,7 +172,9 @@ class Timeline {
   /** Waits for the next batch, or for some time. Returns false if the store is closed. */
   async #wait(ms?: number): Promise<boolean> {
     this.#check();
-    if (this.#parts.feed.closed) return false;
+    const { feed, log } = this.#parts;
+    const { head } = log;
+    if (feed.closed) return false;
     const woken = new Cancellation();
     await new Promise<void>((resolve) => {
       this.#wake = resolve;
@@ -179,7 +182,7 @@ class Timeline {
     });
     this.#wake = undefined;
     woken.abort();
-    return true;
+    return !feed.closed || log.head > head;
   }
 
   #step<A>(work: () => Steps<A>): Promise<A> {
@@ -210,7 +213,11 @@ class Timeline {
       const message = `batch ${offset} has erased values from the history: discard the points, and subscribe again`;
       return new MemoirError('LineageChanged', message, { reason: 'HistoryErased', offset });
     }
-    return this.#stamp.wasRestored ? lineageChangedError(this.#parts.log, this.#lineage) : undefined;
+    if (!this.#stamp.wasRestored) return undefined;
+    // Closing a fork discards its state.
+    if (this.#parts.feed.closed)
+      return new MemoirError('StoreClosed', 'the store closed before the timeline had ended');
+    return lineageChangedError(this.#parts.log, this.#lineage);
   }
 
   #now(): number {

@@ -20,7 +20,7 @@ export const KEYS_VERSION = 2;
 
 /** The size of a pair of an offset and a position. */
 export const POSITION_BYTES = 16;
-/** The size of a pair of a key and an entry, and of a pair of the directory: the first key of a page, and its checksum. */
+/** The size of a key with an entry, and of a pair of the directory: the first key of a page, and its checksum. */
 export const PAIR_BYTES = 8;
 /** Pairs of a key and an entry per page. A lookup reads and verifies whole pages. */
 export const PAGE_PAIRS = 64;
@@ -55,8 +55,8 @@ export interface StoredHead extends IndexHead {
 }
 
 /**
- * The end of an index file. memoir 0.4 does not read it, and leaves it out when it extends a file. In the head, it would
- * change the length of what 0.4 overwrites at an erasure.
+ * The end of an index file. memoir 0.4 does not read it, and leaves it out when it extends a file. In the head, it
+ * would change the length of what 0.4 overwrites at an erasure.
  */
 export function encodeTrailer(keysVersion: number): Uint8Array {
   const to = new ByteWriter();

@@ -5,6 +5,7 @@ import { readAt } from '../../../../src/entries/index.js';
 import { queryOn } from '../../../../src/entries/query.js';
 import { PastTable } from '../../../../src/features/past-states/partial/past-table.js';
 import { TableLoader } from '../../../../src/features/past-states/partial/table-loader.js';
+import { platform } from '../../../../src/platform/platform.js';
 import { HOUR, KINDS, openShop, START, tables, type Db } from '../../../support/stores/shop-history.js';
 
 const query = queryOn(tables);
@@ -27,7 +28,7 @@ const QUERIES: readonly ((db: Db) => unknown)[] = [
 ];
 
 describe.each(KINDS)('readAt on a store in a %s', (kind) => {
-  it('gives what the query gives on the whole state, in any order of offsets, and while the store is written', async () => {
+  it('gives what the whole state gives, in any order of offsets, and while the store is written', async () => {
     const { store, model, fill, errors } = await openShop(kind, 700);
     for (const [i, offset] of [650, 0, 1, 380, 381, 379, 120, 690, 500, 300, 640].entries()) {
       const reads = QUERIES.map((one) => readAt(store, offset, one));
@@ -144,4 +145,15 @@ describe('readAt', () => {
     const wrapper = { asOfAsync: store.asOfAsync.bind(store) } as typeof store;
     expect(await readAt(wrapper, 50, (db) => db.orders.size)).toBe(model.asOf(50).orders.size);
   });
+});
+
+it('a step stays readable when the views of earlier steps are garbage-collected', async () => {
+  const watch = vi.spyOn(platform.reclaimer, 'watch').mockReturnValue();
+  const { store, model } = await openShop('folder', 100);
+  const expected = [50, 51, 52].map((offset) => model.asOf(offset).orders.get(5));
+  watch.mockClear();
+  for (const { view } of store.steps({ from: 50, to: 52 })) {
+    for (const [, finalize] of watch.mock.calls.slice(0, -1)) finalize();
+    expect(view.orders.get(5)).toEqual(expected.shift());
+  }
 });

@@ -1,11 +1,22 @@
 import { firstValueFrom, toArray, type Observable } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 
-import { createStore, timeline, type TimelineOptions, type TimelinePoint } from '../../../../src/entries/index.js';
+import { count, groupBy } from '../../../../src/entries/folds.js';
+import {
+  createStore,
+  openStore,
+  timeline,
+  type ViewOf,
+  type TimelineOptions,
+  type TimelinePoint,
+} from '../../../../src/entries/index.js';
 import { PastTable } from '../../../../src/features/past-states/partial/past-table.js';
 import { addIntervals, nextBoundary, parseInterval } from '../../../../src/features/past-states/timeline/intervals.js';
+import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
 import { errorOf } from '../../../support/assertions/thrown-errors.js';
 import { fakeMinutes } from '../../../support/async/fake-time.js';
+import { BlockMedium } from '../../../support/logs/memory-block-store.js';
+import { LedgerFolder } from '../../../support/stores/ledger.js';
 import { HOUR, KINDS, openShop, START, tables, write, type Db } from '../../../support/stores/shop-history.js';
 
 const all = <A>(points: Observable<A>) => firstValueFrom(points.pipe(toArray()));
@@ -49,8 +60,8 @@ describe.each(KINDS)('timeline on a store in a %s', (kind) => {
     const { store, model } = await openShop(kind, 500);
     const from = new Date(START - 30.5 * HOUR);
     for (const query of [email, mixed, () => 0]) {
-      const options = { from, to: new Date(START + 9000 * HOUR), every: '13h' } as const;
-      const expected = Array.from({ length: 41 }, (_, i) => {
+      const options = { from, to: new Date(START + 540 * HOUR), every: '13h' } as const;
+      const expected = Array.from({ length: 44 }, (_, i) => {
         const at = from.getTime() + i * 13 * HOUR;
         const view = model.asOf(new Date(at));
         return { offset: view.offset, at, value: query(view) };
@@ -121,6 +132,44 @@ describe('timeline', () => {
     expect((await all(timeline(store, size, { to: 100 })))[0]?.offset).toBe(50);
     await vi.waitFor(() => expect(errors).toMatchObject([{ reason: 'HistoryIncomplete', path: 'timeline' }]));
     await expect(all(timeline(store, size, { from: 10, to: 100 }))).rejects.toMatchObject({ code: 'OffsetCompacted' });
+  });
+
+  it('completes when its fork closes, and runs to `to` although the clock of a fork stands still', async () => {
+    const { store } = await openShop('memory', 48);
+    const fork = await store.fork({ at: 24 });
+    const range = { from: new Date(START), to: new Date(START + 96 * HOUR), every: '1d' } as const;
+    expect((await all(timeline(fork, size, range))).map(({ offset }) => offset)).toEqual([0, 24, 24, 24, 24]);
+    const seen = collect(timeline(fork, size, { from: 24 }));
+    await vi.waitFor(() => expect(seen.points).toHaveLength(1));
+    fork.close();
+    await vi.waitFor(() => expect(seen.end).toBe('complete'));
+  });
+
+  it.each(['folder', 'shared log'])('notices in a %s where a projection was out of date', async (kind) => {
+    const folder = new LedgerFolder();
+    const medium = new BlockMedium();
+    const totals = groupBy({ name: 'totals', of: { orders: tables.orders }, by: 'customer', measures: { n: count() } });
+    const open = (projections: (typeof totals)[]) => {
+      const log = kind === 'folder' ? folder.plan() : sharedLog(() => Promise.resolve(medium.open()), { name: 'shop' });
+      return openStore({ tables, projections, log, keep: { batches: 1 }, retain: 'all' });
+    };
+    for (const projections of [[totals], [], [totals]]) {
+      await using release = await open(projections);
+      for (let n = 0; n < 3; n++) await write(release as never);
+      await release.saveSnapshot();
+    }
+    await using store = await open([totals]);
+    const isStale = (db: ViewOf<typeof store>) => {
+      try {
+        return db.totals.has('nobody');
+      } catch {
+        return true;
+      }
+    };
+    const points = await all(timeline(store, isStale, { to: store.head }));
+    expect(points.map(({ offset, value }) => `${offset} ${value}`)).toEqual(['1 false', '4 true', '7 false']);
+    const search = store.firstWhereAsync((db) => db.totals.has('nobody'));
+    await expect(search).rejects.toMatchObject({ code: 'ProjectionStale' });
   });
 
   it('refuses bounds in the wrong order, and intervals that it does not know', async () => {
