@@ -38,6 +38,8 @@ async function reopened() {
   await writer.close();
   const store = await open();
   onTestFinished(() => store.close());
+  // The first search builds the index of the newest segment.
+  store.history('notes', 1);
   return store as never;
 }
 
@@ -55,8 +57,6 @@ function forgetful(count: number, options: object = {}) {
 it('reads only the batches of the tables of a query, and charges only for those', async () => {
   const access = { notes: { read: true }, tickets: { read: true } };
   const { as, errors } = servedDesk({ access, ...limitsOf(100_000) }, await reopened());
-  // The first search builds the index of the newest segment.
-  await as('ada').ask({ from: 'notes' }, 1);
   const decode = vi.spyOn(BatchDecoder.prototype, 'decode');
   onTestFinished(() => decode.mockRestore());
   expect((await as('ada').ask({ from: 'notes' }, 120)).result).toMatchObject([{ id: 1, shared: false }]);
