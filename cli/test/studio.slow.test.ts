@@ -3,6 +3,7 @@ import { join } from 'node:path';
 
 import * as t from 'io-ts';
 import { openStore, table } from 'memoir';
+import { count, groupBy } from 'memoir/folds';
 import { fileLog } from 'memoir/log/file';
 import { expect, it, vi } from 'vitest';
 
@@ -112,4 +113,21 @@ it('memoir studio answers SQL at any moment', { timeout: 60_000 }, async () => {
 
 it('memoir studio says what is wrong with a folder', async () => {
   expect(await memoir('studio', scratch())).toMatchObject({ code: 3 });
+});
+
+it('memoir studio refuses a projection during a rollback that it has followed', { timeout: 60_000 }, async () => {
+  const dir = scratch();
+  const orders = table(t.strict({ id: t.number }), { primaryKey: 'id' });
+  const totals = groupBy({ name: 'totals', of: { orders }, by: 'id', measures: { n: count() } });
+  const release = async (projections: readonly (typeof totals)[]) => {
+    await using store = await openStore({ tables: { orders }, projections, log: fileLog({ dir }) });
+    await store.transact((tx) => tx.orders.insert({ id: store.head }));
+  };
+  await release([totals]);
+  const { get, stop } = await studio(dir);
+  await release([]);
+  await release([totals]);
+  await vi.waitFor(async () => expect(await get('/rows?table=totals&at=2')).toContain('offset 3 or later'), SOON);
+  expect(JSON.parse(await get('/rows?table=totals&at=3&since=2'))).toMatchObject({ size: 2 });
+  expect(await stop()).toMatchObject({ code: 0 });
 });

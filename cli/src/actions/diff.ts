@@ -4,7 +4,6 @@ import { changesOf, ChangeJson, changeText, keyId, type AnyChange } from '../out
 import { EXIT, Failure } from '../failure.js';
 import type { DataOptions } from '../data/locate.js';
 import { Source } from '../data/source.js';
-import { refuseUnbuilt, type UnbuiltTables } from '../data/unbuilt-tables.js';
 import { warnOfSkipped } from '../output/log-facts.js';
 import { LineWriter, printable, type Terminal } from '../output/terminal.js';
 
@@ -26,9 +25,10 @@ export async function runDiff(
   const to = second === undefined ? source.summary.head : await source.offsetAt(second);
   const json = new ChangeJson(source.schema);
   const lines = new LineWriter(terminal);
-  const unbuilt = await unbuiltTables(terminal, source, options.table, Math.min(from, to));
+  refuseMissing(source, Math.min(from, to), Math.max(from, to));
+  const stale = await staleTables(terminal, source, options.table, [Math.min(from, to), Math.max(from, to)]);
   for (const change of await differences(terminal, source, options.table, from, to)) {
-    if (unbuilt.has(change.table) || (options.table !== undefined && change.table !== options.table)) continue;
+    if (stale.has(change.table) || (options.table !== undefined && change.table !== options.table)) continue;
     await lines.line(
       options.json === true ? JSON.stringify(json.change(change)) : printable(changeText(terminal, change)),
     );
@@ -36,23 +36,30 @@ export async function runDiff(
   await lines.end();
 }
 
-/** The tables to leave out, since the older state lacks their projection. Fails if the user has named one. */
-async function unbuiltTables(
+function refuseMissing({ summary: { floor, head }, stored }: Source, start: number, end: number): void {
+  if (start < floor - 1 || end > head)
+    throw new Failure(
+      EXIT.usage,
+      `${stored.label} has the states from ${floor - 1} to ${head}, not ${start} to ${end}`,
+    );
+}
+
+/** The tables to leave out, since they are not up to date in one of the states. Fails if the user has named one. */
+async function staleTables(
   terminal: Terminal,
   source: Source,
   named: string | undefined,
-  offset: number,
-): Promise<UnbuiltTables> {
-  const unbuilt = await source.unbuiltTables(
-    named === undefined ? source.schema.tables.map(({ name }) => name) : [named],
-    offset,
-  );
-  if (named !== undefined) refuseUnbuilt(unbuilt, named, offset);
-  for (const [table, { projection, builtAt }] of unbuilt)
-    warnOfSkipped(terminal, [
-      { message: `the table ${table}, since batch ${builtAt} has built the projection ${projection}` },
-    ]);
-  return unbuilt;
+  offsets: readonly number[],
+): Promise<ReadonlySet<string>> {
+  const tables = named === undefined ? source.schema.tables.map(({ name }) => name) : [named];
+  const refusals = await source.refusals(tables, offsets);
+  for (const [table, error] of refusals) {
+    if (named !== undefined) throw error;
+    const { to = Infinity, projection } = source.gapAt(table, error.offset!) ?? {};
+    const cause = to === Infinity ? error.message : `batch ${to + 1} has built the projection ${projection}`;
+    warnOfSkipped(terminal, [{ message: `the table ${table}, since ${cause}` }]);
+  }
+  return new Set(refusals.keys());
 }
 
 /** The net changes from one state to another, which may be older. */
@@ -63,13 +70,7 @@ async function differences(
   from: number,
   to: number,
 ): Promise<readonly AnyChange[]> {
-  const { floor, head } = source.summary;
   const [start, end] = from <= to ? [from, to] : [to, from];
-  if (start < floor - 1 || end > head)
-    throw new Failure(
-      EXIT.usage,
-      `${source.stored.label} has the states from ${floor - 1} to ${head}, not ${start} to ${end}`,
-    );
   const net = new Map<string, Pick<AnyChange, 'table' | 'key' | 'before' | 'after'>>();
   if (start < end)
     for await (const batch of source.batches({ from: start + 1, tables: named === undefined ? undefined : [named] })) {

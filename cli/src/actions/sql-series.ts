@@ -4,7 +4,7 @@ import { timeline, type FollowingStore, type Tables, type TimelineOptions, type 
 import { skippedBefore } from 'memoir/internal';
 
 import { parseTime, type Source } from '../data/source.js';
-import { refuseUnbuilt } from '../data/unbuilt-tables.js';
+import { isStaleError } from '../data/stale-tables.js';
 import { EXIT, Failure } from '../failure.js';
 import { warnOfSkipped } from '../output/log-facts.js';
 import { LineWriter, type Terminal } from '../output/terminal.js';
@@ -24,7 +24,13 @@ export interface SeriesOptions {
   readonly json?: boolean;
 }
 
-type Point = TimelinePoint<readonly (readonly Value[])[]>;
+type Rows = readonly (readonly Value[])[];
+type Point = TimelinePoint<Rows>;
+
+/** Why a moment cannot be shown. */
+interface Refusal {
+  readonly refusal: string;
+}
 
 /** Prints the rows of a statement at each interval. */
 export async function printSeries(
@@ -37,20 +43,52 @@ export async function printSeries(
     throw new Failure(EXIT.usage, "the program's version of memoir is too old for --every: leave out --definitions");
   const end = to === undefined ? new Date() : pointOf(to);
   const first = from === undefined ? source.summary.floor : await source.offsetAt(from);
-  const unbuilt = await source.unbuiltTables(prepared.tables, first);
-  const query = (view: object): Point['value'] => {
-    for (const table of prepared.tables) refuseUnbuilt(unbuilt, table, (view as Pick<Point, 'offset'>).offset);
-    return [...prepared.rows(view, maxSteps)];
-  };
+  if (from !== undefined) for (const error of (await source.refusals(prepared.tables, [first])).values()) throw error;
+  await source.findGaps(prepared.tables, first, Infinity);
+  const query = (view: object) => orRefusal(() => [...prepared.rows(view, maxSteps)]);
   await source.reading(async (store) => {
     if (from === undefined) warnOfSkipped(terminal, skippedBefore(store.retainedFrom));
     const start = from === undefined ? Math.min(store.retainedFrom, store.head) : pointOf(from);
     const points = pointsOf(store, query, { from: start, to: end, every });
-    if (json === true) await printJson(terminal, prepared, points);
-    else await printTable(terminal, [...POINT_COLUMNS, ...prepared.columns.map(({ name }) => name)], cellsOf(points));
+    const shown = upToDate(terminal, source, prepared.tables, points);
+    if (json === true) await printJson(terminal, prepared, shown);
+    else await printTable(terminal, [...POINT_COLUMNS, ...prepared.columns.map(({ name }) => name)], cellsOf(shown));
     if (!points.readableDidRead)
       terminal.warn(`memoir: no interval of ${every} begins in this time: give a shorter one, or a time with --from`);
   }, prepared.tables);
+}
+
+function orRefusal(read: () => Rows): Rows | Refusal {
+  try {
+    return read();
+  } catch (error) {
+    if (!isStaleError(error)) throw error;
+    return { refusal: error.message };
+  }
+}
+
+/** Leaves out the moments at which a table is not up to date, and says so once for each run of them. */
+async function* upToDate(
+  terminal: Terminal,
+  source: Source,
+  tables: readonly string[],
+  points: AsyncIterable<TimelinePoint<Rows | Refusal>>,
+): AsyncGenerator<Point> {
+  let isSkipping = false;
+  for await (const point of points) {
+    const checked = orRefusal(() => {
+      // A series makes no exception for the present.
+      for (const table of tables) source.checkTable(table, point.offset, Infinity);
+      return [];
+    });
+    const value = 'refusal' in checked ? checked : point.value;
+    if (!('refusal' in value)) yield { ...point, value };
+    else if (!isSkipping)
+      warnOfSkipped(terminal, [
+        { message: `moments from ${new Date(point.at).toISOString()} on, since ${value.refusal}` },
+      ]);
+    isSkipping = 'refusal' in value;
+  }
 }
 
 function pointOf(text: string): number | Date {
@@ -60,7 +98,7 @@ function pointOf(text: string): number | Date {
 /** A timeline as a stream. Leaving a loop over it ends the timeline. */
 function pointsOf(
   store: FollowingStore<Tables>,
-  query: (view: object) => Point['value'],
+  query: (view: object) => Rows | Refusal,
   options: TimelineOptions,
 ): Readable {
   const points = new Readable({ objectMode: true, read: () => undefined });

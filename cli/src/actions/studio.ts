@@ -6,7 +6,7 @@ import { inspector, serveInspector, type InspectorHandler } from 'memoir/inspect
 import { failureOf } from '../error-report.js';
 import { isMemoirError } from '../failure.js';
 import { storedSchema } from '../data/stored-schema.js';
-import type { Contents, StoredLog } from '../data/stored-log.js';
+import type { Contents } from '../data/stored-log.js';
 import type { DataOptions } from '../data/locate.js';
 import { Source } from '../data/source.js';
 import type { Terminal } from '../output/terminal.js';
@@ -40,17 +40,15 @@ class FollowedLog {
   handler: InspectorHandler;
   readonly #terminal: Terminal;
   readonly #data: string;
-  readonly #stored: StoredLog;
   readonly #options: Options;
   #store: FollowingStore<Tables>;
-  #schema: string;
+  #source: Source;
 
   private constructor(terminal: Terminal, data: string, options: Options, opened: Opened) {
     this.#terminal = terminal;
     this.#data = data;
-    this.#stored = opened.stored;
     this.#options = options;
-    ({ handler: this.handler, store: this.#store, schema: this.#schema } = opened);
+    ({ handler: this.handler, store: this.#store, source: this.#source } = opened);
   }
 
   static async open(terminal: Terminal, data: string, options: Options): Promise<FollowedLog> {
@@ -60,10 +58,15 @@ class FollowedLog {
   /** Runs until the signal is aborted. */
   async follow(signal: AbortSignal): Promise<void> {
     let problem = '';
+    let { head } = this.#source.summary;
     while (await hasPassed(LOOK_MS, signal)) {
       try {
-        const hasChanged = schemaText(await this.#stored.inspect()) !== this.#schema;
+        const hasChanged = schemaText(await this.#source.stored.inspect()) !== schemaText(this.#source.summary);
         if (hasChanged || (await hasEnded(this.#store))) await this.#openAgain();
+        else if (this.#store.head !== head) {
+          ({ head } = this.#store);
+          await this.#source.updateGaps(false);
+        }
         problem = '';
       } catch (error) {
         const { message } = failureOf(error);
@@ -80,7 +83,7 @@ class FollowedLog {
   async #openAgain(): Promise<void> {
     const previous = this.#store;
     const opened = await openLog(this.#terminal, this.#data, this.#options);
-    ({ handler: this.handler, store: this.#store, schema: this.#schema } = opened);
+    ({ handler: this.handler, store: this.#store, source: this.#source } = opened);
     await previous.close();
   }
 }
@@ -97,11 +100,9 @@ async function hasEnded(store: FollowingStore<Tables>): Promise<boolean> {
 }
 
 interface Opened {
-  readonly stored: StoredLog;
+  readonly source: Source;
   readonly handler: InspectorHandler;
   readonly store: FollowingStore<Tables>;
-  /** The schemas of the log. */
-  readonly schema: string;
 }
 
 async function openLog(terminal: Terminal, data: string, options: Options): Promise<Opened> {
@@ -109,8 +110,7 @@ async function openLog(terminal: Terminal, data: string, options: Options): Prom
   const store = await source.follow(options.keep);
   terminal.progress('');
   const sql = sqlRunner(source.schema.tables);
-  const { stored } = source;
-  return { stored, store, handler: inspector(store, { title: stored.label, sql }), schema: schemaText(source.summary) };
+  return { source, store, handler: inspector(store, { title: source.stored.label, sql }) };
 }
 
 function schemaText({ schemas }: Contents): string {

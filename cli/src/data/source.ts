@@ -4,6 +4,7 @@ import {
   type Events,
   type FollowingOptions,
   type FollowingStore,
+  type MemoirError,
   type RowChange,
   type Tables,
 } from 'memoir';
@@ -18,7 +19,8 @@ import { warnOfSkipped } from '../output/log-facts.js';
 import { ReadProgress } from '../output/read-progress.js';
 import { parseSchema, type Row, type RowSchema, type StoreSchema, type TableSchema } from './schema.js';
 import { storedSchema } from './stored-schema.js';
-import { findUnbuiltTables, refuseUnbuilt, type UnbuiltTables } from './unbuilt-tables.js';
+import { ProjectionHistory } from './projection-history.js';
+import { gapsIn, isStaleError, staleError, type DefinedOwners, type Gap } from './stale-tables.js';
 import { printable, type Terminal } from '../output/terminal.js';
 import { startOfDay, timeOf } from '../options/time.js';
 
@@ -43,18 +45,25 @@ export class Source {
   readonly #terminal: Terminal;
   readonly #library: Library;
   readonly #definitions: Definitions;
+  /** Empty without the program's definitions. */
+  readonly #owners: DefinedOwners;
+  readonly #history = new ProjectionHistory();
+  readonly #warnedOf = new Set<string>();
+  #gaps: readonly Gap[] = [];
 
   private constructor(
     terminal: Terminal,
     stored: StoredLog,
     summary: Contents,
     { library, definitions }: { readonly library: Library; readonly definitions: Definitions },
+    owners: DefinedOwners = new Map(),
   ) {
     this.stored = stored;
     this.summary = summary;
     this.#terminal = terminal;
     this.#library = library;
     this.#definitions = definitions;
+    this.#owners = owners;
     const { tables, events } = parseSchema(library.memoir.describeSchema(definitions));
     this.schema = { tables: [...tables, ...derivedTables(summary, tables)], events };
   }
@@ -65,7 +74,8 @@ export class Source {
     if (summary.schemas.length === 0) throw new Failure(EXIT.unreadable, `${stored.label} has no batches yet`);
     if (options.definitions !== undefined) {
       const program = await loadDefinitions(options.definitions);
-      return new Source(terminal, stored, summary, { ...program, definitions: definitionsToRead(program, stored) });
+      const definitions = definitionsToRead(program, stored);
+      return new Source(terminal, stored, summary, { ...program, definitions }, ownersIn(definitions));
     }
     warnOfMigrations(terminal, summary);
     const definitions = OWN_LIBRARY.memoir.storedDefinitions(summary.schemas);
@@ -103,10 +113,9 @@ export class Source {
 
   /** Calls `use` with the state of some tables after a batch; by default, after the newest. */
   async view<A>(tables: readonly string[], at: number | undefined, use: (view: object) => Promise<A>): Promise<A> {
-    if (at !== undefined) {
-      const unbuilt = await this.unbuiltTables(tables, at);
-      for (const table of tables) refuseUnbuilt(unbuilt, table, at);
-    }
+    const offset = at ?? this.summary.head;
+    await this.findGaps(tables, offset, offset);
+    for (const table of tables) this.checkTable(table, offset);
     return this.reading((store) => {
       const preloaded = tables.filter((table) => Object.hasOwn(store.stats().tables, table));
       // An erasure begins the work again, but `use` prints, and must run only once.
@@ -143,20 +152,80 @@ export class Source {
    * @param batches limits it to this many of the newest batches
    */
   async follow(batches: number | undefined): Promise<FollowingStore<Tables>> {
-    const tables = this.schema.tables.map(({ name }) => name);
-    const unbuilt = await this.unbuiltTables(tables, this.summary.floor - 1);
-    const restrictions: ReadRestrictions = { checkTable: (table, offset) => refuseUnbuilt(unbuilt, table, offset) };
+    await this.updateGaps();
+    let newest: { readonly head: number } = this.summary;
+    const checkTable = (table: string, offset: number): void => this.checkTable(table, offset, newest.head);
+    const restrictions: ReadRestrictions = { checkTable };
     const log = { ...(await this.#log(true)), ...restrictions };
-    return this.#openStore(batches === undefined ? withAllHistory(log, RECENT_BATCHES) : { log, keep: { batches } });
+    const store = await this.#openStore(
+      batches === undefined ? withAllHistory(log, RECENT_BATCHES) : { log, keep: { batches } },
+    );
+    newest = store;
+    return store;
   }
 
-  /** Those of some tables whose projection was built after an offset. */
-  async unbuiltTables(tables: readonly string[], at: number): Promise<UnbuiltTables> {
-    const batchAt = async (from: number): Promise<AnyBatch | undefined> => {
+  /** Prepares `checkTable` for some tables in the states between two offsets. */
+  async findGaps(tables: readonly string[], from: number, to: number): Promise<void> {
+    const unsure = tables.filter((table) => this.#owners.get(table) !== null);
+    if (unsure.length > 0 && (await this.#withEntries((log) => this.#history.mayHaveGaps(log, unsure, from, to))))
+      await this.updateGaps();
+  }
+
+  /** Prepares `checkTable` for all tables and states, up to the newest batch. */
+  async updateGaps(hasProgress = true): Promise<void> {
+    const batchAt = async (from: number): Promise<AnyBatch> => {
       for await (const batch of this.batches({ from })) return batch;
-      return undefined;
+      throw new Failure(EXIT.unreadable, `${this.stored.label} has lost the batch ${from} while it was read`);
     };
-    return this.#withEntries((log) => findUnbuiltTables(log, tables, at, batchAt));
+    await this.#withEntries((log) => this.#history.read(log, batchAt), hasProgress);
+    this.#gaps = gapsIn(this.#history.turns, this.#owners);
+  }
+
+  gapAt(table: string, offset: number): Gap | undefined {
+    return this.#gaps.find((gap) => gap.table === table && gap.from <= offset && offset <= gap.to);
+  }
+
+  /**
+   * Refuses a table of a projection in a state in which it is not up to date. It only warns if that is in doubt, and of
+   * the present, whose rows are what is stored.
+   *
+   * @throws `ProjectionStale`
+   */
+  checkTable(table: string, offset: number, present = this.summary.head): void {
+    const gap = this.gapAt(table, offset);
+    if (gap === undefined) return;
+    const error = staleError(gap, offset);
+    if (gap.isGuess !== true && offset !== present) throw error;
+    if (!this.#warnedOf.has(table)) this.#terminal.warn(printable(`memoir: ${error.message}`));
+    this.#warnedOf.add(table);
+  }
+
+  /** By table: why it cannot be shown in one of some states. For commands that read batches, and no view. */
+  async refusals(tables: readonly string[], offsets: readonly number[]): Promise<ReadonlyMap<string, MemoirError>> {
+    const refusals = new Map<string, MemoirError>();
+    const attempt = async (table: string, check: () => unknown): Promise<void> => {
+      try {
+        if (!refusals.has(table)) await check();
+      } catch (error) {
+        if (!isStaleError(error)) throw error;
+        refusals.set(table, error);
+      }
+    };
+    for (const offset of offsets) {
+      await this.findGaps(tables, offset, offset);
+      for (const table of tables) await attempt(table, () => this.checkTable(table, offset));
+    }
+    // Only a store knows what migrations and erasures mean for a projection.
+    const derived = tables.filter((table) => typeof this.#owners.get(table) === 'string' && !refusals.has(table));
+    if (derived.length === 0) return refusals;
+    await this.reading(async (store) => {
+      for (const table of derived) {
+        const touch = (view: object) => settled(void (view as TablesOfRows)[table]);
+        for (const offset of offsets)
+          await attempt(table, () => runSteps(workOnPast(store, offset, touch, { label: 'command line' })));
+      }
+    }, derived);
+    return refusals;
   }
 
   /** The offset that the user means: itself, or that of the last batch until a time. */
@@ -184,8 +253,8 @@ export class Source {
     }
   }
 
-  async #withEntries<A>(read: (log: ReadableLog) => Promise<A>): Promise<A> {
-    const log = await (await this.#log(true)).follow();
+  async #withEntries<A>(read: (log: ReadableLog) => Promise<A>, hasProgress = true): Promise<A> {
+    const log = await (await this.#log(hasProgress)).follow();
     try {
       return await read(log);
     } finally {
@@ -217,6 +286,13 @@ function withAllHistory(log: ReadablePlan, batches: number): ReadingOptions {
 }
 
 type TablesOfRows = Readonly<Record<string, { scan(): Iterable<Row> } | undefined>>;
+
+function ownersIn({ tables, projections = [] }: Definitions): DefinedOwners {
+  return new Map<string, string | null>([
+    ...Object.keys(tables).map((table) => [table, null] as const),
+    ...projections.flatMap(({ name, tables: own }) => Object.keys(own).map((table) => [table, name] as const)),
+  ]);
+}
 
 /** Only the program has the steps. */
 function warnOfMigrations(terminal: Terminal, summary: Contents): void {

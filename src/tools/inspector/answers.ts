@@ -154,6 +154,8 @@ export interface BatchAnswer extends BatchLine {
 export interface FindAnswer {
   readonly found?: number;
   readonly next?: number;
+  /** States were left out, because the table belongs to a projection that was not up to date. */
+  readonly hasGaps?: true;
 }
 
 /** The result of a query: rows if it is a list of objects. */
@@ -181,6 +183,8 @@ export type SeriesAnswer =
       /** The time between two points, in ms. */
       readonly every: number;
       readonly points: readonly SeriesPoint[];
+      /** The batch at which the chart begins, if a projection cannot be read before it. */
+      readonly builtAt?: number;
       /** The parameters to add to the request for the rest. */
       readonly next?: Readonly<Record<string, number>>;
     }

@@ -69,6 +69,7 @@ export interface BatchHead {
 export interface AnyBatch extends BatchHead {
   readonly changes: readonly AnyChange[];
   readonly events: readonly AnyEvent[];
+  readonly sequences?: Readonly<Record<string, number>> | undefined;
 }
 
 export interface AnyRowChange extends BatchHead {

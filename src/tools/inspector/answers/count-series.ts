@@ -5,6 +5,7 @@ import type { RowTest } from '../where.js';
 import { WorkLimit } from '../work-limit.js';
 import { CHUNK, readPage } from './row-search.js';
 import type { Span } from './series-span.js';
+import { affectsProjections, canRead, ignoreStale } from './up-to-date.js';
 
 interface Counted {
   readonly table: string;
@@ -23,30 +24,37 @@ export async function countSeries(
 ): Promise<SeriesAnswer> {
   const { table, condition } = counted;
   const weightOf = (row: Row | undefined): number => (row !== undefined && (condition?.(row) ?? true) ? 1 : 0);
-  let { offset, count } = parameters.flag('offset')
-    ? { offset: parameters.count('offset', 0), count: parameters.count('count', 0) }
-    : await readAt(source, from < end ? new Date(from) : to, (moment) => countRows(moment, counted));
-  const pointAt = (at: number): SeriesPoint => ({ offset, at, values: [['rows', count]] });
+  const countAt = (offset: number) => readAt(source, offset, (moment) => countRows(moment, counted)).catch(ignoreStale);
+  const isContinued = parameters.flag('offset');
+  let offset = isContinued
+    ? parameters.count('offset', 0)
+    : await readAt(source, from < end ? new Date(from) : to, (moment) => moment.offset);
+  // Undefined while the table is not up to date.
+  let count = isContinued ? parameters.count('count', undefined) : await countAt(offset);
+  const pointAt = (at: number): SeriesPoint => ({ offset, at, values: count === undefined ? [] : [['rows', count]] });
   const points: SeriesPoint[] = [];
   const work = new WorkLimit();
   let at = from;
   while (offset < to) {
-    if (!(await work.goOn())) return { every, points, next: { from: at, every, to, offset, count } };
+    if (!(await work.goOn()))
+      return { every, points, next: { from: at, every, to, offset, ...(count !== undefined && { count }) } };
     for (const batch of await batchesFrom(source, offset + 1, to)) {
       for (; at < Math.min(batch.at, end); at += every) points.push(pointAt(at));
       for (const change of batch.changes)
-        if (change.table === table) count += weightOf(change.after) - weightOf(change.before);
+        if (change.table === table && count !== undefined) count += weightOf(change.after) - weightOf(change.before);
       ({ offset } = batch);
+      if (!affectsProjections(batch)) continue;
+      const isReadable = await canRead(source, offset, (moment) => void tableIn(moment, table));
+      count = isReadable ? (count ?? (await countAt(offset))) : undefined;
     }
   }
   return { every, points: [...points, pointAt(end)] };
 }
 
-async function countRows(moment: Moment, counted: Counted): Promise<{ offset: number; count: number }> {
-  const { offset } = moment;
+async function countRows(moment: Moment, counted: Counted): Promise<number> {
   const { condition } = counted;
   const table = tableIn(moment, counted.table);
-  if (condition === undefined) return { offset, count: table.size };
+  if (condition === undefined) return table.size;
   const work = new WorkLimit();
   let count = 0;
   let after: string | undefined;
@@ -56,5 +64,5 @@ async function countRows(moment: Moment, counted: Counted): Promise<{ offset: nu
     after = next?.key;
     await work.takeTurns();
   } while (after !== undefined);
-  return { offset, count };
+  return count;
 }

@@ -4,6 +4,7 @@ import { tableName, type Answer } from '../inspected.js';
 import { batchesFrom, oldestBatch, readAt, tableIn, type AnyChange } from '../source.js';
 import { WorkLimit } from '../work-limit.js';
 import { findRows } from './row-search.js';
+import { affectsProjections, canRead } from './up-to-date.js';
 
 /**
  * The first readable state in which a row of a table fulfils a condition. After the oldest state, only rows that a
@@ -15,25 +16,31 @@ export const findAnswer: Answer<'find'> = async (inspected, parameters): Promise
   const name = tableName(inspected, parameters);
   const condition = conditionOf(parameters.required('where'), parameters.text('zone'));
   const work = new WorkLimit();
-  let offset = parameters.count('from', undefined);
-  if (offset === undefined) {
-    const oldest = oldestBatch(source) - 1;
-    const isInOldest = await readAt(source, oldest, async (moment) => {
+  const isReadableAt = (offset: number): Promise<boolean> =>
+    canRead(source, offset, (moment) => void tableIn(moment, name));
+  const isIn = (offset: number): Promise<boolean> =>
+    readAt(source, offset, async (moment) => {
       const search = { index: 'primaryKey', reverse: false, condition, limit: 1, after: undefined };
       const { rows } = await findRows(moment, tableIn(moment, name), search, { goOn: () => work.takeTurns() });
       return rows.length > 0;
     });
-    if (isInOldest) return { found: oldest };
-    offset = oldest + 1;
-  }
+  const from = parameters.count('from', undefined);
+  let offset = Math.max(from ?? 0, oldestBatch(source));
+  if (from !== undefined && offset > source.head) return {};
+  let isReadable = await isReadableAt(offset - 1);
+  if (from === undefined && isReadable && (await isIn(offset - 1))) return { found: offset - 1 };
+  let gaps: FindAnswer = {};
   const fulfils = ({ table, after }: AnyChange): boolean => table === name && after !== undefined && condition(after);
   while (offset <= source.head) {
-    if (!(await work.goOn())) return { next: offset };
-    offset = Math.max(offset, oldestBatch(source));
-    const batches = await batchesFrom(source, offset, source.head);
-    const found = batches.find(({ changes }) => changes.some(fulfils));
-    if (found !== undefined) return { found: found.offset };
-    offset += batches.length;
+    if (!(await work.goOn())) return { ...gaps, next: offset };
+    for (const batch of await batchesFrom(source, Math.max(offset, oldestBatch(source)), source.head)) {
+      const wasReadable = isReadable;
+      if (affectsProjections(batch)) isReadable = await isReadableAt(batch.offset);
+      if (!wasReadable || !isReadable) gaps = { hasGaps: true };
+      if (isReadable && (wasReadable ? batch.changes.some(fulfils) : await isIn(batch.offset)))
+        return { ...gaps, found: batch.offset };
+      offset = batch.offset + 1;
+    }
   }
-  return {};
+  return gaps;
 };

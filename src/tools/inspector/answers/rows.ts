@@ -7,6 +7,7 @@ import { oldestBatch, readAt, tableIn, type AnyTable, type Row } from '../source
 import { WorkLimit } from '../work-limit.js';
 import { findRows, type Search } from './row-search.js';
 import { sortedRows } from './sorted-rows.js';
+import { ignoreStale } from './up-to-date.js';
 
 /** Rows in an answer. */
 const ROWS_MAX = 200;
@@ -43,10 +44,13 @@ export const rowsAnswer: Answer<'rows'> = async (inspected, parameters) => {
       ...shownRow(row, keyFields, earlier),
       ...(position !== undefined && { position }),
     }));
+  const compared = isReadable
+    ? await readAt(source, since, (before) => show(tableIn(before, name))).catch(ignoreStale)
+    : undefined;
   return {
     offset,
     size,
-    rows: isReadable ? await readAt(source, since, (before) => show(tableIn(before, name))) : show(undefined),
+    rows: compared ?? show(undefined),
     ...(next !== undefined && { next }),
     searched,
   };

@@ -1,12 +1,14 @@
 import { messageOf } from '../../../core/facade.js';
 import { nextBoundary } from '../../../store/facade.js';
+import type { SeriesAnswer } from '../answers.js';
 import { conditionOf } from '../condition.js';
 import { tableName, type Answer } from '../inspected.js';
 import { RequestProblem, type RequestParameters } from '../request-parameters.js';
-import { batchAt, oldestBatch, type Source } from '../source.js';
+import { batchAt, oldestBatch, tableIn, type Moment, type Source } from '../source.js';
 import { countSeries } from './count-series.js';
 import type { Span } from './series-span.js';
 import { sqlSeries } from './sql-series.js';
+import { firstReadable } from './up-to-date.js';
 
 /** Intervals in a chart. */
 const INTERVALS_MAX = 200;
@@ -30,25 +32,40 @@ const INTERVALS = [
 /** The numbers in the result of a statement, or the number of a table's rows that fulfil a filter, through time. */
 export const seriesAnswer: Answer<'series'> = async (inspected, parameters, { signal }) => {
   const { source, sql } = inspected;
-  const span = await spanAsked(source, parameters);
-  if (span === undefined) return { problem: 'The store has no batches to draw.' };
+  const to = parameters.count('to', source.head);
+  if (to < oldestBatch(source)) return { problem: 'The store has no batches to draw.' };
+  const draw = async (read: (moment: Moment) => unknown, series: (span: Span) => Promise<SeriesAnswer>) => {
+    const oldest = oldestBatch(source);
+    const first = parameters.text('from') === undefined ? await firstReadable(source, to, read) : oldest;
+    const answer = await series(await spanAsked(source, parameters, first, to));
+    return first > oldest ? { ...answer, builtAt: first } : answer;
+  };
   const text = parameters.text('text');
   if (text === undefined) {
     const where = parameters.text('where');
     const condition = where === undefined ? undefined : conditionOf(where, parameters.text('zone'));
-    return countSeries(source, { table: tableName(inspected, parameters), condition }, span, parameters);
+    const table = tableName(inspected, parameters);
+    return draw(
+      (moment) => void tableIn(moment, table),
+      (span) => countSeries(source, { table, condition }, span, parameters),
+    );
   }
   if (sql === undefined) throw new RequestProblem(404, 'this inspector has no SQL: use memoir studio or memoir sql');
-  return sqlSeries(source, (view) => sql(text, view), span, signal).catch((error: unknown) => ({
-    problem: messageOf(error),
-  }));
+  const run = (view: object) => sql(text, view);
+  // Rows are calculated on demand.
+  const readFirstRow = async (view: object) => {
+    const [row] = (await run(view)).rows;
+    return row;
+  };
+  return draw(readFirstRow, (span) => sqlSeries(source, run, span, signal)).catch((error: unknown) => {
+    if (error instanceof RequestProblem) throw error;
+    return { problem: messageOf(error) };
+  });
 };
 
 /** With a short interval, the chart has only the newest batches. */
-async function spanAsked(source: Source, parameters: RequestParameters): Promise<Span | undefined> {
-  const to = parameters.count('to', source.head);
-  if (to < oldestBatch(source)) return undefined;
-  const { at: start } = await batchAt(source, oldestBatch(source));
+async function spanAsked(source: Source, parameters: RequestParameters, first: number, to: number): Promise<Span> {
+  const { at: start } = await batchAt(source, first);
   const { at: end } = await batchAt(source, to);
   const fitting = INTERVALS.find((ms) => end - start <= ms * INTERVALS_MAX) ?? INTERVALS.at(-1)!;
   const every = parameters.count('every', fitting);

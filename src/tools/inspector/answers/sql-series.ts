@@ -7,6 +7,7 @@ import { readAt, type Source } from '../source.js';
 import type { SqlResult } from '../sql-runner.js';
 import { WorkLimit } from '../work-limit.js';
 import type { Span } from './series-span.js';
+import { ignoreStale } from './up-to-date.js';
 
 /** Rows of a result, and numbers in it. */
 const VALUES_MAX = 50;
@@ -20,7 +21,14 @@ export async function sqlSeries(
 ): Promise<SeriesAnswer> {
   const { columns, rowsIn } = await readAt(source, source.head, run);
   if (rowsIn === undefined) return { problem: 'To draw a statement, the option sql must return rowsIn.' };
-  const query = (view: object): SeriesPoint['values'] => valuesOf(columns, rowsIn(view));
+  const query = (view: object): SeriesPoint['values'] => {
+    try {
+      return valuesOf(columns, rowsIn(view));
+    } catch (error) {
+      ignoreStale(error);
+      return [];
+    }
+  };
   const points: SeriesPoint[] = [];
   if (from < end) {
     const work = new WorkLimit();

@@ -78,12 +78,14 @@ export class ChartPanel implements Part {
   async #load(signal: AbortSignal): Promise<string> {
     const asked = { ...this.#subject(), every: this.#every.value };
     const points: SeriesPoint[] = [];
+    let beginning = '';
     for (let next: RequestValues = {}; ;) {
       const answer = await ask('series', { ...asked, ...next }, signal);
       if ('problem' in answer) return answer.problem.split('\n')[0]!;
       points.push(...answer.points);
       this.#chart.show(points);
-      if (answer.next === undefined) return describe(points, answer.every);
+      if (answer.builtAt !== undefined) beginning = `A projection cannot be read before batch ${answer.builtAt}. `;
+      if (answer.next === undefined) return beginning + describe(points, answer.every);
       ({ next } = answer);
     }
   }

@@ -188,11 +188,16 @@ export class TableView implements Part {
 
   async #findFirst(isStale: () => boolean): Promise<void> {
     const { where } = this.#screen.place;
+    let note = '';
     for (let from: number | undefined; !isStale();) {
-      const { found, next } = await ask('find', { table: this.#table, where, zone: ZONE, from });
-      if (found !== undefined) return this.#screen.go({ at: found });
+      const { found, next, hasGaps } = await ask('find', { table: this.#table, where, zone: ZONE, from });
+      if (hasGaps) note = ' The search has left out the moments at which this projection was not up to date.';
+      if (found !== undefined) {
+        if (note !== '') this.#screen.tell(`Found at batch ${formatNumber(found)}.${note}`);
+        return this.#screen.go({ at: found });
+      }
       if (next === undefined)
-        return this.#screen.tell('No row has ever fulfilled the filter, as far back as the log goes.');
+        return this.#screen.tell(`No row has ever fulfilled the filter, as far back as the log goes.${note}`);
       this.#screen.tell(`Searched up to batch ${formatNumber(next)}`);
       from = next;
     }

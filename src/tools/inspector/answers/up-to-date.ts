@@ -1,0 +1,34 @@
+import { MemoirError } from '../../../core/facade.js';
+import { projectionsIn } from '../../../store/facade.js';
+import { batchesFrom, oldestBatch, readAt, type AnyBatch, type Moment, type Source } from '../source.js';
+import { WorkLimit } from '../work-limit.js';
+
+/** For `catch`: a read of a projection that is missing or out of date has no result. */
+export function ignoreStale(error: unknown): undefined {
+  if (error instanceof MemoirError && error.code === 'ProjectionStale') return undefined;
+  throw error;
+}
+
+/** True if a batch builds a projection, or is the first that one has missed. */
+export function affectsProjections({ sequences }: AnyBatch): boolean {
+  return sequences !== undefined && projectionsIn(Object.keys(sequences)).length > 0;
+}
+
+export async function canRead(source: Source, offset: number, read: (moment: Moment) => unknown): Promise<boolean> {
+  return (await readAt(source, offset, read).then(() => true, ignoreStale)) ?? false;
+}
+
+/** The first batch after which the tables that `read` uses are up to date. Without one, it is `last`. */
+export async function firstReadable(source: Source, last: number, read: (moment: Moment) => unknown): Promise<number> {
+  let offset = oldestBatch(source);
+  if (await canRead(source, offset, read)) return offset;
+  const work = new WorkLimit();
+  while (offset < last) {
+    await work.takeTurns();
+    for (const batch of await batchesFrom(source, offset + 1, last)) {
+      ({ offset } = batch);
+      if (affectsProjections(batch) && (await canRead(source, offset, read))) return offset;
+    }
+  }
+  return last;
+}
