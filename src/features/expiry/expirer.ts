@@ -53,6 +53,11 @@ export class Expirer {
     return this.#tables.length > 0;
   }
 
+  /** True if the last transaction could not delete some expired rows. */
+  get hasStuckRows(): boolean {
+    return this.#stuck.length > 0;
+  }
+
   /** Lets the rows of these tables expire, too, as their definitions say. */
   enforce(definitions: ReadonlyMap<string, TableDefinition>): void {
     const added = [...definitions].flatMap(([name, { expires }]) =>

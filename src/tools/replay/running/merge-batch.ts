@@ -9,7 +9,8 @@ import type { OpenTransaction } from '../../../txn/transaction.js';
 import { EVENTS_TABLE, roleOf, STREAMS_TABLE } from '../../../codecs/schema/table-roles.js';
 import { copyRow } from './bookkeeping.js';
 import type { OriginalNumbers } from './original-numbers.js';
-import { isCopiedWhole, programChanges, programTableChanges } from './program-changes.js';
+import { isCopiedWhole, programTableChanges } from './program-changes.js';
+import { changesAfterExpiry } from './stuck-changes.js';
 import { renumberTimers, repeatFiring, repeatTimerChange } from './timers.js';
 
 /** Does in a transaction of the fork what a batch did in the store, without the code that has made the batch. */
@@ -20,7 +21,7 @@ export function mergeBatch(
   numbers: OriginalNumbers,
   resolve: AnyResolve,
 ): void {
-  const changes = isCopiedWhole(parts, batch) ? programTableChanges(parts, batch) : programChanges(parts, batch);
+  const changes = isCopiedWhole(parts, batch) ? programTableChanges(parts, batch) : changesAfterExpiry(parts, batch);
   const firing = changes.find((change) => isFiring(batch, change));
   if (firing !== undefined) {
     repeatFiring(tx, firing, parts.settings.events);

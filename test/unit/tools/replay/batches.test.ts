@@ -77,6 +77,24 @@ describe('other batches', () => {
     expect((await replayed(store)).report).toMatchObject({ differences: [], rows: [] });
   });
 
+  it('delete an expired row that only the body could delete', async () => {
+    const seats = table(t.strict({ id: t.string, hold: t.union([t.string, t.null]) }), {
+      primaryKey: 'id',
+      indexes: { byHold: { on: ['hold'], unique: true } },
+      references: { hold: { fields: ['hold'], to: () => tables.holds, onDelete: 'setNull' } },
+    });
+    let now = 1000;
+    const options = { events, expiry: 'transactions', clock: () => now, onError: () => undefined } as const;
+    using store = createStore({ ...options, tables: { ...tables, seats } });
+    for (const id of ['b', 'a'])
+      store.transact((tx) => [tx.holds.insert({ id, until: 1010 }), tx.seats.insert({ id, hold: id })]);
+    now = 2000;
+    store.undo(1);
+    const { report, onto } = await replayed(store);
+    expect(report).toMatchObject({ differences: [], rows: [] });
+    expect(onto.now().holds.size).toBe(0);
+  });
+
   it('let no rows expire where the store has only parked a timer', async () => {
     const options = { tables, events, timers: 'manual', expiry: 'transactions', onError: () => undefined } as const;
     using store = createStore(options);
