@@ -147,6 +147,19 @@ export class Scrubber {
     return createBatch({ ...scrubbed, meta: { ...scrubbed.meta, [RECORDING]: erased } });
   }
 
+  /**
+   * As `batch`, for the copy in a snapshot. If the log no longer has that batch, nothing has compared the rows that it
+   * replaced in the projections which are folded again, and their old texts may be unknown. So these changes go.
+   */
+  batchOfSnapshot(batch: AnyBatch, names = SAME_NAMES): AnyBatch {
+    const scrubbed = this.batch(batch, names);
+    const changes = scrubbed.changes.filter(({ table }) => {
+      const comparedFrom = this.searched.get(names.table(table)?.name ?? table) ?? Infinity;
+      return comparedFrom === Infinity || batch.offset > comparedFrom;
+    });
+    return changes.length === scrubbed.changes.length ? scrubbed : createBatch({ ...scrubbed, changes });
+  }
+
   #batchWithoutRecord(batch: AnyBatch, origin: Origin, names: StoredNames): AnyBatch {
     const { offset } = batch;
     const changes = mapChanged(batch.changes, (change) => this.#change(change, offset, names));

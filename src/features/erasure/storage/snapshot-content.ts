@@ -31,7 +31,7 @@ export class SnapshotContent implements VerifyingSink {
     const streams = new Map([...metadata!.streams].filter(([name]) => !scrubber.hasText(name)));
     this.metadata = { ...metadata!, streams };
     this.ids = ids.filter(({ id }) => !scrubber.hasText(id));
-    this.newest = newest && scrubber.batch(newest, names);
+    this.newest = newest && scrubber.batchOfSnapshot(newest, names);
     const isOtherwiseSame = streams.size === metadata!.streams.size && this.ids.length === ids.length;
     return changes.includes(true) || !isOtherwiseSame || this.newest !== newest;
   }
