@@ -128,7 +128,7 @@ export const NO_EVENTS: readonly AnyEvent[] = Object.freeze([]);
 /** Receives what a batch has of tables and event types that the definitions lack. */
 export interface UnknownDataSink extends UnknownEventSink {
   /** Called for each changed row, before the batch is returned. */
-  changeUnknown(table: UnknownTable, key: unknown, after: Row | undefined, offset: number): void;
+  changeUnknown(table: UnknownTable, key: unknown, after: Row | undefined, offset: number, before?: Row): void;
 }
 
 /** Decodes batches of one schema. `readings` has an entry per table, in the order of that schema. */
@@ -191,7 +191,7 @@ export class BatchDecoder {
       throw new ValueError('Damaged', `has a change without rows, before byte ${from.at}`);
     if (reading.table !== undefined) changes.push({ reading, before, after });
     else if (reading.unknown !== undefined)
-      this.#unknown?.changeUnknown(reading.unknown, reading.keyOf((after ?? before)!), after, offset);
+      this.#unknown?.changeUnknown(reading.unknown, reading.keyOf((after ?? before)!), after, offset, before);
   }
 }
 

@@ -6,8 +6,9 @@ import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { BatchToUndo } from '../../log/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { LogEntry, WrittenSchema } from '../../log/byte-log.js';
-import { BatchDecoder } from '../../log/format/batch-coder.js';
+import { BatchDecoder, type UnknownDataSink } from '../../log/format/batch-coder.js';
 import { codecOf, schemaInNotes } from '../../log/format/schema-notes.js';
+import type { UnknownTables } from '../../log/format/unknown-tables.js';
 import { platform } from '../../platform/platform.js';
 import { entryDecoder } from '../../features/encoding/stored-batches.js';
 import { definitionsOf } from '../../projections/tables/engine-definitions.js';
@@ -48,6 +49,14 @@ export class EntryDecoders {
       const batch = decode(entry);
       return { batch, isPartial };
     };
+  }
+
+  /** Takes back what entries have changed in tables that the definitions lack. Pass them newest first. */
+  unknownReverter(tables: UnknownTables): (entry: LogEntry) => void {
+    const unknown: Pick<UnknownDataSink, 'changeUnknown'> = {
+      changeUnknown: (table, key, _after, _offset, before) => void tables.put(table, key, before),
+    };
+    return entryDecoder({ ...this.#settings, today: this.today, scheduler: platform, unknown });
   }
 
   /** An entry as it was written, whatever the definitions are now. @throws `FormatUnknown`, `Damaged` */

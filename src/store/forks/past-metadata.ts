@@ -1,12 +1,15 @@
 import { TIMERS_SEQUENCE } from '../../codecs/schema/timers-schema.js';
 import type { MetadataContent } from '../../features/encoding/stored-metadata.js';
-import { offsetsIn, type BatchToUndo } from '../../log/archive.js';
+import { offsetsIn, type BatchToUndo, type OffsetRange } from '../../log/archive.js';
 import type { RememberedId } from '../../log/batch.js';
 import { takeBackEvents } from '../../log/format/event-coder.js';
+import type { UnknownTables } from '../../log/format/unknown-tables.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import type { Steps } from '../../platform/async/steps.js';
 import { RESERVED_PREFIX } from '../../txn/metadata/reserved-sequences.js';
+import { EntryCursor } from '../archive/entry-cursor.js';
+import { LogArchive } from '../archive/log-archive.js';
 import type { FullParts } from '../full-parts.js';
 
 /** The metadata of a store at an offset: that of its head, with the later batches taken back. */
@@ -21,7 +24,6 @@ export function* metadataAt(parts: FullParts, offset: number, pacer: Pacer): Ste
   const batches = retained.reader(pacer);
   for (let later = head; later > offset; later--) {
     const batch = yield* batches.at(later);
-    if (!present.unknown.isEmpty && (yield* batchToUndo(parts, later, pacer)).isPartial) throw partialError(later);
     takeBackEvents(streams, batch.events);
     for (const [name, after] of Object.entries(batch.sequences ?? {})) {
       const isKnown = metadata.jumps.covers(later);
@@ -37,10 +39,28 @@ export function* metadataAt(parts: FullParts, offset: number, pacer: Pacer): Ste
       if (uncertain.delete(name)) sequences.set(name, last);
   }
   if (retained.retainedFrom === 1) for (const name of uncertain) sequences.delete(name);
+  const unknown = yield* unknownAt(parts, present.unknown, { from: offset + 1, to: head }, pacer);
   const forgotten = yield* forgottenIds(parts, offset, head, pacer);
   const ids = [...forgotten, ...present.ids].filter((id) => id.offset <= offset);
   const newest = offset < retained.retainedFrom ? undefined : yield* batches.at(offset);
-  return { sequences, streams, ids, newest, unknown: present.unknown };
+  return { sequences, streams, ids, newest, unknown };
+}
+
+/** The rows of undefined tables before a range of batches. Only stored entries have their changes. */
+function* unknownAt(parts: FullParts, present: UnknownTables, range: OffsetRange, pacer: Pacer): Steps<UnknownTables> {
+  if (present.isEmpty) return present;
+  const { archive } = parts.retained;
+  const tables = present.copy();
+  const stored =
+    archive instanceof LogArchive
+      ? { entries: new EntryCursor(archive, pacer), takeBack: archive.decoders.unknownReverter(tables) }
+      : undefined;
+  for (let later = range.to; later >= range.from; later--) {
+    if (!(yield* batchToUndo(parts, later, pacer)).isPartial) continue;
+    if (stored === undefined) throw partialError(later);
+    stored.takeBack(yield* stored.entries.at(later));
+  }
+  return tables;
 }
 
 /** As `Archive.batchToUndo`, for any batch that a store retains. */
