@@ -11,7 +11,7 @@ import {
 } from '../../features/encoding/stored-batches.js';
 import type { StoredMetadata } from '../../features/encoding/stored-metadata.js';
 import { ProjectionGaps } from '../../features/derived-tables/build/projection-gaps.js';
-import { forgetMissingTables } from '../../features/derived-tables/build/projection-versions.js';
+import { settleVersions } from '../../features/derived-tables/build/projection-versions.js';
 import { knownChanges } from '../../features/derived-tables/build/stored-projections.js';
 import { checkMissedUpgrades } from '../../features/release-order/release-order-feature.js';
 import { reportChangedFolds } from '../../features/derived-tables/changed-folds.js';
@@ -135,7 +135,7 @@ export async function recoverStore(options: RecoverOptions): Promise<Recovery> {
   const { engine, head: snapshotHead } = loaded ?? { engine: empty(), head: 0 };
   trackDuplicates(engine);
   if (loaded !== undefined) {
-    forgetMissingTables(loaded, settings.projections);
+    settleVersions(loaded, settings.projections);
     metadata.reset(loaded);
   }
   const { head } = durableLog;

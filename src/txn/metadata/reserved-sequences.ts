@@ -74,8 +74,11 @@ export function versionSequence(projection: string): string {
   return VERSION_PREFIX + projection;
 }
 
-/** `since` is the offset of the last rebuild that outdated older states; `DependencyRecord` explains the others. */
-const DEPENDENCY_KINDS = ['options', 'migrations', 'definitions', 'conversions', 'since'] as const;
+/**
+ * `since` is the offset of the last rebuild that outdated older states. `replaced` is the version of a rebuild that a
+ * restore has taken back. `DependencyRecord` explains the others.
+ */
+const DEPENDENCY_KINDS = ['options', 'migrations', 'definitions', 'conversions', 'since', 'replaced'] as const;
 
 export type DependencyKind = (typeof DEPENDENCY_KINDS)[number];
 

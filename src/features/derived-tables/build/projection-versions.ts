@@ -1,7 +1,7 @@
 import type { AnyBatch } from '../../../log/batch.js';
 import { MemoirError } from '../../../platform/errors.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
-import { versionSequence } from '../../../txn/metadata/reserved-sequences.js';
+import { dependencySequence, versionSequence } from '../../../txn/metadata/reserved-sequences.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';
 
 /** What a snapshot says about projections. */
@@ -61,17 +61,37 @@ export function rebuiltBy({ meta, sequences }: Pick<AnyBatch, 'meta' | 'sequence
   return typeof name === 'string' && (sequences[versionSequence(name)] ?? 0) > 0 ? name : undefined;
 }
 
+/** Makes the versions in a loaded snapshot say which tables these projections can go on with. */
+export function settleVersions(state: SnapshotVersions, projections: readonly ProjectionDefinition[]): void {
+  adoptReplacedTables(state, projections);
+  forgetMissingTables(state, projections);
+}
+
 /**
  * Removes the versions of projections whose tables the snapshot does not contain. That happens if it was made by a
  * store without these projections, on a log that had them.
  */
-export function forgetMissingTables(state: SnapshotVersions, projections: readonly ProjectionDefinition[]): void {
+function forgetMissingTables(state: SnapshotVersions, projections: readonly ProjectionDefinition[]): void {
   const missing = projections.filter((one) =>
     derivedTablesOf(one, projections).some((name) => !state.tables.has(name)),
   );
   if (missing.length === 0) return;
   const names = new Set(missing.map(({ name }) => versionSequence(name)));
   state.sequences = new Map([...state.sequences].filter(([name]) => !names.has(name)));
+}
+
+/**
+ * A restore to before a rebuild may know only the version that has replaced the tables. A projection with a lower one
+ * takes them as its own, if it could not be rebuilt: such a log lacks its first batches.
+ */
+function adoptReplacedTables(state: SnapshotVersions, projections: readonly ProjectionDefinition[]): void {
+  const adopted = projections
+    .filter(({ name, version }) => version < (state.sequences.get(dependencySequence(name, 'replaced')) ?? 0))
+    .filter(({ from }) => from === 'log')
+    .map(({ name, version }) => [versionSequence(name), version] as const);
+  // The marks hold only for this state, and must not reach later snapshots.
+  const others = [...state.sequences].filter(([name]) => !name.startsWith(dependencySequence('', 'replaced')));
+  if (others.length < state.sequences.size) state.sequences = new Map([...adopted, ...others]);
 }
 
 /** Refuses a state that was not made by these versions of the projections. @throws `ProjectionStale` */

@@ -4,7 +4,7 @@ import type { RowSchema, StoreSchema } from '../../../codecs/schema/store-schema
 import type { ProjectionDefinition } from '../definition/projection.js';
 import { dependencySequence, versionSequence } from '../../../txn/metadata/reserved-sequences.js';
 import { COUNTED_NULLS, DependencyRecord, MIXED, type DependencySources } from './dependency-record.js';
-import { forgetMissingTables, type SnapshotVersions } from './projection-versions.js';
+import { settleVersions, type SnapshotVersions } from './projection-versions.js';
 
 /** The schema that data were written with, and the one that they are read with. */
 export interface Schemas {
@@ -57,7 +57,7 @@ export function adoptProjections(
   schemas: Schemas,
 ): void {
   const { projections } = settings;
-  forgetMissingTables(state, projections);
+  settleVersions(state, projections);
   const { sequences } = state;
   const stored = projections.filter(({ name }) => sequences.has(versionSequence(name)));
   const adopted = stored.flatMap((projection) => new DependencyRecord(projection, settings).entries);

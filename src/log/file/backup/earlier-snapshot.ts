@@ -10,12 +10,13 @@ import { unknownTable, type UnknownTable } from '../../../codecs/evolution/unkno
 import { json } from '../../../codecs/json/json-codec.js';
 import { Releases } from '../../../codecs/schema-history/releases.js';
 import { idsOf } from '../../../codecs/schema-history/schema-history.js';
-import type { StoreSchema } from '../../../codecs/schema/store-schema.js';
+import { schemaText, type StoreSchema, type TableSchema } from '../../../codecs/schema/store-schema.js';
 import { TIMERS_SEQUENCE } from '../../../codecs/schema/timers-schema.js';
 import { getOrInsert } from '../../../platform/collections/maps.js';
 import type { AnyBatch, RememberedId } from '../../batch.js';
 import type { LogEntry, ReadableLog } from '../../byte-log.js';
 import { BatchDecoder, readBatchHead } from '../../format/batch-coder.js';
+import { DEPENDENCY_PREFIX } from '../../format/dependency-sequences.js';
 import { takeBackEvents } from '../../format/event-coder.js';
 import { codecOf, schemaInNotes } from '../../format/schema-notes.js';
 import { decodeSnapshot, readSnapshotHeader, type SnapshotFile } from '../../format/snapshot-decoder.js';
@@ -26,19 +27,35 @@ import { readIntactSnapshot } from './verify-contents.js';
 
 const RESERVED_PREFIX = 'memoir.';
 const VERSION_PREFIX = 'memoir.projection.';
+const REPLACED_PREFIX = `${DEPENDENCY_PREFIX}replaced.`;
+
+export interface EarlierSnapshot {
+  readonly bytes: Uint8Array;
+  /** The projections whose rows are incomplete, because a later rebuild has given their tables another form. */
+  readonly lostProjections: readonly string[];
+}
+
+/** What later batches have done to a projection. */
+interface Rebuilds {
+  /** The version of the first one. */
+  readonly version: number;
+  /** The tables that they have written, each in the schema of its batch. */
+  readonly tables: readonly TableSchema[];
+}
 
 /**
  * A snapshot of the state at an offset, made from a later one, whose releases it knows.
  *
  * @throws (rejects) `Damaged`; `SchemaIncompatible` if it would have rows from before and after a migration step
  */
-export async function earlierSnapshot(log: ReadableLog, later: number, offset: number): Promise<Uint8Array> {
+export async function earlierSnapshot(log: ReadableLog, later: number, offset: number): Promise<EarlierSnapshot> {
   const state = new EarlierState(readSnapshotHeader(await readIntactSnapshot(log, later), [avro, json]));
   const entries: LogEntry[] = [];
   for await (const entry of log.read(offset + 1, later)) entries.push(entry);
   for (const entry of entries.reverse()) state.takeBack(entry);
   if (offset >= log.floor) for await (const entry of log.read(log.floor, offset)) state.recall(entry);
-  return state.encode(offset);
+  const lostProjections = state.markRebuilds();
+  return { bytes: state.encode(offset), lostProjections };
 }
 
 class EarlierState {
@@ -51,8 +68,10 @@ class EarlierState {
   #at = -Infinity;
   /** The sequences that later batches have set. A batch does not say what they were before. */
   readonly #uncertain = new Set<string>();
-  /** The version sequences of projections that later batches have rebuilt. */
-  readonly #rebuilt = new Set<string>();
+  /** By version sequence. */
+  readonly #rebuilt = new Map<string, Rebuilds>();
+  /** That of the batch nearest to the state. */
+  #schema: StoreSchema;
   /** By fingerprint. */
   readonly #decoders = new Map<string, BatchDecoder>();
   readonly #tables = new Map<StoreSchema, ReadonlyMap<string, UnknownTable>>();
@@ -61,6 +80,7 @@ class EarlierState {
     const releases = new Releases({ tables: [], events: undefined });
     releases.start([file.schema]);
     this.#file = file;
+    this.#schema = file.schema;
     this.#noDefinitions = { tables: [], events: undefined, tableOrder: [], releases };
     const tables = this.#tablesOf(file.schema);
     const steps = decodeSnapshot(file, unconvertedReaders(file.codec, file.schema), {
@@ -86,17 +106,25 @@ class EarlierState {
       if (tables.has(table)) this.#rows.put(tables.get(table)!, key, before);
     if (batch.id !== undefined) this.#ids.delete(batch.id);
     takeBackEvents(this.#streams, batch.events);
+    this.#schema = schema;
     this.#takeBackSequences(batch);
   }
 
-  #takeBackSequences({ sequences = {} }: AnyBatch): void {
+  #takeBackSequences({ sequences = {}, changes }: AnyBatch): void {
     for (const [name, after] of Object.entries(sequences)) {
       // Unless `recall` finds its value, a counter gets the highest that it can have had, so that no id is used twice.
       const isCounter = name === TIMERS_SEQUENCE || !name.startsWith(RESERVED_PREFIX);
       if (isCounter && after > 1) this.#sequences.set(name, after - 1);
       else this.#sequences.delete(name);
       this.#uncertain.add(name);
-      if (name.startsWith(VERSION_PREFIX) && after > 0) this.#rebuilt.add(name);
+      if (!name.startsWith(VERSION_PREFIX)) continue;
+      if (after > 0) {
+        const written = this.#schema.tables.filter((one) => changes.some(({ table }) => table === one.name));
+        this.#rebuilt.set(name, { version: after, tables: [...written, ...(this.#rebuilt.get(name)?.tables ?? [])] });
+      } else if (after < 0 && !this.#rebuilt.has(name)) {
+        // A program without the projection has negated its version.
+        this.#sequences.set(name, -after);
+      }
     }
   }
 
@@ -104,12 +132,31 @@ class EarlierState {
   recall({ body, schema }: LogEntry): void {
     const { offset, at, id, hasGeneratedId, sequences = {} } = readBatchHead(new ByteReader(body));
     this.#at = at;
+    this.#schema = schemaInNotes(schema.notes);
     if (id !== undefined && !hasGeneratedId) this.#ids.set(id, { id, offset, at });
     for (const [name, last] of Object.entries(sequences)) {
       // A rebuild by another release may lack the rows that it replaced. Without a version, they are rebuilt.
-      const mayLackRows = this.#rebuilt.has(name) && !this.#isSameRelease(schemaInNotes(schema.notes));
+      const mayLackRows = last > 0 && this.#rebuilt.has(name) && !this.#isSameRelease(this.#schema);
       if (this.#uncertain.has(name) && !mayLackRows) this.#sequences.set(name, last);
     }
+  }
+
+  /**
+   * Call last. A rebuild does not say which version it has replaced, so its own is noted for the store that opens the
+   * state. Returns the projections that lack the rows for that.
+   */
+  markRebuilds(): readonly string[] {
+    const textOf = (table: TableSchema): string => schemaText({ tables: [table], events: undefined });
+    const hadOtherForm = (later: TableSchema): boolean =>
+      this.#schema.tables.some((table) => table.name === later.name && textOf(table) !== textOf(later));
+    const lost: string[] = [];
+    for (const [sequence, { version, tables }] of this.#rebuilt) {
+      if (this.#sequences.has(sequence)) continue;
+      const projection = sequence.slice(VERSION_PREFIX.length);
+      if (tables.some(hadOtherForm)) lost.push(projection);
+      else this.#sequences.set(REPLACED_PREFIX + projection, version);
+    }
+    return lost;
   }
 
   encode(offset: number): Uint8Array {

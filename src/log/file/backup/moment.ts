@@ -67,16 +67,20 @@ async function stateBefore(log: ReadableLog, oldest: number, offset: number, cho
   const refusal = (cause: string): MemoirError => {
     const message =
       `offset ${offset} is before the oldest snapshot, and a release in between has ${cause}: the offsets ${oldest} ` +
-      `to ${head} can be restored. With the newest program, \`store.fork({ at })\` and its \`save\` reach the others`;
+      `to ${head} can be restored. With the newest program, \`store.fork({ at })\` and its \`save\` reach the ` +
+      'others, unless a projection from the log would have to be rebuilt';
     return new MemoirError('OffsetCompacted', message, { requested: offset, floor, head });
   };
-  const snapshot = await earlierSnapshot(log, oldest, offset).catch((error: unknown) => {
+  const { bytes, lostProjections } = await earlierSnapshot(log, oldest, offset).catch((error: unknown) => {
     const isMigrated = error instanceof MemoirError && error.code === 'SchemaIncompatible';
     throw isMigrated ? refusal(`a migration step for the table ${error.table}`) : error;
   });
-  if (choice === 'forget' && (await hasLostValues(log, offset, snapshot)))
+  if (choice !== 'forget') return bytes;
+  if (await hasLostValues(log, offset, bytes))
     throw refusal('dropped or migrated values, which cannot be brought back');
-  return snapshot;
+  if (lostProjections.length > 0)
+    throw refusal(`changed the tables of the projection ${lostProjections[0]}, whose old rows are gone`);
+  return bytes;
 }
 
 async function staleProjectionsAt(log: ReadableLog, offset: number): Promise<readonly string[]> {

@@ -1,9 +1,9 @@
 // Moments that a shortened log has before its oldest snapshot.
-import { readdirSync, rmSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 import * as t from 'io-ts';
-import { openStore, table } from 'memoir';
+import { openStore, table, valueProjection } from 'memoir';
 import { count, groupBy } from 'memoir/folds';
 import { fileLog, type RestoreBackupOptions } from 'memoir/log/file';
 import { beforeEach, expect, it } from 'vitest';
@@ -130,4 +130,74 @@ it.each([
   await deploy(next);
   const refusal = { code: 'OffsetCompacted', message: expect.stringContaining('the offsets 4 to 4 can be restored') };
   await expect(restore('past', { at, laterReleases })).rejects.toMatchObject(refusal);
+});
+
+function counting(version: number, value: t.Mixed = t.number) {
+  const { events } = shop;
+  const on = { Ordered: (n: number) => n + version };
+  return valueProjection({ name: 'count', version, events, value, initial: 0, on });
+}
+
+/** Version 1 counts three orders. The next program writes the rest, and the snapshot. */
+async function replaceCounting(next: readonly ReturnType<typeof counting>[]): Promise<void> {
+  for (const projections of [[counting(1)], next]) {
+    await using store = await openStore({ ...shop, projections, log: logIn('data') });
+    for (let n = 1; n <= 3; n++) await store.transact((tx) => tx.emit('Ordered', {}));
+    if (projections === next) await store.saveSnapshot();
+  }
+  await shorten();
+}
+
+it.each([
+  ['a new version', [counting(5)]],
+  ['its removal', []],
+])('gives the program of that moment its projection from before %s', async (_, next) => {
+  await replaceCounting(next);
+  await restore('past', { at: 2, laterReleases: 'forget' });
+  const open = (version: number) => openStore({ ...shop, projections: [counting(version)], log: logIn('past') });
+  await expect(open(5)).rejects.toMatchObject({ code: 'OffsetCompacted' });
+  for (const orderCount of [3, 4, 5]) {
+    await using store = await open(1);
+    await store.transact((tx) => tx.emit('Ordered', {}));
+    if (orderCount === 4) await store.saveSnapshot();
+    expect(store.read(counting(1).read)).toBe(orderCount);
+  }
+});
+
+it('refuses to forget a rebuild that has changed the form of its tables', async () => {
+  await replaceCounting([counting(2, t.union([t.number, t.string]))]);
+  await expect(restore('past', { at: 2, laterReleases: 'forget' })).rejects.toThrow('the projection count');
+});
+
+it('forks a moment before a table was removed', async () => {
+  const tables = { orders, notes: orders };
+  const older = await openStore({ tables, log: logIn('data'), stateHash: true });
+  for (const id of [1, 2, 3])
+    await older.transact((tx) => [1, id].map((one) => tx.notes.put({ id: one, customer: `${id}` })));
+  const hash = older.stateHash(2);
+  await older.close();
+  const open = () => openStore({ tables: { orders }, log: logIn('data'), stateHash: true });
+  const newer = await open();
+  await newer.transact((tx) => tx.orders.put({ id: 1, customer: 'ada' }));
+  await newer.saveSnapshot();
+  await newer.close();
+  await shorten();
+  await using store = await open();
+  expect((await store.fork({ at: 2 })).stateHash()).toBe(hash);
+  expect([...(await store.fork({ at: 2, tables })).now().notes.scan()]).toEqual([
+    { id: 1, customer: '2' },
+    { id: 2, customer: '2' },
+  ]);
+});
+
+it('erases what a projection had before the first snapshot of a log', async () => {
+  {
+    await using store = await openStore({ ...shop, log: logIn('data') });
+    for (const customer of ['Lovelace', 'Byron']) await store.transact((tx) => tx.orders.put({ id: 1, customer }));
+    await using restored = await openStore({ ...shop, log: logIn('past') });
+    await restored.restore(await store.snapshot().toBytes());
+    await restored.erase({ table: 'orders', key: 1 });
+  }
+  const dir = join(root, 'past');
+  expect(readdirSync(dir).filter((name) => readFileSync(join(dir, name)).includes('Lovelace'))).toEqual([]);
 });
