@@ -40,7 +40,10 @@ if (values.help) {
   const length = Number(values.transactions ?? (values.quick ? 1_000_000 : 10_000_000));
   // A smoke run leaves out SQLite, which takes minutes to compile.
   const stored = only.includes('stored') ? storedJobs(smoke ? [10_000] : [100_000, length], rounds, !smoke) : [];
-  const pastOfSize = smoke ? pastJobs([1000], 1500, 1, false) : pastJobs([100_000, 1_000_000], 300_000, 3, true);
+  const pastRounds = Number(values.rounds ?? 3);
+  const pastOfSize = smoke
+    ? pastJobs([1000], 1500, 1, false)
+    : pastJobs([100_000, 1_000_000], 300_000, pastRounds, true);
   const past = only.includes('past') ? pastOfSize : [];
   const versions = prepare(smoke || stored.length + past.length === 0 ? [] : ['better-sqlite3']);
   const postgres = only.includes('postgres') ? postgresJobs(smoke ? [10_000] : [100_000, 1_000_000], rounds) : [];
