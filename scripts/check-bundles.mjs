@@ -123,7 +123,7 @@ const PROGRAMS = [
   {
     entry: 'memoir/log/indexeddb',
     above: 'memoir',
-    kBMax: 17,
+    kBMax: 17.5,
     prints: [0, 1, 'many'],
     source: `
       import { indexedDbLog } from 'memoir/log/indexeddb';

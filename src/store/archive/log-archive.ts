@@ -14,7 +14,7 @@ import {
   type SearchRange,
 } from '../../log/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
-import type { ReadableLog, WrittenSchema } from '../../log/byte-log.js';
+import type { LogEntry, ReadableLog, WrittenSchema } from '../../log/byte-log.js';
 import { readSnapshotHeader, verifyChecksum } from '../../log/format/snapshot-decoder.js';
 import type { AsyncIndex, DiskSpace, IndexableLog, IndexedLog, KeySearch } from '../../log/indexed-log.js';
 import { compactedError } from '../../log/position.js';
@@ -61,6 +61,8 @@ export class LogArchive implements Archive, StoredBatches {
   #asyncIndex: AsyncIndex | undefined;
   readonly #scanned: ScannedStreams;
   readonly #damagedSnapshots = new Set<number>();
+  /** A reader that goes through the log inspects the state after the batch that it has just read. */
+  #lastRead: Pick<LogEntry, 'offset' | 'schema'> | undefined;
   #decoders: { readonly version: number; readonly decoders: EntryDecoders } | undefined;
 
   /** Makes the store read old batches from a log. */
@@ -89,6 +91,7 @@ export class LogArchive implements Archive, StoredBatches {
 
   forget(): void {
     this.version++;
+    this.#lastRead = undefined;
     this.#scanned.clear();
     this.#damagedSnapshots.clear();
     // Also drops the entries that were read ahead.
@@ -129,6 +132,11 @@ export class LogArchive implements Archive, StoredBatches {
     const version = this.#parts.engine.tables.size + (this.#parts.settings.releases?.version ?? 0);
     if (this.#decoders?.version !== version) this.#decoders = { version, decoders: new EntryDecoders(this.#parts) };
     return this.#decoders.decoders;
+  }
+
+  decode(entry: LogEntry): AnyBatch {
+    this.#lastRead = { offset: entry.offset, schema: entry.schema };
+    return this.decoders.decode(entry);
   }
 
   reader(pacer: Pacer): ArchiveReader {
@@ -260,7 +268,7 @@ export class LogArchive implements Archive, StoredBatches {
     if (found === undefined) return undefined;
     return foundBatches(found, {
       memory,
-      decode: (entry) => this.decoders.decode(entry),
+      decode: (entry) => this.decode(entry),
       fallback: this.reader(pacer),
     });
   }
@@ -305,7 +313,8 @@ export class LogArchive implements Archive, StoredBatches {
     // With an index, recovery has seen the schemas of all batches.
     if (this.isSync || pacer.isSync || settings.projections.length === 0) return;
     if (offset >= log.floor || offset < this.floor) return;
-    const { schema } = yield* new EntryCursor(this, pacer).at(offset);
+    const { schema } =
+      this.#lastRead?.offset === offset ? this.#lastRead : yield* new EntryCursor(this, pacer).at(offset);
     gaps.addOlderSchema(this.decoders.schemaOf(schema).written, this.decoders.today, offset);
   }
 
@@ -331,7 +340,7 @@ class ArchiveReader implements BatchReader {
 
   *at(offset: number): Steps<AnyBatch> {
     const entry = this.#cursor.find(offset) ?? (yield* this.#cursor.at(offset));
-    return this.#archive.decoders.decode(entry);
+    return this.#archive.decode(entry);
   }
 
   /** A batch begins with its offset and time in every schema, so this works where it cannot be converted, too. */

@@ -12,6 +12,7 @@ import {
 } from '../../../../src/entries/index.js';
 import { PastTable } from '../../../../src/features/past-states/partial/past-table.js';
 import { addIntervals, nextBoundary, parseInterval } from '../../../../src/features/past-states/timeline/intervals.js';
+import { BlockLog } from '../../../../src/log/blocks/block-log.js';
 import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
 import { errorOf } from '../../../support/assertions/thrown-errors.js';
 import { fakeMinutes } from '../../../support/async/fake-time.js';
@@ -20,6 +21,7 @@ import { LedgerFolder } from '../../../support/stores/ledger.js';
 import { HOUR, KINDS, openShop, START, tables, write, type Db } from '../../../support/stores/shop-history.js';
 
 const all = <A>(points: Observable<A>) => firstValueFrom(points.pipe(toArray()));
+const totals = groupBy({ name: 'totals', of: { orders: tables.orders }, by: 'customer', measures: { n: count() } });
 const email = (db: Db): unknown => db.customers.get('c2')?.email;
 /** Reads a second table only in some states. */
 const mixed = (db: Db): unknown => {
@@ -148,7 +150,6 @@ describe('timeline', () => {
   it.each(['folder', 'shared log'])('notices in a %s where a projection was out of date', async (kind) => {
     const folder = new LedgerFolder();
     const medium = new BlockMedium();
-    const totals = groupBy({ name: 'totals', of: { orders: tables.orders }, by: 'customer', measures: { n: count() } });
     const open = (projections: (typeof totals)[]) => {
       const log = kind === 'folder' ? folder.plan() : sharedLog(() => Promise.resolve(medium.open()), { name: 'shop' });
       return openStore({ tables, projections, log, keep: { batches: 1 }, retain: 'all' });
@@ -170,6 +171,16 @@ describe('timeline', () => {
     expect(points.map(({ offset, value }) => `${offset} ${value}`)).toEqual(['1 false', '4 true', '7 false']);
     const search = store.firstWhereAsync((db) => db.totals.has('nobody'));
     await expect(search).rejects.toMatchObject({ code: 'ProjectionStale' });
+  });
+
+  it('makes no request for each point, although the store has a projection', async () => {
+    const medium = new BlockMedium();
+    const log = sharedLog(() => Promise.resolve(medium.open()), { name: 'shop' });
+    await using store = await openStore({ tables, projections: [totals], log, keep: { batches: 1 }, retain: 'all' });
+    for (let n = 0; n < 100; n++) await write(store as never);
+    const read = vi.spyOn(BlockLog.prototype, 'read');
+    expect((await all(timeline(store, (db) => db.orders.size, { to: 100 }))).length).toBeGreaterThan(50);
+    expect(read.mock.calls.length).toBeLessThan(15);
   });
 
   it('refuses bounds in the wrong order, and intervals that it does not know', async () => {
