@@ -68,6 +68,14 @@ it('refuses a table without rows at its build, and warns if another one has come
   expect(ended).toMatchObject({ code: 0, err: expect.stringContaining('may not be up to date') });
 });
 
+it('warns of the empty second table of a projection that is named after its first', async () => {
+  const tables = { totals: table(t.strict({ id: t.number }), { primaryKey: 'id' }), notes };
+  const on = { changes: { orders: () => undefined } };
+  const totals = projection({ name: 'totals', version: 1, sources: { orders }, tables, on });
+  const ended = await memoir('rows', await logOf({}, { projections: [totals] }), 'notes', '--at', '1');
+  expect(ended).toMatchObject({ code: 0, err: expect.stringContaining('may not be up to date') });
+});
+
 it('refuses a difference from before the migration of its input', async () => {
   const dir = scratch();
   const { tables, projections, migrate, modulePath } = migrated;

@@ -69,8 +69,7 @@ function ownersIn(turns: readonly Turn[], defined: DefinedOwners): ReadonlyMap<s
   const owners = new Map<string, Owner>();
   for (const turn of turns)
     for (const [projection, version] of turn.versions) {
-      // One that is named after its table usually has no other.
-      if (all.has(projection) || (version > 0 && !isAddedBy(turn, projection, turns))) continue;
+      if (version > 0 && !isAddedBy(turn, projection, turns)) continue;
       // Its tables have come with its build, or have gone with the batch that it has missed.
       const moved = turn.moved.filter((table) => turn.tables.includes(table) === version > 0);
       const unknown = moved.filter((table) => !known.has(table));

@@ -1,5 +1,5 @@
 import * as t from 'io-ts';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import {
   decideOn,
@@ -13,6 +13,7 @@ import {
   type View,
 } from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
+import { platform } from '../../../../src/platform/platform.js';
 import { events, fill, LedgerFolder, tables, type Ledger } from '../../../support/stores/ledger.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 
@@ -93,6 +94,10 @@ describe('reads in time slices', () => {
 
   it('end when their signal aborts', async () => {
     const store = await (await new LedgerFolder().write(300)).open();
+    // Otherwise, a short read ends within its call.
+    let elapsed = platform.elapsed();
+    const clock = vi.spyOn(platform, 'elapsed').mockImplementation(() => (elapsed += 10));
+    onTestFinished(() => clock.mockRestore());
     const controller = new AbortController();
     const started = calls(store, controller.signal);
     controller.abort();
