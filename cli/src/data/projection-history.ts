@@ -17,8 +17,8 @@ const BATCHES_BEFORE = 1000;
 export type BatchAt = (offset: number) => Promise<Batch<Tables, Events>>;
 
 /** A batch that has another schema than the one before it, or records the version of a projection. */
-export interface Turn {
-  /** 0 for the oldest schema, which also stands for the states before it. */
+export interface Transition {
+  /** 0 for the oldest schema, which is assumed for the states before it, too. */
   readonly offset: number;
   readonly tables: readonly string[];
   /** The tables that the last change of the schema has added or removed. */
@@ -31,7 +31,7 @@ export interface Turn {
 
 /** What the entries of a log tell about its projections. */
 export class ProjectionHistory {
-  readonly turns: Turn[] = [];
+  readonly transitions: Transition[] = [];
   readonly #tablesBySchema = new Map<string, readonly string[]>();
   #next = 0;
   #openingFrom = 0;
@@ -65,17 +65,17 @@ export class ProjectionHistory {
     const { offset } = entry;
     const tables = this.#tablesIn(entry);
     const versions = versionsIn(entry);
-    if (this.turns.length === 0) this.turns.push({ offset: 0, tables, moved: [], versions: new Map() });
-    const last = this.turns.at(-1)!;
+    if (this.transitions.length === 0) this.transitions.push({ offset: 0, tables, moved: [], versions: new Map() });
+    const last = this.transitions.at(-1)!;
     if (tables === last.tables && versions.size === 0) return;
     const moved =
       tables === last.tables ? last.moved : [...without(tables, last.tables), ...without(last.tables, tables)];
     const batch = [...versions.values()].some((version) => version > 0) ? await batchAt(offset) : undefined;
     const projection = batch && rebuiltBy(batch);
-    const turn = { offset, tables, moved, versions };
-    if (projection === undefined) return void this.turns.push(turn);
+    const transition = { offset, tables, moved, versions };
+    if (projection === undefined) return void this.transitions.push(transition);
     const changed = [...new Set(batch!.changes.map(({ table }) => table))];
-    this.turns.push({ ...turn, build: { projection, from: this.#openingFrom, changed } });
+    this.transitions.push({ ...transition, build: { projection, from: this.#openingFrom, changed } });
   }
 
   #tablesIn({ schema: { fingerprint, notes } }: LogEntry): readonly string[] {

@@ -178,7 +178,7 @@ export class Source {
       throw new Failure(EXIT.unreadable, `${this.stored.label} has lost the batch ${from} while it was read`);
     };
     await this.#withEntries((log) => this.#history.read(log, batchAt), hasProgress);
-    this.#gaps = gapsIn(this.#history.turns, this.#owners);
+    this.#gaps = gapsIn(this.#history.transitions, this.#owners);
   }
 
   gapAt(table: string, offset: number): Gap | undefined {

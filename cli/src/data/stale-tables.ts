@@ -1,6 +1,6 @@
 import { MemoirError } from 'memoir';
 
-import type { Turn } from './projection-history.js';
+import type { Transition } from './projection-history.js';
 
 /** States in which a table of a projection is missing or out of date. */
 export interface Gap extends Owner {
@@ -20,8 +20,8 @@ interface Owner {
 export type DefinedOwners = ReadonlyMap<string, string | null>;
 
 /** All gaps of all tables. */
-export function gapsIn(turns: readonly Turn[], defined: DefinedOwners): readonly Gap[] {
-  return [...ownersIn(turns, defined)].flatMap(([table, owner]) => gapsOf(turns, table, owner));
+export function gapsIn(transitions: readonly Transition[], defined: DefinedOwners): readonly Gap[] {
+  return [...ownersIn(transitions, defined)].flatMap(([table, owner]) => gapsOf(transitions, table, owner));
 }
 
 export function staleError({ table, projection, to, isGuess }: Gap, offset: number): MemoirError {
@@ -41,11 +41,11 @@ export function isStaleError(error: unknown): error is MemoirError {
   return (error as Partial<MemoirError> | undefined)?.code === 'ProjectionStale';
 }
 
-function gapsOf(turns: readonly Turn[], table: string, owner: Owner): readonly Gap[] {
+function gapsOf(transitions: readonly Transition[], table: string, owner: Owner): readonly Gap[] {
   const gaps: Gap[] = [];
   let from: number | undefined;
   let builtAt = -1;
-  for (const { offset, tables, versions, build } of turns) {
+  for (const { offset, tables, versions, build } of transitions) {
     const version = versions.get(owner.projection) ?? 0;
     if (version < 0 || !tables.includes(table)) from ??= offset;
     else if (version > 0) {
@@ -58,20 +58,20 @@ function gapsOf(turns: readonly Turn[], table: string, owner: Owner): readonly G
   return from === undefined ? gaps : [...gaps, { ...owner, table, from, to: Infinity }];
 }
 
-function ownersIn(turns: readonly Turn[], defined: DefinedOwners): ReadonlyMap<string, Owner> {
-  const all = new Set(turns.flatMap(({ tables }) => tables));
+function ownersIn(transitions: readonly Transition[], defined: DefinedOwners): ReadonlyMap<string, Owner> {
+  const all = new Set(transitions.flatMap(({ tables }) => tables));
   const known = new Map<string, string | null>();
-  for (const { versions, build } of turns) {
+  for (const { versions, build } of transitions) {
     for (const name of versions.keys()) if (all.has(name)) known.set(name, name);
     for (const table of build?.changed ?? []) if (!known.has(table)) known.set(table, build!.projection);
   }
   for (const [table, projection] of defined) known.set(table, projection);
   const owners = new Map<string, Owner>();
-  for (const turn of turns)
-    for (const [projection, version] of turn.versions) {
-      if (version > 0 && !isAddedBy(turn, projection, turns)) continue;
+  for (const transition of transitions)
+    for (const [projection, version] of transition.versions) {
+      if (version > 0 && !isAddedBy(transition, projection, transitions)) continue;
       // Its tables have come with its build, or have gone with the batch that it has missed.
-      const moved = turn.moved.filter((table) => turn.tables.includes(table) === version > 0);
+      const moved = transition.moved.filter((table) => transition.tables.includes(table) === version > 0);
       const unknown = moved.filter((table) => !known.has(table));
       const isGuess = unknown.length > 1 || [...known.values()].includes(projection);
       for (const table of unknown) if (owners.get(table)?.isGuess !== false) owners.set(table, { projection, isGuess });
@@ -81,7 +81,9 @@ function ownersIn(turns: readonly Turn[], defined: DefinedOwners): ReadonlyMap<s
 }
 
 /** True if a batch builds a projection that the state before it lacks. */
-function isAddedBy({ offset, build }: Turn, projection: string, turns: readonly Turn[]): boolean {
-  const before = turns.findLast((turn) => turn.offset < offset && turn.versions.has(projection));
+function isAddedBy({ offset, build }: Transition, projection: string, transitions: readonly Transition[]): boolean {
+  const before = transitions.findLast(
+    (transition) => transition.offset < offset && transition.versions.has(projection),
+  );
   return build?.projection === projection && (before?.versions.get(projection) ?? 0) <= 0;
 }
