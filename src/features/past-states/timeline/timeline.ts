@@ -169,12 +169,13 @@ class Timeline {
     }
   }
 
-  /** Waits for the next batch, or for some time. Returns false if the store is closed. */
+  /** Waits for the next batch, or for some time. Returns false if the store is closed, and no batch has come. */
   async #wait(ms?: number): Promise<boolean> {
     this.#check();
     const { feed, log } = this.#parts;
     const { head } = log;
-    if (feed.closed) return false;
+    const isOver = (): boolean => feed.closed && log.head === head;
+    if (isOver()) return false;
     const woken = new Cancellation();
     await new Promise<void>((resolve) => {
       this.#wake = resolve;
@@ -182,7 +183,7 @@ class Timeline {
     });
     this.#wake = undefined;
     woken.abort();
-    return !feed.closed || log.head > head;
+    return !isOver();
   }
 
   #step<A>(work: () => Steps<A>): Promise<A> {
