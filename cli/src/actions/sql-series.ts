@@ -74,7 +74,14 @@ async function* upToDate(
   tables: readonly string[],
   points: AsyncIterable<TimelinePoint<Rows | Refusal>>,
 ): AsyncGenerator<Point> {
-  let isSkipping = false;
+  // The last refusal of a run tells where the table can be read again.
+  let skipped: { readonly from: number; readonly refusal: string } | undefined;
+  const report = (): void => {
+    if (skipped === undefined) return;
+    const message = `moments from ${new Date(skipped.from).toISOString()} on, since ${skipped.refusal}`;
+    warnOfSkipped(terminal, [{ message }]);
+    skipped = undefined;
+  };
   for await (const point of points) {
     const checked = orRefusal(() => {
       // A series makes no exception for the present.
@@ -82,13 +89,13 @@ async function* upToDate(
       return [];
     });
     const value = 'refusal' in checked ? checked : point.value;
-    if (!('refusal' in value)) yield { ...point, value };
-    else if (!isSkipping)
-      warnOfSkipped(terminal, [
-        { message: `moments from ${new Date(point.at).toISOString()} on, since ${value.refusal}` },
-      ]);
-    isSkipping = 'refusal' in value;
+    if ('refusal' in value) skipped = { from: skipped?.from ?? point.at, refusal: value.refusal };
+    else {
+      report();
+      yield { ...point, value };
+    }
   }
+  report();
 }
 
 function pointOf(text: string): number | Date {

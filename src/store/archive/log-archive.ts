@@ -312,10 +312,12 @@ export class LogArchive implements Archive, StoredBatches {
     const { gaps, log, settings } = this.#parts;
     // With an index, recovery has seen the schemas of all batches.
     if (this.isSync || pacer.isSync || settings.projections.length === 0) return;
-    if (offset >= log.floor || offset < this.floor) return;
+    // The state before the oldest batch is taken to have the schema of that batch.
+    const inspected = Math.max(offset, this.floor);
+    if (inspected >= log.floor || inspected > offset + 1) return;
     const { schema } =
-      this.#lastRead?.offset === offset ? this.#lastRead : yield* new EntryCursor(this, pacer).at(offset);
-    gaps.addOlderSchema(this.decoders.schemaOf(schema).written, this.decoders.today, offset);
+      this.#lastRead?.offset === inspected ? this.#lastRead : yield* new EntryCursor(this, pacer).at(inspected);
+    gaps.addOlderState(this.decoders.schemaOf(schema).written, this.decoders.today, offset);
   }
 
   /** The read goes on from another snapshot. A writer builds this one again when it is next opened. */

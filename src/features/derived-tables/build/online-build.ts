@@ -117,7 +117,7 @@ export class OnlineBuild {
     const batches = older();
     if (batches === undefined) {
       const start = this.#plan.loadState?.();
-      if (start === undefined) throw compactedError(log, 1);
+      if (start === undefined) throw missingLogError(log, this.state.definition.name);
       backlog.head = start;
       return;
     }
@@ -260,4 +260,13 @@ function* guardedSteps(work: Iterable<Step>, forbid: OnlineBuildPlan['forbidTran
   const steps = work[Symbol.iterator]();
   const next = (): IteratorResult<Step> => steps.next();
   for (let step = forbid(next); step.done !== true; step = forbid(next)) yield step.value;
+}
+
+function missingLogError(log: Parameters<typeof compactedError>[0], projection: string): MemoirError {
+  const error = compactedError(log, 1);
+  if (error.reason !== undefined) return error;
+  const message =
+    `the projection ${projection} has to be built from the whole log, but batch 1 has been removed: open the log ` +
+    "without it or with the version that it was written with, or build it `from: 'rows'`";
+  return new MemoirError('OffsetCompacted', message, { requested: 1, floor: log.floor, head: log.head, projection });
 }

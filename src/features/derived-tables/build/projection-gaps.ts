@@ -3,6 +3,7 @@ import { canReadTable } from '../../../codecs/evolution/incompatibilities.js';
 import { SchemaMapping } from '../../../codecs/evolution/schema-mapping.js';
 import type { StoreSchema } from '../../../codecs/schema/store-schema.js';
 import type { AnyBatch } from '../../../log/batch.js';
+import { getOrInsert } from '../../../platform/collections/maps.js';
 import { MemoirError } from '../../../platform/errors.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
 import { dependencySequence, versionSequence } from '../../../txn/metadata/reserved-sequences.js';
@@ -48,7 +49,19 @@ export class ProjectionGaps {
   addOlderSchema(written: StoreSchema, today: CurrentSchema, offset: number): void {
     for (const name of this.#missingIn(written, today)) {
       const others = this.#gaps.get(name)?.filter(({ to }) => to > offset) ?? [];
-      if (others[0]?.from !== 0) this.#gaps.set(name, [{ from: 0, to: offset, mayBeLonger: true }, ...others]);
+      if (others[0]?.from !== 0) this.#gaps.set(name, [{ from: 0, to: offset }, ...others]);
+    }
+  }
+
+  /** Records the schema of one state before those that were recorded. It says nothing about its neighbours. */
+  addOlderState(written: StoreSchema, today: CurrentSchema, offset: number): void {
+    for (const name of this.#missingIn(written, today)) {
+      const gaps = getOrInsert(this.#gaps, name, () => []);
+      const place = gaps.findLastIndex(({ from }) => from <= offset);
+      const before = gaps[place];
+      if (before === undefined || before.to < offset - 1)
+        gaps.splice(place + 1, 0, { from: offset, to: offset, mayBeLonger: true });
+      else before.to = Math.max(before.to, offset);
     }
   }
 

@@ -5,6 +5,7 @@ import { count, groupBy } from '../../../../src/entries/folds.js';
 import {
   createStore,
   openStore,
+  readAt,
   timeline,
   type ViewOf,
   type TimelineOptions,
@@ -169,6 +170,7 @@ describe('timeline', () => {
     };
     const points = await all(timeline(store, isStale, { to: store.head }));
     expect(points.map(({ offset, value }) => `${offset} ${value}`)).toEqual(['1 false', '4 true', '7 false']);
+    expect(await readAt(store, 2, isStale)).toBe(false);
     const search = store.firstWhereAsync((db) => db.totals.has('nobody'));
     await expect(search).rejects.toMatchObject({ code: 'ProjectionStale' });
   });
