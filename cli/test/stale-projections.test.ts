@@ -88,3 +88,15 @@ it('refuses a difference from before the migration of its input', async () => {
   expect(valuesIn(await diff('1')).map((change) => change['table'])).toEqual(['orders']);
   expect(valuesIn(await diff('2', '--table', 'totals'))).toMatchObject([{ after: { price: 505 } }]);
 });
+
+it('refuses the states from which an erasure has taken rows, also without the definitions', async () => {
+  const dir = scratch();
+  const { tables, projections } = migrated;
+  await using store = await openStore({ tables, projections, log: fileLog({ dir, fsync: 'never' }) });
+  for (const id of [1, 2]) await store.transact((tx) => tx.orders.insert({ id, customer: 'lovelace', price: 5 }));
+  await store.erase({ table: 'orders', key: 1 }, { allowIncomplete: true });
+  expect(() => store.asOf(2).totals).toThrow('incomplete');
+  expect(await memoir('rows', dir, 'totals', '--at', '2')).toEqual(refusal('read it at offset 3 or later'));
+  expect(await memoir('rows', dir, 'orders', '--at', '2')).toMatchObject({ code: 0, err: '' });
+  expect(await memoir('rows', dir, 'totals')).toMatchObject({ code: 0, err: '' });
+});

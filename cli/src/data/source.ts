@@ -20,7 +20,7 @@ import { ReadProgress } from '../output/read-progress.js';
 import { parseSchema, type Row, type RowSchema, type StoreSchema, type TableSchema } from './schema.js';
 import { storedSchema } from './stored-schema.js';
 import { ProjectionHistory } from './projection-history.js';
-import { gapsIn, isStaleError, staleError, type DefinedOwners, type Gap } from './stale-tables.js';
+import { gapsIn, incompleteError, isStaleError, staleError, type DefinedOwners, type Gap } from './stale-tables.js';
 import { printable, type Terminal } from '../output/terminal.js';
 import { startOfDay, timeOf } from '../options/time.js';
 
@@ -154,9 +154,11 @@ export class Source {
   async follow(batches: number | undefined): Promise<FollowingStore<Tables>> {
     await this.updateGaps();
     let newest: { readonly head: number } = this.summary;
-    const checkTable = (table: string, offset: number): void => this.checkTable(table, offset, newest.head);
-    const restrictions: ReadRestrictions = { checkTable };
-    const log = { ...(await this.#log(true)), ...restrictions };
+    const checkTable: TableCheck = (table, offset, incomplete) => {
+      this.checkTable(table, offset, newest.head);
+      this.#checkComplete(table, offset, incomplete);
+    };
+    const log = { ...(await this.#log(true)), checkTable };
     const store = await this.#openStore(
       batches === undefined ? withAllHistory(log, RECENT_BATCHES) : { log, keep: { batches } },
     );
@@ -196,6 +198,21 @@ export class Source {
     if (gap === undefined) return;
     const error = staleError(gap, offset);
     if (gap.isGuess !== true && offset !== present) throw error;
+    this.#warnOnce(table, error);
+  }
+
+  /** Refuses a projection that an erasure has taken rows from. With definitions, the store does that itself. */
+  readonly #checkComplete: TableCheck = (table, offset, incomplete) => {
+    if (this.#owners.has(table)) return;
+    for (const [projection, first] of incomplete) {
+      const isOwn = table === projection || table.startsWith(`${projection}.`);
+      const error = incompleteError({ table, projection, isGuess: !isOwn }, offset, first);
+      if (isOwn) throw error;
+      if (!this.schema.tables.some(({ name }) => name === projection)) this.#warnOnce(table, error);
+    }
+  };
+
+  #warnOnce(table: string, error: MemoirError): void {
     if (!this.#warnedOf.has(table)) this.#terminal.warn(printable(`memoir: ${error.message}`));
     this.#warnedOf.add(table);
   }
@@ -244,7 +261,7 @@ export class Source {
     read: (store: FollowingStore<Tables>) => A | Promise<A>,
     onlyTables?: readonly string[],
   ): Promise<A> {
-    const log = { ...(await this.#log(true)), onlyTables };
+    const log = { ...(await this.#log(true)), onlyTables, checkTable: this.#checkComplete };
     const store = await this.#openStore(withAllHistory(log, 1));
     try {
       return await read(store);
@@ -278,6 +295,7 @@ export class Source {
   }
 }
 
+type TableCheck = NonNullable<ReadRestrictions['checkTable']>;
 type ReadingOptions = Pick<FollowingOptions<Tables>, 'log' | 'keep' | 'retain'>;
 
 /** On a shared log, a store first loads all batches that it keeps in memory. Reads of the past do not need them. */

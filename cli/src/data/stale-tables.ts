@@ -2,6 +2,8 @@ import { MemoirError } from 'memoir';
 
 import type { Transition } from './projection-history.js';
 
+const ASK_DEFINITIONS = 'give --definitions, which tell whether the table belongs to it';
+
 /** States in which a table of a projection is missing or out of date. */
 export interface Gap extends Owner {
   readonly table: string;
@@ -32,7 +34,20 @@ export function staleError({ table, projection, to, isGuess }: Gap, offset: numb
   const message =
     `table ${table} ${isGuess === true ? 'may not be' : 'is not'} up to date at offset ${offset}, because its batch ` +
     `was written without the projection ${projection}: ` +
-    (isGuess === true ? 'give --definitions, which tell whether the table belongs to it' : hint);
+    (isGuess === true ? ASK_DEFINITIONS : hint);
+  return new MemoirError('ProjectionStale', message, { table, projection, offset });
+}
+
+/** @param first the offset from which the projection is complete */
+export function incompleteError(
+  { table, projection, isGuess }: Omit<Gap, 'from' | 'to'>,
+  offset: number,
+  first: number,
+): MemoirError {
+  const message =
+    `table ${table} ${isGuess === true ? 'may be' : 'is'} incomplete at offset ${offset}, because an erasure has ` +
+    `taken rows from the projection ${projection}: ` +
+    (isGuess === true ? ASK_DEFINITIONS : `read it at offset ${first} or later`);
   return new MemoirError('ProjectionStale', message, { table, projection, offset });
 }
 

@@ -1,3 +1,4 @@
+import { incompleteAt } from '../../features/derived-tables/build/incomplete-states.js';
 import { assert } from '../../platform/assert.js';
 import type { FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
@@ -9,8 +10,8 @@ import type { FullSettings } from '../full-settings.js';
 export interface ReadRestrictions {
   /** The tables to load. Views refuse the others, and batches lack their changes. Default: all. */
   readonly onlyTables?: readonly string[] | undefined;
-  /** Throws if a view must not show a table. */
-  readonly checkTable?: (table: string, offset: number) => void;
+  /** Throws if a view must not show a table. @param incomplete see `incompleteAt` */
+  readonly checkTable?: (table: string, offset: number, incomplete: ReadonlyMap<string, number>) => void;
 }
 
 export function withLoadedTables(settings: FullSettings, plan: object): FullSettings {
@@ -24,7 +25,7 @@ export function withLoadedTables(settings: FullSettings, plan: object): FullSett
   return { ...settings, loadedTables };
 }
 
-export function restrictViews({ views, settings }: FullParts, plan: object): void {
+export function restrictViews({ views, settings, metadata }: FullParts, plan: object): void {
   const { onlyTables, checkTable } = plan as ReadRestrictions;
   if (onlyTables === undefined && checkTable === undefined) return;
   const tableCheck = views.tableCheck!;
@@ -33,7 +34,7 @@ export function restrictViews({ views, settings }: FullParts, plan: object): voi
     return (table, offset) => {
       assert(settings.loadedTables?.has(table) !== false, 'a store reads only the tables that it has loaded');
       ownCheck(table, offset);
-      checkTable?.(table, offset);
+      checkTable?.(table, offset, incompleteAt(metadata.sequences, offset));
     };
   };
 }

@@ -86,6 +86,17 @@ export class IncompleteStates {
   }
 }
 
+/** The projections that lack rows at an offset, each with the first offset at which it has them all again. */
+export function incompleteAt(sequences: ReadonlyMap<string, number>, offset: number): ReadonlyMap<string, number> {
+  const found = new Map<string, number>();
+  if (offset >= (sequences.get(NEWEST) ?? 0)) return found;
+  for (const [projection, ranges] of rangesIn(sequences)) {
+    const range = rangeAt(ranges, offset);
+    if (range !== undefined) found.set(projection, range.to + 1);
+  }
+  return found;
+}
+
 function rangesIn(sequences: ReadonlyMap<string, number>): ReadonlyMap<string, readonly Range[]> {
   const ranges = new Map<string, Range[]>();
   for (const [name, to] of sequences) {
