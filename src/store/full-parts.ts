@@ -26,7 +26,7 @@ import type { Retention } from '../projections/history/retention.js';
 import { createStoreParts, type StorePartsInit } from '../core/store-parts.js';
 import type { Committer } from '../txn/commit/committer.js';
 import type { FullSettings } from './full-settings.js';
-import { addImporting } from './importing.js';
+import { addImporting } from '../features/importing/importing.js';
 import { addTimers, type TimerParts } from '../features/timers/timers-feature.js';
 
 export interface FullPartsInit extends Pick<StorePartsInit, 'engine' | 'retained'> {

@@ -42,7 +42,7 @@ import {
   tableDefinitions,
   type StoreSettings,
 } from '../core/store-settings.js';
-import { importSettings } from './importing.js';
+import { importSettings } from '../features/importing/importing.js';
 import type { StoreOptions } from './types/options.js';
 import { currentSchema } from '../codecs/evolution/current-schema.js';
 import { Releases } from '../codecs/schema-history/releases.js';

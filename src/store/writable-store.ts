@@ -26,7 +26,7 @@ import { eraseRow } from '../features/erasure/erase-row.js';
 import { refusedError } from '../features/erasure/storage/erasure-log.js';
 import type { Appended, Body, DryRun } from '../txn/transaction-types.js';
 import type { FullParts } from './full-parts.js';
-import { hasTime, refuseUndated } from './importing.js';
+import { hasTime, refuseUndated } from '../features/importing/importing.js';
 import { STORE_PARTS, StoreReader, type StoreReaderParts } from './store-reader.js';
 import { SchemaChanges, type AddIndexOptions } from '../features/schema-changes/schema-changes.js';
 import { insertStoredRows, storedRows } from '../features/schema-changes/stored-rows.js';

@@ -1,14 +1,14 @@
 // A batch that is dated today ends an import for good, since the time of a log never goes back. So a store that would
 // make such batches by itself refuses `at` before that can happen, and a store with `importing` makes none.
 
-import { TIMERS_SEQUENCE } from '../codecs/schema/timers-schema.js';
-import type { EffectParts } from '../features/effects/effects-feature.js';
-import type { ExpiryParts } from '../features/expiry/expiry-feature.js';
-import type { TimerParts } from '../features/timers/timers-feature.js';
-import { invalidDefinition as invalid, MemoirError, show } from '../platform/errors.js';
-import { platform } from '../platform/platform.js';
-import type { AnyTransactOptions } from '../txn/transaction-runner.js';
-import type { OpenTransaction } from '../txn/transaction.js';
+import { TIMERS_SEQUENCE } from '../../codecs/schema/timers-schema.js';
+import type { EffectParts } from '../effects/effects-feature.js';
+import type { ExpiryParts } from '../expiry/expiry-feature.js';
+import type { TimerParts } from '../timers/timers-feature.js';
+import { invalidDefinition as invalid, MemoirError, show } from '../../platform/errors.js';
+import { platform } from '../../platform/platform.js';
+import type { AnyTransactOptions } from '../../txn/transaction-runner.js';
+import type { OpenTransaction } from '../../txn/transaction.js';
 
 type Needed = EffectParts & ExpiryParts & TimerParts & { readonly settings: { readonly machine: unknown } };
 

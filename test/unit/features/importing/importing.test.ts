@@ -1,11 +1,19 @@
 import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
-import { createStore as createCoreStore, table as coreTable } from '../../../src/entries/core.js';
-import { createStore, effects, openStore, projection, schedule, table, upgrade } from '../../../src/entries/index.js';
-import { sharedLog } from '../../../src/log/blocks/shared-log.js';
-import { platform } from '../../../src/platform/platform.js';
-import { BlockMedium } from '../../support/logs/memory-block-store.js';
+import { createStore as createCoreStore, table as coreTable } from '../../../../src/entries/core.js';
+import {
+  createStore,
+  effects,
+  openStore,
+  projection,
+  schedule,
+  table,
+  upgrade,
+} from '../../../../src/entries/index.js';
+import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
+import { platform } from '../../../../src/platform/platform.js';
+import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 
 const DAY = 86_400_000;
 const day = (n: number): number => Date.UTC(2020, 0, n);
