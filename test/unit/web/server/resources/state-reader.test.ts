@@ -92,9 +92,7 @@ it('makes no write fail while it reads', async () => {
   const { store, write, forget } = forgetful(20, { keep: { batches: 2 }, pinnedBytesMax: 1 });
   write('new');
   await forget();
-  const answer = servedDesk(limitsOf(Infinity), store)
-    .as('ada')
-    .ask(TICKETS, 2);
+  const answer = servedDesk(limitsOf(Infinity), store).as('ada').ask(TICKETS, 2);
   while (store.holders().length === 0) await turn();
   for (const title of 'abcde') write(title);
   await answer;
