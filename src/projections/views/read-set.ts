@@ -1,5 +1,5 @@
 import { FULL_RANGE, type RangeBound, type KeyInterval } from '../../codecs/keys/key-range.js';
-import type { RowIterator, ScanPlan } from './scan-iterator.js';
+import type { ScanIterator, ScanPlan } from './scan-iterator.js';
 import type { TableIndex } from '../indexes/table-index.js';
 
 /** A range of an index that the result of a query depends on. */
@@ -8,6 +8,9 @@ export interface Read {
   readonly interval: KeyInterval;
 }
 
+/** How far a scan has come. */
+type ScanProgress = Pick<ScanIterator, 'lastKey' | 'exhausted'>;
+
 export function tablesOf(reads: readonly Read[]): readonly string[] {
   return [...new Set(reads.map(({ index }) => index.place.table))];
 }
@@ -15,14 +18,14 @@ export function tablesOf(reads: readonly Read[]): readonly string[] {
 /** The index ranges that a query has read. A scan that stopped early counts up to the last row that it returned. */
 export class ReadSet {
   readonly #reads: Read[] = [];
-  readonly #scans: { readonly plan: ScanPlan; readonly rows: RowIterator }[] = [];
+  readonly #scans: { readonly plan: ScanPlan; readonly rows: ScanProgress }[] = [];
 
   /** By default, adds a whole index, so that any change of the table counts. */
   add(index: TableIndex, interval = FULL_RANGE): void {
     this.#reads.push({ index, interval });
   }
 
-  addScan(plan: ScanPlan, rows: RowIterator): void {
+  addScan(plan: ScanPlan, rows: ScanProgress): void {
     this.#scans.push({ plan, rows });
   }
 
@@ -36,7 +39,7 @@ export class ReadSet {
   }
 }
 
-function intervalRead({ interval, reverse }: ScanPlan, rows: RowIterator): KeyInterval | undefined {
+function intervalRead({ interval, reverse }: ScanPlan, rows: ScanProgress): KeyInterval | undefined {
   if (rows.exhausted) return interval;
   const last = rows.lastKey;
   if (last === undefined) return undefined;
