@@ -39,9 +39,11 @@ it.each([
   expect(await memoir(command, dir, ...args)).toEqual(refusal);
 });
 
-it('shows a projection once it is built, and another new table as empty before', async () => {
+it('shows a projection once it is built, and a table that came with it as empty before, with a warning', async () => {
   expect(valuesIn(await memoir('rows', dir, 'counts', '--at', '3', '--json'))).toEqual([{ customer: 'ada', n: 2 }]);
-  expect(await memoir('rows', dir, 'notes', '--at', '1', '--json')).toEqual({ code: 0, out: '', err: '' });
+  // The log does not say whether it is a second table of a projection.
+  const inDoubt = { code: 0, out: '', err: expect.stringContaining('give --definitions') };
+  expect(await memoir('rows', dir, 'notes', '--at', '1', '--json')).toEqual(inDoubt);
 });
 
 it('leaves it out of the differences of all tables, and says so', async () => {
