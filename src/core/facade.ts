@@ -49,7 +49,7 @@ export type { NameTrace } from '../codecs/schema-history/trace-name.js';
 export type { AnyBatch, AnyChange, Batch, Change, ChangeKind, Meta } from '../log/batch.js';
 export type { SharedLogPlan } from '../log/blocks/shared-log.js';
 export { skippedField, type Skipped } from '../log/skipped.js';
-export type { ByteLog, LogEntry, WrittenSchema } from '../log/byte-log.js';
+export type { ByteLog, LogEntry, LogPlan, WrittenSchema } from '../log/byte-log.js';
 export { RECORDING, withoutRecording } from '../log/command-record.js';
 export { isCopiedLog, isSameLog } from '../log/lineage.js';
 export { isLogPool } from '../log/log-pools.js';

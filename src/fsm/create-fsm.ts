@@ -1,21 +1,9 @@
-import type { MachineSetup } from '../store/facade.js';
-import {
-  createStore,
-  MACHINE,
-  type MachineSettings,
-  type Projection,
-  type Sampling,
-  type Store,
-  type StoreOptions,
-  type TablesOf,
-} from '../store/facade.js';
-import { json, MemoirError, type EventSchemas, type NoEvents, type Tables } from '../core/facade.js';
-import { CommandGuard } from './command-guard.js';
-import type { AnyCommand } from '../commands/command-types.js';
-import { EntryApplier, type OnInvalid } from './entry-applier.js';
-import { ReplicatedFsm } from './replicated-fsm.js';
-import { SETUP_COMMANDS, setupCommands } from './setup.js';
+import { createStore, type Projection, type Sampling, type StoreOptions, type TablesOf } from '../store/facade.js';
+import type { EventSchemas, NoEvents, Tables } from '../core/facade.js';
 import type { Commands } from '../commands/command-types.js';
+import type { OnInvalid } from './entry-applier.js';
+import { planMachine, type Hosting } from './plan-machine.js';
+import type { ReplicatedFsm } from './replicated-fsm.js';
 import type { Fsm } from './types.js';
 
 /** Options of a state machine: those of a store, and commands. */
@@ -92,72 +80,14 @@ export function createFsm<
   const E extends EventSchemas = NoEvents,
   const P extends readonly Projection[] = readonly [],
 >(options: FsmOptions<S, C, E, P>): Fsm<S & TablesOf<P>, C, E> {
-  const { commands, onInvalid = 'halt', contiguous = false, stateHash = true, ...rest } = options;
-  const invalid = (problem: string): MemoirError => new MemoirError('DefinitionInvalid', problem);
-  if (typeof commands !== 'object' || (commands as unknown) === null || Object.keys(commands).length === 0)
-    throw invalid('commands must be an object with at least one command');
-  if (!['halt', 'skip'].includes(onInvalid)) throw invalid(`onInvalid must be 'halt' or 'skip', got ${onInvalid}`);
-  if ('clock' in rest) throw invalid('a state machine has no option clock: it takes the time from its entries');
-  if ('expiry' in rest || 'clockJumpMax' in rest)
-    throw invalid('a state machine has no options for expiry: rows expire by the time of its entries');
-  if ('timers' in rest) throw invalid('a state machine has no option timers: its leader proposes timerEntries()');
-  if ('importing' in rest) throw invalid('a state machine has no option importing: pass `at` to encode()');
-  if ('snapshot' in rest) throw invalid('a state machine has no option snapshot: call restore() instead');
-  if ('effects' in rest)
-    throw invalid(
-      'a state machine has no option effects, because every node would run them: on the leader, follow the events of ' +
-        '`fsm.store`, and record by a command what is done',
-    );
-  if ('environment' in rest) throw invalid('a state machine has no option environment: leave it out');
-  if ('upgrades' in rest) {
-    const advice = 'keep the old tables until a command has moved their rows, at the same entry on every node';
-    throw invalid(`a state machine has no option upgrades: ${advice}`);
-  }
-  if (typeof options.idWindow === 'number' && options.idWindow < 1)
-    throw invalid(`idWindow must be 1 or more, got ${options.idWindow}: a snapshot stores its index as the last id`);
-  const reserved = SETUP_COMMANDS.find((name) => Object.hasOwn(commands, name));
-  if (reserved !== undefined) throw invalid(`every state machine has a command ${reserved}: choose another name`);
-  let now = 0;
-  const guard = new CommandGuard();
-  const { store, setup } = createMachineStore({ ...rest, stateHash, clock: () => now }, guard);
-  const applier = new EntryApplier({
-    store,
-    guard,
-    setup,
-    commands: new Map(Object.entries<unknown>({ ...commands, ...setupCommands(setup) })) as ReadonlyMap<
-      string,
-      AnyCommand
-    >,
-    codec: options.codec ?? json,
-    onInvalid,
-    contiguous,
-    development: options.mode !== 'production',
-    purityCheckEvery: options.checkPurity?.every ?? 0,
-    setTime: (at) => void (now = at),
-  });
-  const commandNames = Object.keys(commands);
-  return new ReplicatedFsm({ store, applier, guard, setup, commandNames }) as unknown as Fsm<S & TablesOf<P>, C, E>;
+  return buildFsm(options as unknown as AnyFsmOptions) as unknown as Fsm<S & TablesOf<P>, C, E>;
 }
 
-function createMachineStore(
-  options: StoreOptions<Tables, EventSchemas>,
-  guard: CommandGuard,
-): { readonly store: Store<Tables>; readonly setup: MachineSetup } {
-  let setup: MachineSetup | undefined;
-  const machine: MachineSettings = {
-    halt: guard.halt.bind(guard),
-    // Without the option, each node has a random lineage, which a command must not see in a page token.
-    lineage: options.lineage === undefined ? 'commands' : undefined,
-    attach: (given) => void (setup = given),
-  };
-  // With tables that this code does not define, a restored node would differ from one that has applied all entries.
-  const all = {
-    idWindow: 1,
-    drop: 'all',
-    ...options,
-    expiry: 'transactions',
-    timers: 'manual',
-    [MACHINE]: machine,
-  } as const;
-  return { store: createStore(all), setup: setup! };
+/** The options of any state machine. */
+export type AnyFsmOptions = FsmOptions<Tables, Commands<Tables, EventSchemas>, EventSchemas, readonly Projection[]>;
+
+/** Implements `createFsm`, and creates the machines in memory of a node. */
+export function buildFsm(options: AnyFsmOptions, hosting?: Hosting): ReplicatedFsm {
+  const { storeOptions, complete } = planMachine(options, hosting);
+  return complete(createStore(storeOptions));
 }

@@ -100,6 +100,12 @@ export interface ErrorFields {
     | 'IdReused'
     | 'StoreNotFound'
     | 'ReleaseTooOld'
+    | 'NoLeader'
+    | 'NodeHalted'
+    | 'NodeDiverged'
+    | 'ReleaseInactive'
+    | 'ReleaseDiffers'
+    | 'ClockSkewed'
     | WarningReason;
   /** Set for a warning that `onError` gets: nothing has failed, but the program may not do what it is meant to. */
   readonly isWarning?: true;

@@ -44,3 +44,5 @@ export {
   type StoreSetup,
 } from './internals.js';
 export { isInHistory } from '../features/subscriptions/copy-validity.js';
+export type { StoreEffects } from '../features/effects/control-types.js';
+export type { Keep } from '../log/retention-options.js';

@@ -1,0 +1,22 @@
+import type { ReplicatedFsm } from '../replicated-fsm.js';
+
+/** A whole snapshot of a state machine. */
+export interface SnapshotBytes {
+  readonly lineage: string;
+  readonly offset: number;
+  readonly bytes: Uint8Array;
+}
+
+/** A state machine that writes its batches to a folder, in the background. */
+export interface FolderMachine {
+  /** Its `restore` replaces the content of the folder, too. */
+  readonly fsm: ReplicatedFsm;
+  /** Undefined unless so much waits for the disk that applying should pause. Never rejects. */
+  backlog(): Promise<void> | undefined;
+  /** Resolves when the batches up to now are synced. */
+  flush(): Promise<void>;
+  /** Deletes the batches and snapshots before an offset from memory and from the files. Can be repeated. */
+  deleteHistory(before: number): Promise<void>;
+  /** Syncs the batches, and releases the folder. */
+  close(): Promise<void>;
+}

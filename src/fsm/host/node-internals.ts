@@ -1,0 +1,51 @@
+import type { Observable } from 'rxjs';
+
+import type { AnyCommand } from '../../commands/command-types.js';
+import type { Tables } from '../../core/facade.js';
+import type { ReplicatedFsm } from '../replicated-fsm.js';
+import type { Answer } from '../types.js';
+import type { NodeStatus } from './node-types.js';
+
+/** The key of the `NodeInternals` of a node. */
+export const NODE = Symbol.for('memoir.node');
+
+/** The definitions of a release that the program has given to its node. */
+export interface GivenRelease {
+  readonly number: number;
+  readonly tables: Tables;
+  readonly commands: Readonly<Record<string, AnyCommand>>;
+}
+
+/** A state machine that runs the definitions of one release. */
+export interface RunningMachine {
+  readonly fsm: ReplicatedFsm;
+  readonly release: GivenRelease;
+  /** Aborted just before the machine is closed, because another one replaces it or the node closes. */
+  readonly retired: AbortSignal;
+}
+
+/**
+ * The machine of a node. Another one replaces it when a release is activated, when a snapshot of another release is
+ * installed, and when an empty node learns the lineage of its cluster. With a folder, that can take seconds, during
+ * which `current` is closed.
+ */
+export interface Machines {
+  readonly current: RunningMachine;
+  /** Emits each later machine once it is `current`, before it applies entries. Completes when the node closes. */
+  readonly replacements: Observable<RunningMachine>;
+}
+
+/** What `serve` needs of a node. */
+export interface NodeInternals {
+  readonly machines: Machines;
+  readonly newest: GivenRelease;
+  readonly previous: GivenRelease | undefined;
+  status(): NodeStatus;
+  /**
+   * Proposes a command that a machine has encoded, and resolves when this node has applied it. The leader sets its
+   * time.
+   * @throws (rejects) `LogRefused` if it was not run: with the reason `ReleaseInactive` if another release has become
+   *   active, `NoLeader` or `NodeHalted`; `OutcomeUnknown` if it may have been
+   */
+  propose(encoder: RunningMachine, data: Uint8Array): Promise<Answer<unknown>>;
+}

@@ -1,0 +1,177 @@
+import type { AnswerOf, Commands, InputOf } from '../../commands/command-types.js';
+import type { EventSchemas, LogPlan, NoEvents, Tables } from '../../core/facade.js';
+import type { Keep, Projection, ReadableStore, StoreEffects, StoreOptions, TablesOf } from '../../store/facade.js';
+import type { FsmOptions } from '../create-fsm.js';
+import type { Fsm, WaitOptions } from '../types.js';
+import type { Consensus, ConsensusPlan, Member } from './consensus.js';
+
+/** The options of a state machine that each node chooses for itself, for all releases. */
+export const LOCAL_OPTIONS = ['keep', 'history', 'mode', 'onError', 'checkPurity', 'lineage'] as const;
+
+type LocalOption = (typeof LOCAL_OPTIONS)[number];
+
+/** What all nodes of a cluster must run alike: tables, commands, and the other options that decide an outcome. */
+export interface Release<
+  S extends Tables,
+  C extends Commands<S & TablesOf<P>, E>,
+  E extends EventSchemas = NoEvents,
+  P extends readonly Projection[] = readonly [],
+>
+  extends
+    Omit<FsmOptions<S, C, E, P>, LocalOption | 'contiguous' | 'stateHash' | 'onInvalid'>,
+    Pick<StoreOptions<S, E>, 'effects'> {
+  /** The number of the release, from 1. Raise it when tables, commands or their handlers change. Default: 1. */
+  readonly release?: number;
+}
+
+/** The definitions of a release, without their types. */
+export interface AnyRelease {
+  readonly release?: number;
+  readonly tables: Tables;
+  readonly commands: object;
+}
+
+/** The options of `openNode` beside those of its {@link Release}. */
+export interface NodeOptions<
+  K extends Consensus = Consensus,
+  R extends AnyRelease | undefined = undefined,
+> extends Pick<FsmOptions<Tables, Commands<Tables>>, Exclude<LocalOption, 'lineage'>> {
+  /** The node of the consensus library: `hashicorpRaft({ … })` from `memoir/raft`, or an adapter of yours. */
+  readonly consensus: ConsensusPlan<K>;
+  /** The release that the cluster runs until all members have this one. */
+  readonly previous?: R;
+  /** `automatic` (the default): as soon as all members have the release. `manual`: by `node.activate()`. */
+  readonly activation?: 'automatic' | 'manual';
+  /**
+   * The folder in which the node keeps its state and history: `fileLog({ dir })` from `memoir/log/file`. Without it,
+   * each start begins at the newest snapshot of the consensus library.
+   */
+  readonly log?: LogPlan;
+  /** How much history the folder retains. Default: all. */
+  readonly retain?: Keep;
+  /** For a cluster that ran `createFsm` with a `lineage`: the same value. Default: the cluster chooses one. */
+  readonly lineage?: string;
+  /** A leader steps down if its clock differs from those of the majority by more than this, in ms. Default: 10,000. */
+  readonly clockSkewMax?: number;
+}
+
+/** Options of the calls of a node that need the leader. */
+export interface RequestOptions extends WaitOptions {
+  /** How long to wait for a leader and for its answer, in ms. Default: 10,000. */
+  readonly timeoutMs?: number;
+}
+
+/** What a command has returned, and where its entry is. */
+export interface Committed<A> {
+  readonly value: A;
+  /** The index of its entry in the replicated log. */
+  readonly index: number;
+  /** The offset of its batch in the store. */
+  readonly offset: number;
+}
+
+/** What a member has last told the leader. */
+export interface MemberStatus extends Member {
+  /** False if the leader has not heard from it for some seconds. The other fields are then missing, or out of date. */
+  readonly isReachable: boolean;
+  readonly appliedIndex?: number;
+  /** The releases that its program has. */
+  readonly releases?: readonly number[];
+  /** Why it has halted. */
+  readonly halted?: string;
+  /** The index of the first entry whose outcome was not that on the leader. */
+  readonly divergedAt?: number;
+  /** The index before which it has deleted the history, by `deleteHistory`; 0 if it has not. */
+  readonly deletedBefore?: number;
+}
+
+/** The state of a node, as plain data. */
+export interface NodeStatus {
+  readonly id: string;
+  /** `starting`: it has not heard from a leader yet. `halted`: it applies no entries, for the reason in `halted`. */
+  readonly state: 'starting' | 'running' | 'halted' | 'closed';
+  readonly halted?: string;
+  /** The id of the leader; undefined if the node knows of none. */
+  readonly leader: string | undefined;
+  /** The active release; 0 before the first one. */
+  readonly release: number;
+  readonly appliedIndex: number;
+  /** The index of the first entry whose outcome on this node was not that on the leader. */
+  readonly divergedAt?: number;
+  /** As the leader knows them. */
+  readonly members: readonly MemberStatus[];
+}
+
+/** Runs the commands of one release, and reads its tables. */
+export interface ReleaseMethods<S extends Tables, C extends Commands<S, E>, E extends EventSchemas = NoEvents> {
+  /** The read-only store. It can be behind the leader's. Its subscriptions continue when a release is activated. */
+  readonly store: Fsm<S, C, E>['store'];
+  /**
+   * Runs a command on all nodes, once, and resolves when this node has applied it. If the leader changes meanwhile, the
+   * node finds out whether the command was committed, and proposes it again if it was not.
+   * @throws (rejects) the `Rejection` of the command, or one with the code of the error that it has thrown;
+   *   `RowInvalid` for an invalid input; `LogRefused` if the command was not run; `OutcomeUnknown` if it may have been
+   */
+  run<N extends keyof C & string>(
+    name: N,
+    input: InputOf<C[N]>,
+    options?: RequestOptions,
+  ): Promise<Committed<AnswerOf<Pick<C, N>>>>;
+  /**
+   * A linearizable read: the query sees every command that any node has answered before this call.
+   * @throws (rejects) `LogRefused` if no leader answers in time, or this node has halted; what the query throws
+   */
+  read<A>(query: (view: ReturnType<ReadableStore<S, E>['now']>) => A, options?: RequestOptions): Promise<A>;
+}
+
+type MethodsOf<R> = R extends { readonly tables: infer S extends Tables; readonly commands: infer C }
+  ? WithCommands<
+      S & (R extends { readonly projections: infer P extends readonly Projection[] } ? TablesOf<P> : unknown),
+      C,
+      R extends { readonly events: infer E extends EventSchemas } ? E : NoEvents
+    >
+  : never;
+
+type WithCommands<S extends Tables, C, E extends EventSchemas> =
+  C extends Commands<S, E> ? ReleaseMethods<S, C, E> : never;
+
+/** A node of a replicated state machine, as `openNode` returns it. */
+export interface ClusterNode<
+  S extends Tables,
+  C extends Commands<S, E>,
+  E extends EventSchemas = NoEvents,
+  K extends Consensus = Consensus,
+  R extends AnyRelease | undefined = undefined,
+>
+  extends
+    ReleaseMethods<S, C, E>,
+    Pick<Fsm<S, C, E>, 'appliedIndex' | 'offsetOf' | 'indexOf' | 'waitFor' | 'watch' | 'stateHash'>,
+    AsyncDisposable {
+  /** The node of the consensus library, for example to remove a member. */
+  readonly consensus: K;
+  /** The tables and commands of the `previous` release, while the cluster still runs that one; undefined afterwards. */
+  readonly previous: MethodsOf<R> | undefined;
+  /** Lists and controls the deliveries of effects, on any node. @throws `OptionInvalid` if the release has none */
+  readonly effects: StoreEffects;
+  status(): NodeStatus;
+  /**
+   * Activates the release of this node, and resolves when it is active here.
+   * @throws (rejects) `LogRefused` if a member lacks the release or is unreachable; `SchemaIncompatible` if the state
+   *   cannot be converted. The cluster then goes on with the previous release.
+   */
+  activate(options?: RequestOptions): Promise<void>;
+  /**
+   * Deletes the history before an entry on every member: from memory, from the folder, and from the log and snapshots
+   * of the consensus library. Resolves when all have done so.
+   * @throws (rejects) `WaitAborted`, which names the members that have not, if the time is up. They do it later.
+   */
+  deleteHistory(before: number, options?: RequestOptions): Promise<void>;
+  /**
+   * Replaces the state of the cluster by a backup, under a new lineage. Call it on the leader.
+   * @param backup the bytes of a snapshot, or `fileLog({ dir })` for a backup of a node's folder
+   * @throws (rejects) `LogRefused` on another node; `Damaged`; `SchemaIncompatible` if this node lacks its release
+   */
+  restore(backup: Uint8Array | AsyncIterable<Uint8Array> | LogPlan, options?: RequestOptions): Promise<void>;
+  /** Hands over the leadership, if this node has it, and stops the node. It stays a member. */
+  close(): Promise<void>;
+}

@@ -1,0 +1,99 @@
+import type { AnyCommand } from '../commands/command-types.js';
+import { json, MemoirError, type EventSchemas, type Tables } from '../core/facade.js';
+import { MACHINE, type MachineSettings, type MachineSetup, type Store, type StoreOptions } from '../store/facade.js';
+import { CommandGuard } from './command-guard.js';
+import type { AnyFsmOptions } from './create-fsm.js';
+import { EntryApplier } from './entry-applier.js';
+import { ReplicatedFsm } from './replicated-fsm.js';
+import { SETUP_COMMANDS, setupCommands } from './setup.js';
+
+/** What a machine has if a node runs it. */
+export interface Hosting {
+  /** Whether a release is active. Until then, the machine must answer as one without a node does. */
+  readonly isActive: boolean;
+  /** Further built-in commands. */
+  readonly commands: (setup: MachineSetup) => Readonly<Record<string, AnyCommand>>;
+  /** Proposes a built-in command from any node, and resolves when this node has applied it. */
+  readonly propose: (name: string, input: unknown) => Promise<void>;
+}
+
+/** A state machine whose store is yet to be created or opened. */
+export interface MachinePlan {
+  readonly storeOptions: StoreOptions<Tables, EventSchemas>;
+  /** @param store made with `storeOptions`; its transactions are synchronous */
+  readonly complete: (store: Store<Tables>) => ReplicatedFsm;
+}
+
+/** @throws `DefinitionInvalid` */
+export function planMachine(options: AnyFsmOptions, hosting: Hosting | undefined): MachinePlan {
+  checkOptions(options);
+  const { commands, onInvalid = 'halt', contiguous = false, stateHash = true, ...rest } = options;
+  let now = 0;
+  let attached: MachineSetup | undefined;
+  const guard = new CommandGuard();
+  const machine: MachineSettings = {
+    halt: guard.halt.bind(guard),
+    // Without the option, each node has a random lineage, which a command must not see in a page token.
+    lineage: options.lineage === undefined ? 'commands' : undefined,
+    attach: (given) => void (attached = given),
+  };
+  const storeOptions = {
+    idWindow: 1,
+    // With tables that this code does not define, a restored node would differ from one that has applied all entries.
+    drop: 'all',
+    ...rest,
+    stateHash,
+    clock: () => now,
+    expiry: 'transactions',
+    timers: 'manual',
+    [MACHINE]: machine,
+  } as const;
+  const complete = (store: Store<Tables>): ReplicatedFsm => {
+    const setup = attached!;
+    const all = { ...commands, ...setupCommands(setup), ...hosting?.commands(setup) };
+    const applier = new EntryApplier({
+      store,
+      guard,
+      setup,
+      commands: new Map(Object.entries(all as Readonly<Record<string, AnyCommand>>)),
+      codec: options.codec ?? json,
+      onInvalid,
+      contiguous,
+      development: options.mode !== 'production',
+      purityCheckEvery: options.checkPurity?.every ?? 0,
+      setTime: (at) => void (now = at),
+    });
+    return new ReplicatedFsm({ store, applier, guard, setup, commandNames: Object.keys(commands) });
+  };
+  return { storeOptions, complete };
+}
+
+/** The options of a store that a state machine lacks, and what to do instead. */
+const REFUSED: Readonly<Record<string, string>> = {
+  clock: 'option clock: it takes the time from its entries',
+  expiry: 'options for expiry: rows expire by the time of its entries',
+  clockJumpMax: 'options for expiry: rows expire by the time of its entries',
+  timers: 'option timers: its leader proposes timerEntries()',
+  importing: 'option importing: pass `at` to encode()',
+  snapshot: 'option snapshot: call restore() instead',
+  effects:
+    'option effects, because every node would run them: on the leader, follow the events of `fsm.store`, and record ' +
+    'by a command what is done',
+  environment: 'option environment: leave it out',
+  upgrades:
+    'option upgrades: keep the old tables until a command has moved their rows, at the same entry on every node',
+};
+
+function checkOptions(options: AnyFsmOptions): void {
+  const { commands, onInvalid = 'halt', idWindow } = options;
+  const invalid = (problem: string): MemoirError => new MemoirError('DefinitionInvalid', problem);
+  if (typeof commands !== 'object' || (commands as unknown) === null || Object.keys(commands).length === 0)
+    throw invalid('commands must be an object with at least one command');
+  if (!['halt', 'skip'].includes(onInvalid)) throw invalid(`onInvalid must be 'halt' or 'skip', got ${onInvalid}`);
+  const refused = Object.keys(REFUSED).find((name) => name in options);
+  if (refused !== undefined) throw invalid(`a state machine has no ${REFUSED[refused]}`);
+  if (typeof idWindow === 'number' && idWindow < 1)
+    throw invalid(`idWindow must be 1 or more, got ${idWindow}: a snapshot stores its index as the last id`);
+  const reserved = SETUP_COMMANDS.find((name) => Object.hasOwn(commands, name));
+  if (reserved !== undefined) throw invalid(`every state machine has a command ${reserved}: choose another name`);
+}
