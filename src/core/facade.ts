@@ -1,7 +1,8 @@
 // What the outer folders use of the engine and the core store. It reaches no feature, so a client can import it.
-export { onAbort, unlessAborted } from '../platform/async/abort.js';
+export { Cancellation, onAbort, unlessAborted, type Abort } from '../platform/async/abort.js';
 export { detached } from '../platform/async/async-context.js';
 export { ignoreRejection, isThenable } from '../platform/async/promises.js';
+export { SerialQueue } from '../platform/async/serial-queue.js';
 export { settlesWithin } from '../platform/async/settles-within.js';
 export { checked, runSteps, settled, type Steps } from '../platform/async/steps.js';
 export { answerTo, IndexedDb, type ObjectStore, type ObjectStores } from '../platform/browser/indexed-db.js';
@@ -51,7 +52,7 @@ export type { SharedLogPlan } from '../log/blocks/shared-log.js';
 export { skippedField, type Skipped } from '../log/skipped.js';
 export type { ByteLog, LogEntry, LogPlan, WrittenSchema } from '../log/byte-log.js';
 export { RECORDING, withoutRecording } from '../log/command-record.js';
-export { isCopiedLog, isSameLog } from '../log/lineage.js';
+export { isCopiedLog, isSameLog, lineageOfCopy } from '../log/lineage.js';
 export { isLogPool } from '../log/log-pools.js';
 export type { Position } from '../log/position.js';
 export { GuardedObservable } from '../log/streams/guarded-observable.js';

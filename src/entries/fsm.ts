@@ -1,6 +1,19 @@
 export type { CallAnswer } from '../commands/command-types.js';
 export { bisect, type Divergence } from '../fsm/bisect.js';
 export { createFsm, type FsmOptions } from '../fsm/create-fsm.js';
+export type { Consensus, ConsensusListener, ConsensusPlan, Member } from '../fsm/host/consensus.js';
+export type {
+  AnyRelease,
+  ClusterNode,
+  Committed,
+  MemberStatus,
+  NodeOptions,
+  NodeStatus,
+  Release,
+  ReleaseMethods,
+  RequestOptions,
+} from '../fsm/host/node-types.js';
+export { openNode } from '../fsm/host/open-node.js';
 export type { OnInvalid } from '../fsm/entry-applier.js';
 export type {
   Answer,

@@ -22,6 +22,7 @@ export {
   type ClusterOptions,
   type SimulatedCluster,
 } from '../tools/testing/cluster/simulated-cluster.js';
+export { localCluster, type LocalCluster } from '../tools/testing/local-cluster.js';
 export type { StateMachine } from '../fsm/types.js';
 export type { NetworkFaults } from '../tools/testing/cluster/network.js';
 export type { BrokenRule } from '../tools/testing/cluster/node-parts.js';

@@ -46,6 +46,11 @@ export function encodeCommand({ name, version, at, input, call }: EncodedCommand
   return bytes;
 }
 
+/** Replaces the time of an encoded command. */
+export function setTimeOf(command: Uint8Array, at: number): void {
+  new DataView(command.buffer, command.byteOffset).setFloat64(TIME_AT, at, true);
+}
+
 /** Returns undefined if the bytes are not an encoded command. */
 export function decodeCommand(bytes: Uint8Array): EncodedCommand | undefined {
   if (!(bytes instanceof Uint8Array) || bytes.length < NAME_AT) return undefined;

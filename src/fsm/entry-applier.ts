@@ -52,7 +52,7 @@ export interface EntryApplierParts {
 }
 
 /** The `meta` of an entry's batch. */
-interface EntryMeta {
+export interface EntryMeta {
   readonly index: number;
   readonly term: number;
   readonly outcome: 'accepted' | 'rejected' | 'skipped';
@@ -144,6 +144,19 @@ export class EntryApplier {
     if (command.name === FIRE_TIMER) return this.#fireTimer(command, info);
     const call = command.decodedCall;
     return call === undefined ? this.#run(command, info) : this.#runCall(command, call, info);
+  }
+
+  /**
+   * Applies an entry that a node has proposed for itself.
+   *
+   * @param sequences what its batch records; without them, the batch has the rows that have expired
+   */
+  record(meta: EntryMeta, at: number, sequences?: Readonly<Record<string, number>>): number {
+    const { store, setup, setTime } = this.#parts;
+    const time = Math.max(lastBatchOf(store)?.at ?? 0, at);
+    if (sequences === undefined) return this.#append(meta, time).offset;
+    setTime(time);
+    return setup.hosted.append(sequences, sortedMeta({ ...meta }), idOf(meta.index));
   }
 
   /**

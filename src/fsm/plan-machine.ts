@@ -11,8 +11,6 @@ import { SETUP_COMMANDS, setupCommands } from './setup.js';
 export interface Hosting {
   /** Whether a release is active. Until then, the machine must answer as one without a node does. */
   readonly isActive: boolean;
-  /** Further built-in commands. */
-  readonly commands: (setup: MachineSetup) => Readonly<Record<string, AnyCommand>>;
   /** Proposes a built-in command from any node, and resolves when this node has applied it. */
   readonly propose: (name: string, input: unknown) => Promise<void>;
 }
@@ -50,7 +48,7 @@ export function planMachine(options: AnyFsmOptions, hosting: Hosting | undefined
   } as const;
   const complete = (store: Store<Tables>): ReplicatedFsm => {
     const setup = attached!;
-    const all = { ...commands, ...setupCommands(setup), ...hosting?.commands(setup) };
+    const all = { ...commands, ...setupCommands(setup) };
     const applier = new EntryApplier({
       store,
       guard,

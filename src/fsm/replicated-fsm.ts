@@ -8,6 +8,7 @@ import {
   platform,
   startTimer,
   type Batch,
+  type ByteCodec,
   type Events,
   type Tables,
 } from '../core/facade.js';
@@ -22,7 +23,7 @@ import type { Answer, Entry, FsmSnapshot, Watched, WaitOptions, WatchOptions } f
 import { watch, type View } from './watch.js';
 
 /** Entries applied before subscribers are notified. Until then, the history of the whole group is kept. */
-const GROUP_MAX = 1024;
+export const GROUP_MAX = 1024;
 
 /** The longest wait for a timer without a look at the clock, which can be set, in ms. */
 const CLOCK_CHECK_MS = 60_000;
@@ -41,6 +42,13 @@ export interface FsmParts {
   readonly setup: MachineSetup;
 }
 
+interface RestoreAs {
+  /** Default: that of the snapshot. */
+  readonly lineage?: string | undefined;
+  /** That of the snapshot, if it is not the machine's. */
+  readonly codec?: ByteCodec;
+}
+
 /** What `console.log` shows of a state machine, under the name of this class. */
 class Fsm {
   constructor(
@@ -53,9 +61,9 @@ class Fsm {
 export class ReplicatedFsm {
   readonly [COMMAND_NAMES]: readonly string[];
   readonly store: ReadableStore<Tables>;
+  readonly setup: MachineSetup;
   readonly #store: Store<Tables>;
   readonly #applier: EntryApplier;
-  readonly #setup: MachineSetup;
   /** Called after entries are applied, and after a restore or a close. */
   readonly #waits = new Set<() => void>();
   /** The index of the last restored snapshot. */
@@ -69,7 +77,7 @@ export class ReplicatedFsm {
     this[COMMAND_NAMES] = commandNames;
     this.#store = store;
     this.#applier = applier;
-    this.#setup = setup;
+    this.setup = setup;
     this.store = readOnlyStore(store, guard);
   }
 
@@ -90,19 +98,19 @@ export class ReplicatedFsm {
   }
 
   *setupEntries(options: { readonly at?: number } = {}): Generator<Uint8Array, void, undefined> {
-    for (const [name, input] of pendingSetup(this.#setup)) yield this.encode(name, input, options);
+    for (const [name, input] of pendingSetup(this.setup)) yield this.encode(name, input, options);
   }
 
   timerEntries({ at = platform.clock() }: { readonly at?: number } = {}): readonly Uint8Array[] {
     if (!Number.isSafeInteger(at))
       throw new MemoirError('OptionInvalid', `at must be whole milliseconds since 1970, got ${String(at)}`);
-    return this.#setup.timers.firings(at).map((firing) => this.encode(FIRE_TIMER, firing, { at }));
+    return this.setup.timers.firings(at).map((firing) => this.encode(FIRE_TIMER, firing, { at }));
   }
 
   async waitForTimer({ signal }: WaitOptions = {}): Promise<void> {
     for (;;) {
       this.#checkCanWait('a due timer', signal);
-      const ms = this.#setup.timers.next() - platform.clock();
+      const ms = this.setup.timers.next() - platform.clock();
       if (ms <= 0) return;
       const cancel = startTimer(Math.min(ms, CLOCK_CHECK_MS), () => this.#wake());
       await this.#nextWake(signal);
@@ -117,6 +125,20 @@ export class ReplicatedFsm {
     } finally {
       if (this.#waits.size > 0) this.#wake();
     }
+  }
+
+  /** See `EntryApplier.record`. */
+  record(...entry: Parameters<EntryApplier['record']>): number {
+    try {
+      return detached(() => this.#applier.record(...entry));
+    } finally {
+      this.#wake();
+    }
+  }
+
+  /** Runs work that applies entries, and notifies subscribers at its end. */
+  together(work: () => void): void {
+    this.#store.together(work);
   }
 
   applyBatch(entries: readonly Entry[]): readonly Answer<unknown>[] {
@@ -143,13 +165,21 @@ export class ReplicatedFsm {
     return { index, term, persist: () => snapshot.chunks(), release: () => snapshot.close() };
   }
 
-  async restore(source: Uint8Array | AsyncIterable<Uint8Array>): Promise<void> {
+  restore(source: Uint8Array | AsyncIterable<Uint8Array>): Promise<void> {
+    return this.restoreAs(source, {});
+  }
+
+  async restoreAs(source: Uint8Array | AsyncIterable<Uint8Array>, { lineage, codec }: RestoreAs): Promise<void> {
     this.#checkNotRestoring('restore');
     this.#isRestoring = true;
     try {
       const bytes = source instanceof Uint8Array ? source : await readAll(source);
       const replaced = this.appliedIndex;
-      await this.#store.restore(bytes, { projections: 'build', lineage: lineageOf });
+      await this.#store.restore(bytes, {
+        ...(codec && { codec }),
+        projections: 'build',
+        lineage: (snapshot, last) => lineageOf(snapshot, last, lineage),
+      });
       this.#applier.resume();
       this.#base = this.#applier.index;
       this.#replaced = Math.max(this.#replaced, replaced);
@@ -285,13 +315,17 @@ function checkIndex(index: number): void {
 }
 
 /** The lineage that a restored store takes over. @throws `FormatUnknown` if the snapshot is not of a state machine */
-function lineageOf({ lineage, offset }: VerifiedSnapshot, last: Batch<Tables, Events> | undefined): string {
-  if (offset === 0 || Number.isSafeInteger(metaOf(last)?.index)) return lineage;
+function lineageOf(
+  { lineage, offset }: VerifiedSnapshot,
+  last: Batch<Tables, Events> | undefined,
+  given = lineage,
+): string {
+  if (offset === 0 || Number.isSafeInteger(metaOf(last)?.index)) return given;
   const problem = `the snapshot was not taken of a state machine: its newest batch, ${offset}, has no entry index`;
   throw new MemoirError('FormatUnknown', `${problem}. Restore one taken with fsm.snapshot()`, { offset });
 }
 
-async function readAll(source: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
+export async function readAll(source: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
   if (typeof (source as Partial<typeof source> | undefined)?.[Symbol.asyncIterator] !== 'function')
     throw new MemoirError('OptionInvalid', 'restore needs a Uint8Array or an async iterable of them');
   const chunks: Uint8Array[] = [];

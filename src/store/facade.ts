@@ -46,3 +46,6 @@ export {
 export { isInHistory } from '../features/subscriptions/copy-validity.js';
 export type { StoreEffects } from '../features/effects/control-types.js';
 export type { Keep } from '../log/retention-options.js';
+export { releaseSequences, type ActiveRelease, type Digests } from '../features/state-machines/active-release.js';
+export { DELETED_BEFORE, type HostedState } from '../features/state-machines/hosted-state.js';
+export { summarizeSnapshot } from '../features/state-machines/snapshot-summary.js';

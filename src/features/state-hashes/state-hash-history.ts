@@ -56,6 +56,11 @@ export class StateHashHistory {
     this.#store();
   }
 
+  /** The first 32 bits of the hash at the head. */
+  get firstWord(): number {
+    return this.#words[WORDS * (this.#head - this.#base)]!;
+  }
+
   /** The hash of the state after a batch, in hexadecimal; undefined if it is not stored. */
   at(offset: number): string | undefined {
     if (offset < this.#base || offset > this.#head) return undefined;

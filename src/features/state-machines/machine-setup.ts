@@ -9,9 +9,10 @@ import { PublicTransaction } from '../../txn/transaction.js';
 import type { QuotaParts } from '../quotas/quotas-feature.js';
 import { LoggedLimits, type NamedLimits } from './logged-limits.js';
 import type { TimerParts } from '../timers/timers-feature.js';
+import { HostedState, type HostedParts } from './hosted-state.js';
 import { MachineTimers } from './machine-timers.js';
 
-type MachineParts = EventParts & QuotaParts & TimerParts;
+type MachineParts = EventParts & QuotaParts & TimerParts & HostedParts;
 
 /** The options of a node that must be the same on all of them. */
 interface Settings {
@@ -25,12 +26,14 @@ const PORTION_BYTES = 2 ** 17;
 /** What the setup entries of a state machine read and write in its store. */
 export class MachineSetup {
   readonly timers: MachineTimers;
+  readonly hosted: HostedState;
   readonly #parts: MachineParts;
   readonly #limits: LoggedLimits;
 
   constructor(parts: MachineParts) {
     this.#parts = parts;
     this.timers = new MachineTimers(parts);
+    this.hosted = new HostedState(parts);
     this.#limits = new LoggedLimits(parts);
   }
 

@@ -1,0 +1,98 @@
+// The active release of a cluster is part of its state: its number, and a digest of each of its definitions. The
+// digests are stored data, so the way they are computed must not change. See docs/format.md.
+
+import { definitionOf, type TableDefinition } from '../../codecs/definitions/table.js';
+import type { Tables } from '../../codecs/definitions/table-types.js';
+import { currentSchema } from '../../codecs/evolution/current-schema.js';
+import { definitionDigest, digestOf } from '../../codecs/schema-history/digests.js';
+import { systemTable } from '../../codecs/schema/table-roles.js';
+import { shapeOf } from '../../codecs/shapes/shape-from-codec.js';
+import type { Codec } from '../../codecs/values/codec.js';
+import { SETTING_PREFIX } from '../../log/format/snapshot-layout.js';
+import type { EffectParts } from '../effects/effects-feature.js';
+import type { EventParts } from '../events/events-feature.js';
+import type { ProjectionSettings } from '../derived-tables/projections-feature.js';
+import type { ReferenceSettings } from '../references/references-feature.js';
+
+/** A digest for each definition of a release, by names such as `table.tasks` and `command.add`. */
+export type Digests = Readonly<Record<string, number>>;
+
+export interface ActiveRelease {
+  /** 0 if none has been activated. */
+  readonly number: number;
+  /** The index of the entry that has activated it; 0 if no command came before that. */
+  readonly since: number;
+  readonly digests: Digests;
+}
+
+const NUMBER = `${SETTING_PREFIX}release`;
+const SINCE = `${SETTING_PREFIX}release-since`;
+const DIGEST_PREFIX = `${SETTING_PREFIX}release.`;
+
+/** The value for a definition that an earlier release had, since a sequence cannot be deleted. */
+const REMOVED = 0;
+
+export function activeReleaseIn(sequences: ReadonlyMap<string, number>): ActiveRelease {
+  const digests = [...sequences]
+    .filter(([name, digest]) => name.startsWith(DIGEST_PREFIX) && digest !== REMOVED)
+    .map(([name, digest]) => [name.slice(DIGEST_PREFIX.length), digest] as const);
+  return { number: sequences.get(NUMBER) ?? 0, since: sequences.get(SINCE) ?? 0, digests: Object.fromEntries(digests) };
+}
+
+/** The sequences that replace one active release by another. */
+export function releaseSequences(before: ActiveRelease, after: ActiveRelease): Readonly<Record<string, number>> {
+  const names = Object.keys({ ...before.digests, ...after.digests }).sort();
+  const digests = names.map((name) => [DIGEST_PREFIX + name, after.digests[name] ?? REMOVED] as const);
+  return { [NUMBER]: after.number, [SINCE]: after.since, ...Object.fromEntries(digests) };
+}
+
+/** What a release defines beside the options of its store. */
+export interface DigestedDefinitions {
+  readonly tables: Tables;
+  readonly commands: Readonly<
+    Record<string, { readonly codec: Codec; readonly options: { readonly version?: number } }>
+  >;
+}
+
+export type DigestedSettings = (EventParts & EffectParts)['settings'] & ProjectionSettings & ReferenceSettings;
+
+/** Covers what can be compared of the definitions that decide the outcome of an entry: not their functions. */
+export function digestsOf({ tables, commands }: DigestedDefinitions, settings: DigestedSettings): Digests {
+  const schema = currentSchema(settings);
+  const described = new Map<string, unknown>([['option.idWindow', settings.idWindow]]);
+  if (settings.streamPrefixes !== undefined) described.set('option.streamsAsState', true);
+  for (const table of schema.tables.filter(({ name }) => Object.hasOwn(tables, name))) {
+    const references = settings.references.all
+      .filter((reference) => reference.table === table.name)
+      .map(({ fields, target, onDelete, deferrable }) => JSON.stringify([fields, target, onDelete, deferrable]));
+    const own = [definitionDigest(table), keysOf(definitionOf(table.name, tables[table.name]!)), references.sort()];
+    // The tables of sessions are defined by memoir, whose version can change without a release.
+    described.set(`table.${table.name}`, systemTable(table) === undefined ? own : true);
+  }
+  for (const event of schema.events ?? []) described.set(`event.${event.name}`, definitionDigest(event));
+  for (const { name, version, tables: derived } of settings.projections) {
+    const rows = [...derived].map(([table, one]) => [table, shapeDigest(one.codec), keysOf(one)].join());
+    described.set(`projection.${name}`, [version, rows.sort()]);
+  }
+  for (const { name, handlers } of settings.outbox?.effects ?? [])
+    described.set(`effect.${name}`, [...handlers.keys()].sort());
+  for (const [name, { codec, options }] of Object.entries(commands))
+    described.set(`command.${name}`, [settings.codec.name, shapeDigest(codec, options.version)]);
+  return Object.fromEntries(Array.from(described, ([name, description]) => [name, numberOf(description)]));
+}
+
+function keysOf({ primaryKey, expires, indexes }: TableDefinition): string {
+  const all = indexes.map(({ name, kind, named, unique, partial, sparse, lower, skipsNull = false }) =>
+    JSON.stringify([name, kind, named, unique, partial, sparse, lower, skipsNull]),
+  );
+  return JSON.stringify([primaryKey, expires, all.sort()]);
+}
+
+function shapeDigest(codec: Codec, version = 1): string {
+  return definitionDigest({ name: '', version, row: shapeOf(codec) });
+}
+
+/** 48 bits, and never `REMOVED`. */
+function numberOf(description: unknown): number {
+  return Number.parseInt(digestOf(JSON.stringify(description)).slice(0, 12), 16) + 1;
+}

@@ -1,0 +1,76 @@
+import type { AnyBatch, Meta } from '../../log/batch.js';
+import { SETTING_PREFIX } from '../../log/format/snapshot-layout.js';
+import type { ExpiryParts } from '../expiry/expiry-feature.js';
+import type { EventParts } from '../events/events-feature.js';
+import { checkReferencesInSlices } from '../references/check-stored-references.js';
+import {
+  activeReleaseIn,
+  digestsOf,
+  type ActiveRelease,
+  type DigestedDefinitions,
+  type DigestedSettings,
+  type Digests,
+} from './active-release.js';
+
+export type HostedParts = EventParts & ExpiryParts & { readonly settings: DigestedSettings };
+
+/** The sequence with the index before which all nodes delete their history. */
+export const DELETED_BEFORE = `${SETTING_PREFIX}deleted-before`;
+
+/** What a node reads and writes in the store of its machine, beside commands. */
+export class HostedState {
+  readonly #parts: HostedParts;
+  #release: { readonly value: ActiveRelease; readonly of: unknown } | undefined;
+
+  constructor(parts: HostedParts) {
+    this.#parts = parts;
+  }
+
+  get release(): ActiveRelease {
+    const { settings } = this.#parts.metadata;
+    if (this.#release?.of !== settings) this.#release = { value: activeReleaseIn(settings), of: settings };
+    return this.#release.value;
+  }
+
+  get deletedBefore(): number {
+    return this.#parts.metadata.settings.get(DELETED_BEFORE) ?? 0;
+  }
+
+  /** When the next row expires, in ms since 1970; Infinity if none does. */
+  get nextExpiry(): number {
+    return this.#parts.expirer.next();
+  }
+
+  get newestBatch(): AnyBatch | undefined {
+    return this.#parts.metadata.newest;
+  }
+
+  /** 32 bits of the hash of the present state. */
+  get shortHash(): number {
+    return this.#parts.metadata.hash!.firstWord;
+  }
+
+  digests(definitions: DigestedDefinitions): Digests {
+    return digestsOf(definitions, this.#parts.settings);
+  }
+
+  /** Appends a batch without rows. No row expires in it, so it is the same under all definitions. */
+  append(sequences: Readonly<Record<string, number>>, meta: Meta, id: string): number {
+    const { transactions } = this.#parts;
+    return transactions.append(
+      (tx) => {
+        // The first batch of a log records the versions of its projections.
+        if (tx.offset === 1) transactions.hooks.derive?.(tx, []);
+        for (const [name, value] of Object.entries(sequences)) tx.setSequence(name, value);
+        return [];
+      },
+      meta,
+      id,
+    ).offset;
+  }
+
+  /** @throws (rejects) `RowInvalid` if a row refers to a missing one */
+  checkReferences(): Promise<void> {
+    return checkReferencesInSlices(this.#parts.engine, this.#parts.settings);
+  }
+}

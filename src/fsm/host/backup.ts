@@ -1,0 +1,50 @@
+import { lineageOfCopy, MemoirError, type Abort, type LogPlan } from '../../core/facade.js';
+import { summarizeSnapshot } from '../../store/facade.js';
+import { newestSnapshot, snapshotOfFolder } from '../folder/machine-folder.js';
+import { readAll } from '../replicated-fsm.js';
+import type { Host } from './host.js';
+import { bytesOf } from './node-machines.js';
+
+type Backup = Uint8Array | AsyncIterable<Uint8Array> | LogPlan;
+
+/**
+ * Implements `node.restore`. The snapshot has its new lineage before the consensus library gets it, so every node that
+ * installs it, now or later, refuses the positions of the history that is lost.
+ */
+export async function restoreBackup(host: Host, backup: Backup, deadline: Abort): Promise<void> {
+  const { consensus, machines, releases, runtime, state } = host;
+  await state.until(() => state.leader !== undefined, deadline);
+  if (state.leader !== consensus.id) {
+    const message = `restore works only on the leader, which is ${state.leader ?? 'not elected yet'}`;
+    throw new MemoirError('LogRefused', message, { reason: 'NoLeader' });
+  }
+  const bytes = await snapshotOf(host, backup);
+  const { release: active } = summarizeSnapshot(bytes, releases.codecs);
+  const release = releases.find(active, 'the backup');
+  if (active.number > 0) checkMembers(host, active.number);
+  const lineage = lineageOfCopy(runtime.randomId());
+  const { fsm } = await machines.load({ release, isActive: active.number > 0 }, bytes, lineage);
+  const { appliedIndex } = fsm;
+  const snapshot = await bytesOf(fsm).finally(() => fsm.close());
+  await consensus.restore(snapshot.bytes, appliedIndex);
+  await host.catchUp(deadline);
+}
+
+/** A member that cannot use the snapshot would halt. */
+function checkMembers({ state }: Host, release: number): void {
+  const lacking = state.members.filter(({ releases }) => releases?.includes(release) === false).map(({ id }) => id);
+  if (lacking.length === 0) return;
+  const message = `the backup has release ${release}, which the program on ${lacking.join(', ')} lacks`;
+  throw new MemoirError('SchemaIncompatible', message, { reason: 'ReleaseDiffers' });
+}
+
+async function snapshotOf({ releases, hosting }: Host, backup: Backup): Promise<Uint8Array> {
+  if (backup instanceof Uint8Array) return backup;
+  if (typeof (backup as Partial<LogPlan> | undefined)?.open !== 'function')
+    return readAll(backup as AsyncIterable<Uint8Array>);
+  const log = backup as LogPlan;
+  const newest = await newestSnapshot(log);
+  if (newest === undefined) throw new MemoirError('OptionInvalid', 'the folder is not that of a node, or its backup');
+  const { release } = summarizeSnapshot(newest, [...releases.codecs, log.codec]);
+  return snapshotOfFolder(releases.find(release, 'the backup').options, hosting(release.number > 0), log);
+}

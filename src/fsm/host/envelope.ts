@@ -1,0 +1,95 @@
+// Layout of an entry of a node: format (1 byte), release (4, little-endian), term (8, float64), id of the proposal (8,
+// float64), payload. The payload is an encoded command, or a control message as JSON. See docs/format.md.
+
+import { setTimeOf } from '../command-encoding.js';
+
+/** Formats 1 and 2 are commands without an envelope. */
+const FORMAT = 3;
+const RELEASE_AT = 1;
+const TERM_AT = 5;
+const ID_AT = 13;
+const PAYLOAD_AT = 21;
+const JSON_START = '{'.charCodeAt(0);
+
+/** An entry takes effect only if it is applied under its `release`, and has got its `term` in the log. */
+export interface Envelope {
+  readonly release: number;
+  readonly term: number;
+  readonly id: number;
+  readonly payload: Uint8Array;
+}
+
+/** Makes a release the active one. */
+export interface Activate {
+  readonly kind: 'activate';
+  readonly at: number;
+  readonly release: number;
+  readonly digests: Readonly<Record<string, number>>;
+  /** That of the cluster from now on. Only the first activation changes it. */
+  readonly lineage: string;
+}
+
+/** The leader's digests of the outcomes since the last such message. */
+export interface Check {
+  readonly kind: 'check';
+  readonly lineage: string;
+  /** The indexes of the entries, each as the difference from the one before. */
+  readonly steps: readonly number[];
+  readonly digests: readonly number[];
+  /** The members no longer need the entries up to this index, which are of earlier releases. */
+  readonly obsolete: number;
+}
+
+export type Control =
+  | Activate
+  | Check
+  | { readonly kind: 'expire'; readonly at: number }
+  | { readonly kind: 'delete-history'; readonly before: number };
+
+export function encodeEnvelope({ release, term, id, payload }: Envelope): Uint8Array {
+  const bytes = new Uint8Array(PAYLOAD_AT + payload.length);
+  const view = new DataView(bytes.buffer);
+  bytes[0] = FORMAT;
+  view.setUint32(RELEASE_AT, release, true);
+  view.setFloat64(TERM_AT, term, true);
+  view.setFloat64(ID_AT, id, true);
+  bytes.set(payload, PAYLOAD_AT);
+  return bytes;
+}
+
+// One view for all entries: to create one for each would take longer than the rest of the decoding.
+const header = new Uint8Array(PAYLOAD_AT);
+const headerView = new DataView(header.buffer);
+
+/** Undefined for other bytes, such as a command of a machine without a node. */
+export function decodeEnvelope(bytes: Uint8Array): Envelope | undefined {
+  if (bytes[0] !== FORMAT || bytes.length <= PAYLOAD_AT) return undefined;
+  for (let i = 0; i < PAYLOAD_AT; i++) header[i] = bytes[i]!;
+  return {
+    release: headerView.getUint32(RELEASE_AT, true),
+    term: headerView.getFloat64(TERM_AT, true),
+    id: headerView.getFloat64(ID_AT, true),
+    payload: bytes.subarray(PAYLOAD_AT),
+  };
+}
+
+/** Sets the time of the command in an envelope, if it has one. */
+export function stamp(bytes: Uint8Array, at: number): void {
+  const payload = bytes.subarray(PAYLOAD_AT);
+  if (!isJson(payload)) setTimeOf(payload, at);
+}
+
+export function isJson(bytes: Uint8Array): boolean {
+  return bytes[0] === JSON_START;
+}
+
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
+
+export function toJson(message: object): Uint8Array {
+  return encoder.encode(JSON.stringify(message));
+}
+
+export function fromJson(bytes: Uint8Array): unknown {
+  return JSON.parse(decoder.decode(bytes));
+}

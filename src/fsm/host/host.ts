@@ -1,0 +1,227 @@
+import { detached, MemoirError, type Abort } from '../../core/facade.js';
+import type { Hosting } from '../plan-machine.js';
+import type { Answer } from '../types.js';
+import { Background } from './background.js';
+import type { Consensus, ConsensusListener, ConsensusPlan } from './consensus.js';
+import { Leader, type LeaderParts } from './leader.js';
+import { LogApplier } from './log-applier.js';
+import type { GivenRelease } from './node-internals.js';
+import { NodeMachines, type NodeMachinesParts } from './node-machines.js';
+import { NodeState } from './node-state.js';
+import type { NodeStatus } from './node-types.js';
+import { noLeader, Proposals } from './proposals.js';
+import { Releases, type ReleaseOptions } from './releases.js';
+import { LeaderClient, respond } from './requests.js';
+import { Deadline, type Runtime } from './runtime.js';
+
+/** The checked options of `openNode`. */
+export interface HostSettings extends Pick<NodeMachinesParts, 'folder'> {
+  readonly plan: ConsensusPlan;
+  readonly newest: ReleaseOptions;
+  readonly previous: ReleaseOptions | undefined;
+  readonly leader: LeaderParts['settings'];
+  readonly runtime: Runtime;
+  readonly onError: (error: unknown) => void;
+}
+
+/** How long `close` waits for the answers to commands, and then for another node to lead, in ms. */
+const DRAIN_MS = 3000;
+
+/** How long a read waits for the lineage that the leader has named, before it asks again, in ms. */
+const LINEAGE_MS = 200;
+
+/** Connects the parts of a node with its consensus library, and starts and stops them. */
+export class Host {
+  readonly runtime: Runtime;
+  readonly state: NodeState;
+  readonly releases: Releases;
+  machines!: NodeMachines;
+  consensus!: Consensus;
+  client!: LeaderClient;
+  readonly #settings: HostSettings;
+  readonly #proposals: Proposals;
+  #applier!: LogApplier;
+  #background: Background | undefined;
+  #leader: Leader | undefined;
+  #closed: Promise<void> | undefined;
+  #isDraining = false;
+
+  private constructor(settings: HostSettings) {
+    this.#settings = settings;
+    this.runtime = settings.runtime;
+    this.state = new NodeState(this.runtime, settings.onError);
+    this.#proposals = new Proposals(this.state, this.runtime);
+    this.releases = new Releases(settings.newest, settings.previous, this.hosting(true));
+  }
+
+  static async open(settings: HostSettings): Promise<Host> {
+    const host = new Host(settings);
+    await host.#start();
+    return host;
+  }
+
+  async #start(): Promise<void> {
+    const { state, runtime, releases } = this;
+    const { folder, plan } = this.#settings;
+    await releases.checkConversion();
+    const machines = await NodeMachines.open({ releases, folder, hosting: this.hosting });
+    this.machines = machines;
+    this.#applier = new LogApplier({ machines, releases, proposals: this.#proposals, state, runtime });
+    try {
+      this.consensus = await plan.start(this.#listener());
+    } catch (error) {
+      state.isClosed = true;
+      await this.#applier.whenIdle();
+      // The caller gets the first error.
+      await machines.close().catch(() => undefined);
+      throw error;
+    }
+    const { consensus } = this;
+    this.client = new LeaderClient({ consensus, state, runtime, leader: () => this.#leader });
+    this.#background = new Background({ consensus, client: this.client, machines, releases, state, runtime });
+    this.#onLeader(state.leader);
+  }
+
+  #listener(): ConsensusListener {
+    return {
+      apply: (entries) => detached(() => this.#applier.apply(entries)),
+      snapshot: () => this.#applier.snapshot(),
+      restore: (source) => detached(() => this.#applier.restore(source)),
+      respond: (request) => respond(this.#leader, request),
+      onLeader: (leader) => detached(() => this.#onLeader(leader)),
+      onFailure: (error) => {
+        if (this.state.isClosed) return;
+        this.#onLeader(undefined);
+        this.state.halt(error);
+        this.#proposals.giveUp('the consensus library has stopped');
+      },
+    };
+  }
+
+  #onLeader(id: string | undefined): void {
+    const { state, consensus, machines, releases, runtime } = this;
+    state.leader = id;
+    state.hasReported = false;
+    if (this.#background === undefined || state.isClosed) return;
+    this.#leader?.end();
+    const parts = { consensus, machines, releases, runtime, state, proposals: this.#proposals };
+    this.#leader = id === consensus.id ? new Leader({ ...parts, settings: this.#settings.leader }) : undefined;
+    this.#background.reportNow();
+    state.changed.notify();
+  }
+
+  readonly hosting = (isActive: boolean): Hosting => ({
+    isActive,
+    propose: async (name, input) => {
+      const { fsm, release } = this.machines.current;
+      using deadline = new Deadline(this.runtime);
+      await this.propose(fsm.encode(name, input), deadline, () => release);
+    },
+  });
+
+  status(): NodeStatus {
+    const { halted, leader, members, isClosed, digests } = this.state;
+    const { fsm } = this.machines.current;
+    const running = this.#hasStarted() ? 'running' : 'starting';
+    return {
+      id: this.consensus.id,
+      state: isClosed ? 'closed' : halted === undefined ? running : 'halted',
+      ...(halted && { halted: halted.message }),
+      leader,
+      release: fsm.setup.hosted.release.number,
+      appliedIndex: fsm.appliedIndex,
+      ...(digests.divergedAt !== undefined && { divergedAt: digests.divergedAt }),
+      members: members.map((member) => ({ ...member })),
+    };
+  }
+
+  #hasStarted(): boolean {
+    const { fsm, isActive } = this.machines.current;
+    if (isActive && fsm.appliedIndex >= this.state.startIndex) this.state.startIndex = 0;
+    return this.state.startIndex === 0;
+  }
+
+  /** Whether a release that is not active here may be so in a moment. */
+  expects({ number }: GivenRelease): boolean {
+    const { members } = this.state;
+    if (!this.#hasStarted()) return true;
+    if (number < this.machines.current.release.number || this.#settings.leader.activation === 'manual') return false;
+    return members.every(({ releases }) => releases?.includes(number));
+  }
+
+  /**
+   * Resolves when this node has applied an entry.
+   *
+   * @param suited the release under which the payload may be applied now
+   */
+  async propose(payload: Uint8Array, deadline: Abort, suited: () => GivenRelease): Promise<Answer<unknown>> {
+    const { state, machines, client } = this;
+    if (this.#isDraining) throw new MemoirError('StoreClosed', 'the node is closed');
+    // A node that lags would learn only much later that the term or the release has changed.
+    if (!this.#hasStarted() || state.isReplacing) await this.catchUp(deadline, 'the command was not run');
+    const release = (): number => {
+      const { number } = suited();
+      const active = machines.current.release.number;
+      if (number === active) return number;
+      const message = `the command was not run: it is one of release ${number}, and release ${active} is active`;
+      const advice = number > active ? '. Use node.previous until all members have the new one' : '';
+      throw new MemoirError('LogRefused', message + advice, { reason: 'ReleaseInactive' });
+    };
+    return (await this.#proposals.propose({ payload, release, send: (entry) => client.send(entry) }, deadline))!;
+  }
+
+  /** Resolves when this node has applied all entries that were committed before the call. */
+  async catchUp(deadline: Abort, what = 'the read has failed'): Promise<void> {
+    const { state, machines, client, runtime } = this;
+    while (!deadline.aborted) {
+      const { lineage, index } = await client.askUntil({ kind: 'read' }, deadline, what);
+      const isSameLog = (): boolean => machines.current.fsm.store.lineage === lineage;
+      // After a restore, this node or the leader may be the first to have the new state.
+      using patience = new Deadline(runtime, { timeoutMs: LINEAGE_MS });
+      await state.until(isSameLog, patience);
+      await state.until(() => !isSameLog() || machines.current.fsm.appliedIndex >= index, deadline);
+      if (state.isReplacing || !isSameLog() || machines.current.fsm.appliedIndex < index) continue;
+      state.startIndex = 0;
+      return;
+    }
+    throw noLeader(what, undefined);
+  }
+
+  close(): Promise<void> {
+    this.#closed ??= this.#close();
+    return this.#closed;
+  }
+
+  async #close(): Promise<void> {
+    const { state, machines, consensus } = this;
+    await machines.current.fsm.setup.effects?.close();
+    this.#isDraining = true;
+    await this.#waitUntil(() => this.#proposals.size === 0);
+    const hasSuccessor = state.members.some(
+      ({ id, isVoter, isReachable }) => id !== consensus.id && isVoter && isReachable,
+    );
+    if (this.#leader !== undefined && hasSuccessor) {
+      // If this fails, the others elect a leader after their timeout.
+      await consensus.transferLeadership().catch(() => undefined);
+    }
+    this.#leader?.end();
+    this.#leader = undefined;
+    state.isClosed = true;
+    this.#proposals.giveUp('the node was closed');
+    state.changed.notify();
+    const stopped = this.#background!.stop();
+    try {
+      await consensus.close();
+    } finally {
+      await stopped;
+      await this.#applier.whenIdle();
+      await machines.close();
+    }
+  }
+
+  async #waitUntil(condition: () => boolean): Promise<void> {
+    using deadline = new Deadline(this.runtime, { timeoutMs: DRAIN_MS });
+    while (!condition() && !deadline.aborted && this.state.leader !== undefined)
+      await this.state.changed.next(deadline);
+  }
+}

@@ -1,0 +1,246 @@
+import { MemoirError, SerialQueue } from '../../core/facade.js';
+import { DELETED_BEFORE, summarizeSnapshot } from '../../store/facade.js';
+import { GROUP_MAX, readAll } from '../replicated-fsm.js';
+import type { Answer, Entry, FsmSnapshot } from '../types.js';
+import { applyActivation, notActivated } from './activation.js';
+import {
+  decodeEnvelope,
+  fromJson,
+  isJson,
+  type Activate,
+  type Check,
+  type Control,
+  type Envelope,
+} from './envelope.js';
+import type { NodeMachines } from './node-machines.js';
+import type { NodeState } from './node-state.js';
+import type { Proposals } from './proposals.js';
+import type { Releases } from './releases.js';
+import { sleep, type Runtime } from './runtime.js';
+
+export interface LogApplierParts {
+  readonly machines: NodeMachines;
+  readonly releases: Releases;
+  readonly proposals: Proposals;
+  readonly state: NodeState;
+  readonly runtime: Runtime;
+}
+
+interface Activation {
+  readonly id: number;
+  readonly message: Activate;
+}
+
+/** The pause before an entry is applied again that open views have held up, in ms. */
+const HISTORY_FULL_MS = 100;
+
+/** Applies the entries and snapshots of the replicated log to the machine of a node, one call at a time. */
+export class LogApplier {
+  readonly #parts: LogApplierParts;
+  readonly #queue = new SerialQueue();
+  #isHeldUp = false;
+
+  constructor(parts: LogApplierParts) {
+    this.#parts = parts;
+  }
+
+  apply(entries: readonly Entry[]): Promise<void> {
+    const { state, machines } = this.#parts;
+    return this.#queue.run(async () => {
+      const cursor = { entries, next: 0 };
+      while (cursor.next < entries.length && state.halted === undefined && !state.isClosed) {
+        try {
+          const activation = this.#applyGroup(cursor);
+          if (activation !== undefined) await this.#activate(entries[cursor.next++]!, activation);
+          this.#isHeldUp = false;
+        } catch (error) {
+          await this.#onFailure(error);
+        }
+        state.changed.notify();
+        const backlog = machines.current.backlog();
+        if (backlog !== undefined) await backlog;
+      }
+    });
+  }
+
+  /** Applies entries, up to an activation, which it returns. */
+  #applyGroup(cursor: { readonly entries: readonly Entry[]; next: number }): Activation | undefined {
+    const end = Math.min(cursor.next + GROUP_MAX, cursor.entries.length);
+    let activation: Activation | undefined;
+    this.#parts.machines.current.fsm.together(() => {
+      while (cursor.next < end && (activation = this.#applyEntry(cursor.entries[cursor.next]!)) === undefined)
+        cursor.next++;
+    });
+    return activation;
+  }
+
+  #applyEntry(entry: Entry): Activation | undefined {
+    const { machines, proposals, state } = this.#parts;
+    const { fsm } = machines.current;
+    if (entry.term > state.term) proposals.onTerm(entry.term);
+    const envelope = decodeEnvelope(entry.data);
+    if (entry.index <= fsm.appliedIndex) return void this.#checkRepeated(entry, envelope);
+    if (envelope === undefined) return void this.#answer(undefined, fsm.apply(entry));
+    const { id, payload } = envelope;
+    const control = isJson(payload) ? (fromJson(payload) as Control) : undefined;
+    if (control?.kind === 'check') this.#checkLineage(entry, control);
+    if (!this.#isInEffect(entry, envelope)) return void proposals.onVoid(id);
+    if (control?.kind === 'activate') return { id, message: control };
+    if (control !== undefined) return void this.#applyControl(entry, id, control);
+    return void this.#answer(id, fsm.apply({ index: entry.index, term: entry.term, data: payload }));
+  }
+
+  #isInEffect({ index, term }: Entry, envelope: Envelope): boolean {
+    const { number } = this.#parts.machines.current.fsm.setup.hosted.release;
+    if (envelope.release <= number) return envelope.release === number && envelope.term === term;
+    const problem = `entry ${index} is of release ${envelope.release}, which this node could not activate`;
+    throw new MemoirError('EntryInvalid', `${problem}. ${REPLACE}`, { offset: index });
+  }
+
+  #applyControl({ index, term }: Entry, id: number, control: Exclude<Control, Activate>): void {
+    const { fsm } = this.#parts.machines.current;
+    const meta = { command: `memoir.${control.kind}`, index, outcome: 'accepted', term } as const;
+    const accept = (offset: number): void => this.#answer(id, { status: 'accepted', index, offset, value: undefined });
+    switch (control.kind) {
+      case 'check':
+        return this.#compare(id, control);
+      case 'expire':
+        return accept(fsm.record(meta, control.at));
+      case 'delete-history': {
+        const before = Math.max(fsm.setup.hosted.deletedBefore, Math.min(control.before, index - 1));
+        return accept(fsm.record(meta, 0, { [DELETED_BEFORE]: before }));
+      }
+      default:
+        throw new MemoirError('EntryInvalid', `entry ${index} needs a newer version of memoir`, { offset: index });
+    }
+  }
+
+  #answer(id: number | undefined, answer: Answer<unknown>): void {
+    const { machines, proposals, state } = this.#parts;
+    const { fsm, isActive } = machines.current;
+    if (isActive) state.digests.add(answer, fsm.setup.hosted);
+    if (id !== undefined) proposals.onApplied(id, answer);
+  }
+
+  #compare(id: number, check: Check): void {
+    const { proposals, state } = this.#parts;
+    state.obsolete = Math.max(state.obsolete, check.obsolete);
+    if (state.digests.compare(check)) state.report(divergedError('this node', state.digests.divergedAt!));
+    proposals.onApplied(id, undefined);
+  }
+
+  /** The machine has the entry already, unless its folder does not belong to this log. */
+  #checkRepeated(entry: Entry, envelope: Envelope | undefined): void {
+    if (envelope === undefined) return;
+    if (this.#parts.proposals.has(envelope.id)) throw foreignFolder(entry);
+    const control = isJson(envelope.payload) ? (fromJson(envelope.payload) as Control) : undefined;
+    if (control?.kind === 'check') this.#checkLineage(entry, control);
+  }
+
+  #checkLineage(entry: Entry, { lineage }: Check): void {
+    if (lineage !== this.#parts.machines.current.fsm.store.lineage) throw foreignFolder(entry);
+  }
+
+  async #activate(entry: Entry, { id, message }: Activation): Promise<void> {
+    const answer = await this.#replacing(() => applyActivation(this.#parts, entry, message));
+    if (answer.status === 'rejected') this.#parts.state.report(notActivated(message.release, answer));
+    else this.#parts.state.wantsSnapshot ||= answer.status === 'accepted' && answer.offset > 1;
+    this.#answer(id, answer);
+  }
+
+  async #onFailure(error: unknown): Promise<void> {
+    const { state, proposals, runtime } = this.#parts;
+    if (!(error instanceof MemoirError && error.code === 'HistoryFull' && !state.isReplacing)) {
+      state.halt(error);
+      return proposals.giveUp('this node has halted');
+    }
+    if (!this.#isHeldUp) state.report(error);
+    this.#isHeldUp = true;
+    await sleep(runtime, HISTORY_FULL_MS, undefined);
+  }
+
+  /** After a failure, the state stays marked as being replaced. */
+  async #replacing<A>(work: () => Promise<A>): Promise<A> {
+    const { state } = this.#parts;
+    state.isReplacing = true;
+    const result = await work();
+    state.isReplacing = false;
+    return result;
+  }
+
+  snapshot(): Promise<FsmSnapshot> {
+    return this.#queue.run(() => {
+      this.#parts.state.checkRunning();
+      const machine = this.#parts.machines.current;
+      const snapshot = machine.fsm.snapshot();
+      async function* persist(): AsyncGenerator<Uint8Array, void, undefined> {
+        yield* snapshot.persist();
+        // Otherwise a crash could leave the folder behind the compacted log, and its history would have a gap.
+        await machine.flush();
+      }
+      return Promise.resolve({ ...snapshot, persist });
+    });
+  }
+
+  restore(source: Uint8Array | AsyncIterable<Uint8Array>): Promise<void> {
+    const { state, proposals } = this.#parts;
+    return this.#queue.run(async () => {
+      const bytes = source instanceof Uint8Array ? source : await readAll(source);
+      try {
+        await this.#install(bytes);
+      } catch (error) {
+        state.halt(error);
+        proposals.giveUp('this node has halted');
+        throw error;
+      } finally {
+        state.changed.notify();
+      }
+    });
+  }
+
+  async #install(bytes: Uint8Array): Promise<void> {
+    const { machines, releases, proposals, state } = this.#parts;
+    if (state.isClosed) return state.checkRunning();
+    const { lineage, offset, release: active } = summarizeSnapshot(bytes, releases.codecs);
+    const { fsm, retired, ...present } = machines.current;
+    const { head } = fsm.store;
+    // A halted node has dropped entries, and gets only those after the snapshot.
+    if (lineage === fsm.store.lineage && offset <= head && state.halted === undefined) return;
+    const wanted = { release: releases.find(active, 'the snapshot'), isActive: active.number > 0 };
+    await this.#replacing(async () => {
+      if (wanted.release === present.release && wanted.isActive === present.isActive && !retired.aborted)
+        await fsm.restore(bytes);
+      else await machines.replace(await machines.load(wanted, bytes), 'drop history');
+    });
+    proposals.giveUp('this node has got a snapshot in place of entries');
+    state.digests.reset();
+    state.deletedBefore = 0;
+    state.halted = undefined;
+    if (machines.hasFolder) state.report(historyBegins(machines.current.fsm.appliedIndex, head));
+  }
+
+  whenIdle(): Promise<void> {
+    return this.#queue.whenIdle();
+  }
+}
+
+const REPLACE = 'Delete the folders of the node and of its consensus library, and let it join again';
+
+export function divergedError(who: string, index: number): MemoirError {
+  const problem = `${who} has diverged from the leader: the outcome of entry ${index} is the first that differs`;
+  const cause = 'A handler is not deterministic, or was changed without a new release';
+  const advice = 'node.status().members shows which nodes differ: deploy the right code, and replace them';
+  return new MemoirError('ImpureFold', `${problem}. ${cause}. ${advice}`, { reason: 'NodeDiverged', offset: index });
+}
+
+function foreignFolder({ index }: Entry): MemoirError {
+  const problem = `entry ${index} shows that the folder of this node belongs to another cluster, or to an earlier one`;
+  const advice = 'Move the folder away. To start a cluster from its data, pass it to node.restore() of the new leader';
+  return new MemoirError('LineageChanged', `${problem}. ${advice}`, { offset: index });
+}
+
+function historyBegins(index: number, head: number): MemoirError {
+  const lost = head === 0 ? '' : ', and has deleted its earlier history';
+  const message = `this node has installed a snapshot${lost}: its history begins at index ${index}`;
+  return new MemoirError('OffsetCompacted', message, { reason: 'HistoryIncomplete', isWarning: true, floor: index });
+}

@@ -1,0 +1,80 @@
+import type { Member } from './consensus.js';
+import type { MemberStatus } from './node-types.js';
+import type { NodeRelease } from './releases.js';
+import type { Runtime } from './runtime.js';
+
+/** Time between two reports of a member, in ms. */
+export const REPORT_MS = 500;
+
+/** A member counts as unreachable after this time without a report, in ms. */
+const SILENCE_MS = 3000;
+
+/** What a member tells the leader. */
+export interface Report extends Pick<MemberStatus, 'id' | 'halted' | 'divergedAt' | 'deletedBefore'> {
+  readonly kind: 'report';
+  readonly clock: number;
+  readonly appliedIndex: number;
+  readonly releases: readonly number[];
+  /** One for each of the releases. */
+  readonly digests: readonly string[];
+}
+
+/** The reports that a leader has got in its term. */
+export class Members {
+  readonly #id: string;
+  readonly #runtime: Runtime;
+  readonly #reports = new Map<string, { readonly report: Report; readonly receivedAt: number }>();
+  /** Empty until the consensus library has listed them. */
+  list: readonly Member[] = [];
+
+  constructor(id: string, runtime: Runtime) {
+    this.#id = id;
+    this.#runtime = runtime;
+  }
+
+  /** Returns the report of the member that came before. */
+  add(report: Report): Report | undefined {
+    const before = this.#reports.get(report.id)?.report;
+    this.#reports.set(report.id, { report, receivedAt: this.#runtime.elapsed() });
+    return before;
+  }
+
+  statuses(): readonly MemberStatus[] {
+    return this.list.map(({ id, isVoter }) => {
+      const found = this.#reports.get(id);
+      if (found === undefined) return { id, isVoter, isReachable: false };
+      const { kind: _, clock: _clock, digests: _digests, ...told } = found.report;
+      return { ...told, isVoter, isReachable: this.#runtime.elapsed() - found.receivedAt < SILENCE_MS };
+    });
+  }
+
+  /** Says which members keep a release from being activated, and why. */
+  obstacles({ number: release, digest }: NodeRelease): readonly string[] {
+    return this.statuses().flatMap(({ id, isReachable, halted, releases = [] }) => {
+      if (!isReachable) return `${id} has not reported to the leader`;
+      if (halted !== undefined) return `${id} has halted`;
+      if (!releases.includes(release)) return `${id} lacks release ${release}`;
+      const isSame = this.#reports.get(id)!.report.digests[releases.indexOf(release)] === digest;
+      return isSame ? [] : `${id} has other definitions for release ${release} than the leader`;
+    });
+  }
+
+  /**
+   * Whether a majority of the voters has the time of this node. The clocks of the others are advanced by the monotonic
+   * time since their reports, so a jump of this clock shows at once.
+   */
+  compareClocks(skewMax: number): 'agreed' | 'skewed' | 'unknown' {
+    const ownOffset = this.#runtime.clock() - this.#runtime.elapsed();
+    const counts = { voters: 0, near: 0, far: 0 };
+    for (const { id, isVoter } of this.list) {
+      if (!isVoter) continue;
+      counts.voters++;
+      const found = this.#reports.get(id);
+      if (id === this.#id) counts.near++;
+      else if (found !== undefined)
+        counts[Math.abs(found.report.clock - found.receivedAt - ownOffset) <= skewMax ? 'near' : 'far']++;
+    }
+    if (2 * counts.near > counts.voters) return 'agreed';
+    return counts.far > 0 && 2 * counts.far >= counts.voters ? 'skewed' : 'unknown';
+  }
+}

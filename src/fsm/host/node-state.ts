@@ -1,0 +1,69 @@
+import { MemoirError, messageOf, type Abort } from '../../core/facade.js';
+import type { MemberStatus } from './node-types.js';
+import { OutcomeDigests } from './outcome-digests.js';
+import { Wakeup, type Runtime } from './runtime.js';
+
+/** What the parts of a node tell each other. */
+export class NodeState {
+  /** Notified when entries were applied, and when anything else here has changed. */
+  readonly changed: Wakeup;
+  readonly digests = new OutcomeDigests();
+  readonly #onError: (error: unknown) => void;
+  /** The id of the leader; undefined if none is known. */
+  leader: string | undefined;
+  /** The highest term of the entries that were delivered. */
+  term = 0;
+  /** As the leader has last sent them. */
+  members: readonly MemberStatus[] = [];
+  /** Whether the present leader has answered a report. */
+  hasReported = false;
+  /** The node is starting until it has applied this index, which the leader had at first; 0 afterwards. */
+  startIndex = Infinity;
+  /** True after an activation, until the consensus library has taken a snapshot. */
+  wantsSnapshot = false;
+  /** True while the state is converted or replaced. The applied index says nothing about it then. */
+  isReplacing = false;
+  /** The index up to which the leader says that the log has only entries of earlier releases. */
+  obsolete = 0;
+  /** The index before which this node has deleted its history. */
+  deletedBefore = 0;
+  halted: MemoirError | undefined;
+  isClosed = false;
+
+  constructor(runtime: Runtime, onError: (error: unknown) => void) {
+    this.changed = new Wakeup(runtime);
+    this.#onError = onError;
+  }
+
+  report(error: unknown): void {
+    try {
+      this.#onError(error);
+    } catch {
+      // An error of `onError` itself can be reported nowhere.
+    }
+  }
+
+  halt(cause: unknown): void {
+    if (this.halted !== undefined) return;
+    const message = `this node has halted: ${messageOf(cause)}`;
+    this.halted = new MemoirError('LogRefused', message, { reason: 'NodeHalted', cause });
+    this.changed.notify();
+    this.report(this.halted);
+  }
+
+  /** @throws `StoreClosed`; `LogRefused` if the node has halted */
+  checkRunning(): void {
+    if (this.isClosed) throw new MemoirError('StoreClosed', 'the node is closed');
+    if (this.halted !== undefined) throw this.halted;
+  }
+
+  /** Waits until a condition holds for a settled state. Resolves with false if the signal aborts first. */
+  async until(condition: () => boolean, signal: Abort | undefined): Promise<boolean> {
+    for (;;) {
+      this.checkRunning();
+      if (!this.isReplacing && condition()) return true;
+      if (signal?.aborted === true) return false;
+      await this.changed.next(signal);
+    }
+  }
+}

@@ -1,0 +1,185 @@
+import { Rejection } from '../../commands/rejection.js';
+import { checkOptions, MemoirError, type Abort, type LogPlan, type Tables } from '../../core/facade.js';
+import type { ReadableStore, StoreEffects } from '../../store/facade.js';
+import type { Answer, WaitOptions, Watched, WatchOptions } from '../types.js';
+import type { View } from '../watch.js';
+import { restoreBackup } from './backup.js';
+import type { Consensus } from './consensus.js';
+import { toJson } from './envelope.js';
+import type { Host } from './host.js';
+import { NODE, type NodeInternals } from './node-internals.js';
+import { nodeStore } from './node-store.js';
+import type { Committed, NodeStatus, RequestOptions } from './node-types.js';
+import { noLeader } from './proposals.js';
+import type { NodeRelease } from './releases.js';
+import { Deadline } from './runtime.js';
+
+/** Implements `ClusterNode`, without its type parameters. */
+export class Node {
+  readonly store: ReadableStore<Tables>;
+  readonly [NODE]: NodeInternals;
+  readonly #host: Host;
+  readonly #previous: object | undefined;
+
+  constructor(host: Host) {
+    const { machines, releases } = host;
+    const { newest, previous } = releases;
+    this.#host = host;
+    this.store = nodeStore(machines);
+    this.#previous = previous && {
+      store: this.store,
+      run: this.#run.bind(this, previous),
+      read: this.read.bind(this),
+    };
+    this[NODE] = {
+      machines,
+      newest,
+      previous,
+      status: () => host.status(),
+      propose: ({ release }, data) => this.#request({}, (deadline) => host.propose(data, deadline, () => release)),
+    };
+  }
+
+  get consensus(): Consensus {
+    return this.#host.consensus;
+  }
+
+  get previous(): object | undefined {
+    const { machines, releases } = this.#host;
+    return machines.current.release === releases.previous ? this.#previous : undefined;
+  }
+
+  get effects(): StoreEffects {
+    const { effects } = this.#fsm.setup;
+    if (effects !== undefined) return effects.control;
+    throw new MemoirError('OptionInvalid', 'no release with effects is active on this node');
+  }
+
+  get appliedIndex(): number {
+    return this.#fsm.appliedIndex;
+  }
+
+  get #fsm() {
+    return this.#host.machines.current.fsm;
+  }
+
+  status(): NodeStatus {
+    return this.#host.status();
+  }
+
+  offsetOf(index: number): number {
+    return this.#fsm.offsetOf(index);
+  }
+
+  indexOf(offset: number): number {
+    return this.#fsm.indexOf(offset);
+  }
+
+  stateHash(index?: number): string {
+    return this.#fsm.stateHash(index);
+  }
+
+  run(name: string, input: unknown, options?: RequestOptions): Promise<Committed<unknown>> {
+    return this.#run(this.#host.releases.newest, name, input, options);
+  }
+
+  async #run(release: NodeRelease, name: string, input: unknown, options: RequestOptions = {}) {
+    if (!Object.hasOwn(release.commands, name)) {
+      const known = Object.keys(release.commands).join(', ');
+      throw new MemoirError('OptionInvalid', `unknown command ${JSON.stringify(name)}: the commands are ${known}`);
+    }
+    const data = release.encoder.encode(name, input);
+    const { machines, state } = this.#host;
+    // The bytes also suit another release in which the command has the same input.
+    const suited = (): NodeRelease => {
+      const active = machines.current.release;
+      return active.digests[`command.${name}`] === release.digests[`command.${name}`] ? active : release;
+    };
+    const answer = await this.#request(options, async (deadline) => {
+      await state.until(() => suited() === machines.current.release || !this.#host.expects(release), deadline);
+      return this.#host.propose(data, deadline, suited);
+    });
+    return committed(answer);
+  }
+
+  read<A>(query: (view: View) => A, options: RequestOptions = {}): Promise<A> {
+    return this.#request(options, async (deadline) => {
+      await this.#host.catchUp(deadline);
+      return this.#fsm.store.read(query);
+    });
+  }
+
+  async waitFor(index: number, { signal }: WaitOptions = {}): Promise<void> {
+    if (!Number.isSafeInteger(index) || index < 0)
+      throw new MemoirError('OffsetInvalid', `an index must be a whole number from 0, got ${index}`);
+    if (await this.#host.state.until(() => this.appliedIndex >= index, signal)) return;
+    throw new MemoirError('WaitAborted', `the wait for index ${index} was aborted`);
+  }
+
+  async watch<A>(query: (view: View) => A, options: WatchOptions): Promise<Watched<A>> {
+    const { state, machines, runtime } = this.#host;
+    const start = runtime.elapsed();
+    for (let { timeoutMs } = options; ; timeoutMs = Math.max(0, options.timeoutMs - (runtime.elapsed() - start))) {
+      await state.until(() => true, options.signal);
+      const { fsm, retired } = machines.current;
+      try {
+        const watched = await fsm.watch(query, { ...options, timeoutMs });
+        // The state of a halted node stands still, which is no answer.
+        state.checkRunning();
+        return watched;
+      } catch (error) {
+        if (!retired.aborted || options.signal?.aborted === true) throw error;
+      }
+    }
+  }
+
+  activate(options: RequestOptions = {}): Promise<void> {
+    const { client, releases } = this.#host;
+    const { number } = releases.newest;
+    return this.#request({ timeoutMs: SLOW_MS, ...options }, async (deadline) => {
+      await client.askUntil({ kind: 'activate', release: number }, deadline, `release ${number} was not activated`);
+      await this.#host.catchUp(deadline);
+    });
+  }
+
+  deleteHistory(before: number, options: RequestOptions = {}): Promise<void> {
+    const { state, machines } = this.#host;
+    return this.#request({ timeoutMs: SLOW_MS, ...options }, async (deadline) => {
+      await this.#host.catchUp(deadline);
+      if (!Number.isSafeInteger(before) || before < 0 || before > this.appliedIndex)
+        throw new MemoirError('OffsetInvalid', `the index must be from 0 to ${this.appliedIndex}, got ${before}`);
+      await this.#host.propose(toJson({ kind: 'delete-history', before }), deadline, () => machines.current.release);
+      const left = () => state.members.filter(({ deletedBefore = 0 }) => deletedBefore < before).map(({ id }) => id);
+      if (await state.until(() => state.deletedBefore >= before && left().length === 0, deadline)) return;
+      const message = `the history is not yet deleted on ${left().join(', ')}: a member does that when it has the entry`;
+      throw new MemoirError('WaitAborted', message);
+    });
+  }
+
+  restore(backup: Uint8Array | AsyncIterable<Uint8Array> | LogPlan, options: RequestOptions = {}): Promise<void> {
+    return this.#request({ timeoutMs: SLOW_MS, ...options }, (deadline) => restoreBackup(this.#host, backup, deadline));
+  }
+
+  close(): Promise<void> {
+    return this.#host.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #request<A>(options: RequestOptions, work: (deadline: Abort) => Promise<A>): Promise<A> {
+    checkOptions('the call', options, ['timeoutMs', 'signal']);
+    using deadline = new Deadline(this.#host.runtime, options);
+    return await work(deadline);
+  }
+}
+
+/** The default time limit of calls that read or write the whole state, in ms. */
+const SLOW_MS = 60_000;
+
+function committed(answer: Answer<unknown>): Committed<unknown> {
+  if (answer.status === 'accepted') return { value: answer.value, index: answer.index, offset: answer.offset };
+  if (answer.status !== 'rejected') throw noLeader('the command was not run', answer.status);
+  throw new Rejection(answer.code, answer.message, answer.data, { userMessage: answer.userMessage });
+}

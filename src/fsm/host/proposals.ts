@@ -1,0 +1,122 @@
+// A command runs once although leaders change, and no node has to remember its id for that. An entry takes effect only
+// if it gets the term in its envelope, and terms never decrease along the log. So when a node has applied an entry of
+// a later term without meeting its own, its own can never take effect, and it may propose the command again.
+
+import { MemoirError, messageOf, onAbort, type Abort } from '../../core/facade.js';
+import type { Answer } from '../types.js';
+import { encodeEnvelope } from './envelope.js';
+import type { NodeState } from './node-state.js';
+import { sleep, type Runtime } from './runtime.js';
+
+/** Passes an entry to the leader or to the log. Rejects with `LogRefused` if it is certainly not in the log. */
+export type Send = (entry: Uint8Array) => Promise<unknown>;
+
+export interface Proposal {
+  readonly payload: Uint8Array;
+  /** Called before each attempt. @throws if the payload does not suit the active release */
+  readonly release: () => number;
+  readonly send: Send;
+}
+
+/** The answer to an entry; undefined for one that makes no batch. */
+export type Applied = Answer<unknown> | undefined;
+
+type Attempt =
+  | { readonly kind: 'applied'; readonly answer: Applied }
+  /** The entry has no effect, wherever it is. */
+  | { readonly kind: 'void' }
+  | { readonly kind: 'refused'; readonly error: unknown }
+  | { readonly kind: 'unknown'; readonly why: string };
+
+/** The pauses between attempts that the leader refuses double between these limits, in ms. */
+const RETRY_MS_MIN = 10;
+const RETRY_MS_MAX = 200;
+
+/** The entries that this node has proposed, and has not applied yet. */
+export class Proposals {
+  readonly #state: NodeState;
+  readonly #runtime: Runtime;
+  readonly #pending = new Map<number, { readonly term: number; readonly end: (attempt: Attempt) => void }>();
+  /** Begins at a random number of 52 bits, so that no two processes use the same ids. */
+  #nextId: number;
+
+  constructor(state: NodeState, runtime: Runtime) {
+    this.#state = state;
+    this.#runtime = runtime;
+    this.#nextId = Number.parseInt(runtime.randomId().slice(0, 13), 16);
+  }
+
+  get size(): number {
+    return this.#pending.size;
+  }
+
+  /** Resolves when this node has applied the entry. @throws (rejects) `LogRefused`, `OutcomeUnknown` */
+  async propose(proposal: Proposal, deadline: Abort): Promise<Applied> {
+    let refusal: unknown;
+    let waitMs = RETRY_MS_MIN;
+    do {
+      this.#state.checkRunning();
+      const attempt = await this.#attempt(proposal, deadline);
+      if (attempt.kind === 'applied') return attempt.answer;
+      if (attempt.kind === 'unknown') {
+        const message = `the command may have run, or may still run: ${attempt.why}. Read the state before you repeat it`;
+        throw new MemoirError('OutcomeUnknown', message);
+      }
+      if (attempt.kind === 'void') continue;
+      refusal = attempt.error;
+      await sleep(this.#runtime, waitMs, deadline);
+      waitMs = Math.min(2 * waitMs, RETRY_MS_MAX);
+    } while (!deadline.aborted);
+    throw noLeader('the command was not run', refusal);
+  }
+
+  #attempt({ payload, release, send }: Proposal, deadline: Abort): Promise<Attempt> {
+    const { term } = this.#state;
+    const id = this.#nextId++;
+    const entry = encodeEnvelope({ release: release(), term, id, payload });
+    return new Promise((resolve) => {
+      const end = (attempt: Attempt): void => {
+        this.#pending.delete(id);
+        stopListening();
+        resolve(attempt);
+      };
+      const stopListening = onAbort(deadline, () => end({ kind: 'unknown', why: 'no answer has come in time' }));
+      this.#pending.set(id, { term, end });
+      // After any other failure, the log tells the outcome.
+      send(entry).catch((error: unknown) => isRefusal(error) && end({ kind: 'refused', error }));
+    });
+  }
+
+  has(id: number): boolean {
+    return this.#pending.has(id);
+  }
+
+  onApplied(id: number, answer: Applied): void {
+    this.#pending.get(id)?.end({ kind: 'applied', answer });
+  }
+
+  /** Call for an entry that has no effect, because its term or its release is over. */
+  onVoid(id: number): void {
+    this.#pending.get(id)?.end({ kind: 'void' });
+  }
+
+  /** Call before the first entry of a term is applied. */
+  onTerm(term: number): void {
+    this.#state.term = term;
+    for (const pending of this.#pending.values()) if (pending.term < term) pending.end({ kind: 'void' });
+  }
+
+  /** Call when this node will not see the entries that follow its state. */
+  giveUp(why: string): void {
+    for (const { end } of this.#pending.values()) end({ kind: 'unknown', why });
+  }
+}
+
+export function isRefusal(error: unknown): boolean {
+  return (error as { readonly code?: unknown } | undefined)?.code === 'LogRefused';
+}
+
+export function noLeader(what: string, cause: unknown): MemoirError {
+  const why = cause === undefined ? 'this node has not caught up with the leader in time' : messageOf(cause);
+  return new MemoirError('LogRefused', `${what}: ${why}`, { reason: 'NoLeader', cause });
+}

@@ -1,0 +1,105 @@
+import { json, MemoirError, sha256, show, toHex, type ByteCodec } from '../../core/facade.js';
+import type { ActiveRelease, Digests } from '../../store/facade.js';
+import { buildFsm, type AnyFsmOptions } from '../create-fsm.js';
+import type { Hosting } from '../plan-machine.js';
+import type { ReplicatedFsm } from '../replicated-fsm.js';
+import { toJson } from './envelope.js';
+import type { GivenRelease } from './node-internals.js';
+
+/** A release of the program, checked. */
+export interface NodeRelease extends GivenRelease {
+  readonly options: AnyFsmOptions;
+  readonly digests: Digests;
+  /** Of all its definitions together. */
+  readonly digest: string;
+  /** An empty machine, which encodes the commands of the release whether it is active or not. */
+  readonly encoder: ReplicatedFsm;
+}
+
+const NUMBER_MAX = 2 ** 32 - 1;
+
+/** The releases that a program has given to its node. */
+export class Releases {
+  readonly newest: NodeRelease;
+  readonly previous: NodeRelease | undefined;
+  /** Oldest first. */
+  readonly all: readonly NodeRelease[];
+  readonly #hosting: Hosting;
+
+  /** @throws `DefinitionInvalid` */
+  constructor(newest: ReleaseOptions, previous: ReleaseOptions | undefined, hosting: Hosting) {
+    this.#hosting = hosting;
+    this.newest = checkRelease(newest, hosting);
+    this.previous = previous && checkRelease(previous, hosting);
+    this.all = this.previous === undefined ? [this.newest] : [this.previous, this.newest];
+    if (this.previous === undefined || this.previous.number < this.newest.number) return;
+    const message = `release must be higher than that of previous, ${this.previous.number}, got ${this.newest.number}`;
+    throw new MemoirError('DefinitionInvalid', message, { path: 'release' });
+  }
+
+  /** Finds at the start what would keep any state from being converted. @throws (rejects) `SchemaIncompatible` */
+  async checkConversion(): Promise<void> {
+    if (this.previous === undefined) return;
+    using next = buildFsm(this.newest.options, this.#hosting);
+    const { codec = json } = this.previous.options;
+    await next.restoreAs(this.previous.encoder.snapshot().persist(), { codec });
+  }
+
+  /** The codecs with which snapshots may have been written. */
+  get codecs(): readonly ByteCodec[] {
+    return [json, ...this.all.flatMap(({ options }) => options.codec ?? [])];
+  }
+
+  /**
+   * The definitions for a state, or for the activation of a release.
+   *
+   * @param source who has the release, as the subject of a sentence
+   * @throws `SchemaIncompatible` if the program lacks the release, or has other definitions under its number
+   */
+  find({ number, digests }: Pick<ActiveRelease, 'number' | 'digests'>, source: string): NodeRelease {
+    const [oldest] = this.all as [NodeRelease];
+    if (number === 0) return oldest;
+    const release = this.all.find((one) => one.number === number);
+    if (release === undefined) {
+      const own = this.all.map((one) => one.number).join(' and ');
+      const advice = number > oldest.number ? 'Deploy a program with that release' : 'Pass that release as `previous`';
+      throw differs(`${source} has release ${number}, and this program has only ${own}. ${advice}`, []);
+    }
+    const reasons = differences(digests, release.digests);
+    if (reasons.length === 0) return release;
+    const advice = `Pass the unchanged definitions as \`previous\`, and the changed ones as release ${number + 1}`;
+    throw differs(
+      `${source} has another release ${number} than this program: ${reasons.join(', ')}. ${advice}`,
+      reasons,
+    );
+  }
+}
+
+export type ReleaseOptions = AnyFsmOptions & { readonly release?: number };
+
+function checkRelease({ release: number = 1, ...options }: ReleaseOptions, hosting: Hosting): NodeRelease {
+  if (!Number.isInteger(number) || number < 1 || number > NUMBER_MAX) {
+    const message = `release must be a whole number from 1 to ${NUMBER_MAX}, got ${show(number)}`;
+    throw new MemoirError('DefinitionInvalid', message, { path: 'release' });
+  }
+  const encoder = buildFsm(options, hosting);
+  const given = { tables: options.tables, commands: options.commands as GivenRelease['commands'] };
+  const digests = encoder.setup.hosted.digests(given);
+  const digest = toHex(sha256(toJson(Object.entries(digests).sort(([a], [b]) => (a < b ? -1 : 1))))).slice(0, 16);
+  return { ...given, number, options, digests, digest, encoder };
+}
+
+/** Says in words how the definitions of a program differ from the recorded ones. */
+export function differences(recorded: Digests, own: Digests): string[] {
+  return Object.keys({ ...recorded, ...own })
+    .filter((name) => recorded[name] !== own[name])
+    .sort()
+    .map((name) => {
+      const change = !(name in own) ? 'is missing' : name in recorded ? 'has changed' : 'is new';
+      return `the ${name.replace('.', ' ')} ${change}`;
+    });
+}
+
+function differs(message: string, reasons: readonly string[]): MemoirError {
+  return new MemoirError('SchemaIncompatible', message, { reason: 'ReleaseDiffers', reasons });
+}

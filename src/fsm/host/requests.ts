@@ -1,0 +1,124 @@
+// A member sends the leader an entry as it is, and other requests as JSON. All responses are JSON.
+
+import { MemoirError, messageOf, type Abort, type ErrorCode, type ErrorFields } from '../../core/facade.js';
+import type { Consensus } from './consensus.js';
+import { decodeEnvelope, fromJson, toJson } from './envelope.js';
+import { refused, type Leader } from './leader.js';
+import type { Report } from './members.js';
+import type { NodeState } from './node-state.js';
+import type { MemberStatus } from './node-types.js';
+import { isRefusal, noLeader } from './proposals.js';
+import { sleep, type Runtime } from './runtime.js';
+
+/** A state of the cluster. */
+export interface LogPosition {
+  readonly lineage: string;
+  readonly index: number;
+}
+
+/** The requests other than entries, and their results. */
+interface Exchanges {
+  readonly report: [Report, { readonly members: readonly MemberStatus[]; readonly index: number | undefined }];
+  readonly read: [{ readonly kind: 'read' }, LogPosition];
+  readonly activate: [{ readonly kind: 'activate'; readonly release: number }, undefined];
+}
+
+type Request = Exchanges[keyof Exchanges][0];
+type ResultOf<R extends Request> = Exchanges[R['kind']][1];
+
+interface Response {
+  readonly result?: unknown;
+  readonly error?: { readonly code: ErrorCode; readonly message: string } & Pick<ErrorFields, 'reason'>;
+}
+
+/** Implements `ConsensusListener.respond`. @param leader undefined if this node does not lead */
+export async function respond(leader: Leader | undefined, bytes: Uint8Array): Promise<Uint8Array> {
+  try {
+    if (leader === undefined) throw refused('the leader has changed');
+    return toJson({ result: await resultOf(leader, bytes) } satisfies Response);
+  } catch (error) {
+    const { code, reason } = error instanceof MemoirError ? error : { code: undefined, reason: undefined };
+    const fallback = isRefusal(error) ? 'LogRefused' : 'OutcomeUnknown';
+    return toJson({ error: { code: code ?? fallback, message: messageOf(error), ...(reason && { reason }) } });
+  }
+}
+
+async function resultOf(leader: Leader, bytes: Uint8Array): Promise<unknown> {
+  if (decodeEnvelope(bytes) !== undefined) return leader.accept(bytes);
+  const request = fromJson(bytes) as Request;
+  switch (request.kind) {
+    case 'report':
+      return leader.onReport(request);
+    case 'read':
+      return leader.readIndex();
+    case 'activate':
+      return leader.activate(request.release);
+    default:
+      throw refused('the leader needs a newer version of memoir');
+  }
+}
+
+export interface LeaderClientParts {
+  readonly consensus: Consensus;
+  readonly state: NodeState;
+  readonly runtime: Runtime;
+  readonly leader: () => Leader | undefined;
+}
+
+/** The pause before a request is sent again, in ms. */
+const RETRY_MS = 50;
+
+/** Sends requests to the leader, which may be this node. */
+export class LeaderClient {
+  readonly #parts: LeaderClientParts;
+
+  constructor(parts: LeaderClientParts) {
+    this.#parts = parts;
+  }
+
+  /** @throws (rejects) `LogRefused` if the entry is certainly not in the log */
+  async send(entry: Uint8Array): Promise<void> {
+    await (this.#parts.leader()?.accept(entry) ?? this.#exchange(entry));
+  }
+
+  async ask<R extends Request>(request: R): Promise<ResultOf<R>> {
+    return (await this.#exchange(toJson(request))) as ResultOf<R>;
+  }
+
+  /**
+   * Repeats a request until a leader answers it. A request that hangs is given up when the leader changes.
+   *
+   * @param what has not happened if the time is up
+   * @throws (rejects) `LogRefused`; an error of the leader that repeating does not mend
+   */
+  async askUntil<R extends Request>(request: R, deadline: Abort, what: string): Promise<ResultOf<R>> {
+    const { state, runtime } = this.#parts;
+    let failure: unknown = refused('the leader has not answered in time');
+    while (!deadline.aborted) {
+      const { leader } = state;
+      let outcome: PromiseSettledResult<ResultOf<R>> | undefined;
+      void Promise.allSettled([this.ask(request)]).then(([settled]) => {
+        outcome = settled;
+        state.changed.notify();
+      });
+      await state.until(() => outcome !== undefined || state.leader !== leader, deadline);
+      const ended = outcome as typeof outcome | PromiseSettledResult<ResultOf<R>>;
+      if (ended?.status === 'fulfilled') return ended.value;
+      if (ended === undefined) continue;
+      failure = ended.reason;
+      if (failure instanceof MemoirError && failure.code === 'SchemaIncompatible') throw failure;
+      await sleep(runtime, RETRY_MS, deadline);
+    }
+    throw noLeader(what, failure);
+  }
+
+  async #exchange(request: Uint8Array): Promise<unknown> {
+    const { consensus, state, leader } = this.#parts;
+    if (state.leader === undefined) throw refused('this node knows of no leader');
+    const own = leader();
+    const response = await (own === undefined ? consensus.requestLeader(request) : respond(own, request));
+    const { result, error } = fromJson(response) as Response;
+    if (error === undefined) return result;
+    throw new MemoirError(error.code, error.message, error.reason && { reason: error.reason });
+  }
+}

@@ -1,0 +1,76 @@
+import { Cancellation, MemoirError, onAbort, platform, show, startTimer, type Abort } from '../../core/facade.js';
+import type { RequestOptions } from './node-types.js';
+
+/** The key of an option of `openNode` by which a simulation replaces the `Runtime`. */
+export const RUNTIME = Symbol.for('memoir.nodeRuntime');
+
+/** The clocks, timers and randomness of a node. */
+export interface Runtime {
+  /** Milliseconds since 1970. */
+  readonly clock: () => number;
+  /** Monotonic time, in ms. */
+  readonly elapsed: () => number;
+  /** Returns a function that cancels the call. */
+  readonly after: (ms: number, act: () => void) => () => void;
+  /** 32 random hexadecimal digits. */
+  readonly randomId: () => string;
+}
+
+export const REAL_RUNTIME: Runtime = {
+  clock: () => platform.clock(),
+  elapsed: () => platform.elapsed(),
+  after: startTimer,
+  randomId: () => platform.lineage(),
+};
+
+const TIMEOUT_MS = 10_000;
+
+/** Aborts when the time of a call is up, or its caller aborts it. */
+export class Deadline extends Cancellation implements Disposable {
+  readonly #stops: readonly (() => void)[];
+
+  constructor(runtime: Runtime, { timeoutMs = TIMEOUT_MS, signal }: RequestOptions = {}) {
+    super();
+    if (typeof timeoutMs !== 'number' || !(timeoutMs > 0))
+      throw new MemoirError('OptionInvalid', `timeoutMs must be above 0, got ${show(timeoutMs)}`);
+    if (signal?.aborted === true) throw new MemoirError('WaitAborted', 'the call was aborted before it began');
+    this.#stops = [runtime.after(timeoutMs, () => this.abort()), onAbort(signal, () => this.abort())];
+  }
+
+  [Symbol.dispose](): void {
+    for (const stop of this.#stops) stop();
+  }
+}
+
+/** A condition variable. */
+export class Wakeup {
+  readonly #runtime: Runtime;
+  readonly #waiting = new Set<() => void>();
+
+  constructor(runtime: Runtime) {
+    this.#runtime = runtime;
+  }
+
+  notify(): void {
+    for (const wake of this.#waiting) wake();
+  }
+
+  /** Resolves at the next `notify`, when the signal aborts, or after `ms`. */
+  next(signal: Abort | undefined, ms = Infinity): Promise<void> {
+    return new Promise((resolve) => {
+      if (signal?.aborted === true) return resolve();
+      const wake = (): void => {
+        this.#waiting.delete(wake);
+        for (const stop of stops) stop();
+        resolve();
+      };
+      const stops = ms === Infinity ? [onAbort(signal, wake)] : [onAbort(signal, wake), this.#runtime.after(ms, wake)];
+      this.#waiting.add(wake);
+    });
+  }
+}
+
+/** Resolves after `ms`, or when the signal aborts. */
+export function sleep(runtime: Runtime, ms: number, signal: Abort | undefined): Promise<void> {
+  return new Wakeup(runtime).next(signal, ms);
+}
