@@ -83,8 +83,9 @@ export function createFsm<
   return buildFsm(options as unknown as AnyFsmOptions) as unknown as Fsm<S & TablesOf<P>, C, E>;
 }
 
-/** The options of any state machine. */
-export type AnyFsmOptions = FsmOptions<Tables, Commands<Tables, EventSchemas>, EventSchemas, readonly Projection[]>;
+/** The options of any state machine. Only that of a node takes `effects`. */
+export type AnyFsmOptions = FsmOptions<Tables, Commands<Tables, EventSchemas>, EventSchemas, readonly Projection[]> &
+  Pick<StoreOptions<Tables, EventSchemas>, 'effects'>;
 
 /** Implements `createFsm`, and creates the machines in memory of a node. */
 export function buildFsm(options: AnyFsmOptions, hosting?: Hosting): ReplicatedFsm {

@@ -12,7 +12,8 @@ import {
   type Transaction,
 } from '../core/facade.js';
 import type { MachineSetup } from '../store/facade.js';
-import { internalsOf, STORED_LAST_BATCH, type Firing, type Store } from '../store/facade.js';
+import { internalsOf, STORED_LAST_BATCH, type Firing, type OutboxEntry, type Store } from '../store/facade.js';
+import { answerOf } from './call-answer.js';
 import { callCoder } from './call-encoding.js';
 import { decodeCommand, encodeCommand, type EncodedCommand } from './command-encoding.js';
 import type { CommandGuard } from './command-guard.js';
@@ -27,6 +28,7 @@ import {
   type Call,
   type CallResult,
 } from '../commands/run-once.js';
+import { OUTBOX } from './outbox-command.js';
 import { FIRE_TIMER, SETUP_COMMANDS } from './setup.js';
 import type { AnyCommand, EntryInfo } from '../commands/command-types.js';
 import type { Answer, Entry } from './types.js';
@@ -142,6 +144,7 @@ export class EntryApplier {
     }
     const info = { index, term, at: Math.max(before, command.at) };
     if (command.name === FIRE_TIMER) return this.#fireTimer(command, info);
+    if (command.name === OUTBOX && this.#parts.setup.effects !== undefined) return this.#changeOutbox(command, info);
     const call = command.decodedCall;
     return call === undefined ? this.#run(command, info) : this.#runCall(command, call, info);
   }
@@ -218,6 +221,14 @@ export class EntryApplier {
     const { code, message } = rejectionReason(done.error);
     const offset = timer.park(done.error, { id: idOf(index), meta: { ...entry, outcome: 'rejected', code } });
     return { status: 'rejected', index, offset, code, message };
+  }
+
+  #changeOutbox({ value }: DecodedCommand, { index, term, at }: EntryInfo): Answer<unknown> {
+    const { setup, setTime } = this.#parts;
+    const entry = value as OutboxEntry;
+    const meta = { command: OUTBOX, effect: entry.effect, index, outcome: 'accepted', term };
+    setTime(at);
+    return { status: 'accepted', index, offset: setup.effects!.apply(entry, idOf(index), meta), value: undefined };
   }
 
   /** Runs a command from a server once, and records its outcome. @param message of the error that has refused it */
@@ -334,21 +345,6 @@ export class EntryApplier {
     const known = [...this.#inputs.keys()].filter((one) => !SETUP_COMMANDS.includes(one));
     return `unknown command ${JSON.stringify(name)}: the commands are ${known.join(', ')}`;
   }
-}
-
-function answerOf(
-  { kind, value, refusal }: CallResult,
-  index: number,
-  offset: number,
-  message?: string,
-): Answer<unknown> {
-  const call = refusal === undefined ? { kind } : { kind, refusal };
-  if (kind === 'early')
-    return { status: 'rejected', index, offset, code: 'Conflict', message: 'an earlier command is missing', call };
-  if (refusal === undefined) return { status: 'accepted', index, offset, value, call };
-  const { code } = refusal;
-  const text = message ?? refusal.message ?? code;
-  return { status: 'rejected', index, offset, code, message: text, ...optionalDetails(refusal), call };
 }
 
 /** What the batch of an entry says about it; undefined without a batch. */

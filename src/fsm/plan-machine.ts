@@ -4,6 +4,7 @@ import { MACHINE, type MachineSettings, type MachineSetup, type Store, type Stor
 import { CommandGuard } from './command-guard.js';
 import type { AnyFsmOptions } from './create-fsm.js';
 import { EntryApplier } from './entry-applier.js';
+import { OUTBOX, outboxCommand } from './outbox-command.js';
 import { ReplicatedFsm } from './replicated-fsm.js';
 import { SETUP_COMMANDS, setupCommands } from './setup.js';
 
@@ -26,15 +27,17 @@ export interface MachinePlan {
 
 /** @throws `DefinitionInvalid` */
 export function planMachine(options: AnyFsmOptions, hosting: Hosting | undefined): MachinePlan {
-  checkOptions(options);
-  const { commands, onInvalid = 'halt', contiguous = false, stateHash = true, ...rest } = options;
+  checkOptions(options, hosting !== undefined);
+  const { commands, effects, onInvalid = 'halt', contiguous = false, stateHash = true, ...rest } = options;
+  const isActive = hosting?.isActive === true;
   let now = 0;
   let attached: MachineSetup | undefined;
   const guard = new CommandGuard();
   const machine: MachineSettings = {
     halt: guard.halt.bind(guard),
-    // Without the option, each node has a random lineage, which a command must not see in a page token.
-    lineage: options.lineage === undefined ? 'commands' : undefined,
+    // Until a release is active, each node has a random lineage by default, which a command must not see in a token.
+    lineage: options.lineage === undefined && !isActive ? 'commands' : undefined,
+    proposeOutbox: hosting && (async (entry) => hosting.propose(OUTBOX, entry)),
     attach: (given) => void (attached = given),
   };
   const storeOptions = {
@@ -42,6 +45,7 @@ export function planMachine(options: AnyFsmOptions, hosting: Hosting | undefined
     // With tables that this code does not define, a restored node would differ from one that has applied all entries.
     drop: 'all',
     ...rest,
+    ...(isActive && effects !== undefined && { effects }),
     stateHash,
     clock: () => now,
     expiry: 'transactions',
@@ -50,7 +54,8 @@ export function planMachine(options: AnyFsmOptions, hosting: Hosting | undefined
   } as const;
   const complete = (store: Store<Tables>): ReplicatedFsm => {
     const setup = attached!;
-    const all = { ...commands, ...setupCommands(setup), ...hosting?.commands(setup) };
+    const ofHost = hosting && { [OUTBOX]: outboxCommand(), ...hosting.commands(setup) };
+    const all = { ...commands, ...setupCommands(setup), ...ofHost };
     const applier = new EntryApplier({
       store,
       guard,
@@ -76,24 +81,23 @@ const REFUSED: Readonly<Record<string, string>> = {
   timers: 'option timers: its leader proposes timerEntries()',
   importing: 'option importing: pass `at` to encode()',
   snapshot: 'option snapshot: call restore() instead',
-  effects:
-    'option effects, because every node would run them: on the leader, follow the events of `fsm.store`, and record ' +
-    'by a command what is done',
+  effects: 'option effects, because every node would run them: use openNode, whose leader runs them',
   environment: 'option environment: leave it out',
   upgrades:
     'option upgrades: keep the old tables until a command has moved their rows, at the same entry on every node',
 };
 
-function checkOptions(options: AnyFsmOptions): void {
+function checkOptions(options: AnyFsmOptions, isHosted: boolean): void {
   const { commands, onInvalid = 'halt', idWindow } = options;
   const invalid = (problem: string): MemoirError => new MemoirError('DefinitionInvalid', problem);
   if (typeof commands !== 'object' || (commands as unknown) === null || Object.keys(commands).length === 0)
     throw invalid('commands must be an object with at least one command');
   if (!['halt', 'skip'].includes(onInvalid)) throw invalid(`onInvalid must be 'halt' or 'skip', got ${onInvalid}`);
-  const refused = Object.keys(REFUSED).find((name) => name in options);
+  const refused = Object.keys(REFUSED).find((name) => name in options && !(isHosted && name === 'effects'));
   if (refused !== undefined) throw invalid(`a state machine has no ${REFUSED[refused]}`);
   if (typeof idWindow === 'number' && idWindow < 1)
     throw invalid(`idWindow must be 1 or more, got ${idWindow}: a snapshot stores its index as the last id`);
-  const reserved = SETUP_COMMANDS.find((name) => Object.hasOwn(commands, name));
+  const builtIn = isHosted ? [...SETUP_COMMANDS, OUTBOX] : SETUP_COMMANDS;
+  const reserved = builtIn.find((name) => Object.hasOwn(commands, name));
   if (reserved !== undefined) throw invalid(`every state machine has a command ${reserved}: choose another name`);
 }

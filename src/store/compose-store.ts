@@ -1,8 +1,10 @@
 import type { Events } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import type { NamedConsumers } from '../features/consumers/named-consumers.js';
+import type { OutboxProcessor } from '../features/effects/outbox-processor.js';
 import { startEffects } from '../features/effects/start-effects.js';
 import { prepareForWrites } from '../core/store-parts.js';
+import type { StoreWriter } from '../core/store-writer.js';
 import { LoggedStore, type LoggedStoreParts } from './logged-store.js';
 import type { FullParts } from './full-parts.js';
 import { followStore } from './projected/follow-store.js';
@@ -18,7 +20,7 @@ import { openFork } from './forks/open-fork.js';
 /** Makes a store that commits to memory. */
 export function memoryStore<S extends Tables, E extends Events>(parts: FullParts, writer: MemoryWriter): Store<S, E> {
   prepareForWrites(parts);
-  const effects = startEffects(parts, writer);
+  const effects = effectsOfStore(parts, writer);
   return new WritableStore<S, E, false>({
     parts,
     writer,
@@ -35,12 +37,17 @@ export function durableStore(
   consumers: NamedConsumers | undefined,
 ): DurableStore<Tables, Events> | SyncStore<Tables, Events> {
   prepareForWrites(parts);
-  const effects = startEffects(parts, writer);
+  const effects = effectsOfStore(parts, writer);
   const project: LoggedStoreParts['project'] = (...given) => followStore(parts, writer, ...given);
   const all = { parts, writer, consumers, effects, project, openFork };
   return writer instanceof SyncWriter
     ? new LoggedStore<Tables, Events, false>({ ...all, isSync: true })
     : new LoggedStore<Tables, Events, true>(all);
+}
+
+/** The effects of a state machine belong to its `MachineSetup`, because they must not write to the store. */
+function effectsOfStore(parts: FullParts, writer: Pick<StoreWriter, 'commit'>): OutboxProcessor | undefined {
+  return parts.settings.machine === undefined ? startEffects(parts, writer) : undefined;
 }
 
 /** Makes a store that only reads from these parts. Its batches come from elsewhere. */

@@ -13,6 +13,7 @@ export { recordedCommand } from '../features/recorded-commands/recorded-command.
 export { runOf } from '../features/recorded-commands/recording-feature.js';
 export type { StoredRecording } from '../features/recorded-commands/stored-record.js';
 export type { VerifiedSnapshot } from '../features/snapshots/verified-snapshot.js';
+export type { OutboxEntry } from '../features/state-machines/machine-effects.js';
 export type { Firing } from '../features/state-machines/machine-timers.js';
 export { MachineSetup } from '../features/state-machines/machine-setup.js';
 export { MACHINE, type MachineSettings } from '../features/state-machines/machine-settings.js';

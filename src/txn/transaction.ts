@@ -40,7 +40,7 @@ export class OpenTransaction implements WriteContext {
   readonly meta: Meta;
   readonly engine: Engine;
   readonly development: boolean;
-  readonly limits: Limits;
+  limits: Limits;
   /** The new values of sequences that this transaction has changed. */
   changedSequences: Map<string, number> | undefined;
   indexesRead: WriteContext['indexesRead'];

@@ -1,8 +1,8 @@
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { backoffMs, type Backoff } from '../../platform/scheduling/backoff.js';
-import { DELIVERIES_TABLE } from '../../codecs/schema/table-roles.js';
-import type { OutboxWriter } from './outbox-writer.js';
+import type { OutboxChange } from './outbox-change.js';
+import type { OutboxLog } from './outbox-writer.js';
 
 /** The result of a delivery that is over, or was given up. */
 export interface DeliveryOutcome {
@@ -13,7 +13,7 @@ export interface DeliveryOutcome {
 
 export interface DeliveryRecorderParts {
   readonly effect: string;
-  readonly writer: OutboxWriter;
+  readonly writer: OutboxLog;
   /** False if another process runs the effect now. It repeats what this one could not record. */
   readonly isActive: () => boolean;
   readonly onError: (error: unknown) => void;
@@ -71,24 +71,18 @@ export class DeliveryRecorder {
     let isReported = false;
     for (let failures = 0; !this.#isStopped && isActive(); failures++) {
       try {
-        await writer.commit(effect, (tx) => {
-          const deliveries = tx.writer(DELIVERIES_TABLE);
-          for (const { key, parked } of outcomes) {
-            if (parked === undefined) deliveries.delete(key);
-            else if (deliveries.has(key))
-              deliveries.update(key, { parked: { at: tx.at, attempts: parked.attempts, error: parked.error() } });
-          }
-        });
+        await writer.commit(effect, () => changeFor(outcomes));
         return true;
       } catch (error) {
+        const isExpected = writer.isExpected?.(error) === true;
         if (this.#closing.signal.aborted) {
           // Without the outcome, the delivery is repeated when the store is open again, with the same key.
-          onError(error);
+          if (!isExpected) onError(error);
           return false;
         }
         await platform.wait(backoffMs(BACKOFF, failures), this.#closing.signal);
         // A restore aborts what is pending, and the log reports its own failures at the next attempt.
-        const isHarmless = error instanceof MemoirError && error.code === 'Aborted';
+        const isHarmless = isExpected || (error instanceof MemoirError && error.code === 'Aborted');
         if (isReported || isHarmless || !isActive()) continue;
         isReported = true;
         onError(error);
@@ -96,4 +90,12 @@ export class DeliveryRecorder {
     }
     return false;
   }
+}
+
+function changeFor(outcomes: readonly DeliveryOutcome[]): OutboxChange {
+  const withText = ({ key, parked }: DeliveryOutcome) => ({
+    key,
+    parked: parked === undefined ? null : { attempts: parked.attempts, error: parked.error() },
+  });
+  return { kind: 'outcomes', outcomes: outcomes.map(withText) };
 }

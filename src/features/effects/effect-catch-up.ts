@@ -25,7 +25,8 @@ export interface EffectCatchUpParts {
   readonly parts: EffectParts;
   readonly outbox: Outbox;
   readonly definition: EffectDefinition;
-  readonly writer: OutboxWriter;
+  /** Undefined in a state machine, whose nodes all run the same release and so miss no events. */
+  readonly writer: OutboxWriter | undefined;
   /** Whether this process may write. */
   readonly isActive: () => boolean;
 }
@@ -122,7 +123,7 @@ export class EffectCatchUp {
     const start = Math.max(from, retained.retainedFrom);
     const portion: Portion = { marks, batches: [], next: start, stamp: retained.stamp() };
     await runSteps(this.#read(portion));
-    await writer.commit(definition.name, (tx) => this.#write(tx, portion));
+    await writer!.write(definition.name, (tx) => this.#write(tx, portion));
     if (start > from) settings.onError(lostError(definition.name, from, start));
   }
 

@@ -120,7 +120,7 @@ export class EffectLease {
 
   /** Makes another process run an effect, unless that has changed meanwhile. */
   async #pass(effect: string, from: string | undefined, to: string | undefined): Promise<void> {
-    await this.#parts.writer.commit(effect, (tx) => {
+    await this.#parts.writer.write(effect, (tx) => {
       const effects = tx.writer(EFFECTS_TABLE);
       const row = effects.getOrThrow(effect);
       if (row['runner'] !== from) throw new MemoirError('Conflict', `another process runs ${effect}`);

@@ -23,6 +23,8 @@ export interface EffectRunnerParts {
   readonly health: EffectHealth;
   readonly transactions: HandlerTransactions;
   readonly erasures: Erasures;
+  /** What messages call the object that has the property `effects`. */
+  readonly owner: string;
   /** Whether this process may begin deliveries. */
   readonly mayRun: () => boolean;
   /** The first batch whose deliveries an older release has not stored; Infinity if there is none. */
@@ -221,7 +223,7 @@ export class EffectRunner {
   }
 
   async #park(key: string, { error }: Failure, attempts: number, erased: ErasuresSince): Promise<void> {
-    const { definition, recorder, onError } = this.#parts;
+    const { definition, recorder, owner, onError } = this.#parts;
     const { name } = definition;
     const text = (): string => storedMessage(error, erased);
     // Otherwise, it is due again when the store is next open.
@@ -229,9 +231,8 @@ export class EffectRunner {
     const times = attempts === 1 ? 'its only attempt' : `${attempts} attempts`;
     const what = `the effect ${name} has parked a delivery after ${times}: ${text()}`;
     const fields = { reason: 'EffectFailed', id: key, cause: error } as const;
-    onError(
-      new MemoirError('ProjectionFailed', `${what}. Call store.effects.retry or skip with its key, ${key}`, fields),
-    );
+    const advice = `Call ${owner}.effects.retry or skip with its key, ${key}`;
+    onError(new MemoirError('ProjectionFailed', `${what}. ${advice}`, fields));
   }
 }
 

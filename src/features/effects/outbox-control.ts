@@ -1,16 +1,15 @@
 import { cloneData } from '../../codecs/values/plain-data.js';
-import { DELIVERIES_TABLE, EFFECTS_TABLE } from '../../codecs/schema/table-roles.js';
+import { DELIVERIES_TABLE } from '../../codecs/schema/table-roles.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import type { UntypedTableReader } from '../../projections/views/table-reader.js';
 import type { DeliveryRow } from './outbox-tables.js';
 import type { Delivery, StoreEffects } from './control-types.js';
-import { effectLineage } from './environment.js';
 import type { OutboxReader } from './outbox-reader.js';
-import type { OutboxWriter } from './outbox-writer.js';
+import type { OutboxLog } from './outbox-writer.js';
 
 export interface OutboxControlParts {
   readonly reader: OutboxReader;
-  readonly writer: OutboxWriter;
+  readonly writer: OutboxLog;
   /** Resolves when nothing is due. */
   readonly idle: () => Promise<void>;
 }
@@ -34,15 +33,12 @@ export class OutboxControl implements StoreEffects {
   async retry(key: string): Promise<void> {
     const { effect, parked } = this.#deliveryOf(key);
     if (parked === undefined) throw invalid(`the delivery ${show(key)} is not parked, so it is tried again by itself`);
-    await this.#parts.writer.commit(effect, (tx) => {
-      const deliveries = tx.writer(DELIVERIES_TABLE);
-      if (deliveries.has(key)) deliveries.update(key, { parked: undefined });
-    });
+    await this.#parts.writer.commit(effect, () => ({ kind: 'retry', key }));
   }
 
   async skip(key: string): Promise<void> {
     const { effect } = this.#deliveryOf(key);
-    await this.#parts.writer.commit(effect, (tx) => void tx.writer(DELIVERIES_TABLE).delete(key));
+    await this.#parts.writer.commit(effect, () => ({ kind: 'skip', key }));
   }
 
   async resume(effect: string, options: Parameters<StoreEffects['resume']>[1]): Promise<void> {
@@ -52,15 +48,8 @@ export class OutboxControl implements StoreEffects {
     if (mismatch !== undefined) throw invalid(mismatch);
     const former = this.#parts.reader.formerLog(effect);
     if (former === undefined) throw invalid(`the effect ${show(effect)} is not waiting: it goes on by itself`);
-    await this.#parts.writer.commit(effect, (tx) => {
-      const { outbox } = this.#parts.reader;
-      // Other effects that have had no event keep waiting.
-      for (const { name } of outbox.effects) outbox.register(tx, name);
-      tx.writer(EFFECTS_TABLE).update(effect, { lineage: effectLineage(tx.lineage, tx.storedSequences) });
-      const deliveries = tx.writer(DELIVERIES_TABLE);
-      const older = rowsOf(deliveries, 'inOrder', effect).filter(({ at, parked }) => parked === undefined && at < from);
-      for (const { key } of older) deliveries.delete(key);
-    });
+    const { lineage } = this.#parts.reader;
+    await this.#parts.writer.commit(effect, () => ({ kind: 'resume', lineage, from }));
   }
 
   async idle(): Promise<void> {
@@ -89,8 +78,8 @@ function deliveryOf({ key, effect, type, data, stream, position, at, meta, parke
 
 /** The time of the oldest event to deliver. */
 function startTime(from: unknown): number {
-  if (from === 'earliest') return -Infinity;
-  if (from === 'latest') return Infinity;
+  if (from === 'earliest') return Number.MIN_SAFE_INTEGER;
+  if (from === 'latest') return Number.MAX_SAFE_INTEGER;
   if (from instanceof Date && !Number.isNaN(from.getTime())) return from.getTime();
   throw invalid(`from must be 'earliest', 'latest' or a Date, got ${show(from)}`);
 }

@@ -4,7 +4,6 @@ import { settlesWithin } from '../../platform/async/settles-within.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { Listener } from '../../log/memory/feed.js';
 import { erasesOf } from '../../log/erasure-batch.js';
-import type { StoreWriter } from '../../core/store-writer.js';
 import { recordsEnvironment } from './environment.js';
 import { DeliveryRecorder } from './delivery-recorder.js';
 import { EffectCatchUp } from './effect-catch-up.js';
@@ -14,11 +13,16 @@ import type { EffectParts } from './effects-feature.js';
 import { HandlerTransactions } from './handler-transactions.js';
 import { OutboxControl } from './outbox-control.js';
 import type { OutboxReader } from './outbox-reader.js';
-import { OutboxWriter } from './outbox-writer.js';
+import { OutboxWriter, type OutboxLog } from './outbox-writer.js';
 
-/** How long `close` waits for running handlers before it tells them to stop, and how long after that, in ms. */
-const FINISH_MS = 5000;
-const STOP_MS = 1000;
+/** What differs between the effects of a store and those of a node. */
+export interface OutboxHost {
+  /** What messages call the object that has the property `effects`. */
+  readonly owner: 'store' | 'node';
+  readonly writer: OutboxLog;
+  /** How long `close` waits for running handlers before it tells them to stop, and how long after that, in ms. */
+  readonly closeWaits: { readonly finishMs: number; readonly stopMs: number };
+}
 
 /** How long `close` waits for the log to take note that other processes may run the effects, in ms. */
 const HANDOVER_MS = 5000;
@@ -44,6 +48,7 @@ export class OutboxProcessor implements Listener {
   readonly transactions: HandlerTransactions;
   readonly #parts: EffectParts;
   readonly #reader: OutboxReader;
+  readonly #host: OutboxHost;
   readonly #effects: readonly Effect[];
   /** Only if several processes write to the log. */
   #lease: EffectLease | undefined;
@@ -55,13 +60,15 @@ export class OutboxProcessor implements Listener {
   /** Called when a delivery ends, and when the outbox has changed. */
   #waiting = new Set<() => void>();
 
-  constructor(parts: EffectParts, reader: OutboxReader, storeWriter: Pick<StoreWriter, 'commit'>) {
+  constructor(parts: EffectParts, reader: OutboxReader, host: OutboxHost) {
     this.#parts = parts;
     this.#reader = reader;
+    this.#host = host;
+    const { owner, writer } = host;
     const { erasures } = parts;
     const { onError, warn } = parts.settings;
     this.transactions = new HandlerTransactions(warn);
-    const writer = new OutboxWriter(parts, storeWriter);
+    const direct = writer instanceof OutboxWriter ? writer : undefined;
     this.control = new OutboxControl({ reader, writer, idle: async () => this.#idle() });
     this.#effects = reader.outbox.effects.map((definition): Effect => {
       const { name } = definition;
@@ -69,10 +76,10 @@ export class OutboxProcessor implements Listener {
       const recorder = new DeliveryRecorder({ effect: name, writer, isActive, onError });
       const mayRun = (): boolean => !this.#isClosing && reader.isRunning(name) && reader.formerLog(name) === undefined;
       const onEnd = (): void => this.#advanced();
-      const catchUp = new EffectCatchUp({ parts, outbox: reader.outbox, definition, writer, isActive });
+      const catchUp = new EffectCatchUp({ parts, outbox: reader.outbox, definition, writer: direct, isActive });
       const missedFrom = (): number => catchUp.missedFrom;
       const health = new EffectHealth(definition, parts.settings);
-      const shared = { reader, erasures, transactions: this.transactions, onError, onEnd };
+      const shared = { reader, erasures, owner, transactions: this.transactions, onError, onEnd };
       const runner = new EffectRunner({ ...shared, definition, recorder, health, mayRun, missedFrom });
       return { name, recorder, catchUp, health, runner };
     });
@@ -174,9 +181,10 @@ export class OutboxProcessor implements Listener {
       catchUp.stop();
     }
     const finished = Promise.all(this.#effects.map(async ({ runner }) => runner.finish()));
-    await settlesWithin(FINISH_MS, finished);
+    const { finishMs, stopMs } = this.#host.closeWaits;
+    await settlesWithin(finishMs, finished);
     this.#stop();
-    await settlesWithin(STOP_MS, finished);
+    await settlesWithin(stopMs, finished);
     if (this.#lease !== undefined) await settlesWithin(HANDOVER_MS, this.#lease.close());
     for (const { recorder } of this.#effects) recorder.stop();
     this.#isClosed = true;
@@ -234,7 +242,7 @@ export class OutboxProcessor implements Listener {
     const message =
       this.#reader.environmentMismatch() ??
       `the effect ${effect} waits, because the store was restored or copied: call ` +
-        `store.effects.resume(${show(effect)}, { from }) to say which events it should deliver`;
+        `${this.#host.owner}.effects.resume(${show(effect)}, { from }) to say which events it should deliver`;
     return new MemoirError('LineageChanged', message, {
       lineage,
       requested: this.#reader.formerLog(effect) ?? lineage,

@@ -68,6 +68,11 @@ export class OutboxReader implements Listener {
     return this.#parts.outbox;
   }
 
+  /** The lineage that the row of an effect must have for it to run. */
+  get lineage(): string {
+    return effectLineage(this.#parts.log.lineage, this.#parts.metadata.sequences);
+  }
+
   deliver({ changes }: AnyBatch): void {
     if (this.#content === undefined) return;
     for (const { table, before, after } of changes) {
@@ -121,10 +126,9 @@ export class OutboxReader implements Listener {
 
   /** The log in which an effect was running, if the store has been restored or copied since, or is foreign. */
   formerLog(effect: string): string | undefined {
-    const { outbox, log, metadata } = this.#parts;
+    const { outbox, lineage: present } = this;
     const row = this.rowOf(effect);
     if (row === undefined && !outbox.defines(effect)) return undefined;
-    const present = effectLineage(log.lineage, metadata.sequences);
     const lineage = row?.lineage ?? outbox.firstLineage(present, this.#current.effects.values());
     return isSameLog(lineage, present) && !this.isForeign ? undefined : lineage;
   }

@@ -1,34 +1,51 @@
 import type { OpenTransaction } from '../../txn/transaction.js';
 import { changeOf } from '../../txn/writes/row-change.js';
 import type { StoreWriter } from '../../core/store-writer.js';
+import type { AnyChange } from '../../log/batch.js';
 import type { EffectParts } from './effects-feature.js';
+import { applyOutboxChange, type OutboxChange } from './outbox-change.js';
+
+/** Where the changes of an outbox go: to the log of a store, or to that of a cluster. */
+export interface OutboxLog {
+  /**
+   * Resolves when the change is in the log.
+   *
+   * @param change called as late as possible, since an erasure can change its texts
+   */
+  commit(effect: string, change: () => OutboxChange): Promise<void>;
+  /** True for an error of `commit` that is part of normal operation. */
+  readonly isExpected?: (error: unknown) => boolean;
+}
+
+type Needed = Pick<EffectParts, 'transactions' | 'outbox'>;
 
 /** Commits changes of the outbox, which transactions of users cannot write. */
-export class OutboxWriter {
-  readonly #parts: Pick<EffectParts, 'transactions'>;
+export class OutboxWriter implements OutboxLog {
+  readonly #parts: Needed;
   readonly #writer: Pick<StoreWriter, 'commit'>;
 
-  constructor(parts: Pick<EffectParts, 'transactions'>, writer: Pick<StoreWriter, 'commit'>) {
+  constructor(parts: Needed, writer: Pick<StoreWriter, 'commit'>) {
     this.#parts = parts;
     this.#writer = writer;
   }
 
+  async commit(effect: string, change: () => OutboxChange): Promise<void> {
+    await this.write(effect, (tx) => applyOutboxChange(tx, this.#parts.outbox!.outbox, effect, change()));
+  }
+
   /**
-   * Resolves when the changes are in the log. If `change` throws, nothing is written.
+   * For the writes that state machines do not have. If `work` throws, nothing is written.
    *
    * @param effect recorded in the `meta` of the batch
    */
-  async commit(effect: string, change: (tx: OpenTransaction) => void): Promise<void> {
-    await this.#writer.commit(() =>
-      this.#parts.transactions.append(
-        (tx) => {
-          // The first batch of a log records the versions of its projections.
-          if (tx.offset === 1) this.#parts.transactions.hooks.derive?.(tx, []);
-          change(tx);
-          return tx.engine.changes(changeOf);
-        },
-        { effect },
-      ),
-    );
+  async write(effect: string, work: (tx: OpenTransaction) => void): Promise<void> {
+    const { transactions } = this.#parts;
+    const changes = (tx: OpenTransaction): readonly AnyChange[] => {
+      // The first batch of a log records the versions of its projections.
+      if (tx.offset === 1) transactions.hooks.derive?.(tx, []);
+      work(tx);
+      return tx.engine.changes(changeOf);
+    };
+    await this.#writer.commit(() => transactions.append(changes, { effect }));
   }
 }

@@ -20,14 +20,18 @@ interface Sharing {
   readonly election: { readonly changes: Observable<{ readonly role: string }> };
 }
 
+const CLOSE_WAITS = { finishMs: 5000, stopMs: 1000 };
+
 /** @param isActive false if another process runs the effects for now */
 export function startEffects(
   parts: EffectParts,
   writer: Pick<StoreWriter, 'commit'>,
   isActive = true,
 ): OutboxProcessor | undefined {
-  const processor = parts.outbox && new OutboxProcessor(parts, parts.outbox, writer);
-  processor?.setActive(isActive);
+  if (parts.outbox === undefined) return undefined;
+  const host = { owner: 'store', writer: new OutboxWriter(parts, writer), closeWaits: CLOSE_WAITS } as const;
+  const processor = new OutboxProcessor(parts, parts.outbox, host);
+  processor.setActive(isActive);
   return processor;
 }
 

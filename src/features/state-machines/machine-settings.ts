@@ -7,6 +7,7 @@ import type { Shape } from '../../codecs/shapes/shape.js';
 import { isPlainObject } from '../../codecs/values/plain-data.js';
 import type { Normalize } from '../../codecs/values/validate-and-copy.js';
 import type { HaltCommand } from '../events/stream-state/local-stream.js';
+import type { OutboxEntry } from './machine-effects.js';
 import type { MachineSetup } from './machine-setup.js';
 
 /** The key of an option that only `memoir/fsm` and its forks pass. Its value is `MachineSettings`. */
@@ -17,6 +18,8 @@ export interface MachineSettings {
   readonly halt: HaltCommand;
   /** The lineage in the page tokens of transactions, if that of the log is different on each node. */
   readonly lineage: string | undefined;
+  /** Resolves when this node has applied the entry. Only a machine that a node runs has it. */
+  readonly proposeOutbox?: ((entry: OutboxEntry) => Promise<void>) | undefined;
   readonly attach: (setup: MachineSetup) => void;
 }
 

@@ -9,9 +9,15 @@ import { PublicTransaction } from '../../txn/transaction.js';
 import type { QuotaParts } from '../quotas/quotas-feature.js';
 import { LoggedLimits, type NamedLimits } from './logged-limits.js';
 import type { TimerParts } from '../timers/timers-feature.js';
+import type { EffectParts } from '../effects/effects-feature.js';
+import { MachineEffects } from './machine-effects.js';
+import type { MachineSettings } from './machine-settings.js';
 import { MachineTimers } from './machine-timers.js';
 
-type MachineParts = EventParts & QuotaParts & TimerParts;
+type MachineParts = EventParts &
+  QuotaParts &
+  TimerParts &
+  EffectParts & { readonly settings: { readonly machine: MachineSettings | undefined } };
 
 /** The options of a node that must be the same on all of them. */
 interface Settings {
@@ -25,12 +31,16 @@ const PORTION_BYTES = 2 ** 17;
 /** What the setup entries of a state machine read and write in its store. */
 export class MachineSetup {
   readonly timers: MachineTimers;
+  /** Undefined if the machine has no effects. */
+  readonly effects: MachineEffects | undefined;
   readonly #parts: MachineParts;
   readonly #limits: LoggedLimits;
 
   constructor(parts: MachineParts) {
     this.#parts = parts;
     this.timers = new MachineTimers(parts);
+    const propose = parts.settings.machine?.proposeOutbox;
+    this.effects = parts.outbox && propose && new MachineEffects(parts, parts.outbox, propose);
     this.#limits = new LoggedLimits(parts);
   }
 

@@ -1,0 +1,85 @@
+import type { Meta } from '../../log/batch.js';
+import { MemoirError } from '../../platform/errors.js';
+import type { OpenTransaction } from '../../txn/transaction.js';
+import { changeOf } from '../../txn/writes/row-change.js';
+import type { StoreEffects } from '../effects/control-types.js';
+import type { EffectParts } from '../effects/effects-feature.js';
+import { applyOutboxChange, type OutboxChange } from '../effects/outbox-change.js';
+import { OutboxProcessor } from '../effects/outbox-processor.js';
+import type { OutboxReader } from '../effects/outbox-reader.js';
+
+/** The input of an entry that changes the outbox. */
+export interface OutboxEntry {
+  readonly effect: string;
+  readonly change: OutboxChange;
+}
+
+/**
+ * In ms. Short, because a node that closes its machine within an entry applies no others meanwhile: neither outcomes
+ * nor the commands of handlers.
+ */
+const CLOSE_WAITS = { finishMs: 200, stopMs: 50 };
+
+/** The codes with which proposals fail while the leader or the machine is replaced. */
+const EXPECTED = ['LogRefused', 'OutcomeUnknown', 'StoreClosed'];
+
+/** The effects of a state machine. Every node has the outbox, and only entries change it. */
+export class MachineEffects {
+  readonly control: StoreEffects;
+  readonly #parts: EffectParts;
+  readonly #reader: OutboxReader;
+  readonly #processor: OutboxProcessor;
+
+  constructor(parts: EffectParts, reader: OutboxReader, propose: (entry: OutboxEntry) => Promise<void>) {
+    this.#parts = parts;
+    this.#reader = reader;
+    this.#processor = new OutboxProcessor(parts, reader, {
+      owner: 'node',
+      closeWaits: CLOSE_WAITS,
+      writer: {
+        commit: async (effect, change) => propose({ effect, change: change() }),
+        isExpected: (error) => error instanceof MemoirError && EXPECTED.includes(error.code),
+      },
+    });
+    this.control = this.#processor.control;
+  }
+
+  /** Starts or stops calling handlers on this node. At first, it calls none. */
+  setActive(isActive: boolean): void {
+    this.#processor.setActive(isActive);
+  }
+
+  /** Gives running handlers a moment to finish. What is not recorded by then is delivered again. */
+  async close(): Promise<void> {
+    await this.#processor.close();
+  }
+
+  /**
+   * Appends the batch of an entry, and returns its offset. It is an internal transaction, so it deletes no expired
+   * rows, and no quota or constraint can refuse it.
+   */
+  apply({ effect, change }: OutboxEntry, id: string, meta: Meta): number {
+    const work = (tx: OpenTransaction) => {
+      applyOutboxChange(tx, this.#reader.outbox, effect, change);
+      return tx.engine.changes(changeOf);
+    };
+    return this.#parts.transactions.append(work, meta, id).offset;
+  }
+
+  /**
+   * Says which deliveries, due or parked, the machine of another release would never make; undefined if there are none.
+   * All nodes give the same answer at the same entry.
+   *
+   * @param next the effects of that machine, whose state does not matter
+   */
+  lossIn(next: MachineEffects | undefined): string | undefined {
+    const isKept = (name: string): boolean => next !== undefined && next.#reader.outbox.defines(name);
+    const lost = this.#reader.stats().filter(({ name, due, parked }) => due + parked > 0 && !isKept(name));
+    if (lost.length === 0) return undefined;
+    const counts = lost.map(({ name, due, parked }) => `${name} (${due} due, ${parked} parked)`).sort();
+    return (
+      `the release lacks effects that still have deliveries: ${counts.join(', ')}. Wait until these are made, or ` +
+      'discard them with node.effects.skip'
+    );
+  }
+}

@@ -1,0 +1,18 @@
+import { optionalDetails, type CallResult } from '../commands/run-once.js';
+import type { Answer } from './types.js';
+
+/** The answer to an entry whose command comes from a server. */
+export function answerOf(
+  { kind, value, refusal }: CallResult,
+  index: number,
+  offset: number,
+  message?: string,
+): Answer<unknown> {
+  const call = refusal === undefined ? { kind } : { kind, refusal };
+  if (kind === 'early')
+    return { status: 'rejected', index, offset, code: 'Conflict', message: 'an earlier command is missing', call };
+  if (refusal === undefined) return { status: 'accepted', index, offset, value, call };
+  const { code } = refusal;
+  const text = message ?? refusal.message ?? code;
+  return { status: 'rejected', index, offset, code, message: text, ...optionalDetails(refusal), call };
+}
