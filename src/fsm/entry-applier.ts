@@ -151,13 +151,18 @@ export class EntryApplier {
 
   /**
    * Compares an entry with the one that was applied at its index, if the id of that one's batch is remembered. In Raft,
-   * entries with the same index and term are equal (the Log Matching Property).
+   * entries with the same index and term are equal (the Log Matching Property), and terms never decrease in one log.
    */
   #checkRepeated({ index, term }: Entry): void {
     const first = metaOf(this.#parts.store.batchOf(idOf(index)));
     // Without its batch, only the id is known.
-    if (first?.index !== index || first.term === term) return;
-    throw this.#invalid(index, `the log has an entry of term ${term} here, but one of term ${first.term} was applied`);
+    const isKnown = first?.index === index;
+    if (isKnown ? first.term === term : term <= this.term) return;
+    const problem = isKnown
+      ? `the log has an entry of term ${term} here, but one of term ${first.term} was applied`
+      : `it has term ${term}, but the state is at index ${this.index} of term ${this.term}, so it is from another ` +
+        'log. To start a cluster from a backup, use node.restore of openNode';
+    throw this.#invalid(index, problem);
   }
 
   /** The command of an entry, or a message that says why it cannot be decoded. */

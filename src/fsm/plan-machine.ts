@@ -38,6 +38,7 @@ export function planMachine(options: AnyFsmOptions, hosting: Hosting | undefined
     // Until a release is active, each node has a random lineage by default, which a command must not see in a token.
     lineage: options.lineage === undefined && !isActive ? 'commands' : undefined,
     proposeOutbox: hosting && (async (entry) => hosting.propose(OUTBOX, entry)),
+    warnsOfDrops: hosting === undefined && options.drop === undefined,
     attach: (given) => void (attached = given),
   };
   const storeOptions = {

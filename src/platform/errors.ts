@@ -57,6 +57,8 @@ export type WarningReason =
   | 'CodecChanged' | 'EventsSkipped'
   // copies
   | 'EnvironmentDiffers' | 'CopyOutdated'
+  // state machines
+  | 'SnapshotPartDropped'
   // subscriptions
   | 'AckMissing' | 'AckOnRead' | 'AckOutOfOrder' | 'ResetIgnored' | 'SubscriptionStuck'
   // imports

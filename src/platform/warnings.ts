@@ -44,6 +44,7 @@ const CODES: Readonly<Record<WarningReason, ErrorCode>> = {
   EventsSkipped: 'EventUnknown',
   EnvironmentDiffers: 'LineageChanged',
   CopyOutdated: 'SchemaIncompatible',
+  SnapshotPartDropped: 'SchemaIncompatible',
   AckMissing: 'ConsumerTooSlow',
   AckOnRead: 'OptionInvalid',
   AckOutOfOrder: 'OptionInvalid',

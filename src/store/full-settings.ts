@@ -55,7 +55,7 @@ import { systemTable } from '../codecs/schema/table-roles.js';
 export interface FullSettings
   extends
     StoreSettings,
-    Omit<EncodingSettings, 'events' | 'projections' | 'codecCheck'>,
+    Omit<EncodingSettings, 'events' | 'projections' | 'codecCheck' | 'machine'>,
     EventSettings,
     ReferenceSettings,
     QuotaSettings,

@@ -13,6 +13,7 @@ import { isCopiedLog, isSameLog, lineageOfCopy } from '../log/lineage.js';
 import { platform } from '../platform/platform.js';
 import { FOREIGN_ERASURE } from '../features/erasure/targets/erasure-plan.js';
 import { warnOfUndoneErasure } from '../features/erasure/restored-values.js';
+import { warnOfDroppedData } from '../features/state-machines/dropped-data.js';
 import { missingUpgrades, refuseMissingUpgrades } from '../features/upgrades/pending-upgrades.js';
 import { rebuildOutdated } from '../features/derived-tables/build/offline-build.js';
 import type { FullParts } from './full-parts.js';
@@ -70,7 +71,7 @@ export class SnapshotRestore {
     const { codec } = parts.settings;
     const { engine, plan } = createLoadTarget(parts, options);
     const { image, loaded } = await LoadedState.verified(given as Uint8Array, { codec, ...reading }, engine, plan);
-    checkState(loaded, parts);
+    checkState(loaded, image, parts);
     await updateProjections(loaded, image, parts, options);
     parts.streams.checkOpen();
     return new SnapshotRestore(parts, image, loaded, options);
@@ -127,7 +128,7 @@ export class SnapshotRestore {
       const { engine, plan } = createLoadTarget(this.#parts, this.#options);
       plan.beforeRows?.(this.#image.schema);
       const loaded = await LoadedState.loadInSlices(this.#image, engine, plan);
-      checkState(loaded, this.#parts);
+      checkState(loaded, this.#image, this.#parts);
       await updateProjections(loaded, this.#image, this.#parts, this.#options);
       this.#loaded = loaded;
     }
@@ -156,11 +157,12 @@ export function schemaOfLoaded({ engine, releases }: LoadedState, { settings }: 
 }
 
 /** Refuses a state with streams that the store would lose, or without its upgrades, which run only when it opens. */
-function checkState(loaded: LoadedState, { settings, streamState }: FullParts): void {
+function checkState(loaded: LoadedState, image: VerifiedSnapshotFile, { settings, streamState }: FullParts): void {
   streamState.checkOption(streamPrefixesIn(loaded.sequences));
   const advice =
     'create a store from it with the option `snapshot`, which runs the upgrade, and restore a snapshot of that store';
   refuseMissingUpgrades(missingUpgrades(settings.upgrades, loaded), 'the snapshot', advice);
+  if (settings.machine?.warnsOfDrops === true) warnOfDroppedData(settings, image.schema, loaded.sequences);
 }
 
 /**

@@ -1,5 +1,5 @@
-// The changes of the outbox are plain data, so that a state machine can replicate them. There, one can be applied twice,
-// or long after it was proposed, so each checks that it still has something to do.
+// The changes of the outbox are plain data, so that a state machine can replicate them. There, one can be applied
+// twice, or long after it was proposed, so each checks that it still has something to do.
 
 import { DELIVERIES_TABLE, EFFECTS_TABLE } from '../../codecs/schema/table-roles.js';
 import { isSameLog } from '../../log/lineage.js';

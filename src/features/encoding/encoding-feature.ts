@@ -47,6 +47,8 @@ export interface EncodingSettings extends StoreDefinitions {
   /** Sees each batch that is read from a stored log. */
   readonly codecCheck?: { checkBatch(batch: AnyBatch, isSampled: boolean): void } | undefined;
   readonly stateHash: boolean;
+  /** Set for a state machine. It must be able to take a snapshot of every state that it has accepted. */
+  readonly machine?: object | undefined;
 }
 
 /** The encodings under the current schema, which changes when a table is added. */
@@ -69,7 +71,7 @@ export interface EncodingParts extends StoreParts, Encodings {
 export function encodingSettings(
   { codec = json, migrate, drop }: { readonly codec?: ByteCodec; readonly migrate?: unknown; readonly drop?: unknown },
   definitions: ReadonlyMap<string, TableDefinition>,
-): Omit<EncodingSettings, 'definitions' | 'events' | 'projections' | 'stateHash' | 'releases'> {
+): Omit<EncodingSettings, 'definitions' | 'events' | 'projections' | 'stateHash' | 'releases' | 'machine'> {
   if (typeof codec !== 'object' || typeof (codec as Partial<ByteCodec> | null)?.coder !== 'function')
     throw invalid('codec', `must be \`avro\` from memoir/avro, or left out for JSON, got ${show(codec)}`);
   const unknownFields = new TablesWithUnknownFields();
@@ -148,7 +150,7 @@ export function createEncodings(settings: EncodingSettings, engine: Engine, pend
   };
   const snapshotLayout = (content: LayoutContent = { ...ONLY_ROWS, sequences: pending.sequences }): SnapshotLayout => {
     const { schema, layouts } = cache();
-    const create = (): SnapshotLayout => snapshotLayoutFor(codec, schema, content);
+    const create = (): SnapshotLayout => snapshotLayoutFor(settings, schema, content);
     const variant = [content.streams.size > 0, content.sequences.has(TIMERS_SEQUENCE)].join();
     return content.unknown.isEmpty ? getOrInsert(layouts, variant, create) : create();
   };
@@ -164,16 +166,21 @@ const ONLY_ROWS = { streams: new Map<string, number>(), unknown: new UnknownTabl
  * The encoding of a snapshot with this content. It records the heads of streams even if their event types have been
  * removed, so it needs the event section.
  */
-export function snapshotLayoutFor(codec: ByteCodec, today: CurrentSchema, content: LayoutContent): SnapshotLayout {
+export function snapshotLayoutFor(
+  { codec, machine }: Pick<EncodingSettings, 'codec' | 'machine'>,
+  today: CurrentSchema,
+  content: LayoutContent,
+): SnapshotLayout {
   const { tables, events, record } = storedSchema(today, content.sequences.has(TIMERS_SEQUENCE));
   const kept = content.unknown.schemas();
   const withIds = kept.filter(({ ids }) => Object.keys(ids).length > 0);
   const ids = Object.fromEntries(withIds.map((table) => [`tables.${table.schema.name}`, table.ids]));
-  return new SnapshotLayout(codec, {
+  const schema = {
     tables: [...tables, ...kept.map(({ schema }) => schema)].sort(byName),
     events: events ?? (content.streams.size > 0 ? [] : undefined),
     record: record && { ...record, ids: { ...record.ids, ...ids } },
-  });
+  };
+  return new SnapshotLayout(codec, schema, undefined, machine !== undefined);
 }
 
 export function batchFormatFor(codec: ByteCodec, today: CurrentSchema, hasTimers = false): BatchFormat {

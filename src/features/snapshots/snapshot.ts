@@ -6,6 +6,7 @@ import { encodeSnapshot, type SnapshotState } from '../../log/format/snapshot-en
 import type { SnapshotLayout } from '../../log/format/snapshot-layout.js';
 import { inSlices, SLICE_MS, type Scheduler } from '../../platform/scheduling/time-slices.js';
 import type { PinnedView } from '../../projections/views/view.js';
+import { fittingLayout } from './fitting-layout.js';
 
 /** Options of a snapshot's `toBytes` and `chunks`. */
 export interface SnapshotOptions {
@@ -56,10 +57,15 @@ export class Snapshot {
       throw new MemoirError('ViewClosed', 'the snapshot was already encoded or closed. Take another with snapshot()');
     this.#isUsed = true;
     try {
-      yield* inSlices(encodeSnapshot(this.#layout, this.#state), sliceMs, this.#scheduler);
+      yield* inSlices(this.#encode(), sliceMs, this.#scheduler);
     } finally {
       this.close();
     }
+  }
+
+  *#encode(): Generator<Uint8Array | undefined> {
+    const layout = this.#layout.mayUseJson ? yield* fittingLayout(this.#layout, this.#state) : this.#layout;
+    yield* encodeSnapshot(layout, this.#state);
   }
 
   /** Encodes the whole snapshot. Throws as `chunks` does. */

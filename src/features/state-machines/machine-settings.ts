@@ -20,6 +20,8 @@ export interface MachineSettings {
   readonly lineage: string | undefined;
   /** Resolves when this node has applied the entry. Only a machine that a node runs has it. */
   readonly proposeOutbox?: ((entry: OutboxEntry) => Promise<void>) | undefined;
+  /** True if the program has not said that a restore may drop what its definitions lack. */
+  readonly warnsOfDrops?: boolean;
   readonly attach: (setup: MachineSetup) => void;
 }
 

@@ -23,9 +23,12 @@ export class SnapshotLayout {
   readonly coders: readonly RowCoder[];
   readonly batches: BatchEncoder;
   readonly stateBranch = 0;
+  /** True if a state that the codec cannot encode is written as JSON instead of being refused. */
+  readonly mayUseJson: boolean;
   readonly #inFormats = new Map<number, SnapshotLayout>();
 
-  constructor(codec: ByteCodec, schema: StoreSchema, format = 2) {
+  constructor(codec: ByteCodec, schema: StoreSchema, format = 2, mayUseJson = false) {
+    this.mayUseJson = mayUseJson;
     this.format = format;
     this.codec = codec;
     this.schema = schema;

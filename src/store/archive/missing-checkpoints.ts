@@ -104,7 +104,7 @@ async function encodeStateAt(
   const state = await readState({ settings, engine: new Engine(definitions) }, logUpTo(log, offset, pacer));
   const { version, tables } = state.engine;
   const view = new PinnedView(state.engine, { version, offset, tables, release: () => {} }, log.lineage);
-  const layout = snapshotLayoutFor(settings.codec, currentSchema(settings), state);
+  const layout = snapshotLayoutFor(settings, currentSchema(settings), state);
   return await new Snapshot(
     layout,
     { ...state, view },

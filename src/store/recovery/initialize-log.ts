@@ -31,7 +31,7 @@ export async function initializeLog(
         'snapshot is to replace that data',
       { floor, head },
     );
-  const { definitions, filterRows, development, codec, lineage } = settings;
+  const { definitions, filterRows, development, lineage } = settings;
   settings.releases?.start([image.schema]);
   const today = currentSchema(settings);
   const plan = { today, development, stateHash: false, sliceMs: SLICE_MS, scheduler: platform };
@@ -45,7 +45,7 @@ export async function initializeLog(
   settings.releases?.open();
   adoptProjections(loaded, settings, { written: image.schema, today });
   await checkReferencesInSlices(loaded.engine, settings);
-  const snapshot = loaded.snapshot(snapshotLayoutFor(codec, today, loaded), lineage, platform);
+  const snapshot = loaded.snapshot(snapshotLayoutFor(settings, today, loaded), lineage, platform);
   await durableLog.begin({ lineage, offset: image.offset, snapshot: snapshot.chunks() });
 }
 

@@ -183,7 +183,7 @@ export class DurableWriter implements FullWriter {
     this.#parts.streams.checkOpen();
     const { lineage, offset } = restoring;
     await restoring.whenLoaded((loaded) => {
-      const layout = snapshotLayoutFor(this.#parts.settings.codec, schemaOfLoaded(loaded, this.#parts), loaded);
+      const layout = snapshotLayoutFor(this.#parts.settings, schemaOfLoaded(loaded, this.#parts), loaded);
       const snapshot = loaded.snapshot(layout, lineage, platform);
       return this.#durableLog.begin({ lineage, offset, snapshot: this.#schedule.measure(snapshot.chunks()) });
     });

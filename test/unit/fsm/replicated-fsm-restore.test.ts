@@ -239,3 +239,32 @@ describe('a snapshot with other projections', () => {
     expect(fsm.appliedIndex).toBe(0);
   });
 });
+
+describe('a machine that was restored from another log', () => {
+  const entry = (fsm: RowMachine, index: number, term: number) => ({
+    index,
+    term,
+    data: fsm.encode('put', { id: 'a', n: index }),
+  });
+
+  async function restored(): Promise<RowMachine> {
+    const source = machine();
+    source.apply(entry(source, 5000, 7));
+    const fsm = machine();
+    await fsm.restore(await bytesOf(source));
+    return fsm;
+  }
+
+  it('halts at an earlier index with a higher term', async () => {
+    const fsm = await restored();
+    expect(fsm.apply(entry(fsm, 3, 7)).status).toBe('repeated');
+    expect(() => fsm.apply(entry(fsm, 3, 8))).toThrow('node.restore');
+    expect(() => fsm.apply(entry(fsm, 5001, 8))).toThrow('has halted');
+  });
+
+  it('goes on with later indexes and lower terms, and knows their repetitions', async () => {
+    const fsm = await restored();
+    const statuses = [5001, 5002, 5001, 5002].map((index) => fsm.apply(entry(fsm, index, 2)).status);
+    expect(statuses).toEqual(['accepted', 'accepted', 'repeated', 'repeated']);
+  });
+});
