@@ -10,9 +10,16 @@ import type { QuotaParts } from '../quotas/quotas-feature.js';
 import { LoggedLimits, type NamedLimits } from './logged-limits.js';
 import type { TimerParts } from '../timers/timers-feature.js';
 import { HostedState, type HostedParts } from './hosted-state.js';
+import type { EffectParts } from '../effects/effects-feature.js';
+import { MachineEffects } from './machine-effects.js';
+import type { MachineSettings } from './machine-settings.js';
 import { MachineTimers } from './machine-timers.js';
 
-type MachineParts = EventParts & QuotaParts & TimerParts & HostedParts;
+type MachineParts = EventParts &
+  QuotaParts &
+  TimerParts &
+  HostedParts &
+  EffectParts & { readonly settings: { readonly machine: MachineSettings | undefined } };
 
 /** The options of a node that must be the same on all of them. */
 interface Settings {
@@ -27,6 +34,8 @@ const PORTION_BYTES = 2 ** 17;
 export class MachineSetup {
   readonly timers: MachineTimers;
   readonly hosted: HostedState;
+  /** Undefined if the machine has no effects. */
+  readonly effects: MachineEffects | undefined;
   readonly #parts: MachineParts;
   readonly #limits: LoggedLimits;
 
@@ -34,6 +43,8 @@ export class MachineSetup {
     this.#parts = parts;
     this.timers = new MachineTimers(parts);
     this.hosted = new HostedState(parts);
+    const propose = parts.settings.machine?.proposeOutbox;
+    this.effects = parts.outbox && propose && new MachineEffects(parts, parts.outbox, propose);
     this.#limits = new LoggedLimits(parts);
   }
 
