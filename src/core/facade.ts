@@ -55,6 +55,8 @@ export { isCopiedLog, isSameLog } from '../log/lineage.js';
 export { isLogPool } from '../log/log-pools.js';
 export type { Position } from '../log/position.js';
 export { GuardedObservable } from '../log/streams/guarded-observable.js';
+export { RELAY, type Relay } from '../log/streams/relay.js';
+export { InteropIterator } from '../log/streams/interop-iterator.js';
 export { HistoryStamp, type HistoryChanges } from '../log/history-stamp.js';
 export type { Explanation } from '../projections/views/explain.js';
 export { MAINTAINER, type Maintainer, type MaintainerHost } from '../projections/views/live/maintainer.js';

@@ -11,7 +11,8 @@ import {
 import { INSPECT, type Tables } from '../core/facade.js';
 import type { CommandGuard } from './command-guard.js';
 
-const METHODS = [
+/** The methods of a `ReadableStore`. */
+export const METHODS = [
   'now',
   'asOf',
   'read',

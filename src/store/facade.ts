@@ -41,6 +41,7 @@ export {
   STORED_LAST_BATCH,
   type Histograms,
   type MachineInternals,
+  type PastReads,
   type StoreSetup,
 } from './internals.js';
 export { isInHistory } from '../features/subscriptions/copy-validity.js';

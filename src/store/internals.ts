@@ -94,6 +94,8 @@ export interface StoreSetup {
   /** See copy-validity.ts. Both are absent in version 0.4. */
   readonly tableVersions?: () => ReadonlyMap<string, TableVersion>;
   readonly tablesOutdatedBy?: (batch: AnyBatch) => readonly string[];
+  /** Of the store of a node: true once it runs another state machine, so that this setup is out of date. */
+  readonly isReplaced?: () => boolean;
   /** Undefined for a store without a schema history. */
   trace(kind: 'tables' | 'events', name: string, field?: string): NameTrace | undefined;
 }

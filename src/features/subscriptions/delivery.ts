@@ -50,6 +50,16 @@ export interface Start {
   readonly loss: Loss | undefined;
   /** True if it is stored already, with the name or by the subscriber. */
   readonly isSaved: boolean;
+  /** True if the subscriber has been told so by another store. */
+  readonly isCaughtUp?: boolean;
+}
+
+interface Handover extends Required<Pick<Start, 'isSaved' | 'isCaughtUp'>> {
+  readonly position: string;
+  /** The position of the last message. */
+  readonly previous: string | undefined;
+  /** True if the position belongs to a history that is gone. */
+  readonly isReplaced: boolean;
 }
 
 export class Delivery {
@@ -64,14 +74,30 @@ export class Delivery {
   /** Since it was last caught up. */
   #loads = 0;
   #progressAt = -Infinity;
-  #isCaughtUp = false;
+  #isCaughtUp: boolean;
 
-  constructor(parts: DeliveryParts, { checkpoint, stamp, loss, isSaved }: Start) {
+  constructor(parts: DeliveryParts, { checkpoint, stamp, loss, isSaved, isCaughtUp = false }: Start) {
     this.#parts = parts;
     this.#copy = new CopyState(parts.parts, parts.settings, checkpoint, parts.term.lateAcks);
     this.#stamp = stamp;
     this.#loss = loss;
     this.#isSaved = isSaved;
+    this.#isCaughtUp = isCaughtUp;
+  }
+
+  /** Waits until all messages are acknowledged, and returns where another store continues. Call it after the end. */
+  *handOver(): Steps<Handover> {
+    const { emitter } = this.#parts;
+    while (emitter.unacked > 0) yield emitter.nextChange();
+    const isReplaced = this.#loss === 'replaced' || this.#stamp.hasDiverged;
+    const { previous } = emitter;
+    return {
+      position: this.#copy.mark.position,
+      previous,
+      isReplaced,
+      isSaved: this.#isSaved,
+      isCaughtUp: this.#isCaughtUp,
+    };
   }
 
   /** Ends when the store is closed, and all of it is emitted. */

@@ -1,11 +1,12 @@
 import type { HistoryStamp } from '../../log/history-stamp.js';
 import { streamFloor } from '../../log/streams/cursor.js';
+import type { Relay } from '../../log/streams/relay.js';
 import { settled, type Steps } from '../../platform/async/steps.js';
 import { HangWatch } from '../../platform/scheduling/hang-watch.js';
 import { environmentMismatch } from '../effects/environment.js';
 import { emptyCheckpoint, readCheckpoint, storedCheckpoint, type Checkpoint } from './checkpoint.js';
 import { isInHistory, type History } from './copy-validity.js';
-import type { DeliveryParts, Start } from './delivery.js';
+import type { Delivery, DeliveryParts, Start } from './delivery.js';
 import { firstPosition } from './subscription-settings.js';
 
 /** The store of a subscription. */
@@ -25,6 +26,7 @@ export interface StartParts extends DeliveryParts {
   /** True if others write its batches, so that it can be behind a position. */
   readonly canLag: boolean;
   readonly remembered: Remembered | undefined;
+  readonly relay: Relay<Delivery> | undefined;
 }
 
 /** Finds the position of a subscriber, and compares it with the log. */
@@ -33,6 +35,7 @@ export function* findStart(parts: StartParts): Steps<Start> {
   const { after, hasAfter, initial, needsBatches, stream } = settings;
   const { log } = parts.parts;
   if (settings.isDurable) yield* whenInOwnEnvironment(parts);
+  if (parts.relay?.reader !== undefined) return yield* takeOver(parts, parts.relay.reader);
   if (remembered !== undefined && typeof after !== 'function') {
     // A new subscriber may have a new copy, unless the position is kept with the copy.
     const loss = initial && !hasAfter ? 'unsure' : undefined;
@@ -51,6 +54,18 @@ export function* findStart(parts: StartParts): Steps<Start> {
   const wasCopied = isSaved && readCheckpoint(term.start.checkpoint).lineage !== checkpoint.lineage;
   if (wasCopied && settings.selection.eventTypes.length > 0) parts.reports.onPositionCopied(checkpoint.offset);
   return { ...(yield* compare(parts, checkpoint, true)), isSaved };
+}
+
+/** Continues the delivery of a store that this one has replaced. */
+function* takeOver(parts: StartParts, before: Delivery): Steps<Start> {
+  const what = (): string => 'waits for the `ack` of its messages before it continues with a new state machine';
+  const { position, previous, isReplaced, ...state } = yield* watched(parts, what, before.handOver());
+  parts.emitter.previous = previous;
+  const reached = readCheckpoint(position);
+  // Every log continues an empty one.
+  const checkpoint = reached.newest === 0 ? { ...reached, lineage: parts.store.lineage } : reached;
+  const start = yield* compare(parts, checkpoint, true);
+  return { ...start, ...state, loss: isReplaced ? 'replaced' : start.loss };
 }
 
 /** A copy of the store must not write to the targets of the original. */

@@ -1,4 +1,5 @@
 import type { Position } from '../../log/position.js';
+import type { Relay } from '../../log/streams/relay.js';
 import type { SafeSink } from '../../log/streams/safe-sink.js';
 import type { Steps } from '../../platform/async/steps.js';
 import { MemoirError } from '../../platform/errors.js';
@@ -37,6 +38,7 @@ export interface SubscriptionHost {
 export interface Source extends SubscriptionHost, Attempts {
   readonly settings: SubscriptionSettings;
   readonly readers: Readers;
+  readonly relay: Relay<Delivery> | undefined;
   /** The newest subscriber. Undefined if subscribers do not continue where the last one has ended. */
   latest?: Subscriber;
   /** Where the first one has begun. */
@@ -176,5 +178,7 @@ export class Subscriber {
 }
 
 function* deliver(parts: StartParts): Steps<void> {
-  yield* new Delivery(parts, yield* findStart(parts)).run();
+  const delivery = new Delivery(parts, yield* findStart(parts));
+  if (parts.relay !== undefined) parts.relay.reader = delivery;
+  yield* delivery.run();
 }

@@ -1,9 +1,11 @@
 import type { Observable } from 'rxjs';
 
 import { GuardedObservable } from '../../log/streams/guarded-observable.js';
+import { RELAY, type Relay } from '../../log/streams/relay.js';
 import { detached } from '../../platform/async/async-context.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 import { MemoirError } from '../../platform/errors.js';
+import type { Delivery } from './delivery.js';
 import type { Attempts } from './durable-subscribers.js';
 import { Subscriber, type Source, type SubscriptionHost } from './subscriber.js';
 import { Reports } from './subscription-reports.js';
@@ -11,7 +13,9 @@ import { subscriptionSettings, type AnyChangesOptions } from './subscription-set
 import type { AnyMessage } from './subscription-types.js';
 
 /** `changes` with `name`, `initial` or `after`. @throws `OptionInvalid`, `EventUnknown`, `StoreClosed` */
-export function subscription(host: SubscriptionHost, options: AnyChangesOptions): Observable<AnyMessage> {
+export function subscription(host: SubscriptionHost, given: AnyChangesOptions): Observable<AnyMessage> {
+  const { [RELAY]: relay, ...options } = given as AnyChangesOptions & { readonly [RELAY]?: Relay<Delivery> };
+  if (relay?.reader !== undefined) delete options.from;
   const { parts, durable } = host;
   // `retry` calls `changes` again if that is within `defer`.
   if (durable?.isClosed === true && durable.attempts.has(options.name!))
@@ -24,7 +28,7 @@ export function subscription(host: SubscriptionHost, options: AnyChangesOptions)
   }
   const create = (): Attempts => ({ reports: new Reports(parts, settings), owner: {} });
   const attempts = name === undefined ? create() : getOrInsert(durable!.attempts, name, create);
-  const source: Source = { ...host, ...attempts, settings, readers: { count: 0, lateAcks: 0 } };
+  const source: Source = { ...host, ...attempts, settings, relay, readers: { count: 0, lateAcks: 0 } };
   return new GuardedObservable<AnyMessage>(parts.settings.onError, (sink) => {
     const subscriber = new Subscriber(source, sink);
     detached(() => void subscriber.run());

@@ -6,6 +6,7 @@ import type { Log } from '../log.js';
 import type { Feed } from '../memory/feed.js';
 import { lineageChangedError, startOffset, type Bound } from '../position.js';
 import type { HistoryStamp } from '../history-stamp.js';
+import type { Relay } from './relay.js';
 
 /** A status item that a change stream with `markers: true` emits between batches. */
 export interface Marker {
@@ -29,6 +30,7 @@ export interface StreamPlan {
   readonly narrow: BatchFilter;
   /** The number of skipped batches after which a progress marker is sent; no markers at all if undefined. */
   readonly progressEvery: number | undefined;
+  readonly relay?: Relay<Cursor> | undefined;
 }
 
 /** A log outside the process. Streams read from it the batches that memory no longer has. */
@@ -81,20 +83,43 @@ export class Cursor {
   #skipped = 0;
   #caughtUp: boolean;
   #lineage: string;
-  #stamp: HistoryStamp;
+  #stamp: Pick<HistoryStamp, 'wasRestored' | 'hasDiverged'>;
 
   constructor(source: StreamSource, plan: StreamPlan) {
     const { log, stored } = source;
     this.#log = log;
     this.#plan = plan;
     const floor = streamFloor(source);
-    const from = plan.from instanceof Date ? source.locate(plan.from) : plan.from;
-    if (from instanceof Promise) void this.#beginAt(from, source.feed);
-    this.#next = from instanceof Promise ? floor : startOffset(log, from ?? log.head + 1, floor);
-    this.#stored = stored?.open(this.#next, () => this.onLoaded?.());
     this.#caughtUp = plan.progressEvery === undefined;
     this.#lineage = log.lineage;
     this.#stamp = log.stamp();
+    const before = plan.relay?.reader;
+    const hasBegun = before !== undefined && before.#checkSearch === undefined;
+    this.#next = hasBegun ? this.#takeOver(before, floor) : this.#begin(source, floor);
+    this.#stored = stored?.open(this.#next, () => this.onLoaded?.());
+    if (plan.relay !== undefined) plan.relay.reader = this;
+  }
+
+  /** Returns the first offset to read. */
+  #begin({ log, feed, locate }: StreamSource, floor: number): number {
+    const from = this.#plan.from instanceof Date ? locate(this.#plan.from) : this.#plan.from;
+    if (!(from instanceof Promise)) return startOffset(log, from ?? log.head + 1, floor);
+    void this.#beginAt(from, feed);
+    return floor;
+  }
+
+  /** Returns the next offset of a cursor of another store. If this log does not go on there, it counts as restored. */
+  #takeOver(before: Cursor, floor: number): number {
+    const { head, lineage } = before.#log;
+    // Every log continues an empty one.
+    const isOther = head > 0 && (lineage !== this.#log.lineage || head > this.#log.head);
+    const hasDiverged = isOther || before.#stamp.hasDiverged;
+    if (hasDiverged) this.#lineage = before.#lineage;
+    if (hasDiverged || before.#stamp.wasRestored || before.#next < floor)
+      this.#stamp = { wasRestored: true, hasDiverged };
+    this.#caughtUp = before.#caughtUp;
+    this.#skipped = before.#skipped;
+    return before.#next;
   }
 
   async #beginAt(search: Promise<number>, feed: Feed): Promise<void> {

@@ -17,6 +17,7 @@ import type { Feed } from '../memory/feed.js';
 import type { OnError } from './guarded-subscriber.js';
 import type { Log } from '../log.js';
 import { offsetOf, timeOfBound, type Bound } from '../position.js';
+import { RELAY, type Relay } from './relay.js';
 import type { Subscribers } from './subscribers.js';
 
 /**
@@ -49,6 +50,7 @@ export interface AnyStreamOptions extends ErasureOptions {
   readonly from?: Bound;
   readonly progressEvery?: number;
   readonly hold?: boolean;
+  readonly [RELAY]?: Relay;
 }
 
 export const STREAM_OPTIONS = [
@@ -189,7 +191,9 @@ export class Streams {
     this.checkOpen();
     checkOptions('a stream', options, STREAM_OPTIONS);
     const { from, markers, progressEvery = 1000 } = options;
-    const first = from === undefined || from instanceof Date ? undefined : offsetOf(this.#log, from);
+    const relay = options[RELAY] as Relay<Cursor> | undefined;
+    const first =
+      relay?.reader?.next ?? (from === undefined || from instanceof Date ? undefined : offsetOf(this.#log, from));
     if (!Number.isInteger(progressEvery) || progressEvery < 1) {
       throw new MemoirError('OptionInvalid', `progressEvery must be a whole number from 1, got ${show(progressEvery)}`);
     }
@@ -197,6 +201,7 @@ export class Streams {
       from: copyGraph(from),
       narrow: this.filter(copyGraph(options), first),
       progressEvery: markers === true ? progressEvery : undefined,
+      relay,
     };
   }
 

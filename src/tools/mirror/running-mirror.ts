@@ -15,6 +15,9 @@ const DELAY_MS_MAX = 5000;
 /** An idle mirror looks at the database at least this often, since a failover can lose the last commits. */
 const IDLE_MS = 30_000;
 
+/** Ends an update during which the state machine of a node was replaced. The next update follows that. */
+const REPLACED = new Error('the store of the mirror was replaced');
+
 /** A call of `sync`. */
 interface Waiter {
   readonly offset: number;
@@ -26,8 +29,8 @@ interface Waiter {
 export class RunningMirror implements Mirror {
   position: Position | undefined;
   failure: MemoirError | undefined;
-  readonly #settings: MirrorSettings;
-  readonly #updater: Updater;
+  #settings: MirrorSettings;
+  #updater: Updater;
   readonly #subscription: Subscription;
   readonly #waiters = new Set<Waiter>();
   #running: Promise<void> | undefined;
@@ -92,7 +95,8 @@ export class RunningMirror implements Mirror {
     this.#running = undefined;
     if (this.#closing !== undefined) return;
 
-    const isBehind = this.#resets > 0 || (this.position?.offset ?? -1) < this.#settings.store.head;
+    const isBehind =
+      this.#resets > 0 || this.#settings.isReplaced() || (this.position?.offset ?? -1) < this.#settings.store.head;
     const isAwaited = this.#waiters.size > 0;
     if ([...this.#waiters].some((waiter) => !waiters.has(waiter))) this.#start();
     else if (this.failure !== undefined) this.#schedule(this.#retryMs);
@@ -117,6 +121,7 @@ export class RunningMirror implements Mirror {
   async #update(waiters: ReadonlySet<Waiter>): Promise<void> {
     const resets = this.#resets;
     try {
+      if (this.#settings.isReplaced()) this.#renew();
       const update = await this.#transactFromFloor(resets > 0);
       if (update === undefined) return;
       const { state, warnings = [] } = update;
@@ -135,9 +140,16 @@ export class RunningMirror implements Mirror {
     } catch (error) {
       // A restore interrupts the reading of batches, and the next update follows it.
       if (this.#closing !== undefined || this.#resets > resets) return;
+      if (error === REPLACED) return;
       if (error instanceof MemoirError && error.code === 'StoreClosed') void this.close();
       else this.#fail(error, waiters);
     }
+  }
+
+  /** Goes on as after a restart with the present definitions. */
+  #renew(): void {
+    this.#settings = this.#settings.renew();
+    this.#updater = new Updater(this.#settings);
   }
 
   /** Starts again if the log drops batches that the transaction was about to read. */
@@ -156,11 +168,14 @@ export class RunningMirror implements Mirror {
   }
 
   #transact(wasReset: boolean): Promise<Update | undefined> {
-    const { database, name } = this.#settings;
+    const { database, name, isReplaced } = this.#settings;
     return database.transaction(name, (run) => {
       const query: Query = (text, values) =>
         this.#closing === undefined ? run(text, values) : Promise.reject(this.#closedError());
-      return this.#updater.update(query, wasReset);
+      return this.#updater.update(query, wasReset).finally(() => {
+        // Rows of the next release must not be committed in the columns of this one.
+        if (isReplaced()) throw REPLACED;
+      });
     });
   }
 

@@ -26,6 +26,10 @@ export interface MirrorSettings extends Pick<StoreSetup, 'onError' | 'whenErased
   readonly versions: () => string;
   /** True if a batch changes mirrored rows in ways that its changes do not show. */
   readonly isOutdatedBy: (batch: AnyBatch) => boolean;
+  /** True once the store of a node has other definitions, or another history. */
+  readonly isReplaced: () => boolean;
+  /** The settings for what the store has now. @throws `OptionInvalid` */
+  readonly renew: () => MirrorSettings;
   readonly store: Source;
   readonly database: Database;
   readonly layout: Layout;
@@ -54,8 +58,11 @@ const OPTIONS = [
 ];
 const TIMEOUT_MS_MAX = 3_600_000;
 
-/** @throws `OptionInvalid` */
-export function mirrorSettings(store: unknown, options: AnyOptions): MirrorSettings {
+/**
+ * @param opened the database, if the mirror has one already
+ * @throws `OptionInvalid`
+ */
+export function mirrorSettings(store: unknown, options: AnyOptions, opened?: Database): MirrorSettings {
   const setup = internalsOf(store)[SETUP]?.();
   if (setup === undefined) throw invalid('the first argument must be a store of the entry `memoir`');
   checkOptions('mirror', options, OPTIONS);
@@ -74,8 +81,8 @@ export function mirrorSettings(store: unknown, options: AnyOptions): MirrorSetti
   checkExpiry(options, events.length > 0 && !setup.retainsAll);
   const layout = layoutOf(tables, events, prefix);
   const mark = `memoir_mirror_${digestOfText(name)}`;
-  const database = databaseOf(options, timeoutMs);
-  const { whenErased, findFloor, environment, environmentMismatch = () => undefined } = setup;
+  const database = opened ?? databaseOf(options, timeoutMs);
+  const { whenErased, findFloor, environment, environmentMismatch = () => undefined, isReplaced = () => false } = setup;
   const trace: MirrorSettings['trace'] = (target, field) =>
     setup.trace(target.isEvent ? 'events' : 'tables', target.source, field);
   const versions = (): string => {
@@ -94,7 +101,8 @@ export function mirrorSettings(store: unknown, options: AnyOptions): MirrorSetti
     environmentMismatch,
     trace,
   };
-  return { ...ofStore, database, layout, name, mark, timeoutMs, onError, prefix };
+  const renew = (): MirrorSettings => mirrorSettings(store, options, database);
+  return { ...ofStore, isReplaced, renew, database, layout, name, mark, timeoutMs, onError, prefix };
 }
 
 function checkExpiry({ expireEvents = false }: AnyOptions, losesEvents: boolean): void {

@@ -1,0 +1,63 @@
+import { RELAY, type Relay } from '../../../core/facade.js';
+import type { OnError } from './observables.js';
+import { isInterrupted, type Succession, type Term } from './succession.js';
+
+/** `consume` across stores. It turns to the present store when it has handled all that the closed one has. */
+export class LastingConsumer {
+  closed = false;
+  readonly #stores: Succession;
+  readonly #onError: OnError;
+  readonly #handler: (item: unknown) => unknown;
+  readonly #options: () => object;
+  #relay: Relay = {};
+  #consumer: { close(): void } | undefined;
+  #stopWaiting: (() => void) | undefined;
+
+  constructor(stores: Succession, onError: OnError, handler: (item: unknown) => unknown, options: () => object) {
+    this.#stores = stores;
+    this.#onError = onError;
+    // The handler can close this while it gets the history, before `consume` has returned.
+    this.#handler = typeof handler === 'function' ? (item) => (this.closed ? undefined : handler(item)) : handler;
+    this.#options = options;
+    if (stores.isBetween) this.#continue(undefined);
+    else this.#run(stores.current);
+  }
+
+  close(): void {
+    this.closed = true;
+    this.#stopWaiting?.();
+    this.#consumer?.close();
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
+  #run(term: Term): void {
+    const onEnd = (error: unknown): void => {
+      if (this.closed) return;
+      if (isInterrupted(term, error)) this.#continue(error);
+      else this.#end(error);
+    };
+    this.#relay = { ...this.#relay, onEnd };
+    this.#consumer = term.store.consume(this.#handler, { ...this.#options(), [RELAY]: this.#relay } as never);
+    if (this.closed) this.#consumer.close();
+  }
+
+  /** @param interruption is reported if no store follows */
+  #continue(interruption: unknown): void {
+    this.#stopWaiting = this.#stores.whenSettled((term) => {
+      if (term.retired.aborted) return this.#end(this.#stores.failure ?? interruption);
+      try {
+        this.#run(term);
+      } catch (error) {
+        this.#end(error);
+      }
+    });
+  }
+
+  #end(error: unknown): void {
+    this.close();
+    if (error !== undefined) this.#onError(error);
+  }
+}

@@ -1,0 +1,128 @@
+import { concatWith, defer, EMPTY, ignoreElements } from 'rxjs';
+
+import { INSPECT, MemoirError, warnOnce, type Position, type Tables } from '../../../core/facade.js';
+import {
+  COMPACT,
+  HISTOGRAMS,
+  internalsOf,
+  PAST,
+  SETUP,
+  type Histograms,
+  type PastReads,
+  type ReadableStore,
+  type StoreSetup,
+} from '../../../store/facade.js';
+import { METHODS } from '../../read-only-store.js';
+import type { WaitOptions } from '../../types.js';
+import { LastingConsumer } from './consumer.js';
+import { LastingFollower } from './follower.js';
+import { lastingChanges, lastingLive, type OnError } from './observables.js';
+import { isInterrupted, type Succession } from './succession.js';
+
+const GETTERS = ['lineage', 'head', 'lastErasure', 'floor', 'retainedFrom'];
+
+type Members = Readonly<Record<string | symbol, (...args: readonly unknown[]) => unknown>>;
+
+/**
+ * One store in place of those that replace each other. It reads the present one, and its streams go on.
+ *
+ * @param own members that it has in addition, or in place of those that it forwards
+ */
+export function lastingStore(stores: Succession, own: object): ReadableStore<Tables> {
+  const setup = lastingSetup(stores);
+  const histograms = lastingHistograms(stores);
+  const present = (): Members => stores.current.store as unknown as Members;
+  const forward =
+    (key: string | symbol) =>
+    (...args: readonly unknown[]): unknown =>
+      present()[key]!(...args);
+  const methods = Object.fromEntries(METHODS.map((name) => [name, forward(name)]));
+  return Object.defineProperties(
+    { ...methods, ...streamMethods(stores, setup().onError as OnError) },
+    {
+      ...Object.fromEntries(GETTERS.map((name) => [name, { get: () => present()[name], enumerable: true }])),
+      ...Object.fromEntries([COMPACT, INSPECT].map((key) => [key, { value: forward(key) }])),
+      [PAST]: { value: () => pastReads(stores) },
+      [SETUP]: { value: setup },
+      [HISTOGRAMS]: { value: () => histograms },
+      ...Object.getOwnPropertyDescriptors(own),
+    },
+  ) as unknown as ReadableStore<Tables>;
+}
+
+function streamMethods(stores: Succession, onError: OnError): object {
+  const warn = warnOnce(onError).warn;
+  const forEachStore = (options: object = {}): (() => object) => {
+    const given: { readonly from?: unknown } = { ...options };
+    return () => (given.from === undefined ? given : { ...given, from: stores.adopt(given.from) });
+  };
+  return {
+    changes: (options?: object) => lastingChanges(stores, onError, forEachStore(options)),
+    live: (query: () => unknown, options?: object) => lastingLive(stores, onError, query, options),
+    follow: (options?: object) => new LastingFollower(stores, warn, forEachStore(options)),
+    consume: (handler: () => unknown, options?: object) =>
+      new LastingConsumer(stores, onError, handler, forEachStore(options)),
+    waitFor: (point: number | Position, options?: WaitOptions) => waitFor(stores, point, options),
+  };
+}
+
+async function waitFor(stores: Succession, point: number | Position, options: WaitOptions = {}): Promise<void> {
+  // The offset may mean another batch in a later store.
+  const position = typeof point === 'number' ? { lineage: stores.current.store.lineage, offset: point } : point;
+  for (;;) {
+    const term = stores.current;
+    try {
+      return await term.store.waitFor(stores.adopt(position), options);
+    } catch (error) {
+      if (!isInterrupted(term, error)) throw error;
+      await stores.settled(options.signal);
+      if (options.signal?.aborted === true)
+        throw new MemoirError('WaitAborted', `the wait for offset ${position.offset} was aborted`, {
+          offset: position.offset,
+        });
+      if (stores.current === term) throw stores.failure ?? error;
+    }
+  }
+}
+
+/** A timeline cannot go on, since the next store may read the earlier states differently. It must not just complete. */
+function pastReads(stores: Succession): PastReads {
+  const { store, retired } = stores.current;
+  const past = internalsOf(store)[PAST]!();
+  const failIfReplaced = defer(async () => {
+    await stores.settled();
+    if (stores.current.store === store) return;
+    throw new MemoirError(
+      'StoreClosed',
+      'the node has replaced its state machine, as for a new release: ask for the timeline again',
+    );
+  }).pipe(ignoreElements());
+  const end = defer(() => (retired.aborted ? failIfReplaced : EMPTY));
+  return { ...past, timeline: (query, options) => past.timeline(query, options).pipe(concatWith(end)) };
+}
+
+/** A closed store has no setup, so the last one counts until the next store is there. */
+function lastingSetup(stores: Succession): () => StoreSetup {
+  let last: StoreSetup;
+  const setup = (): StoreSetup => {
+    if (stores.isBetween) return last;
+    const { store } = stores.current;
+    return (last = { ...internalsOf(store)[SETUP]!(), isReplaced: () => stores.current.store !== store });
+  };
+  stores.forEach(setup);
+  return setup;
+}
+
+/** Their listeners get the durations of every store. */
+function lastingHistograms(stores: Succession): Histograms {
+  const all = {
+    durations: { listeners: new Set<(seconds: number) => void>() },
+    syncs: { listeners: new Set<(seconds: number) => void>() },
+  };
+  stores.forEach(({ store }) => {
+    const histograms = internalsOf(store)[HISTOGRAMS]!();
+    for (const name of ['durations', 'syncs'] as const)
+      histograms[name]?.listeners.add((seconds) => all[name].listeners.forEach((record) => record(seconds)));
+  });
+  return all;
+}

@@ -1,0 +1,70 @@
+import { defer, filter, Subscription, takeWhile, tap, type Observable } from 'rxjs';
+
+import { equalPlain, GuardedObservable, RELAY, type Relay, type Tables } from '../../../core/facade.js';
+import type { ReadableStore } from '../../../store/facade.js';
+import { isInterrupted, type Succession, type Term } from './succession.js';
+
+export type OnError = (error: unknown) => void;
+
+/** Opens the stream of one subscriber on each store in turn. */
+type Open = (store: ReadableStore<Tables>) => Observable<unknown>;
+
+interface LiveOptions {
+  readonly stamped?: boolean;
+  readonly equal?: (a: unknown, b: unknown) => boolean;
+}
+
+/** `changes` across stores. */
+export function lastingChanges(stores: Succession, onError: OnError, options: () => object): Observable<unknown> {
+  return lasting(stores, onError, () => {
+    const relay: Relay = {};
+    return (store) => store.changes({ ...options(), [RELAY]: relay } as object);
+  });
+}
+
+/** `live` across stores. Each emits its first result, which is left out if it equals the last one. */
+export function lastingLive(
+  stores: Succession,
+  onError: OnError,
+  query: () => unknown,
+  options: LiveOptions = {},
+): Observable<unknown> {
+  const { stamped, equal = equalPlain } = options;
+  return lasting(stores, onError, () => {
+    let last: { readonly value: unknown } | undefined;
+    const isNew = (result: unknown, index: number): boolean => {
+      const value = stamped === true ? (result as { readonly value: unknown }).value : result;
+      if (index === 0 && last !== undefined && equal(last.value, value)) return false;
+      last = { value };
+      return true;
+    };
+    return (store) => store.live(query, options as object).pipe(filter(isNew));
+  });
+}
+
+/** @param forSubscriber is called for each subscriber */
+function lasting(stores: Succession, onError: OnError, forSubscriber: () => Open): Observable<unknown> {
+  // Invalid options throw at once, as with any store.
+  if (!stores.isBetween) forSubscriber()(stores.current.store);
+  return new GuardedObservable(onError, (sink) => {
+    const open = forSubscriber();
+    const subscription = new Subscription();
+    const run = (term: Term): void => {
+      const finish = (error: unknown): void => (error === undefined ? sink.complete() : sink.error(error));
+      const onEnd = (error?: unknown): void => {
+        if (!isInterrupted(term, error)) return finish(error);
+        subscription.add(
+          stores.whenSettled((next) => (next.retired.aborted ? finish(stores.failure ?? error) : run(next))),
+        );
+      };
+      // A subscriber can leave while it gets the history, before `subscribe` has returned.
+      const items = defer(() => open(term.store)).pipe(
+        tap((item) => sink.next(item)),
+        takeWhile(() => !sink.closed),
+      );
+      subscription.add(items.subscribe({ error: onEnd, complete: onEnd }));
+    };
+    subscription.add(stores.whenSettled(run));
+    return subscription;
+  });
+}

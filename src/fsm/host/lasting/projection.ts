@@ -1,0 +1,77 @@
+import { onAbort, type MemoirError, type Tables } from '../../../core/facade.js';
+import { internalsOf, SETUP, type ProjectedStore, type Projection } from '../../../store/facade.js';
+import { lastingStore } from './lasting-store.js';
+import { isInterrupted, Succession, type Term } from './succession.js';
+
+type Projected = ProjectedStore<Tables>;
+
+/** `project` across stores: each builds the projection again, since it may read the rows differently. */
+export async function lastingProjection(
+  sources: Succession,
+  given: Projection,
+  options: object = {},
+): Promise<Projected> {
+  const stores = new Succession(await build(sources, given, options));
+  const present = (): Projected => stores.current.store;
+  const { onError } = internalsOf(present())[SETUP]!();
+  const closing = new AbortController();
+  let projection = given;
+  const close = (failure?: MemoirError): void => {
+    closing.abort();
+    stores.end(failure);
+    present().close();
+  };
+  const rebuild = async (): Promise<void> => {
+    if (present().failure !== undefined) return close();
+    try {
+      const next = await build(sources, projection, { ...options, snapshot: undefined });
+      if (closing.signal.aborted) next.store.close();
+      else stores.replace(next);
+    } catch (error) {
+      if (closing.signal.aborted || isInterrupted(sources.current, error)) return close();
+      close(error as MemoirError);
+      onError(error as MemoirError);
+    }
+  };
+  stores.forEach(({ retired }) =>
+    onAbort(
+      closing.signal,
+      onAbort(retired, () => void rebuild()),
+    ),
+  );
+  return lastingStore(stores, {
+    project: (inner: Projection, settings?: object) => lastingProjection(stores, inner, settings),
+    get lag() {
+      return stores.isBetween ? Math.max(1, sources.current.store.head - present().head) : present().lag;
+    },
+    get parked() {
+      return present().parked;
+    },
+    get failure() {
+      return stores.failure ?? present().failure;
+    },
+    async replay(offset: number, next?: Projection) {
+      await stores.settled();
+      await present().replay(offset, next);
+      projection = next ?? projection;
+    },
+    close: () => close(),
+    [Symbol.dispose]: () => close(),
+  }) as Projected;
+}
+
+/** Starts again if the source is replaced meanwhile. */
+async function build(sources: Succession, projection: Projection, options: object): Promise<Term<Projected>> {
+  for (;;) {
+    await sources.settled();
+    const source = sources.current;
+    try {
+      const store = await source.store.project(projection, options);
+      if (!source.retired.aborted) return { store, retired: source.retired };
+      store.close();
+    } catch (error) {
+      const isLast = sources.current === source && !sources.isBetween;
+      if (isLast || !source.retired.aborted) throw error;
+    }
+  }
+}
