@@ -17,6 +17,7 @@ import type { CommandNames, CommandStacks } from '../features/undo/command-stack
 import type { HasForkLink } from '../features/merge/fork-link.js';
 import type { OldEvents } from '../features/events/old-events.js';
 import type { TableVersion } from '../features/subscriptions/copy-validity.js';
+import type { VerifiedSnapshot } from '../features/snapshots/verified-snapshot.js';
 import type { AnyBatch } from '../log/batch.js';
 import type { CurrentSchema } from '../codecs/evolution/current-schema.js';
 import type { NameTrace } from '../codecs/schema-history/trace-name.js';
@@ -94,6 +95,8 @@ export interface StoreSetup {
   /** See copy-validity.ts. Both are absent in version 0.4. */
   readonly tableVersions?: () => ReadonlyMap<string, TableVersion>;
   readonly tablesOutdatedBy?: (batch: AnyBatch) => readonly string[];
+  /** Reads a snapshot of the store with its codec. Absent in version 0.4. */
+  readonly readSnapshot?: (bytes: Uint8Array) => Promise<VerifiedSnapshot>;
   /** Of the store of a node: true once it runs another state machine, so that this setup is out of date. */
   readonly isReplaced?: () => boolean;
   /** Undefined for a store without a schema history. */

@@ -22,6 +22,7 @@ import { SYNC, type Pacer } from '../platform/scheduling/pacer.js';
 import { runStepsNow, type Steps } from '../platform/async/steps.js';
 import { definitionsOf } from '../projections/tables/engine-definitions.js';
 import type { View } from '../projections/views/view-types.js';
+import { readSnapshot } from '../features/snapshots/read-snapshot.js';
 import { takeSnapshot, type Snapshot } from '../features/snapshots/snapshot.js';
 import { CoreReader } from '../core/core-reader.js';
 import type { HistoryRange, RowChange } from '../core/store-types.js';
@@ -254,6 +255,7 @@ export class StoreReader<S extends Tables, E extends Events>
       environment: settings.environment,
       environmentMismatch: () => environmentMismatch(settings.environment, metadata.sequences),
       trace: (kind, name, field) => schema.releases && traceName(schema.releases.of(schema), kind, name, field),
+      readSnapshot: (bytes) => readSnapshot(bytes, { codec: settings.codec }),
       tableVersions: () => tableVersions(this.#parts),
       tablesOutdatedBy: (batch) => tablesOutdatedBy(this.#parts, batch),
     };

@@ -13,7 +13,7 @@ export async function lastingProjection(
 ): Promise<Projected> {
   const stores = new Succession(await build(sources, given, options));
   const present = (): Projected => stores.current.store;
-  const { onError } = internalsOf(present())[SETUP]!();
+  const { onError, readSnapshot } = internalsOf(present())[SETUP]!();
   const closing = new AbortController();
   let projection = given;
   const close = (failure?: MemoirError): void => {
@@ -21,10 +21,17 @@ export async function lastingProjection(
     stores.end(failure);
     present().close();
   };
+  const buildNext = (): Promise<Term<Projected>> =>
+    build(sources, projection, { ...options, snapshot: undefined }).catch(async (error: unknown) => {
+      if ((error as Partial<MemoirError>).code !== 'OffsetCompacted') throw error;
+      // Without the earlier batches, it goes on from its own state.
+      const snapshot = await readSnapshot!(await present().snapshot().toBytes());
+      return build(sources, projection, { ...options, snapshot });
+    });
   const rebuild = async (): Promise<void> => {
     if (present().failure !== undefined) return close();
     try {
-      const next = await build(sources, projection, { ...options, snapshot: undefined });
+      const next = await buildNext();
       if (closing.signal.aborted) next.store.close();
       else stores.replace(next);
     } catch (error) {
@@ -33,12 +40,10 @@ export async function lastingProjection(
       onError(error as MemoirError);
     }
   };
-  stores.forEach(({ retired }) =>
-    onAbort(
-      closing.signal,
-      onAbort(retired, () => void rebuild()),
-    ),
-  );
+  stores.forEach(({ retired }) => {
+    const stopListening = onAbort(retired, () => void rebuild());
+    onAbort(closing.signal, stopListening);
+  });
   return lastingStore(stores, {
     project: (inner: Projection, settings?: object) => lastingProjection(stores, inner, settings),
     get lag() {

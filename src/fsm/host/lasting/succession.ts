@@ -15,8 +15,8 @@ export class Succession<Store extends ReadableStore<Tables> = ReadableStore<Tabl
   failure: MemoirError | undefined;
   readonly #watchers: ((term: Term) => void)[] = [];
   readonly #waiting = new Set<() => void>();
-  /** Those of stores that were replaced before their first batch. */
-  readonly #emptyLineages = new Set<unknown>();
+  /** For the lineage of each store that was replaced before its first batch, the one that has followed it. */
+  readonly #heirs = new Map<unknown, string>();
   #isEnded = false;
 
   constructor(first: Term<Store>) {
@@ -30,7 +30,7 @@ export class Succession<Store extends ReadableStore<Tables> = ReadableStore<Tabl
 
   replace(next: Term<Store>): void {
     const { head, lineage } = this.current.store;
-    if (head === 0) this.#emptyLineages.add(lineage);
+    if (head === 0) this.#heirs.set(lineage, next.store.lineage);
     this.current = next;
     for (const watch of this.#watchers) watch(next);
     this.#wake();
@@ -73,10 +73,10 @@ export class Succession<Store extends ReadableStore<Tables> = ReadableStore<Tabl
     for (const stop of stops) stop();
   }
 
-  /** Moves a position of an empty store to the present one, since every log continues an empty one. */
+  /** Moves a position of an empty store to its successor, since every log continues an empty one. */
   adopt<A>(point: A): A {
-    const isOfEmpty = this.#emptyLineages.has((point as Partial<Position> | null | undefined)?.lineage);
-    return isOfEmpty ? { ...point, lineage: this.current.store.lineage } : point;
+    const lineage = this.#heirs.get((point as Partial<Position> | null | undefined)?.lineage);
+    return lineage === undefined ? point : { ...point, lineage };
   }
 
   #wake(): void {

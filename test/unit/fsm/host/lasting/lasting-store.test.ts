@@ -1,0 +1,61 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import * as t from 'io-ts';
+import { expect, it, onTestFinished, vi } from 'vitest';
+
+import { openStore, table, type CheckableStore } from '../../../../../src/entries/index.js';
+import { fileLog } from '../../../../../src/entries/log-file.js';
+import { lastingStore } from '../../../../../src/fsm/host/lasting/lasting-store.js';
+import { Succession, type Term } from '../../../../../src/fsm/host/lasting/succession.js';
+
+const tables = { tasks: table(t.strict({ id: t.number }), { primaryKey: 'id' }) };
+
+it('continues streams that were reading old batches from a folder when it was opened again', async () => {
+  const dir = mkdtempSync(join(tmpdir(), 'memoir-lasting-'));
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  const errors: unknown[] = [];
+  const open = async () => {
+    const retiring = new AbortController();
+    const store = await openStore({
+      tables,
+      log: fileLog({ dir }),
+      keep: { batches: 2 },
+      onError: (error) => errors.push(error),
+    });
+    return { store, retiring, term: { store, retired: retiring.signal } as unknown as Term };
+  };
+  const first = await open();
+  await Promise.all(Array.from({ length: 30 }, (_, id) => first.store.transact((tx) => tx.tasks.insert({ id }))));
+  await vi.waitFor(() => expect(first.store.floor).toBeGreaterThan(20));
+  const stores = new Succession(first.term);
+  const store = lastingStore(stores, {}) as unknown as CheckableStore<typeof tables>;
+
+  const seen = { changes: [] as unknown[], named: [] as unknown[], consume: [] as unknown[], follow: [] as unknown[] };
+  const follower = store.follow({ from: 1 });
+  seen.follow.push((await follower.next()).value.offset);
+  const unacked: (() => void)[] = [];
+  store.changes({ name: 'copy', from: 1, maxUnacked: 3 }).subscribe(({ offset, ack }) => {
+    seen.named.push(offset);
+    if (offset <= 3) unacked.push(ack);
+    else ack();
+  });
+  await vi.waitFor(() => expect(unacked).toHaveLength(3));
+  store.changes({ from: 1 }).subscribe(({ offset }) => seen.changes.push(offset));
+  store.consume(({ offset }) => Promise.resolve(seen.consume.push(offset)), { from: 1, policy: { buffer: 5 } });
+
+  first.retiring.abort();
+  const closing = first.store.close();
+  for (const ack of unacked) ack();
+  await closing;
+  const second = await open();
+  stores.replace(second.term);
+  await second.store.transact((tx) => tx.tasks.insert({ id: 30 }));
+  for await (const { offset } of follower) if (seen.follow.push(offset) === 31) break;
+
+  const all = Array.from({ length: 31 }, (_, i) => i + 1);
+  await vi.waitFor(() => expect(seen).toEqual({ changes: all, named: all, consume: all, follow: all }));
+  await second.store.close();
+  expect(errors).toEqual([]);
+});
