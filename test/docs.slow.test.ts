@@ -94,6 +94,7 @@ describe.skipIf(blocks.length === 0)('the code in the documentation', () => {
       'arktype',
       'croner',
       'minisearch',
+      'xstate',
       'cloudevents',
     ];
     const problems = live.flatMap((block) =>
