@@ -17,6 +17,7 @@ import { callCoder } from './call-encoding.js';
 import { decodeCommand, encodeCommand, type EncodedCommand } from './command-encoding.js';
 import type { CommandGuard } from './command-guard.js';
 import { CommandInputCoder } from './command-input.js';
+import { EntryIndexes } from './entry-indexes.js';
 import { rejectionReason } from '../commands/rejection.js';
 import {
   infoOfCall,
@@ -81,6 +82,7 @@ class NotRun extends Error {
 
 /** Applies entries to a store. Each entry becomes one batch, whatever its outcome. */
 export class EntryApplier {
+  readonly indexes: EntryIndexes;
   readonly #parts: EntryApplierParts;
   readonly #inputs: ReadonlyMap<string, CommandInputCoder>;
   readonly #calls = callCoder();
@@ -89,6 +91,7 @@ export class EntryApplier {
 
   constructor(parts: EntryApplierParts) {
     this.#parts = parts;
+    this.indexes = new EntryIndexes(parts.store, parts.setup, () => this.index);
     this.#inputs = new Map(Array.from(parts.commands, ([name, it]) => [name, new CommandInputCoder(name, it, parts)]));
   }
 
@@ -109,6 +112,7 @@ export class EntryApplier {
   /** Accepts entries again, after a restore. */
   resume(): void {
     this.#halted = undefined;
+    this.indexes.reset();
   }
 
   /** @param call of a command from a server, which has checked the input. With a refusal, there is no input. */
@@ -132,6 +136,7 @@ export class EntryApplier {
     }
     if (this.#parts.contiguous && index !== applied + 1)
       throw this.#invalid(index, `it follows entry ${applied}, and \`contiguous\` allows no gap`);
+    if (index !== applied + 1) this.indexes.recordGap();
     // The clock of a new leader may be behind; time must not go back.
     const before = last?.at ?? 0;
     const command = this.#decode(entry);

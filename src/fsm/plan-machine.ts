@@ -35,6 +35,7 @@ export function planMachine(options: AnyFsmOptions, hosting: Hosting | undefined
     halt: guard.halt.bind(guard),
     // Without the option, each node has a random lineage, which a command must not see in a page token.
     lineage: options.lineage === undefined ? 'commands' : undefined,
+    isHosted: hosting !== undefined,
     attach: (given) => void (attached = given),
   };
   const storeOptions = {

@@ -1,5 +1,4 @@
 import {
-  binarySearch,
   concatBytes,
   detached,
   INSPECT,
@@ -15,6 +14,7 @@ import type { MachineSetup } from '../store/facade.js';
 import { type ReadableStore, type Store, type VerifiedSnapshot } from '../store/facade.js';
 import type { CommandGuard } from './command-guard.js';
 import { metaOf, type EntryApplier } from './entry-applier.js';
+import { checkIndex } from './entry-indexes.js';
 import { readOnlyStore } from './read-only-store.js';
 import type { Call } from '../commands/run-once.js';
 import { FIRE_TIMER, pendingSetup } from './setup.js';
@@ -58,8 +58,6 @@ export class ReplicatedFsm {
   readonly #setup: MachineSetup;
   /** Called after entries are applied, and after a restore or a close. */
   readonly #waits = new Set<() => void>();
-  /** The index of the last restored snapshot. */
-  #base = 0;
   /** The highest index that was applied before a restore. */
   #replaced = 0;
   #isRestoring = false;
@@ -151,7 +149,6 @@ export class ReplicatedFsm {
       const replaced = this.appliedIndex;
       await this.#store.restore(bytes, { projections: 'build', lineage: lineageOf });
       this.#applier.resume();
-      this.#base = this.#applier.index;
       this.#replaced = Math.max(this.#replaced, replaced);
     } finally {
       this.#isRestoring = false;
@@ -166,29 +163,11 @@ export class ReplicatedFsm {
   }
 
   offsetOf(index: number): number {
-    const { head, floor } = this.#store;
-    const { appliedIndex } = this;
-    checkIndex(index);
-    if (index > appliedIndex) {
-      const fields = { requested: index, head: appliedIndex };
-      throw new MemoirError('OffsetInFuture', `index ${index} is not applied: the newest is ${appliedIndex}`, fields);
-    }
-    const offset = binarySearch(floor, head + 1, (at) => metaOf(this.#store.batch(at))!.index > index) - 1;
-    if (offset >= floor || index >= this.#indexBefore(floor)) return offset;
-    throw this.#compacted(index, floor);
-  }
-
-  /** @param floor the offset of the oldest batch that is kept; the error has only indexes */
-  #compacted(index: number, floor: number): MemoirError {
-    const oldest = this.indexOf(Math.min(floor, this.#store.head));
-    const fields = { requested: index, floor: oldest, head: this.appliedIndex };
-    return new MemoirError('OffsetCompacted', `index ${index} was compacted: use index ${oldest} or later`, fields);
+    return this.#applier.indexes.offsetOf(index);
   }
 
   indexOf(offset: number): number {
-    const { head, floor } = this.#store;
-    if (offset === head) return this.appliedIndex;
-    return offset === floor - 1 ? this.#indexBefore(floor) : metaOf(this.#store.batch(offset))!.index;
+    return this.#applier.indexes.indexOf(offset);
   }
 
   async waitFor(index: number, { signal }: WaitOptions = {}): Promise<void> {
@@ -226,8 +205,7 @@ export class ReplicatedFsm {
     try {
       // An index that was applied before a restore to an earlier one names a state that is gone, not one to wait for.
       if (since > Math.max(this.appliedIndex, this.#replaced)) await this.#waitUntil(timeout.signal, since, signal);
-      const isReadable = since <= this.appliedIndex && since >= this.#indexBefore(this.#store.floor);
-      const offset = isReadable ? this.offsetOf(since) : undefined;
+      const offset = since <= this.appliedIndex ? this.#applier.indexes.find(since) : undefined;
       const blocking = { query, since: offset, indexOf: (at: number) => this.indexOf(at) };
       return await watch(this.#store, blocking, { timeout: timeout.signal, signal });
     } finally {
@@ -244,14 +222,7 @@ export class ReplicatedFsm {
   }
 
   stateHash(index = this.appliedIndex): string {
-    const offset = this.offsetOf(index);
-    try {
-      return this.#store.stateHash(offset);
-    } catch (error) {
-      throw error instanceof MemoirError && error.code === 'OffsetCompacted'
-        ? this.#compacted(index, error.floor!)
-        : error;
-    }
+    return this.#applier.indexes.stateHash(index);
   }
 
   close(): void {
@@ -264,24 +235,9 @@ export class ReplicatedFsm {
     this.close();
   }
 
-  /**
-   * The index of the state before the oldest batch. After compaction it is only known that it is below the index of
-   * that batch, and not below that of the last restored snapshot.
-   */
-  #indexBefore(floor: number): number {
-    if (floor === 1) return 0;
-    if (floor > this.#store.head) return this.appliedIndex;
-    return Math.max(this.#base, metaOf(this.#store.batch(floor))!.index - 1);
-  }
-
   #wake(): void {
     for (const wake of Array.from(this.#waits)) wake();
   }
-}
-
-function checkIndex(index: number): void {
-  if (Number.isSafeInteger(index) && index >= 0) return;
-  throw new MemoirError('OffsetInvalid', `an index must be a whole number from 0, got ${index}`);
 }
 
 /** The lineage that a restored store takes over. @throws `FormatUnknown` if the snapshot is not of a state machine */

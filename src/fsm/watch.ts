@@ -1,7 +1,7 @@
 import { Subscription } from 'rxjs';
 
 import { equalPlain, MemoirError, onAbort, type Tables } from '../core/facade.js';
-import type { ReadableStore } from '../store/facade.js';
+import { readAt, type ReadableStore } from '../store/facade.js';
 import type { Watched } from './types.js';
 
 export type View = ReturnType<ReadableStore<Tables>['now']>;
@@ -12,6 +12,8 @@ export interface BlockingQuery<A> {
   readonly since: number | undefined;
   readonly indexOf: (offset: number) => number;
 }
+
+const NO_RESULT = Symbol('no result');
 
 interface WatchSignals {
   /** Aborted when the time is up. */
@@ -29,8 +31,9 @@ export async function watch<A>(
   { timeout, signal }: WatchSignals,
 ): Promise<Watched<A>> {
   const watched = (value: A): Watched<A> => ({ index: indexOf(store.head), value });
-  if (since === undefined || timeout.aborted) return watched(store.read(query));
-  const before = readAt(store, since, query);
+  // A query can fail in the old state, as for a row that did not exist yet. Any result differs from that.
+  const before = since === undefined ? NO_RESULT : await readAt(store, since, query).catch(() => NO_RESULT);
+  if (before === NO_RESULT || timeout.aborted) return watched(store.read(query));
   return new Promise<Watched<A>>((resolve, reject) => {
     let current: A | undefined;
     const subscription = new Subscription();
@@ -55,9 +58,4 @@ export async function watch<A>(
     subscription.add(results);
     if (signal?.aborted === true) abort();
   });
-}
-
-function readAt<A>(store: ReadableStore<Tables>, offset: number, query: (view: View) => A): A {
-  using view = store.asOf(offset, { label: 'watch()' });
-  return query(view);
 }

@@ -87,6 +87,7 @@ export interface ErrorFields {
     | 'AsyncReadNeeded'
     | 'HistoryErased'
     | 'DiskFilling'
+    | 'NodeFolder'
     | 'DependencyChanged'
     | 'ProjectionDiffers'
     | 'LogRewound'

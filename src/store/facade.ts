@@ -21,7 +21,7 @@ export type { CommandStacks, StackTop, UndoStep } from '../features/undo/command
 export type { UndoRange } from '../features/undo/undo-types.js';
 export { projectionsIn } from '../txn/metadata/reserved-sequences.js';
 export { createStore } from './create-store.js';
-export { timeline, workOnPast } from './past-functions.js';
+export { readAt, timeline, workOnPast } from './past-functions.js';
 export { openStore } from './open-store.js';
 export type { FollowingOptions, FollowingStore } from './types/following-store.js';
 export type { OpenOptions, Sampling, StoreOptions, SyncOptions } from './types/options.js';
@@ -46,3 +46,6 @@ export {
 export { isInHistory } from '../features/subscriptions/copy-validity.js';
 export type { StoreEffects } from '../features/effects/control-types.js';
 export type { Keep } from '../log/retention-options.js';
+export { asChunks } from '../codecs/bytes/byte-arrays.js';
+export type { NodeLog } from '../log/node-log.js';
+export { nodeFolderOf, openNodeStore, snapshotOfNodeFolder } from './node/open-node-store.js';

@@ -38,6 +38,8 @@ import { getOrInsert } from '../../platform/collections/maps.js';
 /** How rows become bytes, and how rows of other definitions are read. */
 export interface EncodingSettings extends StoreDefinitions {
   readonly codec: ByteCodec;
+  /** For the store of a node with a folder: the codec of its entries and snapshots, which other nodes read. */
+  readonly sharedCodec?: ByteCodec;
   readonly migrate: unknown;
   readonly drop: Drop;
   readonly unknownFields: TablesWithUnknownFields;
@@ -148,7 +150,7 @@ export function createEncodings(settings: EncodingSettings, engine: Engine, pend
   };
   const snapshotLayout = (content: LayoutContent = { ...ONLY_ROWS, sequences: pending.sequences }): SnapshotLayout => {
     const { schema, layouts } = cache();
-    const create = (): SnapshotLayout => snapshotLayoutFor(codec, schema, content);
+    const create = (): SnapshotLayout => snapshotLayoutFor(settings.sharedCodec ?? codec, schema, content);
     const variant = [content.streams.size > 0, content.sequences.has(TIMERS_SEQUENCE)].join();
     return content.unknown.isEmpty ? getOrInsert(layouts, variant, create) : create();
   };

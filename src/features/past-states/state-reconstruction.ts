@@ -13,7 +13,13 @@ import { Checkpoints, type CheckpointParts } from './checkpoints.js';
 import { ReplayedRange } from './replayed-range.js';
 import type { HistorySettings } from '../../projections/history/retention.js';
 import { TableCache } from './partial/table-cache.js';
-import { fromFirstUsable, stateSources, type StateSource, type StateSourceParts } from './state-sources.js';
+import {
+  fromFirstUsable,
+  oldestSource,
+  stateSources,
+  type StateSource,
+  type StateSourceParts,
+} from './state-sources.js';
 
 export interface StateReconstructionParts extends CheckpointParts, StateSourceParts {
   readonly feed: Feed;
@@ -129,9 +135,8 @@ export class StateReconstruction implements Listener {
     const cached = ranges.find((one) => one.has(offset));
     if (cached !== undefined) return cached;
     // A range can be extended only if the log still has the batch after it.
-    const near = ranges.find(
-      (one) => one.newest >= retained.floorFor(pacer) - 1 && one.canReach(offset, checkpointEvery),
-    );
+    const oldest = oldestSource(this.parts, offset, pacer);
+    const near = ranges.find((one) => one.newest >= oldest && one.canReach(offset, checkpointEvery));
     if (near === undefined) return yield* this.#newRange(offset, checkpointEvery, pacer);
     // No other reader may extend it meanwhile.
     this.#ranges = this.#ranges.filter((other) => other !== near);

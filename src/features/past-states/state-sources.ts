@@ -8,6 +8,7 @@ import { settled, type Steps } from '../../platform/async/steps.js';
 import { definitionsOf, type EngineDefinitions } from '../../projections/tables/engine-definitions.js';
 import { copyRowsInSteps, LoadedState } from '../snapshots/snapshot-loader.js';
 import type { Engine } from '../../projections/tables/engine.js';
+import { rebuildsIn } from '../../txn/metadata/reserved-sequences.js';
 import { Checkpoint } from './checkpoints.js';
 import type { ReplayedRange } from './replayed-range.js';
 import type { Retention } from '../../projections/history/retention.js';
@@ -16,6 +17,7 @@ export interface StateSourceParts {
   readonly engine: Engine;
   readonly retained: RetainedLog;
   readonly retention: Retention;
+  readonly metadata: { readonly sequences: ReadonlyMap<string, number> };
   readonly codec: ByteCodec;
   /** The schema to which the rows of checkpoints are converted. */
   readonly schema: (definitions: EngineDefinitions) => CurrentSchema;
@@ -46,7 +48,7 @@ export function* stateSources(
 ): Steps<StateSource[]> {
   const { retained } = parts;
   const encoded = yield* encodedStates(parts, checkpoints, pacer);
-  const oldest = retained.floorFor(pacer) - 1;
+  const oldest = oldestSource(parts, offset, pacer);
   // Of those at the same distance, the first loads fastest.
   const sources: StateSource[] = [
     { offset: 0, load: (to) => paced(copyRowsInSteps(new Map(), 0, to), pacer) },
@@ -65,6 +67,15 @@ export function* stateSources(
   return sources
     .filter((source) => source.offset >= oldest && source.offset <= retained.head)
     .sort((a, b) => Math.abs(a.offset - offset) - Math.abs(b.offset - offset));
+}
+
+/**
+ * The oldest state from which batches lead to the one at an offset. A node rebuilds projections without a batch, so
+ * the way must not begin before a rebuild.
+ */
+export function oldestSource({ retained, metadata }: StateSourceParts, offset: number, pacer: Pacer): number {
+  const rebuilds = rebuildsIn(metadata.sequences).filter((since) => since <= offset);
+  return Math.max(retained.floorFor(pacer) - 1, ...rebuilds);
 }
 
 /** A checkpoint in memory, or a snapshot beside the log. */

@@ -54,7 +54,7 @@ export interface EncodedState {
 const ignore = (): void => undefined;
 
 /** With this sink, a snapshot whose checksum is trusted is verified without decoding its rows. */
-const NO_ROWS: VerifyingSink = {
+export const NO_ROWS: VerifyingSink = {
   wants: () => false,
   state: ignore,
   row: ignore,

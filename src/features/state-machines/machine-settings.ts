@@ -17,6 +17,8 @@ export interface MachineSettings {
   readonly halt: HaltCommand;
   /** The lineage in the page tokens of transactions, if that of the log is different on each node. */
   readonly lineage: string | undefined;
+  /** True if a node runs it, which may keep the history from before a rebuild of a projection. */
+  readonly isHosted?: boolean;
   readonly attach: (setup: MachineSetup) => void;
 }
 

@@ -1,3 +1,11 @@
+import { toMemoirError } from '../../codecs/bytes/value-error.js';
+import { currentSchema } from '../../codecs/evolution/current-schema.js';
+import type { AnyBatch } from '../../log/batch.js';
+import { runStepsNow } from '../../platform/async/steps.js';
+import { SYNC } from '../../platform/scheduling/pacer.js';
+import { Checkpoint } from '../past-states/checkpoints.js';
+import { isUnreadable } from '../past-states/state-sources.js';
+import { NO_ROWS } from '../snapshots/snapshot-loader.js';
 import { show } from '../../platform/errors.js';
 import { equalPlain } from '../../codecs/values/equality.js';
 import { sizeOf } from '../../codecs/values/plain-data.js';
@@ -37,6 +45,22 @@ export class MachineSetup {
   /** Makes transactions adhere to the limits that the log has now. */
   adoptLimits(): void {
     this.#limits.adopt();
+  }
+
+  /** The newest batch in the snapshot that a folder has at an offset; undefined if it has none that can be read. */
+  batchInSnapshot(offset: number): AnyBatch | undefined {
+    const { retained, settings } = this.#parts;
+    const { archive } = retained;
+    if (archive?.isSync !== true || !runStepsNow(archive.snapshots(SYNC)).includes(offset)) return undefined;
+    let batch: AnyBatch | undefined;
+    const sink = { ...NO_ROWS, newestBatch: (newest: AnyBatch) => void (batch = newest) };
+    try {
+      const snapshot = new Checkpoint(offset, runStepsNow(archive.snapshot(offset, SYNC)), settings.codec);
+      for (const _ of snapshot.decode({ ...currentSchema(settings), unknownFields: undefined }, sink));
+    } catch (error) {
+      if (!isUnreadable(toMemoirError(error, 'the snapshot'))) throw error;
+    }
+    return batch;
   }
 
   /** The limits and stream prefixes of this node; undefined if the log has the same. */

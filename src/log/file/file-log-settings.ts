@@ -18,4 +18,6 @@ export interface FileLogSettings {
   readonly isCopy: boolean | undefined;
   /** True to lock the folder even if another process has it open. */
   readonly takeOver: boolean;
+  /** Set if a node opens the folder, with the lineage for an empty one. */
+  readonly node?: { readonly lineage: string | undefined };
 }

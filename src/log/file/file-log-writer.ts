@@ -13,7 +13,8 @@ import type {
   WrittenSchema,
 } from '../byte-log.js';
 import { BODY_BYTES_MAX } from '../format/frame.js';
-import type { DiskSpace, IndexableLog, IndexedLog, Indexer } from '../indexed-log.js';
+import type { DiskSpace, IndexedLog, Indexer } from '../indexed-log.js';
+import type { NodeLog } from '../node-log.js';
 import { RetentionRecord } from '../retention-record.js';
 import { FolderRewrite } from './erasure/log-rewrite.js';
 import type { FileLogSettings } from './file-log-settings.js';
@@ -37,7 +38,7 @@ import { BackgroundSync } from './background-sync.js';
 import { filePositionStore } from './files/file-position-store.js';
 
 /** A log in a folder: a sequence of segments, appended to by one writer. */
-export class FileLog implements ByteLog, IndexableLog {
+export class FileLog implements NodeLog {
   readonly caps: LogCaps;
   readonly syncs = new DurationHistogram();
   readonly checkpointBytesMin: number;
@@ -174,6 +175,12 @@ export class FileLog implements ByteLog, IndexableLog {
   async compact(before: number): Promise<void> {
     if (this.#isResetInDoubt) throw this.#failure.refusal();
     await this.#old.compact(before);
+  }
+
+  async deleteBefore(offset: number): Promise<void> {
+    this.#assertUsable();
+    if (offset > this.floor) await runSteps(this.#closeTail());
+    await this.#old.deleteBefore(offset);
   }
 
   schemas(): SegmentList['schemas'] {

@@ -2,9 +2,12 @@ import type { IndexedLog, Indexer } from '../indexed-log.js';
 import type { FileLogSettings } from './file-log-settings.js';
 import { refusedError } from './files/file-errors.js';
 import { removeObsolete } from './files/obsolete-files.js';
+import { cutSegment, removeSegmentsBefore } from './node/cut-segment.js';
+import { removeSetAside } from './recovery/replacement-files.js';
 import { removeIndexes } from './segment-indexes/folder-indexes.js';
 import { IndexWriter } from './segment-indexes/index-writer.js';
-import { markKept } from './segments/mark-kept.js';
+import { copySegment } from './segments/copy-segment.js';
+import { encodeSegmentHeader } from './segments/segment-header.js';
 import type { SegmentList } from './segments/segment-list.js';
 
 /** What the writer of a folder does with entries once they are written: it keeps, indexes and removes them. */
@@ -57,7 +60,8 @@ export class OldSegments {
     this.isKept = true;
     if (oldest === undefined || oldest.header.isKept || oldest.header.format === '1') return;
     await this.#exclusively(async () => {
-      await this.#list.replace(async () => [await markKept(host.disk, dir, oldest), ...others]);
+      const header = encodeSegmentHeader({ ...oldest.header, isKept: true });
+      await this.#list.replace(async () => [await copySegment(host.disk, dir, oldest, header), ...others]);
       await removeIndexes(host.disk, dir, others);
     }).catch((cause: unknown) => {
       throw refusedError(`cannot write ${dir}/${oldest.name} again, to record that the log retains everything`, cause);
@@ -77,6 +81,22 @@ export class OldSegments {
     } catch (cause) {
       throw refusedError(`cannot remove old segments in ${dir}`, cause);
     }
+  }
+
+  /** Unlike `compact`, it removes every entry before an offset, at once. The newest segment must be closed. */
+  async deleteBefore(offset: number): Promise<void> {
+    const { host, dir } = this.#settings;
+    const list = this.#list;
+    await this.#exclusively(async () => {
+      while (list.oldestBefore(offset) !== undefined) list.removeOldest();
+      await removeSegmentsBefore(host.disk, dir, list.floor);
+      this.#removed.clear();
+      const [oldest, ...others] = list.all;
+      if (oldest !== undefined && oldest.base < offset)
+        await list.replace(async () => [await cutSegment(host, dir, oldest, offset), ...others]);
+      await removeIndexes(host.disk, dir, list.all);
+      await removeSetAside(host.disk, dir);
+    });
   }
 
   /** Runs work that removes all segments, after which the log continues after an offset. */

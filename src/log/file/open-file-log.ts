@@ -1,24 +1,28 @@
-import type { ByteLog } from '../byte-log.js';
 import { toMemoirError } from './files/file-errors.js';
 import type { FileLogSettings } from './file-log-settings.js';
 import { FileLog } from './file-log-writer.js';
 import { fencedDisk } from './lock/fenced-disk.js';
 import { acquireWriterLock } from './lock/writer-lock.js';
+import { refuseNodeFolder } from './node/node-mark.js';
+import { recoverNodeFolder } from './node/recover-node-folder.js';
 import { recoverFolder } from './recovery/recover-folder.js';
 
 /** Opens a log for writing, and removes what an interrupted append left. @throws `LogLocked`, `Damaged` */
-export async function openFileLog(settings: FileLogSettings): Promise<ByteLog> {
-  const { host, isCopy, takeOver } = settings;
+export async function openFileLog(settings: FileLogSettings): Promise<FileLog> {
+  const { host, isCopy, takeOver, node } = settings;
   let { dir } = settings;
   try {
     await host.disk.makeDir(dir);
     // Resolved once: the process may change its working folder, and a symbolic link its target.
     dir = (await host.disk.realPath?.(dir)) ?? dir;
+    if (node === undefined) await refuseNodeFolder(host.disk, dir);
     const lock = await acquireWriterLock(host, dir, takeOver);
     try {
       const fenced = { ...settings, dir, host: { ...host, disk: fencedDisk(host.disk, lock) } };
       const found = { ...lock.found, ...(isCopy !== undefined && { isCopy }) };
-      const { log, warning } = await recoverFolder(fenced.host, dir, settings.codecs, found);
+      const { log, warning } = await (node === undefined
+        ? recoverFolder(fenced.host, dir, settings.codecs, found)
+        : recoverNodeFolder(fenced, found));
       await lock.settle();
       return new FileLog(fenced, log, lock, warning);
     } catch (error) {

@@ -19,6 +19,7 @@ import { loadNewestSnapshot } from '../../features/snapshots/newest-snapshot.js'
 import { checkUniqueKeys } from '../../features/snapshots/read-state.js';
 import type { LoadedState } from '../../features/snapshots/snapshot-loader.js';
 import type { RecoveredSchema } from '../../features/upgrades/late-writes.js';
+import type { AnyBatch } from '../../log/batch.js';
 import type { BatchFormat } from '../../log/format/batch-schema.js';
 import type { Feed } from '../../log/memory/feed.js';
 import { RetainedLog } from '../../log/retained-log.js';
@@ -48,7 +49,7 @@ export interface DurableCommitterInit {
   readonly metadata: StoredMetadata;
   readonly feed: Feed;
   readonly retention: Retention;
-  readonly written: () => BatchFormat;
+  readonly written: (next?: AnyBatch) => BatchFormat;
 }
 
 export interface RecoverOptions {
@@ -183,6 +184,7 @@ function markChangedProjections(parts: FullParts, written: StoreSchema | undefin
   if (written === undefined || log.head === 0) return;
   gaps.addMigrations({ written, today }, log.head);
   gaps.addRebuilds((name) => metadata.sequences.get(name));
+  gaps.addConversions(metadata.sequences);
   for (const [sequence, value] of knownChanges(settings.projections, metadata.sequences, { written, today }))
     metadata.setSequence(sequence, value);
 }

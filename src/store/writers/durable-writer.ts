@@ -1,3 +1,4 @@
+import { json } from '../../codecs/json/json-codec.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { SerialQueue } from '../../platform/async/serial-queue.js';
@@ -18,9 +19,20 @@ import type { FullWriter } from './full-writer.js';
 import type { SnapshotSchedule } from './snapshot-schedule.js';
 import { snapshotLayoutFor } from '../../features/encoding/encoding-feature.js';
 
+/** What a writer needs of the way of its batches to the log. */
+export interface LogQueue extends Pick<CommitQueue, QueueMember> {
+  /** If batches are visible before the log has them: resolves when it has those up to now. */
+  flush?(): Promise<void>;
+}
+
+// prettier-ignore
+type QueueMember =
+  | 'onAppended' | 'isBusy' | 'hasFailed' | 'checkWritable' | 'handleLogFailure' | 'waitForPending' | 'whenAppended'
+  | 'runExclusive' | 'discardPending';
+
 export interface DurableWriterParts extends RecoveredStore {
   /** Appends the batches of transactions to `durableLog`. */
-  readonly queue: CommitQueue;
+  readonly queue: LogQueue;
   readonly durableLog: ByteLog;
   /** `durableLog`, as `queue` appends to it. Undefined if nothing can be erased from it. */
   readonly appendedLog?: AppendedLog;
@@ -43,7 +55,7 @@ const BUSY_SLICE_MS = 3;
 export class DurableWriter implements FullWriter {
   readonly isAsync = true;
   readonly #parts: FullParts;
-  readonly #queue: CommitQueue;
+  readonly #queue: LogQueue;
   readonly #durableLog: ByteLog;
   readonly #schedule: SnapshotSchedule;
   readonly #retention: LogRetention;
@@ -78,6 +90,10 @@ export class DurableWriter implements FullWriter {
   async #report(error: MemoirError): Promise<void> {
     if (this.#parts.transactions.isRunning) await platform.pause();
     this.#parts.settings.onError(error);
+  }
+
+  get #isMachine(): boolean {
+    return this.#parts.settings.machine !== undefined;
   }
 
   get erasureLog(): ErasureLog | undefined {
@@ -168,10 +184,15 @@ export class DurableWriter implements FullWriter {
     return this.#logWork.run(() => this.#save());
   }
 
+  /** Runs work while no other snapshot is saved, and the log is neither restored nor erased from. */
+  alone(work: (saveSnapshot: () => Promise<number>) => Promise<void>): Promise<void> {
+    return this.#logWork.run(() => work(() => this.#save()));
+  }
+
   async restore(given: Uint8Array | VerifiedSnapshot, options: RestoreOptions): Promise<void> {
     this.#queue.checkWritable();
     return this.#restores.run(async () => {
-      const restoring = await SnapshotRestore.prepare(this.#parts, given, options);
+      const restoring = await SnapshotRestore.prepare(this.#parts, given, options, this.#isMachine);
       await restoring.load();
       // A snapshot that is being saved describes the present log, and must not end up beside the restored one.
       await this.#logWork.run(() => this.#queue.runExclusive(() => this.#replace(restoring)));
@@ -183,7 +204,9 @@ export class DurableWriter implements FullWriter {
     this.#parts.streams.checkOpen();
     const { lineage, offset } = restoring;
     await restoring.whenLoaded((loaded) => {
-      const layout = snapshotLayoutFor(this.#parts.settings.codec, schemaOfLoaded(loaded, this.#parts), loaded);
+      // A state machine may have values that its codec cannot encode.
+      const codec = this.#isMachine ? json : this.#parts.settings.codec;
+      const layout = snapshotLayoutFor(codec, schemaOfLoaded(loaded, this.#parts), loaded);
       const snapshot = loaded.snapshot(layout, lineage, platform);
       return this.#durableLog.begin({ lineage, offset, snapshot: this.#schedule.measure(snapshot.chunks()) });
     });
@@ -207,6 +230,7 @@ export class DurableWriter implements FullWriter {
     );
     this.#saving = snapshot;
     try {
+      if (this.#queue.flush !== undefined) await this.#queue.flush();
       await shelf.save(snapshot.offset, this.#schedule.measure(snapshot.chunks({ sliceMs: SNAPSHOT_SLICE_MS })));
     } catch (error) {
       if (this.#saving !== snapshot) return this.#save();
@@ -235,7 +259,7 @@ export class DurableWriter implements FullWriter {
     const { streams } = this.#parts;
     streams.stop();
     // The callers of transactions that fail now get the error.
-    await this.#queue.waitForPending(false).catch(() => undefined);
+    await (this.#queue.flush?.() ?? this.#queue.waitForPending(false)).catch(() => undefined);
     streams.close();
     await this.#logWork.whenIdle();
     await this.#queue.whenAppended();

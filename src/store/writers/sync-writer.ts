@@ -1,16 +1,15 @@
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
-import type { CommitQueue } from '../../txn/commit/commit-queue.js';
 import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
 import type { ErasureLog } from '../../features/erasure/storage/erasure-log.js';
 import type { FullParts } from '../full-parts.js';
-import type { DurableWriter } from './durable-writer.js';
+import type { DurableWriter, LogQueue } from './durable-writer.js';
 import type { FullWriter } from './full-writer.js';
 
 /** Commits to a log outside the process, which has the batch when `transact` returns. */
 export class SyncWriter implements FullWriter {
   readonly #parts: FullParts;
-  readonly #queue: CommitQueue;
+  readonly #queue: LogQueue;
   /** Does all that may take several turns of the event loop. */
   readonly #writer: DurableWriter;
   readonly commit: FullWriter['commit'];
@@ -19,7 +18,7 @@ export class SyncWriter implements FullWriter {
   readonly saveSnapshot: DurableWriter['saveSnapshot'];
   readonly close: DurableWriter['close'];
 
-  constructor(parts: FullParts, queue: CommitQueue, writer: DurableWriter) {
+  constructor(parts: FullParts, queue: LogQueue, writer: DurableWriter) {
     this.#parts = parts;
     this.#queue = queue;
     this.#writer = writer;

@@ -89,7 +89,7 @@ function sourceOf({ settings }: FullParts, { commands, entries }: Options): Comm
   }
   if (typeof entries !== 'object' || !(Symbol.iterator in Object(entries) || Symbol.asyncIterator in Object(entries)))
     throw invalidOption('entries', 'must be an iterable of the replicated log: a state machine records no commands');
-  return new EntrySource(byName, entries, settings.codec);
+  return new EntrySource(byName, entries, settings.sharedCodec ?? settings.codec);
 }
 
 function checkIgnored({ engine, settings }: FullParts, ignore: unknown): void {

@@ -87,6 +87,12 @@ export function dependencySequence(projection: string, kind: DependencyKind): st
   return `${DEPENDENCY_PREFIX}${kind}.${projection}`;
 }
 
+/** The offsets from which the tables of projections are valid, for those whose earlier states are not. */
+export function rebuildsIn(sequences: ReadonlyMap<string, number>): readonly number[] {
+  const prefix = dependencySequence('', 'since');
+  return [...sequences].flatMap(([name, offset]) => (name.startsWith(prefix) ? offset : []));
+}
+
 /** The sequences with the version and the dependencies of a projection. */
 export function projectionSequences(projection: string): readonly string[] {
   return [versionSequence(projection), ...DEPENDENCY_KINDS.map((kind) => dependencySequence(projection, kind))];

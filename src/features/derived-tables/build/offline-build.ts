@@ -5,6 +5,7 @@ import { UntypedTableReader } from '../../../projections/views/table-reader.js';
 import { tableLabel } from '../../../codecs/values/state-hash.js';
 import { Projector } from '../projector.js';
 import { OpenTransaction } from '../../../txn/transaction.js';
+import { dependencySequence } from '../../../txn/metadata/reserved-sequences.js';
 import { DependencyRecord } from './dependency-record.js';
 import { refuseOutdated } from './projection-versions.js';
 import { insertBatches, StandaloneProjection, tablesForRebuild } from './standalone-projection.js';
@@ -14,6 +15,7 @@ import { HEAD_SCOPE, replaceTables } from './table-replacement.js';
 type Settings = StandaloneProjectionParts['settings'] & {
   readonly filterRows: number;
   readonly onError: (error: unknown) => void;
+  readonly machine?: { readonly isHosted?: boolean } | undefined;
 };
 
 /**
@@ -50,6 +52,8 @@ export function* rebuildOutdated(
       }
     }
     replaceIn(loaded, projection, projector, settings);
+    if (settings.machine?.isHosted === true)
+      loaded.sequences = new Map(loaded.sequences).set(dependencySequence(definition.name, 'since'), loaded.head);
     projector.resume(definition.name);
   }
 }

@@ -28,6 +28,8 @@ export class ProjectionGaps {
   readonly #gaps = new Map<string, Gap[]>();
   /** The projections whose tables the present schema lacks. */
   #missing: readonly string[] = [];
+  /** By projection: the newest offset at which a schema without its tables begins. */
+  readonly #lastMissing = new Map<string, number>();
   #isFirst = true;
   /** By projection: the first offset whose tables fit its dependencies; Infinity until a migrated one is rebuilt. */
   readonly #validFrom = new Map<string, number>();
@@ -41,6 +43,7 @@ export class ProjectionGaps {
     this.#missing = this.#missingIn(written, today);
     // What came before the oldest batch is unknown, so the gap may be longer.
     for (const name of this.#missing) this.open(name, this.#isFirst ? 0 : offset);
+    for (const name of this.#missing) this.#lastMissing.set(name, offset);
     this.#isFirst = false;
     this.addMigrations({ written, today }, offset);
   }
@@ -108,6 +111,15 @@ export class ProjectionGaps {
     for (const { name } of this.#projections) {
       const since = valueOf(dependencySequence(name, 'since'));
       if (since !== undefined) this.#validFrom.set(name, Math.max(since, this.#validFrom.get(name) ?? 0));
+    }
+  }
+
+  /** Closes the gaps that end with a rebuild without a batch, as when a node converts its state. */
+  addConversions(sequences: ReadonlyMap<string, number>): void {
+    for (const { name, version } of this.#projections) {
+      const since = sequences.get(dependencySequence(name, 'since')) ?? -1;
+      const isBuilt = sequences.get(versionSequence(name)) === version;
+      if (isBuilt && since >= (this.#lastMissing.get(name) ?? Infinity)) this.close(name, since);
     }
   }
 

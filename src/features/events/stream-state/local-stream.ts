@@ -1,6 +1,6 @@
 import type { AnyStreamEvent, StreamRange } from '../../../log/event-stream-types.js';
 import { isCompacted } from '../../../log/position.js';
-import { show, type MemoirError } from '../../../platform/errors.js';
+import { MemoirError, show } from '../../../platform/errors.js';
 import type { AnyStream } from './state-stream.js';
 
 /**
@@ -10,6 +10,9 @@ import type { AnyStream } from './state-stream.js';
  * @param problem continues "the command …"
  */
 export type HaltCommand = (problem: string, advice: string, cause?: unknown) => MemoirError;
+
+/** The codes of failures to read stored batches. */
+const UNREADABLE = ['Damaged', 'LogRefused', 'FormatUnknown', 'SchemaIncompatible'];
 
 const ADVICE = 'To prevent this, give every node `streamsAsState`, and propose the `setupEntries()` of one';
 
@@ -52,6 +55,8 @@ export class LocalStream implements AnyStream {
   }
 
   #haltIfMissing(error: unknown): unknown {
+    if (error instanceof MemoirError && UNREADABLE.includes(error.code))
+      return this.#halt(`cannot read the stream ${show(this.name)} from the folder of this node`, ADVICE, error);
     if (!isCompacted(error)) return error;
     const problem = `reads events of the stream ${show(this.name)} that this node does not have, but others may`;
     return this.#halt(problem, ADVICE, error);

@@ -8,7 +8,14 @@ import { readableAt } from '../../../projections/indexes/index-registry.js';
 import { definitionsOf } from '../../../projections/tables/engine-definitions.js';
 import type { PinnedState } from '../../../projections/views/view.js';
 import type { StateReconstruction } from '../state-reconstruction.js';
-import { encodedStates, fromFirstUsable, isUnreadable, paced, type EncodedSource } from '../state-sources.js';
+import {
+  encodedStates,
+  fromFirstUsable,
+  isUnreadable,
+  oldestSource,
+  paced,
+  type EncodedSource,
+} from '../state-sources.js';
 import { PastTable } from './past-table.js';
 import { TableBatches } from './table-batches.js';
 import { THRESHOLDS } from './thresholds.js';
@@ -153,9 +160,11 @@ export class TableLoader {
   }
 
   #usable(sources: readonly TableSource[]): readonly TableSource[] {
-    const { retained } = this.#reconstruction.parts;
-    const oldest = retained.floorFor(this.#pacer) - 1;
-    return sources.filter(({ offset }) => offset >= oldest && offset <= retained.head).sort((a, b) => a.cost - b.cost);
+    const { parts } = this.#reconstruction;
+    const oldest = oldestSource(parts, this.offset, this.#pacer);
+    return sources
+      .filter(({ offset }) => offset >= oldest && offset <= parts.retained.head)
+      .sort((a, b) => a.cost - b.cost);
   }
 
   #empty(wanted: WantedTables, offset: number, base?: PinnedState): readonly PastTable[] {

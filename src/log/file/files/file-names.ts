@@ -4,7 +4,8 @@ const DIGITS = 16;
 
 /** The names that files get by a rename. Other programs may use the same suffixes as memoir, so these are checked. */
 const FINAL_NAME =
-  /(?:log|snapshot)-\d{16}\.avro|index-\d{16}(?:\.migrated)?|clean|consumers|backup-of|begin-[0-9a-f]{32}\.avro/.source;
+  /(?:log|snapshot|cut)-\d{16}\.avro|index-\d{16}(?:\.migrated)?|clean|consumers|memoir-node|backup-of|begin-[0-9a-f]{32}\.avro/
+    .source;
 const TEMPORARY_NAME = new RegExp(String.raw`^(?:(?:${FINAL_NAME})(?:\.[0-9a-f]{8})?|lock-[0-9a-f]{32})\.tmp$`);
 const REPLACED_NAME = new RegExp(String.raw`^(${FINAL_NAME})\.replaced$`);
 
@@ -18,6 +19,8 @@ export const REMOVED = 'removed';
 export const SHUTDOWN_MARKER = 'clean';
 /** The file with the positions of named consumers. */
 export const CONSUMERS = 'consumers';
+/** An empty file that marks the folder of a node. */
+export const NODE_MARK = 'memoir-node';
 /** The file that says of which log a folder is a backup. */
 export const BACKUP_RECORD = 'backup-of';
 /** A folder with a whole copy, which is replacing the files of a backup. */
@@ -41,6 +44,15 @@ export function snapshotName(offset: number): string {
 /** The snapshot of a log that is being reset, until all old files have been removed; `digest` identifies the reset. */
 export function resetSnapshotName(digest: string): string {
   return `begin-${digest}.avro`;
+}
+
+/** What is left of a segment whose first entries are deleted, until all older files have been removed. */
+export function cutName(base: number): string {
+  return `cut-${padded(base)}.avro`;
+}
+
+export function cutsIn(names: readonly string[]): readonly (readonly [offset: number, name: string])[] {
+  return numbered(names, /^cut-(\d{16})\.avro$/);
 }
 
 export function resetSnapshotsIn(names: readonly string[]): readonly string[] {

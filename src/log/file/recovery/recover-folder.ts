@@ -2,11 +2,16 @@ import { MemoirError } from '../../../platform/errors.js';
 import type { ByteCodec } from '../../../codecs/schema/byte-codec.js';
 import { missingBatches, missingFiles } from '../backup/backup-manifest.js';
 import { readCompletedBackup, removeManifest } from '../backup/backup-record.js';
-import { BACKUP_RECORD, snapshotsIn } from '../files/file-names.js';
+import { BACKUP_RECORD, NODE_MARK, snapshotsIn } from '../files/file-names.js';
 import type { Host } from '../host/host.js';
 import type { FoundFolder } from '../lock/lock-record.js';
 import { repairLocked } from '../repair/repair.js';
 import { recoverLog, type RecoveredLog } from './crash-recovery.js';
+
+export interface RecoveredFolder {
+  readonly log: RecoveredLog;
+  readonly warning?: MemoirError;
+}
 
 /**
  * Recovers the log in a folder. If a snapshot is newer than the log, or if a copy is incomplete, it goes on from the
@@ -17,7 +22,7 @@ export async function recoverFolder(
   dir: string,
   codecs: readonly ByteCodec[],
   found: FoundFolder,
-): Promise<{ readonly log: RecoveredLog; readonly warning?: MemoirError }> {
+): Promise<RecoveredFolder> {
   const log = await recoverLog(host, dir, found);
   const names = await host.disk.list(dir);
   const isBackup = names.includes(BACKUP_RECORD);
@@ -27,9 +32,21 @@ export async function recoverFolder(
     if (isBackup) await removeManifest(host.disk, dir);
     return { log };
   }
+  return await repairFolder(host, dir, codecs, found, loss!);
+}
+
+/** @param loss what is wrong with the folder, for the warning */
+export async function repairFolder(
+  host: Host,
+  dir: string,
+  codecs: readonly ByteCodec[],
+  found: FoundFolder,
+  loss: string,
+): Promise<RecoveredFolder> {
   const { after, aside } = await repairLocked(host, dir, codecs, found.isCopy);
   const kept = aside === undefined ? '' : `; files that do not fit are in ${aside}`;
-  const message = `${dir} ${loss}. The log goes on from offset ${after.head}, under a new lineage${kept}`;
+  const lineage = (await host.disk.list(dir)).includes(NODE_MARK) ? '' : ', under a new lineage';
+  const message = `${dir} ${loss}. The log goes on from offset ${after.head}${lineage}${kept}`;
   const warning = new MemoirError('Damaged', message, { file: dir, offset: after.head + 1 });
   const repaired = await recoverLog(host, dir, { hasSilentWriter: false, isCopy: false });
   return { log: repaired!, warning };

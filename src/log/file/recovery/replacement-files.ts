@@ -49,15 +49,15 @@ export async function finishReplacement(disk: Disk, dir: string): Promise<void> 
   }
   const names = await disk.list(dir);
   if (!names.includes(ERASED)) return;
-  for (const name of setAsideIn(names)) await removeSetAside(disk, `${dir}/${name}`);
-  await disk.syncDir(dir);
+  await removeSetAside(disk, dir);
   await disk.remove(`${dir}/${ERASED}`);
   await disk.syncDir(dir);
 }
 
-async function removeSetAside(disk: Disk, path: string): Promise<void> {
-  if (path.endsWith('.aside')) return await disk.remove(path);
-  await removeFolder(disk, path);
+export async function removeSetAside(disk: Disk, dir: string): Promise<void> {
+  for (const name of setAsideIn(await disk.list(dir)))
+    await (name.endsWith('.aside') ? disk.remove(`${dir}/${name}`) : removeFolder(disk, `${dir}/${name}`));
+  await disk.syncDir(dir);
 }
 
 /**

@@ -14,6 +14,7 @@ import type { FileReport, IntactSegment } from './file-report.js';
 import type { Host } from '../host/host.js';
 import { fencedDisk } from '../lock/fenced-disk.js';
 import { acquireWriterLock } from '../lock/writer-lock.js';
+import { refuseNodeFolder } from '../node/node-mark.js';
 import type { ValidRange } from './valid-ranges.js';
 import { inspectLog, verifyFileLog, type LogReport } from './verify.js';
 import { cleanUpFolder, readRange, writeAtomically } from '../files/atomic-write.js';
@@ -47,6 +48,7 @@ export async function repairFileLog(
   { latest }: RepairOptions,
 ): Promise<LogRepair> {
   try {
+    if (latest !== undefined) await refuseNodeFolder(host.disk, dir);
     const lock = await acquireWriterLock(host, dir);
     try {
       const fenced = { ...host, disk: fencedDisk(host.disk, lock) };

@@ -5,7 +5,7 @@ import { readShutdownMarker } from '../recovery/shutdown-marker.js';
 import { toMemoirError, refusedError, unreadableError } from '../files/file-errors.js';
 import { listIfExists, type Disk } from '../host/disk.js';
 import { snapshotName, snapshotsIn } from '../files/file-names.js';
-import { readIfExists, writeAtomically } from '../files/atomic-write.js';
+import { readIfExists, removeIfExists, writeAtomically } from '../files/atomic-write.js';
 import { removeObsolete } from '../files/obsolete-files.js';
 
 /**
@@ -78,6 +78,16 @@ export class FileSnapshotStore implements SnapshotStore {
     } catch (cause) {
       throw refusedError(`cannot remove old snapshots in ${this.#dir}`, cause);
     }
+  }
+
+  /** Removes the snapshots before an offset at once. */
+  async deleteBefore(offset: number): Promise<void> {
+    const older = (await this.#found()).filter(([of]) => of < offset);
+    for (const [, name] of older) {
+      await removeIfExists(this.#disk, `${this.#dir}/${name}`);
+      this.#pruned.delete(name);
+    }
+    if (older.length > 0) await this.#disk.syncDir(this.#dir);
   }
 
   /** Call when the log was reset: a new snapshot can have the name of an old one. */

@@ -1,0 +1,107 @@
+import { binarySearch, MemoirError, type Tables } from '../core/facade.js';
+import type { MachineSetup, Store } from '../store/facade.js';
+
+/** The most gaps that are remembered, of those in the history. The oldest ones are needed first. */
+const GAPS_MAX = 2 ** 16;
+
+/**
+ * Converts between the indexes of entries and the offsets of their batches. Indexes can have gaps: one in a gap names
+ * the state after the entry before it.
+ */
+export class EntryIndexes {
+  readonly #store: Store<Tables>;
+  readonly #setup: Pick<MachineSetup, 'batchInSnapshot'>;
+  readonly #applied: () => number;
+  /** The indexes that a gap follows, by offset, ascending. Without its batch, nothing else tells such an index. */
+  readonly #gaps = new Map<number, number>();
+  /** The state before the oldest batch, as it was last looked up. */
+  #oldest: { readonly offset: number; readonly index: number } | undefined;
+
+  constructor(store: Store<Tables>, setup: Pick<MachineSetup, 'batchInSnapshot'>, applied: () => number) {
+    this.#store = store;
+    this.#setup = setup;
+    this.#applied = applied;
+  }
+
+  /** Call before an entry is applied that does not follow the newest one directly. */
+  recordGap(): void {
+    const { floor, head } = this.#store;
+    for (const offset of this.#gaps.keys()) {
+      if (offset >= floor - 1) break;
+      this.#gaps.delete(offset);
+    }
+    if (this.#gaps.size < GAPS_MAX) this.#gaps.set(head, this.#applied());
+  }
+
+  /** Call after a restore. */
+  reset(): void {
+    this.#gaps.clear();
+    this.#oldest = undefined;
+  }
+
+  /** @throws `OffsetInvalid`, `OffsetInFuture`, `OffsetCompacted` */
+  offsetOf(index: number): number {
+    const applied = this.#applied();
+    checkIndex(index);
+    if (index > applied) {
+      const fields = { requested: index, head: applied };
+      throw new MemoirError('OffsetInFuture', `index ${index} is not applied: the newest is ${applied}`, fields);
+    }
+    const offset = this.find(index);
+    if (offset !== undefined) return offset;
+    throw this.#compacted(index, this.#store.floor);
+  }
+
+  /** The offset of an index that is applied; undefined if its state is no longer in the history. */
+  find(index: number): number | undefined {
+    const { head, floor } = this.#store;
+    // Each batch has an index of its own, so the search need not read older ones from the disk.
+    const first = Math.max(floor, head + 1 - (this.#applied() - index));
+    const offset = binarySearch(first, head + 1, (at) => this.indexOf(at) > index) - 1;
+    return offset >= floor || index >= this.indexOf(offset) ? offset : undefined;
+  }
+
+  indexOf(offset: number): number {
+    const { head, floor } = this.#store;
+    if (offset === head) return this.#applied();
+    if (offset !== floor - 1) return indexIn(this.#store.batch(offset));
+    if (this.#oldest?.offset !== offset) this.#oldest = { offset, index: this.#indexBefore(floor) };
+    return this.#oldest.index;
+  }
+
+  /** If nothing tells the index of the state before the oldest batch, the last index of the gap names it. */
+  #indexBefore(floor: number): number {
+    if (floor === 1) return 0;
+    const known = this.#gaps.get(floor - 1);
+    if (known !== undefined) return known;
+    const stored = this.#setup.batchInSnapshot(floor - 1);
+    return stored === undefined ? this.indexOf(floor) - 1 : indexIn(stored);
+  }
+
+  /** Hashes are kept for the batches in memory. @throws as `offsetOf` */
+  stateHash(index: number): string {
+    const offset = this.offsetOf(index);
+    try {
+      return this.#store.stateHash(offset);
+    } catch (error) {
+      const isCompacted = error instanceof MemoirError && error.code === 'OffsetCompacted';
+      throw isCompacted ? this.#compacted(index, error.floor!) : error;
+    }
+  }
+
+  /** @param floor the offset of the oldest batch that is kept; the error has only indexes */
+  #compacted(index: number, floor: number): MemoirError {
+    const oldest = this.indexOf(Math.min(floor, this.#store.head));
+    const fields = { requested: index, floor: oldest, head: this.#applied() };
+    return new MemoirError('OffsetCompacted', `index ${index} was compacted: use index ${oldest} or later`, fields);
+  }
+}
+
+export function checkIndex(index: number): void {
+  if (Number.isSafeInteger(index) && index >= 0) return;
+  throw new MemoirError('OffsetInvalid', `an index must be a whole number from 0, got ${index}`);
+}
+
+function indexIn({ meta }: { readonly meta: unknown }): number {
+  return (meta as { readonly index: number }).index;
+}

@@ -1,0 +1,83 @@
+import { detached, MemoirError, type LogPlan, type Tables } from '../../core/facade.js';
+import {
+  asChunks,
+  nodeFolderOf,
+  openNodeStore,
+  snapshotOfNodeFolder,
+  type Keep,
+  type NodeLog,
+  type Store,
+} from '../../store/facade.js';
+import type { AnyFsmOptions } from '../create-fsm.js';
+import { planMachine, type Hosting } from '../plan-machine.js';
+import type { FolderMachine, SnapshotBytes } from './folder-types.js';
+
+/**
+ * Opens a machine in the state of a folder. An empty folder begins with `options.lineage`, or a random one.
+ *
+ * @throws (rejects) as `openStore`; `LogNotEmpty` for the folder of a store; `ProjectionStale`
+ */
+export async function openMachine(
+  options: AnyFsmOptions,
+  hosting: Hosting | undefined,
+  { log, retain }: { readonly log: LogPlan; readonly retain?: Keep | undefined },
+): Promise<FolderMachine> {
+  const { storeOptions, complete } = planMachine(options, hosting);
+  const { store, queue, deleteHistory } = await detached(() => openNodeStore(storeOptions, log, retain));
+  let closed: Promise<void> | undefined;
+  const closeStore = store.close.bind(store);
+  // `fsm.close()` cannot wait, so its error is left to the `close` of the folder.
+  store.close = () => {
+    closed ??= closeStore();
+    return closed.catch(() => undefined);
+  };
+  try {
+    const fsm = complete(store as unknown as Store<Tables>);
+    const close = async (): Promise<void> => {
+      fsm.close();
+      await closed;
+      queue.checkWritable();
+    };
+    return { fsm, backlog: () => queue.backlog(), flush: () => queue.flush(), deleteHistory, close };
+  } catch (error) {
+    await store.close();
+    throw error;
+  }
+}
+
+/** The snapshot that `openMachine` would load, if any. It changes nothing, and also reads a backup. */
+export async function newestSnapshot(log: LogPlan): Promise<Uint8Array | undefined> {
+  return await nodeFolderOf(log).newestSnapshot();
+}
+
+/** Saves the state at the head of a closed folder under the next definitions. The folder takes over its lineage. */
+export async function saveConverted(log: LogPlan, { offset, bytes }: SnapshotBytes): Promise<void> {
+  await withFolder(log, async ({ head, shelf }) => {
+    if (offset === head) return await shelf.save(offset, asChunks(bytes));
+    const message = `the converted state is at offset ${offset}, but the folder ends with ${head}`;
+    throw new MemoirError('OffsetInvalid', message, { offset, head });
+  });
+}
+
+/** Replaces the content of a closed folder, atomically. */
+export async function resetFolder(log: LogPlan, { lineage, offset, bytes }: SnapshotBytes): Promise<void> {
+  await withFolder(log, (opened) => opened.begin({ lineage, offset, snapshot: asChunks(bytes) }));
+}
+
+/** A snapshot of the newest state of a backup, which stays as it is. */
+export async function snapshotOfFolder(
+  options: AnyFsmOptions,
+  hosting: Hosting | undefined,
+  log: LogPlan,
+): Promise<Uint8Array> {
+  return await snapshotOfNodeFolder(planMachine(options, hosting).storeOptions, log);
+}
+
+async function withFolder(plan: LogPlan, work: (log: NodeLog) => Promise<void>): Promise<void> {
+  const log = await nodeFolderOf(plan).open();
+  try {
+    await work(log);
+  } finally {
+    await log.close();
+  }
+}

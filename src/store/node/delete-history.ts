@@ -1,0 +1,57 @@
+import { NO_EVENTS } from '../../log/format/batch-coder.js';
+import type { NodeLog } from '../../log/node-log.js';
+import { inFutureError } from '../../log/position.js';
+import type { FullParts } from '../full-parts.js';
+import type { DurableWriter } from '../writers/durable-writer.js';
+import type { WriteBehind } from './write-behind.js';
+
+interface DeletionParts {
+  readonly parts: FullParts;
+  readonly log: NodeLog;
+  readonly queue: WriteBehind;
+  readonly writer: DurableWriter;
+}
+
+/**
+ * Deletes the batches and snapshots before an offset, whoever has yet to read them. The state just before it is then
+ * reached backwards, from a later snapshot.
+ */
+export async function deleteHistory({ parts, log, queue, writer }: DeletionParts, before: number): Promise<void> {
+  parts.streams.checkOpen();
+  if (before > parts.log.head + 1) throw inFutureError(parts.log, before);
+  if (before <= 1) return;
+  await writer.alone(async (saveSnapshot) => {
+    await queue.flush();
+    try {
+      const [newest = -1] = await log.shelf.list();
+      const needed = Math.min(before, parts.log.head);
+      const isChanged = before > needed && emptyNewestBatch(parts);
+      if (isChanged || newest < needed) await saveSnapshot();
+      if (before > parts.retained.retainedFrom) dropFromMemory(parts, before);
+      await log.shelf.deleteBefore(needed);
+      await queue.runExclusive(() => log.deleteBefore(before));
+      parts.retained.archive?.forget();
+    } catch (error) {
+      // Memory and files may differ in what they have deleted. The next start finds out.
+      queue.handleLogFailure(error);
+      throw error;
+    }
+  });
+}
+
+/** Each snapshot has the newest batch, for its index. Returns false if it has no values. */
+function emptyNewestBatch({ metadata }: FullParts): boolean {
+  const { newest } = metadata;
+  if (newest === undefined || newest.changes.length + newest.events.length === 0) return false;
+  metadata.newest = { ...newest, changes: [], events: NO_EVENTS };
+  return true;
+}
+
+function dropFromMemory({ log, retention, reconstruction }: FullParts, before: number): void {
+  retention.releaseBefore(before);
+  if (before > log.floor) log.truncateBefore(before);
+  retention.times.trim();
+  retention.eraseBefore(before - 1);
+  retention.trim();
+  reconstruction.forget();
+}
