@@ -37,6 +37,7 @@ export function planMachine(options: AnyFsmOptions, hosting: Hosting | undefined
     lineage: options.lineage === undefined && !isActive ? 'commands' : undefined,
     proposeOutbox: hosting && (async (entry) => hosting.propose(OUTBOX, entry)),
     warnsOfDrops: hosting === undefined && options.drop === undefined,
+    isHosted: hosting !== undefined,
     attach: (given) => void (attached = given),
   };
   const storeOptions = {

@@ -89,6 +89,7 @@ export interface ErrorFields {
     | 'AsyncReadNeeded'
     | 'HistoryErased'
     | 'DiskFilling'
+    | 'NodeFolder'
     | 'DependencyChanged'
     | 'ProjectionDiffers'
     | 'LogRewound'

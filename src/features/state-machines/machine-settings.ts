@@ -22,6 +22,8 @@ export interface MachineSettings {
   readonly proposeOutbox?: ((entry: OutboxEntry) => Promise<void>) | undefined;
   /** True if the program has not said that a restore may drop what its definitions lack. */
   readonly warnsOfDrops?: boolean;
+  /** True if a node runs it, which may keep the history from before a rebuild of a projection. */
+  readonly isHosted?: boolean;
   readonly attach: (setup: MachineSetup) => void;
 }
 
