@@ -6,33 +6,42 @@ import { systemTable } from '../../codecs/schema/table-roles.js';
 import { projectionsIn } from '../../txn/metadata/reserved-sequences.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
 
+/** A table, or a field of one, that a restore leaves out of the state. */
+export interface DroppedPart {
+  readonly table: string;
+  readonly path?: string;
+}
+
 /** Warns of the tables and fields of a snapshot that a machine does not define, and so leaves out of its state. */
 export function warnOfDroppedData(
   settings: EncodingParts['settings'],
   written: StoreSchema,
   sequences: ReadonlyMap<string, number>,
 ): void {
-  const mapping = SchemaMapping.of(written, currentSchema(settings));
-  const warn = (what: string, fields: { readonly table: string; readonly path?: string }): void => {
+  // A snapshot does not say which tables belong to projections, but most have the name of theirs.
+  const projections = projectionsIn([...sequences.keys()]);
+  for (const part of droppedParts(settings, written).filter(({ table }) => !projections.includes(table))) {
+    const what = part.path === undefined ? `the table ${part.table}` : `the field ${part.path} of ${part.table}`;
     const message = (): string =>
       `the restore drops ${what}, which this state machine does not define. If a newer release wrote the ` +
       'snapshot, the later snapshots of this node lack these data: upgrade it, and restore a snapshot of another ' +
       "node. openNode prevents this. If the data are no longer needed, pass drop: 'all'";
-    settings.warn('SnapshotPartDropped', fields, message);
-  };
-  // A snapshot does not say which tables belong to projections, but most have the name of theirs.
-  const projections = projectionsIn([...sequences.keys()]);
-  for (const stored of written.tables) {
+    settings.warn('SnapshotPartDropped', part, message);
+  }
+}
+
+export function droppedParts(settings: EncodingParts['settings'], written: StoreSchema): readonly DroppedPart[] {
+  const mapping = SchemaMapping.of(written, currentSchema(settings));
+  return written.tables.flatMap((stored): DroppedPart[] => {
     const { name: table, version } = stored;
     // The restore is refused if the tables of streams are in use.
-    if (projections.includes(table) || systemTable(stored)?.role.owner === 'streamsAsState') continue;
-    if (mapping.isDropped('tables', table)) warn(`the table ${table}`, { table });
+    if (systemTable(stored)?.role.owner === 'streamsAsState') return [];
+    if (mapping.isDropped('tables', table)) return [{ table }];
     const now = mapping.tableOf(table);
     // A migration step can move a field, and a projection can compute it again.
-    if (now?.version !== version || now.isDerived === true) continue;
-    for (const path of droppedFields(mapping.identityOf('tables', table)))
-      warn(`the field ${path} of ${table}`, { table, path });
-  }
+    if (now?.version !== version || now.isDerived === true) return [];
+    return droppedFields(mapping.identityOf('tables', table)).map((path) => ({ table, path }));
+  });
 }
 
 function droppedFields(parent: Identity | undefined): readonly string[] {

@@ -1,3 +1,4 @@
+import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import type { AnyBatch, Meta } from '../../log/batch.js';
 import { SETTING_PREFIX } from '../../log/format/snapshot-layout.js';
 import type { ExpiryParts } from '../expiry/expiry-feature.js';
@@ -11,6 +12,7 @@ import {
   type DigestedSettings,
   type Digests,
 } from './active-release.js';
+import { droppedParts, type DroppedPart } from './dropped-data.js';
 
 export type HostedParts = EventParts & ExpiryParts & { readonly settings: DigestedSettings };
 
@@ -52,6 +54,11 @@ export class HostedState {
 
   digests(definitions: DigestedDefinitions): Digests {
     return digestsOf(definitions, this.#parts.settings);
+  }
+
+  /** The tables and fields of this machine that the one of another release would drop. */
+  droppedIn(next: HostedState): readonly DroppedPart[] {
+    return droppedParts(next.#parts.settings, currentSchema(this.#parts.settings));
   }
 
   /** Appends a batch without rows. No row expires in it, so it is the same under all definitions. */

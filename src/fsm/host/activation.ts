@@ -45,6 +45,8 @@ export async function applyActivation(
 
 /** @throws (rejects) if the state does not fit the release */
 async function convert(machines: NodeMachines, release: NodeRelease): Promise<LoadedMachine> {
+  const loss = machines.current.fsm.setup.effects?.lossIn(release.encoder.setup.effects);
+  if (loss !== undefined) throw new MemoirError('SchemaIncompatible', loss);
   const next = await machines.convert(release);
   try {
     await next.fsm.setup.hosted.checkReferences();

@@ -43,6 +43,14 @@ export class Releases {
     using next = buildFsm(this.newest.options, this.#hosting);
     const { codec = json } = this.previous.options;
     await next.restoreAs(this.previous.encoder.snapshot().persist(), { codec });
+    const { tables, encoder } = this.previous;
+    const dropped = encoder.setup.hosted.droppedIn(next.setup.hosted).filter(({ table }) => table in tables);
+    if (dropped.length === 0 || this.newest.options.drop !== undefined) return;
+    const names = dropped.map(({ table, path }) => (path === undefined ? table : `${table}.${path}`));
+    const message =
+      `release ${this.newest.number} would delete the data of ${names.join(', ')} on all nodes. If that is a rename, ` +
+      `give the former name in \`aliases\`. If the data are no longer needed, pass drop: ${JSON.stringify(names)}`;
+    throw new MemoirError('SchemaIncompatible', message, { reasons: names.map((name) => `drops ${name}`) });
   }
 
   /** The codecs with which snapshots may have been written. */
