@@ -34,18 +34,13 @@ class Cluster {
     const mails = effects({ name: 'mails', events, on: on as never, retry: { times: 0 } });
     const onError = (error: MemoirError) => void this.errors.push(error);
     const options = { tables, events, commands, effects: handler ? [mails] : [], lineage: 'a', onError, ...more };
-    let setup!: MachineSetup;
     const fsm: ReplicatedFsm = buildFsm(options as unknown as AnyFsmOptions, {
       isActive,
-      commands(given) {
-        setup = given;
-        return {};
-      },
       propose: async (name, input) => this.propose(fsm.encode(name, input)),
     });
     onTestFinished(() => fsm.close());
     this.machines.push(fsm);
-    return { fsm, effects: setup.effects! };
+    return { fsm, effects: fsm.setup.effects! };
   }
 
   run(name: string, input: string): void {

@@ -1,0 +1,181 @@
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { describe, expect, it } from 'vitest';
+import { z } from 'zod';
+
+import { commandOn } from '../../../../src/entries/commands.js';
+import { table } from '../../../../src/entries/index.js';
+import { avro } from '../../../../src/codecs/avro/avro-codec.js';
+import { nodeHost } from '../../../../src/log/file/host/node-host.js';
+import { fileLog } from '../../../../src/log/file/file-log.js';
+import { hashesOf, idsOf, Job, testCluster, v1, v2, type TestNode } from '../../../support/state-machines/nodes.js';
+
+const upgrading = { ...v2, previous: v1 };
+
+describe.each([false, true])('a release (folders: %s)', (hasFolders) => {
+  /** Three nodes with two jobs, of which the first two nodes have the next release. */
+  async function halfUpgraded(next: object = upgrading, name = 'api') {
+    const setup = testCluster({ hasFolders });
+    const nodes: [TestNode, TestNode, TestNode] = [...(await setup.openThree())];
+    const first = await nodes[0].run('add', { id: 'a', name: 'web' });
+    await nodes[0].run('add', { id: 'b', name });
+    const restart = async (i: 0 | 1 | 2, options = next) => {
+      await nodes[i].close();
+      nodes[i] = await setup.open(`n${i + 1}`, options);
+      return nodes[i];
+    };
+    await restart(0);
+    await restart(1);
+    return { ...setup, nodes, restart, first };
+  }
+
+  it('is activated when all members have it, and until then the previous one runs', async () => {
+    const { nodes, restart, errors, first } = await halfUpgraded();
+    const [n1] = nodes;
+    const seen: unknown[] = [];
+    await n1.previous.run('add', { id: 'c', name: 'db' });
+    n1.store
+      .changes({ tables: ['jobs'] })
+      .subscribe(({ changes }: { changes: { after: unknown }[] }) => seen.push(changes[0]!.after));
+    expect((await n1.run('count', null)).value).toBe(1n);
+    await expect(n1.run('grant', 't')).rejects.toMatchObject({ code: 'LogRefused', reason: 'ReleaseInactive' });
+    await expect(n1.run('add', { id: 'd', name: 'x', urgent: true })).rejects.toMatchObject({
+      reason: 'ReleaseInactive',
+    });
+    await restart(1, v1);
+    await restart(2);
+    await expect(n1.activate({ timeoutMs: 600 })).rejects.toThrow('n2 lacks release 2');
+    await restart(1);
+    await expect.poll(() => n1.previous).toBeUndefined();
+    await n1.run('add', { id: 'd', name: 'x', urgent: true });
+    expect(seen).toEqual([{ id: 'd', name: 'x', urgent: true }]);
+    expect(await nodes[2].read((db) => db['jobs']!.get('a'))).toEqual({ id: 'a', name: 'web', urgent: false });
+    expect((await hashesOf(...nodes)).size).toBe(1);
+    const past = () => n1.store.asOf(n1.offsetOf(first.index)).jobs.size;
+    if (hasFolders) expect(past()).toBe(1);
+    else expect(past).toThrow('compacted');
+    expect(errors).toEqual([]);
+  });
+
+  it('lets a node with only this release start, and join', async () => {
+    const { nodes, restart, open, cluster } = await halfUpgraded();
+    await (await restart(2)).activate();
+    let isInstalled = false;
+    await expect
+      .poll(async () => {
+        const n4 = await open('n4', v2);
+        isInstalled = n4.status().state !== 'halted';
+        await n4.close();
+        cluster.remove('n4');
+        return isInstalled;
+      })
+      .toBe(true);
+    const n4 = await open('n4', v2);
+    await (await restart(0, v2)).run('grant', 't');
+    expect((await hashesOf(...nodes, n4)).size).toBe(1);
+    await expect(restart(1, v1)).rejects.toMatchObject({ code: 'SchemaIncompatible', reason: 'ReleaseDiffers' });
+  });
+
+  it('is rejected on all nodes if the rows do not fit, and can be activated when they do', async () => {
+    const { nodes, restart, errors } = await halfUpgraded(upgrading, 'web');
+    const n3 = await restart(2);
+    await expect.poll(() => errors.length).toBe(3);
+    expect(errors[0]!.message).toMatch(/release 2 was not activated.*two rows of jobs/);
+    await expect(n3.activate()).rejects.toMatchObject({ code: 'SchemaIncompatible' });
+    await n3.previous.run('remove', 'a');
+    await n3.activate();
+    expect([n3.status().release, await idsOf(n3)]).toEqual([2, ['b']]);
+    expect((await hashesOf(...nodes)).size).toBe(1);
+  });
+
+  it('waits for `activate` if that is asked for, and loses no command that runs meanwhile', async () => {
+    const { nodes, restart } = await halfUpgraded({ ...upgrading, activation: 'manual' });
+    const n3 = await restart(2);
+    await expect.poll(() => n3.status().members.filter(({ releases }) => releases?.includes(2)).length).toBe(3);
+    await n3.read(() => {});
+    expect(n3.status().release).toBe(1);
+    const counting = nodes.map(async (node) => {
+      const values = [];
+      do values.push((await node.run('count', null)).value);
+      while (node.previous !== undefined);
+      return values;
+    });
+    await n3.activate();
+    const values = (await Promise.all(counting)).flat().map(Number);
+    expect(values.sort((a, b) => a - b)).toEqual(values.map((_, i) => i + 1));
+  });
+});
+
+describe('the definitions of the active release', () => {
+  const tablesWith = (options: object) => ({ jobs: table(Job, { primaryKey: 'id', ...options }) });
+  const set = (states: readonly [string, ...string[]]) => commandOn(v1.tables)(z.enum(states), () => {});
+  const active = { ...v1, codec: avro, commands: { set: set(['pending', 'running']) } };
+
+  it.each([
+    ['the table jobs has changed', { tables: tablesWith({ indexes: { byName: { on: ['name'], unique: true } } }) }],
+    ['the table tokens is new', { tables: { ...v1.tables, tokens: v2.tables.tokens } }],
+    ['the command set has changed', { commands: { set: set(['pending', 'running', 'failed']) } }],
+    ['the command set is missing', { commands: { other: active.commands.set } }],
+    ['the option idWindow has changed', { idWindow: 5 }],
+  ])('are checked at the start: %s', async (reason, change) => {
+    const { open, root } = testCluster({ hasFolders: true });
+    const node = await open('n1', active);
+    await node.run('set', 'running');
+    await node.close();
+    await expect(open('n1', { ...active, ...change })).rejects.toThrow(reason);
+    rmSync(join(root, 'n1'), { recursive: true });
+    const replaying = await open('n1', { ...active, ...change });
+    expect(replaying.status()).toMatchObject({ state: 'halted', halted: expect.stringContaining(reason) });
+  });
+
+  it('must not lose tables or fields, unless the release says so', async () => {
+    const { open } = testCluster();
+    const tables = { jobs: table(Job.omit({ name: true }), { primaryKey: 'id' }) };
+    const next = {
+      release: 3,
+      tables,
+      migrate: { jobs: { 2: (job: object) => job } },
+      commands: v1.commands,
+      previous: v2,
+    };
+    await expect(open('n1', next)).rejects.toThrow('would delete the data of jobs.name, jobs.urgent, tokens');
+    await (await open('n1', { ...next, drop: ['jobs.name', 'jobs.urgent', 'tokens'] })).run('count', null);
+    await expect(open('n2', { ...v1, previous: v2 })).rejects.toThrow('release must be higher');
+  });
+
+  it('have digests that no version of memoir may change', async () => {
+    const node = await testCluster().open('n1', v2);
+    await node.read(() => {});
+    expect(node.store.batch(1).sequences).toMatchInlineSnapshot(`
+      {
+        "memoir.setting.release": 2,
+        "memoir.setting.release-since": 0,
+        "memoir.setting.release.command.add": 26988479752227,
+        "memoir.setting.release.command.count": 35212833557612,
+        "memoir.setting.release.command.grant": 110690139398017,
+        "memoir.setting.release.command.remove": 110690139398017,
+        "memoir.setting.release.option.idWindow": 277029465413042,
+        "memoir.setting.release.table.jobs": 254361594836803,
+        "memoir.setting.release.table.tokens": 168709754366607,
+      }
+    `);
+  });
+});
+
+it('converts again after a crash between the batch of an activation and its snapshot', async () => {
+  const { open, root } = testCluster({ hasFolders: true });
+  const old = await open('n1');
+  const { index } = await old.run('add', { id: 'a', name: 'web' });
+  await old.close();
+  const { disk } = nodeHost();
+  const rename = (from: string, to: string) =>
+    /snap/.test(to) ? Promise.reject(new Error('power cut')) : disk.rename(from, to);
+  const failing = Object.assign(Object.create(disk), { rename });
+  const crashing = await open('n1', { ...upgrading, log: fileLog({ dir: join(root, 'n1'), host: { disk: failing } }) });
+  await expect.poll(() => crashing.status().state).toBe('halted');
+  await crashing.close();
+  const node = await open('n1', upgrading);
+  expect([node.status().release, node.store.now().jobs.get('a').urgent]).toEqual([2, false]);
+  expect(node.store.asOf(node.offsetOf(index) - 1).jobs.size).toBe(0);
+});

@@ -1,0 +1,115 @@
+import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { firstValueFrom } from 'rxjs';
+import { describe, expect, it } from 'vitest';
+
+import { commandOn } from '../../../../src/entries/commands.js';
+import { fileLog } from '../../../../src/log/file/file-log.js';
+import { localCluster } from '../../../../src/tools/testing/local-cluster.js';
+import { hashesOf, idsOf, Job, testCluster, v1, v2 } from '../../../support/state-machines/nodes.js';
+
+const job = (id: string) => ({ id, name: `name of ${id}` });
+
+describe('a node with a folder', () => {
+  it('restarts without running commands again, ignores a snapshot that it covers, and keeps its history', async () => {
+    const { openThree, open, errors } = testCluster({ hasFolders: true });
+    const [n1, n2] = await openThree();
+    const first = await n2.run('add', job('a'));
+    await n2.run('add', job('b'));
+    await n1.consensus.compact(first.index);
+    await n2.close();
+    const add = commandOn(v1.tables)(Job, () => expect.unreachable());
+    const again = await open('n2', { ...v1, commands: { ...v1.commands, add } });
+    expect(await idsOf(again)).toEqual(['a', 'b']);
+    expect(again.store.asOf(again.offsetOf(first.index)).jobs.size).toBe(1);
+    const from = { lineage: n1.store.lineage, offset: first.offset + 1 };
+    expect(await firstValueFrom(again.store.changes({ from }))).toMatchObject({ changes: [{ key: 'b' }] });
+    expect(errors).toEqual([]);
+  });
+
+  it('starts again from a snapshot if the folder is lost, and says where its history begins', async () => {
+    const { openThree, open, errors, root } = testCluster({ hasFolders: true });
+    const [n1, n2] = await openThree();
+    const { index } = await n2.run('add', job('a'));
+    await n2.close();
+    rmSync(join(root, 'n2'), { recursive: true });
+    await n1.consensus.compact(index);
+    expect(await idsOf(await open('n2'))).toEqual(['a']);
+    expect(errors).toMatchObject([{ node: 'n2', reason: 'HistoryIncomplete', floor: index }]);
+  });
+
+  it.each(['leads', 'follows'])('halts if it %s a cluster that its folder is not from', async (role) => {
+    const { open } = testCluster({ hasFolders: true });
+    const before = await open('n1');
+    for (let i = 0; i < 20; i++) await before.run('count', null);
+    await before.close();
+    const other = localCluster();
+    if (role === 'follows') await open('n2', v1, other.member('n2'));
+    const node = await open('n1', v1, other.member('n1'));
+    await expect.poll(() => node.status().halted).toContain('belongs to another cluster');
+  });
+
+  it('deletes its history when any node says so, also if it is down at that time', async () => {
+    const { openThree, open, root } = testCluster({ hasFolders: true });
+    const [, n2, n3] = await openThree();
+    await n2.run('add', job('secret'));
+    await n2.run('add', job('kept'));
+    const { index } = await n3.run('remove', 'secret');
+    await n3.close();
+    const holders = () =>
+      ['n1', 'n2', 'n3'].filter((id) =>
+        readdirSync(join(root, id), { recursive: true, withFileTypes: true }).some(
+          (file) => file.isFile() && readFileSync(join(file.parentPath, file.name)).includes('secret'),
+        ),
+      );
+    await expect(n2.deleteHistory(index, { timeoutMs: 3000 })).rejects.toThrow('not yet deleted on n3:');
+    expect(holders()).toEqual(['n3']);
+    const again = await open('n3');
+    await n2.deleteHistory(index);
+    expect(holders()).toEqual([]);
+    expect(again.store.asOf(again.offsetOf(index)).jobs.size).toBe(1);
+    expect(() => again.offsetOf(index - 1)).toThrow('compacted');
+    await expect(n2.deleteHistory(1e6)).rejects.toMatchObject({ code: 'OffsetInvalid' });
+  });
+});
+
+describe.each([false, true])('restore (folders: %s)', (hasFolders) => {
+  it('gives all nodes a new lineage, so that positions in the lost history are refused', async () => {
+    const { openThree, open } = testCluster({ hasFolders });
+    const [n1, n2, n3] = await openThree();
+    await n1.run('add', job('a'));
+    const backup = await n1.store.snapshot().toBytes();
+    const { offset } = await n3.run('add', job('lost'));
+    const from = { lineage: n1.store.lineage, offset: offset + 1 };
+    await n3.close();
+    await expect(n2.restore(backup)).rejects.toThrow('only on the leader, which is n1');
+    await n1.restore(backup);
+    for (const id of ['b', 'c']) await n2.run('add', job(id));
+    for (const node of [n1, n2, await open('n3')]) {
+      expect(await idsOf(node)).toEqual(['a', 'b', 'c']);
+      expect(() => node.store.changes({ from })).toThrow(expect.objectContaining({ code: 'LineageChanged' }));
+    }
+  });
+
+  it('starts a new cluster from the backup of a folder, and activates the next release', async () => {
+    const production = testCluster({ hasFolders: true });
+    const source = await production.open('n1');
+    for (let i = 0; i < 30; i++) await source.run('count', null);
+    await source.run('add', job('a'));
+    await source.close();
+    const dir = join(production.root, 'backup');
+    await fileLog({ dir: join(production.root, 'n1') }).updateBackup(dir);
+    cpSync(dir, `${dir}-copy`, { recursive: true });
+
+    const { open, openThree } = testCluster({ hasFolders });
+    const lacking = await open('other', v2, localCluster().member('other'));
+    await expect(lacking.restore(fileLog({ dir }))).rejects.toThrow('the backup has release 1');
+    const nodes = await openThree({ ...v2, previous: v1 });
+    await nodes[0].restore(fileLog({ dir: `${dir}-copy` }));
+    await nodes[1].activate();
+    expect((await nodes[1].run('count', null)).value).toBe(31n);
+    expect(await idsOf(nodes[2])).toEqual(['a']);
+    expect((await hashesOf(...nodes)).size).toBe(1);
+  });
+});
