@@ -175,12 +175,12 @@ export function snapshotLayoutFor(
   const kept = content.unknown.schemas();
   const withIds = kept.filter(({ ids }) => Object.keys(ids).length > 0);
   const ids = Object.fromEntries(withIds.map((table) => [`tables.${table.schema.name}`, table.ids]));
-  const schema = {
+  const stored = {
     tables: [...tables, ...kept.map(({ schema }) => schema)].sort(byName),
     events: events ?? (content.streams.size > 0 ? [] : undefined),
     record: record && { ...record, ids: { ...record.ids, ...ids } },
   };
-  return new SnapshotLayout(codec, schema, undefined, machine !== undefined);
+  return new SnapshotLayout(codec, stored, undefined, machine !== undefined);
 }
 
 export function batchFormatFor(codec: ByteCodec, today: CurrentSchema, hasTimers = false): BatchFormat {

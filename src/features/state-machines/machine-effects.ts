@@ -14,6 +14,11 @@ export interface OutboxEntry {
   readonly change: OutboxChange;
 }
 
+export interface OutboxProposer {
+  /** Resolves when this node has applied the entry. Only a machine that a node runs has it. */
+  readonly proposeOutbox?: ((entry: OutboxEntry) => Promise<void>) | undefined;
+}
+
 /**
  * In ms. Short, because a node that closes its machine within an entry applies no others meanwhile: neither outcomes
  * nor the commands of handlers.

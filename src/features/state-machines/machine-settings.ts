@@ -7,19 +7,17 @@ import type { Shape } from '../../codecs/shapes/shape.js';
 import { isPlainObject } from '../../codecs/values/plain-data.js';
 import type { Normalize } from '../../codecs/values/validate-and-copy.js';
 import type { HaltCommand } from '../events/stream-state/local-stream.js';
-import type { OutboxEntry } from './machine-effects.js';
+import type { OutboxProposer } from './machine-effects.js';
 import type { MachineSetup } from './machine-setup.js';
 
 /** The key of an option that only `memoir/fsm` and its forks pass. Its value is `MachineSettings`. */
 export const MACHINE = Symbol.for('memoir.machine');
 
 /** What a state machine tells its store. */
-export interface MachineSettings {
+export interface MachineSettings extends OutboxProposer {
   readonly halt: HaltCommand;
   /** The lineage in the page tokens of transactions, if that of the log is different on each node. */
   readonly lineage: string | undefined;
-  /** Resolves when this node has applied the entry. Only a machine that a node runs has it. */
-  readonly proposeOutbox?: ((entry: OutboxEntry) => Promise<void>) | undefined;
   /** True if the program has not said that a restore may drop what its definitions lack. */
   readonly warnsOfDrops?: boolean;
   readonly attach: (setup: MachineSetup) => void;

@@ -10,14 +10,13 @@ import type { QuotaParts } from '../quotas/quotas-feature.js';
 import { LoggedLimits, type NamedLimits } from './logged-limits.js';
 import type { TimerParts } from '../timers/timers-feature.js';
 import type { EffectParts } from '../effects/effects-feature.js';
-import { MachineEffects } from './machine-effects.js';
-import type { MachineSettings } from './machine-settings.js';
+import { MachineEffects, type OutboxProposer } from './machine-effects.js';
 import { MachineTimers } from './machine-timers.js';
 
 type MachineParts = EventParts &
   QuotaParts &
   TimerParts &
-  EffectParts & { readonly settings: { readonly machine: MachineSettings | undefined } };
+  EffectParts & { readonly settings: { readonly machine: OutboxProposer | undefined } };
 
 /** The options of a node that must be the same on all of them. */
 interface Settings {

@@ -15,7 +15,7 @@ const events = { Said: t.strict({ text: t.string }) };
 const command = commandOn(tables, events);
 const commands = {
   say: command(t.string, (tx, text) => void tx.emit('Said', { text }, { stream: 'talk' })),
-  sayLater: command(t.string, (tx, text) => void schedule(tx, 'Said', { text }, { at: tx.at })),
+  sayLater: command(t.string, (tx, text) => schedule(tx, 'Said', { text }, { at: tx.at })),
   note: command(t.string, (tx, id) => void tx.notes.put({ id })),
 };
 
@@ -31,7 +31,7 @@ class Cluster {
 
   join(handler: Handler | undefined, more: object = {}, isActive = true) {
     const on = { Said: ({ data }: { data: { text: string } }, { key }: { key: string }) => handler!(data.text, key) };
-    const mails = effects({ name: 'mails', events, on: on as never, retry: { times: 0 } });
+    const mails = effects({ name: 'mails', events, on, retry: { times: 0 } });
     const onError = (error: MemoirError) => void this.errors.push(error);
     const options = { tables, events, commands, effects: handler ? [mails] : [], lineage: 'a', onError, ...more };
     let setup!: MachineSetup;
