@@ -8,8 +8,11 @@ import { addRelease, inferHistory } from '../../../../src/codecs/schema-history/
 import { commandOn } from '../../../../src/entries/commands.js';
 import { createFsm } from '../../../../src/entries/fsm.js';
 import { event } from '../../../../src/entries/index.js';
+import { allowWarnings } from '../../../support/assertions/warnings.js';
 import { dataIn, emit, put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/stores/releases.js';
 import type { Row } from '../../../model/harness/store-types.js';
+
+allowWarnings('SnapshotPartDropped');
 
 const users = (fields: z.ZodRawShape, options?: object) => ({ tables: { users: rowsWith(fields, options) } });
 const renamed = users({ title: text }, { fields: { title: { aliases: ['name'] } } });
