@@ -57,7 +57,7 @@ export class Consumers {
     consumer.onEnd(subscribers.add('consume', label, () => consumer.offset));
     consumer.onEnd(() => this.#blocking.delete(consumer));
     // Its error comes after its end, in the same turn.
-    if (onEnd !== undefined) consumer.onEnd(() => queueMicrotask(() => onEnd(failure)));
+    if (onEnd !== undefined) consumer.onEnd(() => void Promise.resolve().then(() => onEnd(failure)));
     if (consumer.blocks) this.#blocking.add(consumer);
     detached(() => consumer.pump());
     return consumer;

@@ -47,7 +47,7 @@ export class LastingFollower extends InteropIterator<unknown> {
   }
 
   async #pull(): Promise<Step> {
-    let failure: unknown;
+    let failure: Error | undefined;
     for (let opened = await this.#opened; opened !== undefined; opened = await this.#opened) {
       failure = undefined;
       try {
@@ -55,7 +55,7 @@ export class LastingFollower extends InteropIterator<unknown> {
         if (step.done !== true || !isInterrupted(opened.term, undefined)) return step as Step;
       } catch (error) {
         if (!isInterrupted(opened.term, error)) throw error;
-        failure = error;
+        failure = error as Error;
       }
       if (!this.#isReturned) this.#opened = this.#openNext();
     }
@@ -65,14 +65,11 @@ export class LastingFollower extends InteropIterator<unknown> {
   }
 
   #openNext(): Promise<Opened | undefined> {
-    const opened = new Promise<Opened | undefined>((resolve, reject) => {
-      const stopWaiting = this.#stores.whenSettled((term) => {
-        try {
-          resolve(term.retired.aborted ? undefined : this.#open(term));
-        } catch (error) {
-          reject(error);
-        }
-      });
+    // oxlint-disable-next-line typescript/require-await -- it opens in the same turn, and rejects instead of throwing
+    const open = async (term: Term): Promise<Opened | undefined> =>
+      term.retired.aborted ? undefined : this.#open(term);
+    const opened = new Promise<Opened | undefined>((resolve) => {
+      const stopWaiting = this.#stores.whenSettled((term) => resolve(open(term)));
       this.#cancel = () => {
         stopWaiting();
         resolve(undefined);
