@@ -50,8 +50,8 @@ export class Succession<Store extends ReadableStore<Tables> = ReadableStore<Tabl
   }
 
   /**
-   * Calls `act` at once, or in the turn in which `isBetween` ends, so that it misses no batch. Its term is retired if no
-   * other follows. Returns a function that cancels the call.
+   * Calls `act` at once, or in the turn in which `isBetween` ends, so that it misses no batch. Its term is retired if
+   * no other follows. Returns a function that cancels the call.
    */
   whenSettled(act: (term: Term) => void): () => void {
     const call = (): void => act(this.current);
