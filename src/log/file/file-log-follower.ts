@@ -271,7 +271,7 @@ class FileFollower implements FollowedLog, IndexableLog {
   /** Returns false if a file was removed in the meantime. */
   async #readSegments(found: Found, indexes: FolderIndexes | undefined): Promise<boolean> {
     const oldest = found[0]?.[0] ?? 0;
-    while (this.#list.oldestBefore(oldest) !== undefined) this.#list.removeOldest();
+    while (this.#list.all.length > 1 && this.#list.floor < oldest) this.#list.removeOldest();
     const { newest } = this.#list;
     const isGone = newest !== undefined && found.every(([base]) => base !== newest.base);
     // The writer removes the newest segment only in a reset.

@@ -150,8 +150,27 @@ describe('indexes and offsets', () => {
     expect([6, 7, 8, 9, 19, 20].map((index) => fsm.offsetOf(index))).toEqual([2, 3, 4, 4, 4, 5]);
     expect([3, 4, 5].map((offset) => fsm.indexOf(offset))).toEqual([7, 8, 20]);
     expect(() => fsm.offsetOf(21)).toThrow(withCode('OffsetInFuture'));
-    expect(() => fsm.offsetOf(5)).toThrow(withCode('OffsetCompacted'));
+    expect([fsm.indexOf(2), fsm.offsetOf(3), fsm.offsetOf(5)]).toEqual([3, 2, 2]);
+    expect(() => fsm.offsetOf(2)).toThrow(withCode('OffsetCompacted'));
     expect(() => fsm.offsetOf(-1)).toThrow(withCode('OffsetInvalid'));
     expect(() => fsm.indexOf(1)).toThrow(withCode('OffsetCompacted'));
+  });
+
+  it('are converted in the gap after a restored snapshot, where `watch` waits for a change', async () => {
+    const [source, fsm] = [taskMachine(), taskMachine()];
+    source.apply(entryOf(source, 3, 'create', 'a'));
+    await fsm.restore(await concat(source.snapshot().persist()));
+    fsm.apply(entryOf(fsm, 9, 'look', 'a'));
+    expect([fsm.indexOf(1), fsm.offsetOf(3), fsm.stateHash(4)]).toEqual([3, 1, source.stateHash()]);
+    const watching = fsm.watch((db) => db.tasks.getOrThrow('a').done, { since: 3, timeoutMs: 1000 });
+    fsm.apply(entryOf(fsm, 10, 'complete', 'a'));
+    expect(await watching).toEqual({ index: 10, value: true });
+  });
+
+  it('let `watch` answer with a row that did not exist at `since`', async () => {
+    const fsm = taskMachine();
+    fsm.apply(entryOf(fsm, 1, 'create', 'a'));
+    const watched = await fsm.watch((db) => db.tasks.getOrThrow('a').id, { since: 0, timeoutMs: 1000 });
+    expect(watched).toEqual({ index: 1, value: 'a' });
   });
 });

@@ -118,8 +118,10 @@ export class ProjectionGaps {
   addConversions(sequences: ReadonlyMap<string, number>): void {
     for (const { name, version } of this.#projections) {
       const since = sequences.get(dependencySequence(name, 'since')) ?? -1;
-      const isBuilt = sequences.get(versionSequence(name)) === version;
-      if (isBuilt && since >= (this.#lastMissing.get(name) ?? Infinity)) this.close(name, since);
+      if (sequences.get(versionSequence(name)) !== version) continue;
+      // The state has the new schema one offset before the batches have it.
+      if (since > 0 && this.#validFrom.get(name) === since + 1) this.#validFrom.set(name, since);
+      if (since >= (this.#lastMissing.get(name) ?? Infinity)) this.close(name, since);
     }
   }
 
