@@ -1,4 +1,5 @@
 import { spawnSync } from 'node:child_process';
+import { setImmediate } from 'node:timers/promises';
 
 import { avro } from 'memoir/avro';
 import type { Answer, Entry } from 'memoir/fsm';
@@ -8,13 +9,14 @@ import { collect, type Measured } from '../harness/measure.js';
 import { quiet, Turns } from '../harness/turns.js';
 import { rowOf } from '../scale/rows.js';
 import { readIndexes, watched } from '../scale/tasks.js';
+import { machineWithFolder } from './folder.js';
 import { machine, moveOf, type Machine, type MachineOptions } from './machine.js';
 import { GO_FSM } from './places.js';
 import { inRaft } from './raft.js';
 
 interface FsmOrder extends Order {
   readonly part: 'apply' | 'snapshot' | 'raft';
-  /** One of `MACHINES`, or go-memdb. */
+  /** One of `MACHINES`, 'memoir, folder', or go-memdb. */
   readonly peer: string;
   /** Entries per group. */
   readonly group: number;
@@ -29,6 +31,8 @@ const MACHINES: Readonly<Record<string, MachineOptions>> = {
 
 /** Entries encoded at a time. Encoding is not timed. */
 const CHUNK = 10_000;
+/** Entries after which a machine with a folder gets a turn of the event loop, to write, index and take snapshots. */
+const TURN = 256;
 /** Keeps the warm-up machines reachable: V8 discards compiled code when the last object of a class is collected. */
 const warmedUp: unknown[] = [];
 
@@ -36,10 +40,13 @@ const warmedUp: unknown[] = [];
 class Bench {
   readonly fsm: Machine;
   rejected = 0;
+  readonly #flush: (() => Promise<void>) | undefined;
   #index = 0;
 
-  constructor(options: MachineOptions) {
-    this.fsm = machine(options);
+  /** @param flush if the machine has a folder */
+  constructor(fsm: Machine, flush?: () => Promise<void>) {
+    this.fsm = fsm;
+    this.#flush = flush;
   }
 
   entries(from: number, to: number, dataOf: (i: number) => Uint8Array): Entry[] {
@@ -47,19 +54,20 @@ class Bench {
   }
 
   /** Nanoseconds per entry. */
-  run(count: number, group: number, dataOf: (i: number) => Uint8Array): number {
+  async run(count: number, group: number, dataOf: (i: number) => Uint8Array): Promise<number> {
     let ms = 0;
     for (let from = 0; from < count; from += CHUNK) {
       const entries = this.entries(from, Math.min(from + CHUNK, count), dataOf);
       const begin = performance.now();
-      if (group === 1) {
-        for (const entry of entries) this.note(this.fsm.apply(entry));
-      } else {
-        for (let at = 0; at < entries.length; at += group) {
-          for (const answer of this.fsm.applyBatch(entries.slice(at, at + group))) this.note(answer);
-        }
+      for (let at = 0; at < entries.length; at += group) {
+        if (group === 1) this.note(this.fsm.apply(entries[at]!));
+        else for (const answer of this.fsm.applyBatch(entries.slice(at, at + group))) this.note(answer);
+        if (this.#flush !== undefined && at % TURN === 0) await setImmediate();
       }
-      if (from + CHUNK >= count) readIndexes(this.fsm.store);
+      if (from + CHUNK >= count) {
+        readIndexes(this.fsm.store);
+        if (this.#flush !== undefined) await this.#flush();
+      }
       ms += performance.now() - begin;
     }
     return (ms * 1e6) / count;
@@ -84,32 +92,36 @@ class Bench {
   }
 }
 
-function warmUp(options: MachineOptions, group: number, rows: number): void {
-  const [warm, count] = [new Bench(options), Math.min(CHUNK, rows)];
-  warm.run(count, group, warm.creating);
-  warm.run(count, group, warm.moving(count));
+async function benchOf(peer: string): Promise<Bench> {
+  if (peer !== 'memoir, folder') return new Bench(machine(MACHINES[peer]));
+  const { fsm, flush } = await machineWithFolder();
+  return new Bench(fsm, flush);
+}
+
+async function warmUp(peer: string, group: number, rows: number): Promise<void> {
+  const [warm, count] = [await benchOf(peer), Math.min(CHUNK, rows)];
+  await warm.run(count, group, warm.creating);
+  await warm.run(count, group, warm.moving(count));
   warmedUp.push(warm);
 }
 
-function apply({ peer, rows, group }: FsmOrder): Checked {
-  const options = MACHINES[peer]!;
-  warmUp(options, group, rows);
-  const bench = new Bench(options);
+async function apply({ peer, rows, group }: FsmOrder): Promise<Checked> {
+  await warmUp(peer, group, rows);
+  const bench = await benchOf(peer);
   const wereTold = watched(bench.fsm.store);
   collect();
-  const create = bench.run(rows, group, bench.creating);
-  const move = bench.run(rows, group, bench.moving(rows));
+  const create = await bench.run(rows, group, bench.creating);
+  const move = await bench.run(rows, group, bench.moving(rows));
   wereTold();
   return { figures: { create, move }, checks: bench.checks() };
 }
 
 /** Captures the state, writes it to memory while one entry is applied per turn of the event loop, and restores it. */
 async function snapshot({ peer, rows }: FsmOrder): Promise<Checked> {
-  const options = MACHINES[peer]!;
-  warmUp(options, 64, rows);
-  const bench = new Bench(options);
+  await warmUp(peer, 64, rows);
+  const bench = await benchOf(peer);
   const wereTold = watched(bench.fsm.store);
-  bench.run(rows, 64, bench.creating);
+  await bench.run(rows, 64, bench.creating);
   const moves = bench.entries(0, CHUNK, bench.moving(rows));
   collect();
   await quiet();
@@ -132,7 +144,7 @@ async function snapshot({ peer, rows }: FsmOrder): Promise<Checked> {
   wereTold();
   const bytes = Buffer.concat(pieces);
   const slices = await turns.slices();
-  const restored = new Bench(options);
+  const restored = await benchOf(peer);
   collect();
   begin = performance.now();
   await restored.fsm.restore(bytes);
@@ -150,9 +162,8 @@ const ALONE = 1000;
 
 /** Runs Raft in another process, which applies entries to this machine, takes a snapshot meanwhile, and restores it. */
 async function raft({ peer, rows }: FsmOrder): Promise<Checked> {
-  const options = MACHINES[peer]!;
-  warmUp(options, 64, rows);
-  const bench = new Bench(options);
+  await warmUp(peer, 64, rows);
+  const bench = await benchOf(peer);
   const wereTold = watched(bench.fsm.store);
   const datasOf = (from: number, to: number, dataOf: (i: number) => Uint8Array) =>
     bench.entries(from, to, dataOf).map(({ data }) => data);

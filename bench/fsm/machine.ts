@@ -20,19 +20,20 @@ export interface MachineOptions {
 }
 
 /** The same state machine as in `go/main.go`, by default in production mode. */
+export const definitions = {
+  tables,
+  mode: 'production',
+  commands: {
+    create: command(Task, (tx, row) => tx.tasks.insert(row).id),
+    move: command(t.strict({ id: t.string, status: t.string, priority: t.number }), (tx, { id, ...to }) => {
+      if (tx.tasks.getOrThrow(id).status === 'aborted') throw new Rejection('Aborted', id);
+      return tx.tasks.update(id, to).priority;
+    }),
+  },
+} as const;
+
 export function machine(options: MachineOptions = {}) {
-  return createFsm({
-    tables,
-    mode: 'production',
-    ...options,
-    commands: {
-      create: command(Task, (tx, row) => tx.tasks.insert(row).id),
-      move: command(t.strict({ id: t.string, status: t.string, priority: t.number }), (tx, { id, ...to }) => {
-        if (tx.tasks.getOrThrow(id).status === 'aborted') throw new Rejection('Aborted', id);
-        return tx.tasks.update(id, to).priority;
-      }),
-    },
-  });
+  return createFsm({ ...definitions, ...options });
 }
 export type Machine = ReturnType<typeof machine>;
 

@@ -1,0 +1,28 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { expect, it } from 'vitest';
+
+import { memoir, scratch } from './support/memoir.js';
+import { modulePath, writeTasks } from './support/task-store.js';
+
+it('reads the folder of a node, and refuses to write to it', async () => {
+  const dir = join(scratch(), 'data');
+  await writeTasks(dir);
+  writeFileSync(join(dir, 'memoir-node'), '');
+  const rows = join(scratch(), 'rows.jsonl');
+  writeFileSync(rows, (await memoir('rows', dir, 'tasks', '--json')).out);
+  const definitions = ['--definitions', modulePath];
+  for (const args of [
+    ['compact', dir, '--keep', '1'],
+    ['compact', dir, '--keep', '1', ...definitions],
+    ['undo', dir, '2', ...definitions],
+    ['import', dir, 'tasks', rows, ...definitions],
+  ])
+    expect((await memoir(...args)).err).toContain('is the folder of a node');
+  for (const args of [
+    ['verify', dir],
+    ['sql', dir, 'select count(*) from tasks'],
+  ])
+    expect(await memoir(...args)).toMatchObject({ code: 0, err: '' });
+});
