@@ -205,6 +205,10 @@ function checkParts() {
     const command = join(folder, 'node_modules/.bin/memoir');
     expectOutput(run(command, ['sql', 'data', 'select count(*) as n from tasks', '--json']), '{"n":1}');
   });
+  check('it has the source of raftd, and the command that builds it', () => {
+    for (const file of ['.bin/memoir-raftd', 'memoir/raftd/main.go', 'memoir/raftd/go.mod'])
+      readFileSync(join(folder, 'node_modules', file));
+  });
   checkTypes('on Node');
 }
 

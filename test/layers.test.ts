@@ -52,6 +52,7 @@ const RESTRICTED: Record<string, string[]> = {
   'codecs/avro': ['log/file', 'log/postgres/maintenance', 'tenants'],
   'log/file': ['log/postgres/maintenance', 'tenants'],
   'log/postgres': ['tenants/postgres'],
+  'fsm/raft': [],
   'log/etcd': [],
   'log/jetstream': [],
 };

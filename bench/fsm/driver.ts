@@ -161,13 +161,12 @@ async function raft({ peer, rows }: FsmOrder): Promise<Checked> {
   const proposals = { create, move: datasOf(0, rows, move), alone: datasOf(rows, rows + ALONE, move) };
   collect();
   const driven = {
-    applyBatch: (entries: readonly Entry[]) => bench.fsm.applyBatch(entries),
-    snapshot: () => bench.fsm.snapshot(),
-    restore: async (source: AsyncIterable<Uint8Array>) => {
+    apply: (entries: readonly Entry[]) => Promise.resolve(void bench.fsm.applyBatch(entries)),
+    snapshot: () => Promise.resolve(bench.fsm.snapshot()),
+    restore: async (source: Uint8Array | AsyncIterable<Uint8Array>) => {
       wereTold();
-      const restored = await bench.fsm.restore(source);
+      await bench.fsm.restore(source);
       readIndexes(bench.fsm.store);
-      return restored;
     },
   };
   return { figures: await inRaft(driven, proposals), checks: bench.checks() };

@@ -18,8 +18,8 @@ const SOURCES = {
   'bench/durable/go/rows.go': 'made.go',
   'bench/peers/go/rows.go': 'rows.go',
   'bench/peers/go/indexers.go': 'indexers.go',
-  'examples/raft-task-server/raftd/link.go': 'link.go',
-  'examples/raft-task-server/raftd/machine.go': 'machine.go',
+  'raftd/link.go': 'link.go',
+  'raftd/machine.go': 'machine.go',
 };
 
 /** Builds the Go program from its own files and those of other benchmarks. Returns the versions. */

@@ -1,54 +1,39 @@
-/**
- * The task server as three nodes behind Raft: consensus by hashicorp/raft in Go, state by memoir in Node.
- *
- * `npm run example:raft` builds it, runs a demo with three nodes on this machine, and stops them. It needs Go and two
- * Go packages. If one is missing, the error says how to install it on Debian.
- */
+/** Three state machines behind hashicorp/raft. The leader takes a command and stops, and another takes the next. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 
-import { buildRaftd, Cluster, NAMES } from './cluster.js';
+import { hashicorpRaft } from 'memoir/raft';
 
-/** Linux gives ports from 32768 on to outgoing connections. */
-const PORT = 18_100;
+import { createTaskMachine } from './machine.js';
 
-/** Runs the demo; `say` receives each line of output. */
-async function runDemo(cluster: Cluster, say: (line: string) => void): Promise<void> {
-  cluster.start(...NAMES);
-  const first = await cluster.leader();
-  say(`${first} is the leader`);
-  const moves = { packed: ['sent'], sent: ['delivered'], delivered: [] };
-  await cluster.ask(first, '/commands/define', { name: 'parcel', initial: 'packed', moves });
-  const other = NAMES.find((name) => name !== first)!;
-  const started = await cluster.ask(other, '/commands/start', { definition: 'parcel', title: 'a book' });
-  say(`${other} redirected a command to the leader: ${JSON.stringify(started.body)}`);
-  const { index } = started.body as unknown as { readonly index: number };
-  const read = await cluster.ask(other, `/board/parcel?index=${index}`);
-  say(`${other} has applied it, too: ${JSON.stringify(read.body['board'])}`);
-  const rejected = await cluster.ask(other, '/commands/move', { id: 'parcel-1', to: 'delivered' });
-  say(`a command was rejected: ${String(rejected.body['code'])}, ${String(rejected.body['message'])}`);
+const root = mkdtempSync(join(tmpdir(), 'memoir-raft-'));
+const bootstrap = { a: '127.0.0.1:7401', b: '127.0.0.1:7402', c: '127.0.0.1:7403' };
+const leaders = new Set<string>();
 
-  say(`killing ${first}`);
-  await cluster.kill(first);
-  const second = await cluster.leader();
-  const moved = await cluster.ask(second, '/commands/move', { id: 'parcel-1', to: 'sent' });
-  say(`${second} is the new leader: ${JSON.stringify(moved.body)}`);
-  cluster.start(first);
-  const last = moved.body as unknown as { readonly index: number };
-  await cluster.applied(last.index);
-  for (const name of NAMES) {
-    const { body } = await cluster.ask(name, `/status?index=${last.index}`);
-    say(`${name} at entry ${last.index}: state hash ${String(body['hash'])}`);
-  }
+const nodes = await Promise.all(
+  Object.entries(bootstrap).map(async ([id, address]) => {
+    const machine = createTaskMachine();
+    const raft = await hashicorpRaft({ id, address, bootstrap, dir: join(root, id), onLog: () => undefined }).start({
+      apply: (entries) => Promise.resolve(void machine.applyBatch(entries)),
+      snapshot: () => Promise.resolve(machine.snapshot()),
+      restore: (source) => machine.restore(source),
+      respond: (request) => Promise.resolve(request),
+      onLeader: (leader) => void (leader === id ? leaders.add(id) : leaders.delete(id)),
+      onFailure: console.error,
+    });
+    return { machine, raft };
+  }),
+);
+
+for (const name of ['review', 'release']) {
+  while (leaders.size === 0) await sleep(20);
+  const { machine, raft } = nodes.find((node) => leaders.has(node.raft.id))!;
+  const index = await raft.propose(machine.encode('define', { name, initial: 'open', moves: { open: [] } }));
+  console.log(`${raft.id} has committed entry ${index}; the hash of its state is ${machine.stateHash()}`);
+  await raft.close();
+  leaders.delete(raft.id);
 }
-
-const dir = mkdtempSync(join(tmpdir(), 'raft-task-server-'));
-const cluster = new Cluster(dir, buildRaftd(dir), PORT);
-try {
-  await runDemo(cluster, (line) => console.log(line));
-} finally {
-  await cluster.stop();
-  rmSync(dir, { recursive: true, force: true });
-}
-process.exit(0);
+await Promise.all(nodes.map(({ raft }) => raft.close()));
+rmSync(root, { recursive: true });

@@ -1,6 +1,6 @@
 // A state machine as programs with hashicorp/raft have it: entries in msgpack, applied to go-memdb. It does the work of
 // ../machine.ts on the same rows and indexes, and prints what it measured as one line of JSON. rows.go of
-// bench/durable, indexers.go and rows.go of bench/peers, and link.go and machine.go of the example's raftd, are built
+// bench/durable, indexers.go and rows.go of bench/peers, and link.go and machine.go of raftd, are built
 // with it.
 package main
 
@@ -243,13 +243,9 @@ func main() {
 	part := flag.String("part", "raft", "apply, snapshot or raft")
 	rows := flag.Int("rows", 100000, "rows")
 	group := flag.Int("group", 1, "entries applied together")
-	id := flag.String("id", "", "whose machine Raft drives: this one's, unless told")
 	dir := flag.String("dir", "", "where the entries of another machine lie")
-	for _, name := range []string{"address", "peers", "threshold", "trailing"} {
-		flag.String(name, "", "what raftd is told, and is not needed here")
-	}
 	flag.Parse()
-	if *id != "" {
+	if *dir != "" {
 		bridged(*dir)
 		return
 	}

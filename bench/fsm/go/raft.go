@@ -3,8 +3,8 @@ package main
 import (
 	"encoding/binary"
 	"encoding/json"
-	"fmt"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"sort"
@@ -111,22 +111,23 @@ func milliseconds(took time.Duration) float64 { return float64(took.Nanoseconds(
 // program. The files of dir contain the entries, each preceded by its length. The measurements are written there.
 func bridged(dir string) {
 	l := newLink(os.Stdin, os.Stdout)
+	m := &machine{link: l}
 	go func() {
-		for {
-			f, err := l.read()
-			if err != nil {
-				end(err)
-			}
-			l.answered(f)
-		}
+		l.serve(math.MaxUint32, func(f frame) {
+			go func() {
+				chunk, err := m.nextChunk()
+				l.reply(f.id, chunk, err)
+			}()
+		})
+		os.Exit(3)
 	}()
-	figures := inRaft(&machine{l}, func(name string) [][]byte {
+	figures := inRaft(m, func(name string) [][]byte {
 		rest, err := os.ReadFile(filepath.Join(dir, name))
 		must(err)
 		var entries [][]byte
 		for len(rest) > 0 {
-			length := 4 + binary.BigEndian.Uint32(rest)
-			entries = append(entries, rest[4:length])
+			length := 8 + binary.BigEndian.Uint64(rest)
+			entries = append(entries, rest[8:length])
 			rest = rest[length:]
 		}
 		return entries
@@ -134,9 +135,4 @@ func bridged(dir string) {
 	text, err := json.Marshal(figures)
 	must(err)
 	must(os.WriteFile(filepath.Join(dir, "figures.json"), text, 0o644))
-}
-
-func end(err error) {
-	fmt.Fprintln(os.Stderr, "raft:", err)
-	os.Exit(3)
 }

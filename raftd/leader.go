@@ -1,0 +1,127 @@
+package main
+
+import (
+	"errors"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// idAt returns the id of the member with an address; empty if there is none.
+func (n *node) idAt(address raft.ServerAddress) string {
+	if string(address) == n.options.Advertise {
+		return n.options.ID
+	}
+	for _, one := range n.members() {
+		if one.Address == string(address) {
+			return one.ID
+		}
+	}
+	return ""
+}
+
+// announceLeaders tells Node of each change. Every change of state passes through "no leader" (setState in raft.go).
+// The ticker is for a new node, which hears from the leader before it has the configuration with the leader's id.
+func (n *node) announceLeaders() {
+	changes := make(chan raft.Observation, 1024)
+	n.raft.RegisterObserver(raft.NewObserver(changes, true, func(o *raft.Observation) bool {
+		_, isOfLeader := o.Data.(raft.LeaderObservation)
+		return isOfLeader
+	}))
+	ticker := time.NewTicker(pollPause)
+	announced := ""
+	for {
+		var address raft.ServerAddress
+		select {
+		case change := <-changes:
+			address = change.Data.(raft.LeaderObservation).Leader
+		case <-ticker.C:
+			if address = n.raft.Leader(); len(changes) > 0 {
+				continue
+			}
+		}
+		if id := n.idAt(address); id != announced {
+			announced = id
+			n.machine.link.send(kindLeader, 0, []byte(id))
+		}
+	}
+}
+
+// askLeader has the leader execute a request.
+func (n *node) askLeader(kind byte, data []byte) ([]byte, error) {
+	switch leader := string(n.raft.Leader()); leader {
+	case "":
+		return nil, fail(refused, "no leader is known")
+	case n.options.Advertise:
+		return n.answerPeer(kind, data)
+	default:
+		return n.network.ask(leader, n.options.request(), kind, data)
+	}
+}
+
+// answerPeer executes the request of a node.
+func (n *node) answerPeer(kind byte, data []byte) ([]byte, error) {
+	switch {
+	case kind == kindProbe:
+		return append(long(n.raft.LastIndex()), n.options.ID...), nil
+	case kind == kindJoin:
+		return n.askLeader(kindAdmit, data)
+	case n.raft.State() != raft.Leader:
+		return nil, classify(raft.ErrNotLeader)
+	case kind == kindRequest:
+		timeout := time.NewTimer(n.options.request())
+		defer timeout.Stop()
+		return n.machine.link.ask(timeout.C, kindRespond, data)
+	default:
+		return n.changeMembers(kind, data)
+	}
+}
+
+// transferLeadership returns when another node leads, or at once if no other node can.
+func (n *node) transferLeadership() error {
+	var voters []member
+	for _, one := range n.members() {
+		if one.IsVoter && one.ID != n.options.ID {
+			voters = append(voters, one)
+		}
+	}
+	if len(voters) == 0 || n.raft.State() != raft.Leader {
+		return nil
+	}
+	for deadline := time.Now().Add(3 * n.options.election()); time.Now().Before(deadline); time.Sleep(pollPause) {
+		if n.raft.State() == raft.Leader {
+			n.offerLeadership(voters)
+		} else if n.idAt(n.raft.Leader()) != "" {
+			return nil
+		}
+	}
+	return errors.New("no other voter has taken the leadership")
+}
+
+// offerLeadership picks the first voter that answers. Raft's own choice can be a dead node, or one without a vote
+// (pickServer in raft.go).
+func (n *node) offerLeadership(voters []member) {
+	alive := make(chan member, len(voters))
+	for _, voter := range voters {
+		go func(voter member) {
+			if _, _, err := n.probe(voter.Address); err == nil {
+				alive <- voter
+			}
+		}(voter)
+	}
+	timeout := time.After(n.options.election())
+	select {
+	case voter := <-alive:
+		// Not the future: a candidate never answers it (runCandidate in raft.go).
+		n.raft.LeadershipTransferToServer(raft.ServerID(voter.ID), raft.ServerAddress(voter.Address))
+	case <-timeout:
+		return
+	}
+	for n.raft.State() == raft.Leader {
+		select {
+		case <-timeout:
+			return
+		case <-time.After(pollPause):
+		}
+	}
+}

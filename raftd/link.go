@@ -1,0 +1,181 @@
+package main
+
+import (
+	"bufio"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+	"time"
+)
+
+// Kinds of frames. docs/raft-bridge.md has their data.
+const (
+	// From raftd to Node.
+	kindApply    = 1
+	kindSnapshot = 2
+	kindRestore  = 3
+	kindRelease  = 4
+	kindRespond  = 5
+	kindLeader   = 6
+	// In both directions.
+	kindRead = 8
+	// From Node to raftd.
+	kindStart    = 16
+	kindPropose  = 17
+	kindBarrier  = 18
+	kindStatus   = 19
+	kindCompact  = 20
+	kindReplace  = 21
+	kindTransfer = 22
+	// From Node to raftd, which passes them to the leader.
+	kindRequest = 23
+	kindRemove  = 24
+	// Between nodes.
+	kindProbe   = 25
+	kindJoin    = 26
+	kindAdmit   = 27
+	kindPromote = 28
+
+	kindReply = 32
+	kindError = 33
+)
+
+// Codes of failed requests.
+const (
+	refused = 1 // the request has had no effect
+	unknown = 2 // it may have an effect, now or later
+	locked  = 3 // another process has the folder
+	invalid = 4 // an option or an argument is wrong
+)
+
+type failure struct {
+	code byte
+	error
+}
+
+func (f failure) Unwrap() error { return f.error }
+
+func fail(code byte, format string, values ...interface{}) error {
+	return failure{code, fmt.Errorf(format, values...)}
+}
+
+const (
+	lengthBytes = 4
+	headerBytes = 13
+)
+
+type frame struct {
+	kind byte
+	id   uint64
+	data []byte
+}
+
+// link carries concurrent requests and their replies in both directions, over a pipe or a connection.
+type link struct {
+	in      *bufio.Reader
+	closed  chan struct{}
+	writing sync.Mutex
+	out     *bufio.Writer
+	mutex   sync.Mutex // for next and waiting
+	next    uint64
+	waiting map[uint64]chan frame
+}
+
+func newLink(in io.Reader, out io.Writer) *link {
+	return &link{
+		in:      bufio.NewReaderSize(in, 1<<16),
+		closed:  make(chan struct{}),
+		out:     bufio.NewWriterSize(out, 1<<16),
+		waiting: map[uint64]chan frame{},
+	}
+}
+
+// serve reads frames until the other side closes, or sends more than bytesMax in one. onRequest must not wait, since
+// what it waits for may need a reply that comes later.
+func (l *link) serve(bytesMax uint32, onRequest func(frame)) {
+	defer close(l.closed)
+	for {
+		var header [headerBytes]byte
+		if _, err := io.ReadFull(l.in, header[:]); err != nil {
+			return
+		}
+		length := binary.BigEndian.Uint32(header[:]) - (headerBytes - lengthBytes)
+		if length > bytesMax {
+			return
+		}
+		f := frame{header[lengthBytes], binary.BigEndian.Uint64(header[lengthBytes+1:]), make([]byte, length)}
+		if _, err := io.ReadFull(l.in, f.data); err != nil {
+			return
+		}
+		if f.kind < kindReply {
+			onRequest(f)
+		} else if reply := l.forget(f.id); reply != nil {
+			reply <- f
+		}
+	}
+}
+
+func (l *link) send(kind byte, id uint64, parts ...[]byte) error {
+	length := headerBytes - lengthBytes
+	for _, part := range parts {
+		length += len(part)
+	}
+	l.writing.Lock()
+	defer l.writing.Unlock()
+	l.out.Write(short(uint32(length)))
+	l.out.WriteByte(kind)
+	l.out.Write(long(id))
+	for _, part := range parts {
+		l.out.Write(part)
+	}
+	return l.out.Flush()
+}
+
+// ask sends a request and waits for its reply. A nil timeout never fires.
+func (l *link) ask(timeout <-chan time.Time, kind byte, parts ...[]byte) ([]byte, error) {
+	reply := make(chan frame, 1)
+	l.mutex.Lock()
+	l.next++
+	id := l.next
+	l.waiting[id] = reply
+	l.mutex.Unlock()
+	defer l.forget(id)
+	if err := l.send(kind, id, parts...); err != nil {
+		return nil, err
+	}
+	select {
+	case f := <-reply:
+		if f.kind == kindError && len(f.data) > 0 {
+			return nil, fail(f.data[0], "%s", f.data[1:])
+		}
+		return f.data, nil
+	case <-timeout:
+		return nil, errors.New("the request timed out")
+	case <-l.closed:
+		return nil, errors.New("the connection closed before the reply")
+	}
+}
+
+func (l *link) forget(id uint64) chan frame {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	reply := l.waiting[id]
+	delete(l.waiting, id)
+	return reply
+}
+
+func (l *link) reply(id uint64, data []byte, err error) {
+	if err == nil {
+		l.send(kindReply, id, data)
+		return
+	}
+	known := failure{code: unknown}
+	errors.As(err, &known)
+	l.send(kindError, id, []byte{known.code}, []byte(err.Error()))
+}
+
+func long(value uint64) []byte { return binary.BigEndian.AppendUint64(nil, value) }
+
+func short(value uint32) []byte { return binary.BigEndian.AppendUint32(nil, value) }

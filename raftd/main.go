@@ -1,0 +1,32 @@
+// raftd is a node of a Raft cluster (hashicorp/raft) whose state machine runs in its parent process. They exchange
+// frames over stdin and stdout, as docs/raft-bridge.md specifies. File names in comments are those of hashicorp/raft
+// 1.1.2.
+package main
+
+import (
+	"fmt"
+	"math"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+)
+
+// Changes with the frames. src/fsm/raft/raftd-process.ts expects the same text.
+const protocol = "memoir-raftd 1"
+
+func main() {
+	if len(os.Args) != 2 || os.Args[1] != "serve" {
+		fmt.Println(protocol)
+		return
+	}
+	// Signals for the process group are Node's business: raftd ends when its stdin closes, and still needs time then.
+	signal.Ignore(syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGPIPE)
+	s := newServer(newLink(os.Stdin, os.Stdout))
+	s.link.serve(math.MaxUint32, s.onRequest)
+	if n := s.node.Load(); n != nil {
+		// Raft's log is safe at any instant, so there is nothing to shut down.
+		time.AfterFunc(2*n.options.election(), func() { os.Exit(0) })
+		n.transferLeadership()
+	}
+}

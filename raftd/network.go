@@ -1,0 +1,190 @@
+package main
+
+import (
+	"bufio"
+	"crypto/tls"
+	"crypto/x509"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+const (
+	// The first byte of a connection for frames. Raft's own begin with the type of an RPC, from 0 to 3
+	// (net_transport.go).
+	framesFollow = 'M'
+	// The limit of a request between nodes, and of its reply.
+	requestBytesMax = 64 << 20
+)
+
+// network is the one port of a node. It is Raft's StreamLayer, and carries the other requests between nodes.
+type network struct {
+	net.Listener
+	options   options
+	tls       *tls.Config // nil for plain text
+	takesRaft atomic.Bool
+	forRaft   chan net.Conn
+	peers     sync.Map // *peer by address
+}
+
+// peer has the connection that all requests to one node share.
+type peer struct {
+	mutex sync.Mutex
+	link  *link
+}
+
+// unreachable says that nothing has accepted a connection.
+type unreachable struct{ error }
+
+func listen(o options) (w *network, err error) {
+	w = &network{options: o, forRaft: make(chan net.Conn)}
+	if o.TLS != nil {
+		certificate, err := tls.X509KeyPair([]byte(o.TLS.Cert), []byte(o.TLS.Key))
+		if err != nil {
+			return nil, fail(invalid, "tls.cert and tls.key must be a pair in PEM: %v", err)
+		}
+		authorities := x509.NewCertPool()
+		if !authorities.AppendCertsFromPEM([]byte(o.TLS.CA)) {
+			return nil, fail(invalid, "tls.ca must have a certificate in PEM")
+		}
+		w.tls = &tls.Config{
+			Certificates: []tls.Certificate{certificate}, MinVersion: tls.VersionTLS13,
+			RootCAs: authorities, ClientCAs: authorities, ClientAuth: tls.RequireAndVerifyClientCert,
+		}
+	}
+	if w.Listener, err = net.Listen("tcp", o.Address); err != nil {
+		return nil, fail(invalid, "%v", err)
+	}
+	return w, nil
+}
+
+func (w *network) serve(answer func(kind byte, data []byte) ([]byte, error)) {
+	for {
+		if conn, err := w.Listener.Accept(); err == nil {
+			go w.route(conn, answer)
+		} else {
+			time.Sleep(pollPause) // out of file descriptors
+		}
+	}
+}
+
+func (w *network) route(conn net.Conn, answer func(kind byte, data []byte) ([]byte, error)) {
+	if w.tls != nil {
+		conn = tls.Server(conn, w.tls)
+	}
+	conn.SetDeadline(time.Now().Add(w.options.request()))
+	in := bufio.NewReader(conn)
+	first, err := in.Peek(1)
+	conn.SetDeadline(time.Time{})
+	switch {
+	case err == nil && first[0] == framesFollow:
+		in.Discard(1)
+		l := newLink(in, timedWriter{conn, w.options.request()})
+		l.serve(requestBytesMax, func(f frame) {
+			go func() {
+				data, err := answer(f.kind, f.data)
+				if len(data) > requestBytesMax {
+					err = fail(unknown, "the response has more than %d bytes", requestBytesMax)
+				}
+				l.reply(f.id, data, err)
+			}()
+		})
+	case err == nil && w.takesRaft.Load():
+		w.forRaft <- peekedConn{conn, in}
+		return
+	}
+	conn.Close()
+}
+
+func (w *network) Accept() (net.Conn, error) { return <-w.forRaft, nil }
+
+func (w *network) Addr() net.Addr { return advertised(w.options.Advertise) }
+
+func (w *network) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
+	conn, err := net.DialTimeout("tcp", string(address), timeout)
+	if err != nil {
+		return nil, unreachable{err}
+	}
+	if w.tls == nil {
+		return conn, nil
+	}
+	config := w.tls.Clone()
+	config.ServerName, _, _ = net.SplitHostPort(string(address))
+	secured := tls.Client(conn, config)
+	conn.SetDeadline(time.Now().Add(timeout))
+	if err := secured.Handshake(); err != nil {
+		conn.Close()
+		return nil, err
+	}
+	conn.SetDeadline(time.Time{})
+	return secured, nil
+}
+
+// ask sends a request to another node.
+func (w *network) ask(address string, wait time.Duration, kind byte, data []byte) ([]byte, error) {
+	timeout := time.NewTimer(wait)
+	defer timeout.Stop()
+	l, err := w.linkTo(address)
+	if err != nil {
+		return nil, failure{refused, err}
+	}
+	return l.ask(timeout.C, kind, data)
+}
+
+func (w *network) linkTo(address string) (*link, error) {
+	stored, _ := w.peers.LoadOrStore(address, &peer{})
+	p := stored.(*peer)
+	// Requests that wait here share one deadline for the dial, rather than wait for each other's.
+	deadline := time.Now().Add(2 * w.options.election())
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	if p.link != nil {
+		select {
+		case <-p.link.closed:
+		default:
+			return p.link, nil
+		}
+	}
+	conn, err := w.Dial(raft.ServerAddress(address), time.Until(deadline))
+	if err != nil {
+		return nil, err
+	}
+	l := newLink(conn, timedWriter{conn, w.options.request()})
+	l.out.WriteByte(framesFollow)
+	go func() {
+		l.serve(requestBytesMax, func(frame) {})
+		conn.Close()
+	}()
+	p.link = l
+	return l, nil
+}
+
+// timedWriter closes a connection that fails, or takes nothing for too long.
+type timedWriter struct {
+	conn    net.Conn
+	timeout time.Duration
+}
+
+func (t timedWriter) Write(data []byte) (int, error) {
+	t.conn.SetWriteDeadline(time.Now().Add(t.timeout))
+	n, err := t.conn.Write(data)
+	if err != nil {
+		t.conn.Close()
+	}
+	return n, err
+}
+
+type peekedConn struct {
+	net.Conn
+	in *bufio.Reader
+}
+
+func (c peekedConn) Read(into []byte) (int, error) { return c.in.Read(into) }
+
+type advertised string
+
+func (a advertised) Network() string { return "tcp" }
+func (a advertised) String() string  { return string(a) }

@@ -1,0 +1,167 @@
+package main
+
+import (
+	"encoding/json"
+	"math"
+	"os"
+	"reflect"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+	"unsafe"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+)
+
+// options are those of hashicorpRaft, which has checked them and filled in the defaults.
+type options struct {
+	ID, Dir, Address, Advertise string
+	Bootstrap                   map[string]string // the first members, if this node is one of them
+	Join                        []string
+	TLS                         *struct{ CA, Cert, Key string }
+	SnapshotEvery, EntriesKept  uint64
+	ElectionMs, RequestMs       int64
+}
+
+func (o options) election() time.Duration { return time.Duration(o.ElectionMs) * time.Millisecond }
+func (o options) request() time.Duration  { return time.Duration(o.RequestMs) * time.Millisecond }
+
+// The pause between two looks at something that Raft does not announce.
+const pollPause = 20 * time.Millisecond
+
+type node struct {
+	options options
+	logger  hclog.Logger
+	machine *machine
+	storage *storage
+	network *network
+	raft    *raft.Raft
+	// Held while a snapshot is taken or the state is replaced.
+	snapshotting sync.Mutex
+	// Held while the leader changes the members.
+	changing sync.Mutex
+	// Why the last attempt to become a voter has failed.
+	joinProblem atomic.Pointer[string]
+}
+
+func startNode(text []byte, m *machine) (n *node, err error) {
+	n = &node{machine: m}
+	if err = json.Unmarshal(text, &n.options); err != nil {
+		return nil, err
+	}
+	o := n.options
+	n.logger = hclog.New(&hclog.LoggerOptions{Name: "raftd " + o.ID, Level: hclog.Error, Output: os.Stderr})
+	if n.storage, err = openStorage(o, n.logger); err != nil {
+		return nil, err
+	}
+	if n.network, err = listen(o); err != nil {
+		return nil, err
+	}
+	isNew, err := n.storage.isNew()
+	if err != nil {
+		return nil, err
+	}
+	if isNew && len(o.Bootstrap) == 0 && len(o.Join) == 0 {
+		return nil, fail(invalid, "%s has no state: set bootstrap to found a cluster, or join to join one", o.Dir)
+	}
+	if err = n.checkID(isNew); err != nil {
+		return nil, err
+	}
+	if err = n.startRaft(); err != nil {
+		return nil, err
+	}
+	if err = n.checkAddress(isNew); err != nil {
+		return nil, err
+	}
+	n.network.takesRaft.Store(!isNew)
+	go n.network.serve(n.answerPeer)
+	go n.announceLeaders()
+	go n.snapshotRegularly()
+	go n.becomeVoter()
+	return n, nil
+}
+
+func (n *node) startRaft() (err error) {
+	o := n.options
+	config := raft.DefaultConfig()
+	config.LocalID = raft.ServerID(o.ID)
+	config.Logger = n.logger
+	config.HeartbeatTimeout, config.ElectionTimeout, config.LeaderLeaseTimeout = o.election(), o.election(), o.election()
+	// Followers learn of a commit with the next entry, or after this time (replicate in replication.go). A command
+	// that a follower has forwarded waits for that.
+	config.CommitTimeout = 10 * time.Millisecond
+	config.ShutdownOnRemove = false
+	config.TrailingLogs = o.EntriesKept
+	config.SnapshotThreshold = math.MaxUint64 // snapshotRegularly decides
+	config.SnapshotInterval = 24 * time.Hour
+	transport := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
+		Stream: n.network, Logger: n.logger, MaxPool: 3, Timeout: o.request(),
+	})
+	fsm := trimmingMachine{n.machine, n.storage}
+	if n.raft, err = raft.NewRaft(config, fsm, n.storage, n.storage, n.storage, transport); err != nil {
+		return err
+	}
+	n.storage.raft.Store(n.raft)
+	bufferProposals(n.raft, config.MaxAppendEntries)
+	return nil
+}
+
+// bufferProposals does what Config.BatchApplyCh does in later versions of the library. The leader syncs as one group
+// the entries that wait in applyCh (leaderLoop in raft.go). Without a buffer, only one ordered proposal can wait, and
+// each costs a sync. Raft reads the field anew in each round of its loops, and nothing has been proposed yet.
+func bufferProposals(r *raft.Raft, size int) {
+	field := reflect.ValueOf(r).Elem().FieldByName("applyCh")
+	reflect.NewAt(field.Type(), unsafe.Pointer(field.UnsafeAddr())).Elem().Set(reflect.MakeChan(field.Type(), size))
+}
+
+// barrier commits an empty entry, which takes a majority in this term, and waits until all before it are applied.
+func (n *node) barrier() error {
+	if n.raft.State() != raft.Leader {
+		return classify(raft.ErrNotLeader)
+	}
+	return classify(n.raft.Barrier(0).Error())
+}
+
+type member struct {
+	ID      string `json:"id"`
+	Address string `json:"address"`
+	IsVoter bool   `json:"isVoter"`
+}
+
+// members returns the newest configuration, committed or not. It does not wait for Raft (GetConfiguration in api.go).
+func (n *node) members() []member {
+	members := []member{}
+	for _, server := range n.raft.GetConfiguration().Configuration().Servers {
+		members = append(members, member{string(server.ID), string(server.Address), server.Suffrage == raft.Voter})
+	}
+	return members
+}
+
+func (n *node) member(id string) (member, bool) {
+	for _, one := range n.members() {
+		if one.ID == id {
+			return one, true
+		}
+	}
+	return member{}, false
+}
+
+func (n *node) status() map[string]interface{} {
+	stats := n.raft.Stats()
+	status := map[string]interface{}{"state": stats["state"], "members": n.members(), "pid": os.Getpid()}
+	for name, stat := range map[string]string{
+		"term": "term", "commitIndex": "commit_index", "snapshotIndex": "last_snapshot_index",
+	} {
+		status[name], _ = strconv.ParseUint(stats[stat], 10, 64)
+	}
+	status["lastIndex"] = n.raft.LastIndex()
+	if leader := n.idAt(n.raft.Leader()); leader != "" {
+		status["leader"] = leader
+	}
+	if problem := n.joinProblem.Load(); problem != nil {
+		status["joinProblem"] = *problem
+	}
+	return status
+}

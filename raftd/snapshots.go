@@ -1,0 +1,77 @@
+package main
+
+import (
+	"io"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+const snapshotPauseMax = 10 * time.Minute
+
+// snapshotRegularly takes the place of Raft's timer, which would ask a halted node again at every tick.
+func (n *node) snapshotRegularly() {
+	for pause := n.options.election(); ; {
+		time.Sleep(pause)
+		var err error
+		n.snapshotting.Lock()
+		if n.raft.AppliedIndex() >= n.storage.snapshotIndex()+n.options.SnapshotEvery {
+			err = n.takeSnapshot() // Raft logs a failure
+		}
+		n.snapshotting.Unlock()
+		if err == nil {
+			pause = n.options.election()
+		} else if pause < snapshotPauseMax {
+			pause *= 2
+		}
+	}
+}
+
+func (n *node) takeSnapshot() error {
+	err := n.whenStable(func() error { return n.raft.Snapshot().Error() })
+	if err == raft.ErrNothingNewToSnapshot {
+		return nil
+	}
+	return err
+}
+
+// whenStable repeats an action that Raft refuses while the members or the leader change. For the first, it has only a
+// message (takeSnapshot in snapshot.go, restoreUserSnapshot in raft.go).
+func (n *node) whenStable(action func() error) error {
+	for deadline := time.Now().Add(n.options.request()); ; time.Sleep(n.options.election() / 10) {
+		err := action()
+		isEarly := err == raft.ErrLeadershipTransferInProgress ||
+			(err != nil && strings.Contains(err.Error(), "wait until the configuration entry"))
+		if !isEarly || time.Now().After(deadline) {
+			return err
+		}
+	}
+}
+
+func (n *node) compact(upTo uint64) error {
+	n.snapshotting.Lock()
+	defer n.snapshotting.Unlock()
+	if covered := n.storage.snapshotIndex(); covered < n.machine.delivered.Load() || covered < upTo {
+		if err := n.takeSnapshot(); err != nil {
+			return err
+		}
+	}
+	if n.storage.snapshotIndex() < upTo {
+		return fail(refused, "entry %d has not been applied on this node", upTo)
+	}
+	return n.storage.deleteUpTo(upTo)
+}
+
+// replaceState makes all members restore a snapshot. Raft gives it an index above its log and above the given one, and
+// leaves a gap in the log there, so that followers need the snapshot (restoreUserSnapshot in raft.go).
+func (n *node) replaceState(source io.Reader, index uint64, size int64) error {
+	n.snapshotting.Lock()
+	defer n.snapshotting.Unlock()
+	if err := n.barrier(); err != nil {
+		return failure{refused, err}
+	}
+	meta := &raft.SnapshotMeta{Version: raft.SnapshotVersionMax, Index: index, Size: size}
+	// Not classified: ErrNotLeader can also be about the entry that follows the snapshot (Restore in api.go).
+	return n.whenStable(func() error { return n.raft.Restore(meta, source, 0) })
+}

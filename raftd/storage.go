@@ -1,0 +1,153 @@
+package main
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+
+	"github.com/boltdb/bolt"
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+	raftboltdb "github.com/hashicorp/raft-boltdb"
+)
+
+// Snapshots kept by each node, in case the newest is damaged.
+const snapshotsKept = 2
+
+// The data of a marker, which keeps only the index and the term of a deleted entry. A follower needs those to accept
+// the entry after it (appendEntries in raft.go), and would otherwise be sent the same snapshot again and again.
+const marker = "deleted"
+
+// storage is the folder of a node: Raft's log, its votes and its snapshots.
+type storage struct {
+	*raftboltdb.BoltStore
+	*raft.FileSnapshotStore
+	snapshotsDir string
+	raft         atomic.Pointer[raft.Raft]
+}
+
+func openStorage(o options, logger hclog.Logger) (s *storage, err error) {
+	s = &storage{snapshotsDir: filepath.Join(o.Dir, "snapshots")}
+	if err = os.MkdirAll(o.Dir, 0o700); err != nil {
+		return nil, failure{invalid, err}
+	}
+	// Long enough for the raftd of a process that has just ended to hand over its leadership.
+	lock := &bolt.Options{Timeout: 3 * o.election()}
+	s.BoltStore, err = raftboltdb.New(raftboltdb.Options{Path: filepath.Join(o.Dir, "raft.db"), BoltOptions: lock})
+	if err == bolt.ErrTimeout {
+		return nil, fail(locked, "another process is using %s: each node needs a folder of its own", o.Dir)
+	}
+	if err != nil {
+		return nil, err
+	}
+	// Raft ignores the snapshots that a crash has left unfinished, and never deletes them (file_snapshot.go).
+	files, _ := os.ReadDir(s.snapshotsDir)
+	for _, file := range files {
+		if filepath.Ext(file.Name()) == ".tmp" {
+			os.RemoveAll(filepath.Join(s.snapshotsDir, file.Name()))
+		}
+	}
+	s.FileSnapshotStore, err = raft.NewFileSnapshotStoreWithLogger(o.Dir, snapshotsKept, logger)
+	return s, err
+}
+
+func (s *storage) isNew() (bool, error) {
+	hasState, err := raft.HasExistingState(s, s, s)
+	admitted, _ := s.GetUint64(keyAdmitted)
+	return !hasState && admitted == 0, err
+}
+
+// GetLog hides markers from a leader, which then sends a snapshot (replicateTo in replication.go).
+func (s *storage) GetLog(index uint64, entry *raft.Log) error {
+	err := s.BoltStore.GetLog(index, entry)
+	if r := s.raft.Load(); err == nil && isMarker(entry) && r != nil && r.State() == raft.Leader {
+		return raft.ErrLogNotFound
+	}
+	return err
+}
+
+func isMarker(entry *raft.Log) bool {
+	return entry.Type == raft.LogNoop && string(entry.Data) == marker
+}
+
+func (s *storage) mark(index, term uint64) error {
+	return s.StoreLog(&raft.Log{Index: index, Term: term, Type: raft.LogNoop, Data: []byte(marker)})
+}
+
+func (s *storage) deleteBefore(index uint64) error {
+	first, err := s.FirstIndex()
+	if err != nil || first == 0 || first >= index {
+		return err
+	}
+	return s.DeleteRange(first, index-1)
+}
+
+// deleteUpTo deletes entries that the newest snapshot covers, and the snapshots before the last of them.
+func (s *storage) deleteUpTo(index uint64) error {
+	snapshots, err := s.List()
+	if err != nil {
+		return err
+	}
+	for _, one := range snapshots {
+		if one.Index < index {
+			if err := os.RemoveAll(filepath.Join(s.snapshotsDir, one.ID)); err != nil {
+				return err
+			}
+		}
+	}
+	if err := s.deleteBefore(index); err != nil {
+		return err
+	}
+	var last raft.Log
+	if s.BoltStore.GetLog(index, &last) != nil || last.Type != raft.LogCommand {
+		return nil
+	}
+	return s.mark(index, last.Term)
+}
+
+// snapshotIndex returns the index of the newest snapshot; 0 if there is none.
+func (s *storage) snapshotIndex() uint64 {
+	if snapshots, _ := s.List(); len(snapshots) > 0 {
+		return snapshots[0].Index
+	}
+	return 0
+}
+
+type openedSnapshot struct {
+	io.ReadCloser
+	meta *raft.SnapshotMeta
+}
+
+func (s *storage) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+	meta, source, err := s.FileSnapshotStore.Open(id)
+	return meta, openedSnapshot{source, meta}, err
+}
+
+// trimmingMachine deletes the entries before a restored snapshot, unless they lead to it. Raft keeps them
+// (installSnapshot and restoreUserSnapshot in raft.go), and would send them to a new node, committed or not.
+type trimmingMachine struct {
+	*machine
+	storage *storage
+}
+
+func (t trimmingMachine) Restore(source io.ReadCloser) error {
+	if opened, ok := source.(openedSnapshot); ok {
+		if err := t.storage.trimFor(opened.meta); err != nil {
+			return err
+		}
+	}
+	return t.machine.Restore(source)
+}
+
+func (s *storage) trimFor(snapshot *raft.SnapshotMeta) error {
+	var last raft.Log
+	isInLog := s.BoltStore.GetLog(snapshot.Index, &last) == nil
+	if isInLog && last.Term == snapshot.Term {
+		return nil
+	}
+	if err := s.deleteBefore(snapshot.Index); err != nil || !isInLog {
+		return err
+	}
+	return s.mark(snapshot.Index, snapshot.Term)
+}

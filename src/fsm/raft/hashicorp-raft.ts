@@ -1,0 +1,148 @@
+import { MemoirError, show } from '../../core/facade.js';
+import type { ConsensusListener, ConsensusPlan, Member } from '../host/consensus.js';
+import { Bridge } from './bridge.js';
+import { Kind, long, longAt } from './frames.js';
+import { raftdOptionsOf, type RaftOptions } from './raft-options.js';
+import type { RaftConsensus, RaftStatus } from './raft-types.js';
+import { spawnRaftd, type RaftdProcess } from './raftd-process.js';
+
+/** The limit of an entry and of a request. raftd/network.go has the same. */
+const BYTES_MAX = 64 << 20;
+/** After this time, `close` kills a raftd that has not ended by itself. */
+const CLOSE_MS_MAX = 10_000;
+
+/**
+ * Consensus by hashicorp/raft, which runs in a child process, raftd. Build that with `npx memoir-raftd build`.
+ *
+ * @returns the plan, for the option `consensus` of `openNode`
+ * @throws `OptionInvalid`
+ *
+ * @example
+ * ```ts
+ * import { hashicorpRaft } from 'memoir/raft';
+ *
+ * const bootstrap = { a: '127.0.0.1:7401', b: '127.0.0.1:7402', c: '127.0.0.1:7403' };
+ * const consensus = hashicorpRaft({ id: 'a', dir: 'data/a/raft', address: bootstrap.a, bootstrap });
+ * console.log(typeof consensus.start); // function
+ * ```
+ */
+export function hashicorpRaft(options: RaftOptions): ConsensusPlan<RaftConsensus> {
+  const raftdOptions = raftdOptionsOf(options);
+  const { id, binary, onLog = (line) => void process.stderr.write(`${line}\n`) } = options;
+  return {
+    async start(listener) {
+      const node = new RaftNode(id, await spawnRaftd(binary, onLog), listener);
+      await node.start(raftdOptions);
+      return node;
+    },
+  };
+}
+
+class RaftNode implements RaftConsensus {
+  readonly id: string;
+  readonly #raftd: RaftdProcess;
+  readonly #listener: ConsensusListener;
+  readonly #bridge: Bridge;
+  #phase: 'starting' | 'running' | 'closed' = 'starting';
+  #isLeader = false;
+
+  constructor(id: string, raftd: RaftdProcess, listener: ConsensusListener) {
+    this.id = id;
+    this.#raftd = raftd;
+    this.#listener = listener;
+    this.#bridge = new Bridge(raftd.child.stdout, raftd.child.stdin, {
+      apply: (entries) => listener.apply(entries),
+      snapshot: () => listener.snapshot(),
+      restore: (source) => listener.restore(source),
+      respond: (request) => listener.respond(request),
+      onLeader: (leader) => {
+        this.#isLeader = leader === id;
+        listener.onLeader(leader);
+      },
+      onFailure: (error) => this.#onFailure(error),
+    });
+  }
+
+  async start(raftdOptions: string): Promise<void> {
+    try {
+      await this.#bridge.link.ask(Kind.start, Buffer.from(raftdOptions));
+      this.#bridge.checkState();
+    } catch (error) {
+      await this.close();
+      this.#bridge.checkState();
+      throw error;
+    }
+    this.#phase = 'running';
+    void this.#raftd.ended.then((how) =>
+      this.#onFailure(new MemoirError('StoreClosed', `raftd has ended (${how}): see its log, and restart this node`)),
+    );
+  }
+
+  async propose(data: Uint8Array): Promise<number> {
+    checkSize(data);
+    return longAt(await this.#bridge.link.ask(Kind.propose, data), 0);
+  }
+
+  async readBarrier(): Promise<void> {
+    await this.#bridge.link.ask(Kind.barrier);
+    this.#bridge.checkState();
+  }
+
+  async members(): Promise<readonly Member[]> {
+    return (await this.status()).members.map(({ id, isVoter }) => ({ id, isVoter }));
+  }
+
+  async requestLeader(request: Uint8Array): Promise<Uint8Array> {
+    checkSize(request);
+    const { link } = this.#bridge;
+    return await (this.#isLeader && link.isOpen ? this.#listener.respond(request) : link.ask(Kind.request, request));
+  }
+
+  async transferLeadership(): Promise<void> {
+    await this.#bridge.link.ask(Kind.transfer);
+  }
+
+  async compact(upTo: number): Promise<void> {
+    await this.#bridge.link.ask(Kind.compact, long(upTo));
+  }
+
+  async restore(snapshot: Uint8Array, index: number): Promise<void> {
+    const bridge = this.#bridge;
+    await bridge.offering(snapshot, (handle) =>
+      bridge.link.ask(Kind.replace, handle, long(index), long(snapshot.length)),
+    );
+    bridge.checkState();
+  }
+
+  async remove(id: string): Promise<void> {
+    if (typeof id !== 'string') throw new MemoirError('OptionInvalid', `remove takes an id, got ${show(id)}`);
+    await this.#bridge.link.ask(Kind.remove, Buffer.from(JSON.stringify({ id })));
+  }
+
+  async leave(): Promise<void> {
+    await this.transferLeadership();
+    await this.remove(this.id);
+  }
+
+  async status(): Promise<RaftStatus> {
+    return JSON.parse((await this.#bridge.link.ask(Kind.status)).toString()) as RaftStatus;
+  }
+
+  async close(): Promise<void> {
+    this.#phase = 'closed';
+    this.#bridge.link.close();
+    const timer = setTimeout(() => this.#raftd.child.kill('SIGKILL'), CLOSE_MS_MAX);
+    await this.#raftd.ended;
+    clearTimeout(timer);
+  }
+
+  #onFailure(error: unknown): void {
+    if (this.#phase === 'running') this.#listener.onFailure(error);
+  }
+}
+
+function checkSize({ length }: Uint8Array): void {
+  if (length <= BYTES_MAX) return;
+  const message = `an entry or a request can have ${BYTES_MAX} bytes, got ${length}`;
+  throw new MemoirError('LogRefused', message, { limit: BYTES_MAX, actual: length });
+}

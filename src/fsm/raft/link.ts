@@ -1,0 +1,76 @@
+import type { Readable, Writable } from 'node:stream';
+
+import { MemoirError, messageOf, type ErrorCode } from '../../core/facade.js';
+import { frameOf, FrameReader, Kind, type Frame } from './frames.js';
+
+/** By the first byte of an error. */
+const CODES: readonly ErrorCode[] = ['Defect', 'LogRefused', 'OutcomeUnknown', 'LogLocked', 'OptionInvalid'];
+
+/** Answers a request of raftd. Requests run concurrently. */
+export type Responder = (kind: number, data: Buffer) => Promise<Uint8Array | void>;
+
+/** Requests and replies in both directions, over the pipes of raftd. */
+export class Link {
+  readonly #output: Writable;
+  readonly #respond: Responder;
+  readonly #waiting = new Map<number, { resolve(data: Buffer): void; reject(error: Error): void }>();
+  #nextId = 1;
+
+  constructor(input: Readable, output: Writable, respond: Responder) {
+    this.#output = output;
+    this.#respond = respond;
+    const reader = new FrameReader();
+    // A write fails if raftd has ended, and then the input closes, too.
+    output.on('error', () => undefined);
+    input.on('data', (chunk: Buffer) => {
+      for (const frame of reader.take(chunk)) {
+        if (frame.kind >= Kind.reply) this.#settle(frame);
+        else if (this.isOpen) void this.#answer(frame);
+      }
+    });
+    input.on('close', () => {
+      this.close();
+      for (const waiter of this.#waiting.values())
+        waiter.reject(new MemoirError('OutcomeUnknown', 'raftd has ended before it answered'));
+      this.#waiting.clear();
+    });
+  }
+
+  get isOpen(): boolean {
+    return this.#output.writable;
+  }
+
+  ask(kind: number, ...parts: readonly Uint8Array[]): Promise<Buffer> {
+    if (!this.isOpen) return Promise.reject(new MemoirError('LogRefused', 'raftd has ended'));
+    const id = this.#nextId++;
+    return new Promise((resolve, reject) => {
+      this.#send(kind, id, ...parts);
+      this.#waiting.set(id, { resolve, reject });
+    });
+  }
+
+  /** Makes raftd end. Replies still arrive until it has. */
+  close(): void {
+    this.#output.end();
+  }
+
+  #send(kind: number, id: number, ...parts: readonly Uint8Array[]): void {
+    if (this.isOpen) this.#output.write(frameOf(kind, id, parts));
+  }
+
+  async #answer({ kind, id, data }: Frame): Promise<void> {
+    try {
+      const reply = await this.#respond(kind, data);
+      if (id !== 0) this.#send(Kind.reply, id, reply ?? new Uint8Array());
+    } catch (error) {
+      this.#send(Kind.error, id, Buffer.of(CODES.indexOf('OutcomeUnknown')), Buffer.from(messageOf(error)));
+    }
+  }
+
+  #settle({ kind, id, data }: Frame): void {
+    const waiter = this.#waiting.get(id);
+    this.#waiting.delete(id);
+    if (kind === Kind.reply) waiter?.resolve(data);
+    else waiter?.reject(new MemoirError(CODES[data[0]!] ?? 'Defect', `raftd: ${data.toString('utf8', 1)}`));
+  }
+}

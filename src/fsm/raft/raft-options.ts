@@ -1,0 +1,122 @@
+import { checkOptions, MemoirError, show } from '../../core/facade.js';
+
+/** Certificates for mutual TLS: the contents of PEM files. */
+export interface RaftTls {
+  /** The authority of this cluster. Whoever has one of its certificates can write to the log. */
+  readonly ca: string | Uint8Array;
+  /** For the host of `advertise`, and valid for both servers and clients. */
+  readonly cert: string | Uint8Array;
+  readonly key: string | Uint8Array;
+}
+
+/** Options of `hashicorpRaft`. Addresses are `host:port`. */
+export interface RaftOptions {
+  /** The name of this node, unique in its cluster. */
+  readonly id: string;
+  /** The folder of Raft's log and snapshots. */
+  readonly dir: string;
+  /** Where this node listens. Default: `127.0.0.1:7400`. */
+  readonly address?: string;
+  /** Where the other nodes reach this one. Default: `address`. */
+  readonly advertise?: string;
+  /**
+   * Founds a cluster, unless `dir` has state or another node knows of one. `true` for this node alone; or the addresses
+   * of all first members by id, which wait for each other.
+   */
+  readonly bootstrap?: boolean | Readonly<Record<string, string>>;
+  /** Addresses of members, through which a node with an empty `dir` joins. May include its own. */
+  readonly join?: readonly string[];
+  readonly tls?: RaftTls;
+  /** Allows an `address` beyond loopback without `tls`. Whoever can connect to it can then write to the log. */
+  readonly insecure?: boolean;
+  /** The path of raftd. Default: where `npx memoir-raftd build` puts it. */
+  readonly binary?: string;
+  /** Entries between snapshots. Default: 8192. */
+  readonly snapshotEvery?: number;
+  /** Entries that stay in the log after a snapshot, for followers that lag. Default: 10240. */
+  readonly entriesKept?: number;
+  /** How long a leader can be silent before an election, in ms. Default: 1000. */
+  readonly electionMs?: number;
+  /** How long a request to another node can take, in ms. Default: 30000. */
+  readonly requestMs?: number;
+  /** Gets the lines that raftd logs. Default: writes them to stderr. */
+  readonly onLog?: (line: string) => void;
+}
+
+const NUMBERS = { snapshotEvery: 8192, entriesKept: 10_240, electionMs: 1000, requestMs: 30_000 } as const;
+const MILLISECONDS_MIN = 10;
+const NUMBER_MAX = 2 ** 31 - 1;
+const NAMES = ['id', 'dir', 'address', 'advertise', 'bootstrap', 'join', 'tls', 'insecure', 'binary', 'onLog'];
+const LOOPBACK = /^(127(\.\d+){3}|\[::1\]|localhost):/;
+const WILDCARD = /^(0\.0\.0\.0|\[::\]):/;
+
+/** Checks the options, and returns them as the JSON that raftd starts with. */
+export function raftdOptionsOf(options: RaftOptions): string {
+  checkOptions('hashicorpRaft', options, [...NAMES, ...Object.keys(NUMBERS)]);
+  const { id, dir, address = '127.0.0.1:7400', advertise = address, join = [], tls, insecure = false } = options;
+  const { binary, onLog } = options;
+  check(isText(id), 'id', 'a name', id);
+  check(isText(dir), 'dir', 'the path of a folder', dir);
+  check(binary === undefined || isText(binary), 'binary', 'the path of raftd', binary);
+  check(onLog === undefined || typeof onLog === 'function', 'onLog', 'a function', onLog);
+  check(typeof insecure === 'boolean', 'insecure', 'a boolean', insecure);
+  check(isAddress(address), 'address', 'host:port', address);
+  check(isAddress(advertise) && !WILDCARD.test(advertise), 'advertise', 'a host:port that others can reach', advertise);
+  check(Array.isArray(join) && join.every(isAddress), 'join', 'an array of host:port', join);
+  if (tls === undefined && !insecure && !LOOPBACK.test(address)) {
+    const message = `hashicorpRaft: whoever connects to ${address} could write to the log: set tls, or insecure: true`;
+    throw new MemoirError('OptionInvalid', message, { path: 'tls' });
+  }
+  const bootstrap = foundersOf(options, advertise);
+  const pems = tls === undefined ? undefined : pemsOf(tls);
+  return JSON.stringify({ id, dir, address, advertise, bootstrap, join, tls: pems, ...numbersOf(options) });
+}
+
+function foundersOf({ id, bootstrap = false }: RaftOptions, advertise: string): Readonly<Record<string, string>> {
+  if (typeof bootstrap === 'boolean') return bootstrap ? { [id]: advertise } : {};
+  const founders = { ...bootstrap };
+  const addresses = Object.values(founders);
+  const isValid = founders[id] === advertise && addresses.every(isAddress);
+  const expected = `true, or distinct addresses by id, with ${advertise} for ${show(id)}`;
+  check(isValid && new Set(addresses).size === addresses.length, 'bootstrap', expected, bootstrap);
+  return founders;
+}
+
+function pemsOf(tls: RaftTls): Record<string, string> {
+  const names = ['ca', 'cert', 'key'] as const;
+  // Not `check` or `checkOptions` alone, whose messages could show a key.
+  const pems = names.map((name) => {
+    const value = (tls as Partial<RaftTls> | null)?.[name];
+    const text = value instanceof Uint8Array ? Buffer.from(value).toString() : value;
+    if (isText(text) && text.includes('-----BEGIN')) return [name, text] as const;
+    const path = `tls.${name}`;
+    throw new MemoirError('OptionInvalid', `hashicorpRaft: ${path} must be the contents of a PEM file`, { path });
+  });
+  checkOptions('tls', tls, names);
+  return Object.fromEntries(pems);
+}
+
+function numbersOf(options: RaftOptions): Record<string, number> {
+  const numbers = Object.entries(NUMBERS).map(([name, standard]) => {
+    const value = options[name as keyof typeof NUMBERS] ?? standard;
+    const least = name.endsWith('Ms') ? MILLISECONDS_MIN : 1;
+    const isValid = Number.isInteger(value) && value >= least && value <= NUMBER_MAX;
+    check(isValid, name, `an integer from ${least} to ${NUMBER_MAX}`, value);
+    return [name, value] as const;
+  });
+  return Object.fromEntries(numbers);
+}
+
+function isText(value: unknown): value is string {
+  return typeof value === 'string' && value !== '';
+}
+
+function isAddress(value: unknown): boolean {
+  const port = isText(value) ? Number(/^(?:[\w.-]+|\[[\da-f:.]+\]):(\d+)$/i.exec(value)?.[1]) : 0;
+  return port > 0 && port < 65_536;
+}
+
+function check(isValid: boolean, path: string, expected: string, value: unknown): void {
+  if (isValid) return;
+  throw new MemoirError('OptionInvalid', `hashicorpRaft: ${path} must be ${expected}, got ${show(value)}`, { path });
+}

@@ -1,0 +1,37 @@
+import type { Consensus, Member } from '../host/consensus.js';
+
+/** A member of a Raft cluster. */
+export interface RaftMember extends Member {
+  readonly address: string;
+}
+
+/** What a node knows of itself and its cluster. */
+export interface RaftStatus {
+  readonly state: 'Leader' | 'Follower' | 'Candidate';
+  /** The id of the leader, if one is known. */
+  readonly leader?: string;
+  readonly term: number;
+  /** The index of the newest entry that this node has. */
+  readonly lastIndex: number;
+  readonly commitIndex: number;
+  /** The index of the newest snapshot; 0 if there is none. */
+  readonly snapshotIndex: number;
+  /** Empty until this node has founded or joined a cluster. */
+  readonly members: readonly RaftMember[];
+  /** Why this node is not a voter yet, while it tries to found or join a cluster. */
+  readonly joinProblem?: string;
+  /** The process id of raftd. */
+  readonly pid: number;
+}
+
+/** A running node of hashicorp/raft. */
+export interface RaftConsensus extends Consensus {
+  /**
+   * Removes a member, running or not. Works on any node.
+   * @throws (rejects) `OptionInvalid` if there is no such member; `LogRefused` without a leader
+   */
+  remove(id: string): Promise<void>;
+  /** Hands over the leadership, and removes this node. Close it afterwards. */
+  leave(): Promise<void>;
+  status(): Promise<RaftStatus>;
+}

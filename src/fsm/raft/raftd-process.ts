@@ -1,0 +1,50 @@
+import { execFile, spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
+import { createRequire } from 'node:module';
+import { dirname, join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { promisify } from 'node:util';
+
+import { MemoirError, messageOf, show } from '../../core/facade.js';
+
+/** What raftd prints without arguments. raftd/main.go has the same text. */
+const PROTOCOL = 'memoir-raftd 1';
+const CHECK_MS_MAX = 30_000;
+
+export interface RaftdProcess {
+  readonly child: ChildProcessWithoutNullStreams;
+  /** Resolves when the process has ended, with its signal or its exit code. */
+  readonly ended: Promise<string>;
+}
+
+/** Starts raftd, which waits for its options on stdin. */
+export async function spawnRaftd(binary: string | undefined, onLog: (line: string) => void): Promise<RaftdProcess> {
+  const child = spawn(await checkedBinary(binary), ['serve']);
+  createInterface({ input: child.stderr }).on('line', onLog);
+  const ended = new Promise<string>((resolve) => {
+    child.on('error', (error) => resolve(messageOf(error)));
+    child.on('close', (code, signal) => resolve(signal ?? `exit code ${code}`));
+  });
+  return { child, ended };
+}
+
+async function checkedBinary(given: string | undefined): Promise<string> {
+  const advice = `build it with "npx memoir-raftd build${given === undefined ? '' : ` --out ${given}`}"`;
+  let binary: string;
+  let protocol: string;
+  try {
+    binary = given ?? defaultBinary();
+    protocol = (await promisify(execFile)(binary, { timeout: CHECK_MS_MAX })).stdout.trim();
+  } catch (cause) {
+    const message = `cannot run raftd (${messageOf(cause).trim()}): ${advice}`;
+    throw new MemoirError('OptionInvalid', message, { path: 'binary', cause });
+  }
+  if (protocol === PROTOCOL) return binary;
+  const message = `${binary} has the protocol ${show(protocol)}, not ${show(PROTOCOL)}: ${advice}`;
+  throw new MemoirError('OptionInvalid', message, { path: 'binary' });
+}
+
+/** Where raftd/build.mjs puts it. */
+function defaultBinary(): string {
+  const root = dirname(createRequire(import.meta.url).resolve('memoir/package.json'));
+  return join(root, 'raftd', 'bin', process.platform === 'win32' ? 'raftd.exe' : 'raftd');
+}

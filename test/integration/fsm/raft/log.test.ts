@@ -1,0 +1,185 @@
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import { beforeAll, describe, expect, it, vi } from 'vitest';
+
+import {
+  ask,
+  buildRaftd,
+  ELECTION_MS,
+  leaderOf,
+  propose,
+  raftNodes,
+  TextListener,
+  until,
+  type Id,
+} from '../../../support/state-machines/raft-nodes.js';
+
+beforeAll(buildRaftd, 120_000);
+
+const numbers = (count: number) => Array.from({ length: count }, (_, i) => String(i));
+
+describe('entries', () => {
+  it('get their indexes in the order of the calls, and reach every node', async () => {
+    const nodes = await (await raftNodes()).three();
+    const indexes = await Promise.all(numbers(2000).map((text) => propose(nodes[0], text)));
+    expect(indexes).toEqual(indexes.map((_, i) => indexes[0]! + i));
+    for (const { listener } of nodes) await until(() => expect(listener.texts).toEqual(numbers(2000)));
+  });
+
+  it('are refused on a follower, beyond 64 MiB, and after close', async () => {
+    const [leader, follower] = await (await raftNodes()).three();
+    await expect(propose(follower, 'x')).rejects.toMatchObject({ code: 'LogRefused' });
+    await expect(follower.raft.readBarrier()).rejects.toMatchObject({ code: 'LogRefused' });
+    await expect(leader.raft.propose(new Uint8Array(2 ** 26 + 1))).rejects.toMatchObject({ code: 'LogRefused' });
+    await leader.raft.close();
+    await expect(propose(leader, 'x')).rejects.toMatchObject({ code: 'LogRefused' });
+    expect(leader.listener.failures).toEqual([]);
+  });
+
+  it('have an unknown outcome if the leader loses its majority, which it announces', async () => {
+    const nodes = await raftNodes();
+    const [leader, ...followers] = await nodes.three();
+    await Promise.all(followers.map(({ raft }) => raft.close()));
+    await expect(propose(leader, 'x')).rejects.toMatchObject({ code: 'OutcomeUnknown' });
+    await until(() => expect(leader.listener.leaders.at(-1)).toBeUndefined());
+    await expect(ask(leader, 'x')).rejects.toMatchObject({ code: 'LogRefused' });
+    // Only the old leader has the entry, so only it can win.
+    await nodes.start(followers[0].raft.id as Id);
+    await until(() => expect(leader.listener.leaders.slice(-3)).toEqual([leader.raft.id, undefined, leader.raft.id]));
+  });
+});
+
+describe('requests to the leader', () => {
+  it('are answered while it applies an entry, which a read barrier waits for', async () => {
+    const [leader, follower] = await (await raftNodes()).three();
+    let finish: (() => void) | undefined;
+    vi.spyOn(leader.listener, 'apply').mockImplementationOnce(() => new Promise((resolve) => (finish = resolve)));
+    const proposed = propose(leader, 'slow');
+    await until(() => expect(finish).toBeDefined());
+    const passed = vi.fn();
+    const barrier = leader.raft.readBarrier().then(passed);
+    const texts = [...numbers(500), 'x'.repeat(20_000_000)];
+    const answers = await Promise.all(texts.map((text) => ask(follower, text)));
+    expect(answers.every((answer, i) => answer === `${leader.raft.id}:${texts[i]}`)).toBe(true);
+    expect(await ask(leader, 'own')).toBe(`${leader.raft.id}:own`);
+    expect(passed).not.toHaveBeenCalled();
+    finish!();
+    await Promise.all([proposed, barrier]);
+  });
+
+  it('time out with an unknown outcome', async () => {
+    const [leader, follower] = await (await raftNodes()).three({ requestMs: 500 });
+    vi.spyOn(leader.listener, 'respond').mockReturnValueOnce(new Promise(() => undefined));
+    await expect(ask(follower, 'x')).rejects.toMatchObject({ code: 'OutcomeUnknown' });
+    expect(await ask(follower, 'y')).toBe(`${leader.raft.id}:y`);
+  });
+});
+
+describe('compact', () => {
+  it('leaves only a snapshot for a node that joins, also after a restart', async () => {
+    const nodes = await raftNodes();
+    const first = await nodes.alone();
+    await propose(first, 'one');
+    await first.raft.compact(0);
+    const index = await propose(first, 'two');
+    await first.raft.compact(index);
+    await first.raft.compact(index);
+    expect(first.listener.snapshots).toBe(2);
+    expect(readdirSync(join(nodes.folder, 'a/snapshots'))).toHaveLength(1);
+    await expect(first.raft.compact(index + 100)).rejects.toMatchObject({ code: 'LogRefused' });
+    await until(() => expect(first.listener.released).toBe(first.listener.snapshots));
+    await first.raft.close();
+
+    const again = await nodes.alone();
+    await again.raft.compact(index);
+    expect(again.listener.snapshots).toBe(0);
+    await propose(again, 'three');
+    const joined = await nodes.start('b', { join: [nodes.addresses.a] });
+    await until(() => expect(joined.listener.texts).toEqual(['one', 'two', 'three']));
+    expect(joined.listener.applied).toEqual(['three']);
+  });
+
+  it("runs beside Raft's own snapshots on every node", async () => {
+    const all = await (await raftNodes()).three({ snapshotEvery: 5, entriesKept: 2 });
+    await Promise.all(numbers(10).map((text) => propose(all[0], text)));
+    for (const { raft } of all) await until(async () => expect((await raft.status()).snapshotIndex).toBeGreaterThan(0));
+    for (const text of numbers(20).slice(10)) {
+      const index = await propose(await leaderOf(all), text);
+      for (const { listener } of all) await until(() => expect(listener.texts.at(-1)).toBe(text));
+      await Promise.all(all.map(({ raft }) => raft.compact(index)));
+    }
+    await (await leaderOf(all)).raft.transferLeadership();
+    await propose(await leaderOf(all), '20');
+    for (const { listener } of all) await until(() => expect(listener.texts).toEqual(numbers(21)));
+  });
+
+  it('lets an old leader catch up whose uncommitted entries reach beyond the snapshot', async () => {
+    const nodes = await raftNodes();
+    const [old, ...followers] = await nodes.three();
+    await Promise.all(followers.map(({ raft }) => raft.close()));
+    await Promise.allSettled(numbers(50).map((text) => propose(old, text)));
+    await old.raft.close();
+    const others = await Promise.all(followers.map(({ raft }) => nodes.start(raft.id as Id)));
+    const leader = await leaderOf(others);
+    await leader.raft.compact(await propose(leader, 'one'));
+    await propose(leader, 'two');
+    const back = await nodes.start(old.raft.id as Id);
+    await until(() => expect(back.listener.texts).toEqual(['one', 'two']));
+  });
+});
+
+describe('restore', () => {
+  it('gives all members a large snapshot, and later entries a higher index', async () => {
+    const nodes = await raftNodes();
+    const all = await nodes.three({ electionMs: 1000 });
+    await propose(all[0], 'old');
+    const large = 'x'.repeat(30_000_000);
+    const snapshot = Buffer.from(JSON.stringify([large]));
+    await expect(all[1].raft.restore(snapshot, 5000)).rejects.toMatchObject({ code: 'LogRefused' });
+    await all[0].raft.restore(snapshot, 5000);
+    expect(await propose(all[0], 'new')).toBeGreaterThan(5000);
+    const joined = await nodes.start('d', { join: [nodes.addresses.a] });
+    for (const { listener } of [...all, joined])
+      await until(() => expect(listener.texts.map((text) => text.length)).toEqual([large.length, 3]));
+    expect(joined.listener.applied).toEqual(['new']);
+  });
+
+  it('works on a new cluster, and lasts across a restart', async () => {
+    const nodes = await raftNodes();
+    const first = await nodes.alone();
+    await first.raft.restore(Buffer.from('["backup"]'), 70);
+    await first.raft.close();
+    expect((await nodes.alone()).listener.texts).toEqual(['backup']);
+  });
+
+  it('that the listener rejects stops its entries but not raftd, and rejects the next start', async () => {
+    const nodes = await raftNodes();
+    const error = new Error('a later release');
+    const listener = new TextListener('a');
+    const restore = vi.spyOn(listener, 'restore').mockRejectedValue(error);
+    const node = await nodes.alone({}, listener);
+    await expect(node.raft.restore(Buffer.from('[]'), 0)).rejects.toBe(error);
+    await propose(node, 'later');
+    await expect(node.raft.readBarrier()).rejects.toBe(error);
+    await expect(node.raft.compact(0)).rejects.toThrow('a later release');
+    expect(listener).toMatchObject({ failures: [error], applied: [] });
+    await node.raft.close();
+
+    await expect(nodes.start('a', {}, listener)).rejects.toBe(error);
+    expect(restore).toHaveBeenCalledTimes(2);
+    expect((await nodes.alone()).listener.texts).toEqual(['later']);
+  });
+});
+
+it('asks a node that refuses snapshots at growing intervals, and goes on', async () => {
+  const node = await (await raftNodes()).alone({ snapshotEvery: 1, electionMs: 20 });
+  const snapshot = vi.spyOn(node.listener, 'snapshot').mockRejectedValue(new Error('halted'));
+  await propose(node, 'one');
+  await until(() => expect(node.log.join()).toContain('halted'));
+  await sleep(3 * ELECTION_MS);
+  expect(snapshot.mock.calls.length).toBeLessThan(10);
+  await propose(node, 'two');
+  expect(node.listener.texts).toEqual(['one', 'two']);
+});
