@@ -90,7 +90,9 @@ func (n *node) transferLeadership() error {
 	}
 	for deadline := time.Now().Add(3 * n.options.election()); time.Now().Before(deadline); time.Sleep(pollPause) {
 		if n.raft.State() == raft.Leader {
-			n.offerLeadership(voters)
+			if err := n.offerLeadership(voters); err != nil {
+				return err
+			}
 		} else if n.idAt(n.raft.Leader()) != "" {
 			return nil
 		}
@@ -98,30 +100,35 @@ func (n *node) transferLeadership() error {
 	return errors.New("no other voter has taken the leadership")
 }
 
-// offerLeadership picks the first voter that answers. Raft's own choice can be a dead node, or one without a vote
-// (pickServer in raft.go).
-func (n *node) offerLeadership(voters []member) {
-	alive := make(chan member, len(voters))
-	for _, voter := range voters {
-		go func(voter member) {
-			if _, _, err := n.probe(voter.Address); err == nil {
-				alive <- voter
+// offerLeadership names the successor, since Raft's own choice can be a dead node, or one without a vote (pickServer in
+// raft.go). It watches the state, since a candidate never answers the future (runCandidate in raft.go).
+func (n *node) offerLeadership(voters []member) error {
+	voter := n.firstToAnswer(voters)
+	if voter == nil {
+		return errors.New("no other voter answers")
+	}
+	n.raft.LeadershipTransferToServer(raft.ServerID(voter.ID), raft.ServerAddress(voter.Address))
+	for deadline := time.Now().Add(n.options.election()); n.raft.State() == raft.Leader && time.Now().Before(deadline); {
+		time.Sleep(pollPause)
+	}
+	return nil
+}
+
+func (n *node) firstToAnswer(members []member) *member {
+	answers := make(chan *member, len(members))
+	for i := range members {
+		go func(one *member) {
+			// A node without entries has lost its folder.
+			if lastIndex, _, _ := n.probe(one.Address); lastIndex == 0 {
+				one = nil
 			}
-		}(voter)
+			answers <- one
+		}(&members[i])
 	}
-	timeout := time.After(n.options.election())
-	select {
-	case voter := <-alive:
-		// Not the future: a candidate never answers it (runCandidate in raft.go).
-		n.raft.LeadershipTransferToServer(raft.ServerID(voter.ID), raft.ServerAddress(voter.Address))
-	case <-timeout:
-		return
-	}
-	for n.raft.State() == raft.Leader {
-		select {
-		case <-timeout:
-			return
-		case <-time.After(pollPause):
+	for range members {
+		if one := <-answers; one != nil {
+			return one
 		}
 	}
+	return nil
 }

@@ -132,12 +132,12 @@ type trimmingMachine struct {
 }
 
 func (t trimmingMachine) Restore(source io.ReadCloser) error {
-	if opened, ok := source.(openedSnapshot); ok {
-		if err := t.storage.trimFor(opened.meta); err != nil {
-			return err
-		}
+	// The entries last: while a leader restores, it needs its newest entry to reach the followers.
+	err := t.machine.Restore(source)
+	if opened, ok := source.(openedSnapshot); ok && err == nil {
+		return t.storage.trimFor(opened.meta)
 	}
-	return t.machine.Restore(source)
+	return err
 }
 
 func (s *storage) trimFor(snapshot *raft.SnapshotMeta) error {

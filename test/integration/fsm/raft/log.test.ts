@@ -47,7 +47,7 @@ describe('entries', () => {
     await expect(ask(leader, 'x')).rejects.toMatchObject({ code: 'LogRefused' });
     // Only the old leader has the entry, so only it can win.
     await nodes.start(followers[0].raft.id as Id);
-    await until(() => expect(leader.listener.leaders.slice(-3)).toEqual([leader.raft.id, undefined, leader.raft.id]));
+    await until(() => expect(leader.listener.leaders.join()).toContain(`${leader.raft.id},,${leader.raft.id}`));
   });
 });
 

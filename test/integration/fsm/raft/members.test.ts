@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import { hashicorpRaft, type RaftOptions, type RaftTls } from '../../../../src/entries/raft.js';
+import { hashicorpRaft, type RaftTls } from '../../../../src/entries/raft.js';
 import { root } from '../../../support/repository/repository.js';
 import {
   ask,
@@ -122,7 +122,8 @@ describe('leadership', () => {
     process.kill(-child.pid!, 'SIGTERM');
     expect(await once(child, 'exit')).toEqual([null, 'SIGTERM']);
     await until(() => expect(follower.listener.leaders).toContain('b'));
-    await nodes.start('a', { electionMs: 1000 }); // the folder is free again
+    // The folder is free, so raftd has ended.
+    await (await nodes.start('a', { electionMs: 1000 })).raft.close();
   });
 });
 
@@ -192,6 +193,6 @@ describe('the process', () => {
     [{ tls: { ca: 'ca.pem' } }, 'contents of a PEM file'],
     [{ electionMs: 1 }, 'electionMs must be'],
   ])('refuses the options %j', (options, message) => {
-    expect(() => hashicorpRaft({ id: 'a', dir: 'raft', ...options } as RaftOptions)).toThrow(message);
+    expect(() => hashicorpRaft({ id: 'a', dir: 'raft', ...options })).toThrow(message);
   });
 });
