@@ -61,8 +61,8 @@ export class CommandInputCoder {
   }
 
   /** Encodes an input on which the schema has run already. */
-  encodeOutput(input: unknown): Uint8Array {
-    return this.#current.encode(input);
+  encodeOutput(input: unknown, version: number): Uint8Array {
+    return (version === this.version ? this.#current : this.#upcasts[version - 1]!.coder).encode(input);
   }
 
   /**

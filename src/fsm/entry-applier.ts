@@ -111,13 +111,16 @@ export class EntryApplier {
     this.#halted = undefined;
   }
 
-  /** @param call of a command from a server, which has checked the input. With a refusal, there is no input. */
-  encode(name: string, input: unknown, at: number, call?: Call): Uint8Array {
+  /**
+   * @param call of a command from a server, which has checked the input. With a refusal, there is no input.
+   * @param olderVersion that of the call's input, unless it is the current one
+   */
+  encode(name: string, input: unknown, at: number, call?: Call, olderVersion?: number): Uint8Array {
     const inputs = this.#inputs.get(name);
     if (inputs === undefined) throw new MemoirError('OptionInvalid', this.#unknown(name));
-    const { version } = inputs;
+    const version = olderVersion ?? inputs.version;
     if (call === undefined) return encodeCommand({ name, version, at, input: inputs.encode(input) });
-    const bytes = call.refusal === undefined ? inputs.encodeOutput(input) : new Uint8Array();
+    const bytes = call.refusal === undefined ? inputs.encodeOutput(input, version) : new Uint8Array();
     return encodeCommand({ name, version, at, input: bytes, call: this.#calls.encode(call) });
   }
 

@@ -30,6 +30,9 @@ const CLOCK_CHECK_MS = 60_000;
 /** The key of the method by which `serve` encodes a command with its call. */
 export const ENCODE_CALL = Symbol.for('memoir.encodeCall');
 
+/** The key of the error that has halted a machine, for `serve`. */
+export const HALTED = Symbol.for('memoir.halted');
+
 /** The key of the names of a machine's own commands, for `fsmContract`. */
 export const COMMAND_NAMES = Symbol.for('memoir.commandNames');
 
@@ -85,8 +88,12 @@ export class ReplicatedFsm {
     return this.#applier.encode(name, input, at);
   }
 
-  [ENCODE_CALL](name: string, input: unknown, call: Call): Uint8Array {
-    return this.#applier.encode(name, input, platform.clock(), call);
+  [ENCODE_CALL](name: string, input: unknown, call: Call, olderVersion?: number): Uint8Array {
+    return this.#applier.encode(name, input, platform.clock(), call, olderVersion);
+  }
+
+  get [HALTED](): MemoirError | undefined {
+    return this.#applier.halted;
   }
 
   *setupEntries(options: { readonly at?: number } = {}): Generator<Uint8Array, void, undefined> {

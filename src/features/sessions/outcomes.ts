@@ -41,6 +41,7 @@ export type ProblemReason =
   | 'IdReused'
   | 'CommandExpired'
   | 'ReadOnly'
+  | 'NodeHalted'
   | 'NotWriter';
 
 /** Replaces the stored digest of an erased input, from which a short value could be guessed. It matches any input. */

@@ -14,6 +14,8 @@ export interface GivenRelease {
   readonly number: number;
   readonly tables: Tables;
   readonly commands: Readonly<Record<string, AnyCommand>>;
+  /** An empty machine in memory with these definitions, against which `serve` checks its options. Close it. */
+  createBlank(): ReplicatedFsm;
 }
 
 /** A state machine that runs the definitions of one release. */

@@ -15,7 +15,7 @@ import type { Outgoing } from './http/outgoing.js';
 import { LongAnswer } from './http/output-reply.js';
 import { closedError, ProblemError, problemOf, problemReply } from './http/problems.js';
 import type { OpenRequests } from './open-requests.js';
-import type { ReadStore } from './reads/read-as.js';
+import type { readAs } from './reads/read-as.js';
 import { eventSourceRetry } from './reads/stream-formats.js';
 import { ReplyStream } from './reply-stream.js';
 import { RequestContext } from './request-context.js';
@@ -33,7 +33,7 @@ export interface ResponderParts extends ServerParts {
 
 /** The parts that differ between one store and many. */
 export type Routing = Pick<ResponderParts, 'router' | 'authenticator' | 'headersFor'> & {
-  readonly readStore: ReadStore;
+  readonly readAs: ReturnType<typeof readAs>;
 };
 
 type Answer = Omit<Outgoing, 'delivery'>;

@@ -1,4 +1,6 @@
 import { warnOnce, type EventSchemas, type NoEvents, type Tables } from '../../core/facade.js';
+import { NODE, type NodeInternals } from '../../fsm/host/node-internals.js';
+import { HALTED, type ReplicatedFsm } from '../../fsm/replicated-fsm.js';
 import type { Query } from '../../query/facade.js';
 import type { ReadableStore } from '../../store/facade.js';
 import type { User } from '../../features/sessions/caller.js';
@@ -7,6 +9,9 @@ import type { Stores } from '../../tenants/stores-types.js';
 import { warnOfOpenChildren } from './access/open-children.js';
 import { Policy } from './access/policy.js';
 import { Authenticator } from './authenticator.js';
+import { machineRouting } from './cluster/machine-routing.js';
+import { NODE_OPTION_NAMES, type ServeNodeOptions } from './cluster/node-options.js';
+import { nodeRouting } from './cluster/node-routing.js';
 import { ForwardFailures } from './forwarding/forward-failures.js';
 import { OriginalHeads } from './forwarding/original-heads.js';
 import { host } from './host.js';
@@ -114,6 +119,35 @@ export function serve<S extends Tables, E extends EventSchemas = NoEvents, U ext
   options: ServeStoresOptions<NoInfer<S>, NoInfer<E>, U, X>,
 ): StoreHandler<U>;
 /**
+ * Makes a node of a cluster available over HTTP. Every node takes commands, and the handler serves whichever release is
+ * active. A node that is starting or has halted answers 503.
+ *
+ * @param node the result of `openNode`
+ * @throws `DefinitionInvalid` if an option is invalid for one of the node's releases, or if the rules might not be
+ *   right for the tables of the previous one: pass `previous` then
+ *
+ * @example
+ * ```ts
+ * import type { Tables } from 'memoir';
+ * import type { Commands } from 'memoir/commands';
+ * import type { ClusterNode } from 'memoir/fsm';
+ * import { serve, type Authenticate } from 'memoir/server';
+ *
+ * export const serveJobs = (node: ClusterNode<Tables, Commands<Tables>>, authenticate: Authenticate) =>
+ *   serve(node, { authenticate, access: { jobs: { read: true } } });
+ * ```
+ */
+export function serve<
+  S extends Tables,
+  E extends EventSchemas = NoEvents,
+  U extends User = User,
+  const X = unknown,
+  P = undefined,
+>(
+  node: { readonly store: ReadableStore<S, E>; readonly consensus: object; readonly previous: P },
+  options: ServeNodeOptions<NoInfer<S>, NoInfer<E>, U, X, NoInfer<P>>,
+): StoreHandler<U>;
+/**
  * Makes a store available over HTTP. The returned handler works in any runtime or framework that uses the standard
  * `Request` and `Response`; for node:http and Express, pass it to `nodeHandler` of `memoir/server/node`.
  *
@@ -140,10 +174,12 @@ export function serve<S extends Tables, E extends EventSchemas = NoEvents, U ext
  * ```
  */
 export function serve<S extends Tables, E extends EventSchemas = NoEvents, U extends User = User, const X = unknown>(
-  served: ReadableStore<S, E> | { readonly store: ReadableStore<S, E> },
+  served: ReadableStore<S, E> | { readonly store: ReadableStore<S, E>; readonly consensus?: never },
   options: ServeOptions<NoInfer<S>, NoInfer<E>, U, X>,
 ): StoreHandler<U>;
 export function serve(served: object, options: unknown): StoreHandler {
+  const node = (served as { readonly [NODE]?: NodeInternals } | undefined)?.[NODE];
+  if (node !== undefined) return serveNode(node, options);
   const hosting = (served as Partial<HasHosting> | undefined)?.[HOSTING];
   if (hosting === undefined) return serveRoutes(served, options, createRoutes);
   const given = checkStoresOptions(checkOptions(options, STORES_OPTION_NAMES));
@@ -154,11 +190,19 @@ export function serve(served: object, options: unknown): StoreHandler {
 /** Implements `serve`, for any routes. */
 export function serveRoutes(served: object, options: unknown, routesOf: typeof createRoutes): StoreHandler {
   const given = checkOptions(options, OPTION_NAMES);
-  return createHandler(served, given, (parts) => ({
-    authenticator: new Authenticator(given, parts),
-    router: new Router(routesOf(served, parts, given), given.prefix),
-    readStore: (_user, _request, query) => parts.store.read(query),
-  }));
+  return createHandler(served, given, (parts) => {
+    const authenticator = new Authenticator(given, parts);
+    const routes = routesOf(served, parts, given);
+    if (HALTED in served) return { authenticator, ...machineRouting(served as ReplicatedFsm, routes, parts, given) };
+    const router = new Router(routes, given.prefix);
+    return { authenticator, router, readAs: readAs(parts, (_user, _request, query) => parts.store.read(query)) };
+  });
+}
+
+function serveNode(node: NodeInternals, options: unknown): StoreHandler {
+  const given = checkOptions(options, NODE_OPTION_NAMES);
+  using blank = node.newest.createBlank();
+  return createHandler(blank, given, (parts) => nodeRouting(node, blank, parts, given));
 }
 
 function createHandler(served: object, given: AnyServeOptions, routingOf: (parts: ReadParts) => Routing): StoreHandler {
@@ -172,6 +216,7 @@ function createHandler(served: object, given: AnyServeOptions, routingOf: (parts
     store,
     policy,
     definitions: servedDefinitions(policy),
+    canLag: HALTED in served,
     limits,
     users: new UserLimits(limits),
     scheduler: new Scheduler(),
@@ -193,7 +238,7 @@ function createHandler(served: object, given: AnyServeOptions, routingOf: (parts
     [RESPOND]: { handler, respond, hasRoute: (target) => routing.router.match(target) !== undefined },
   };
   return Object.assign(handler, direct, {
-    readAs: readAs(parts, routing.readStore),
+    readAs: routing.readAs,
     close: () => closing.abort(),
     disconnect: (who: unknown) => requests.disconnect(selectorOf(who)),
   });

@@ -50,8 +50,7 @@ interface SharedParts {
 /** `POST commands`. @throws `DefinitionInvalid` */
 export function commandsRoute(served: object, parts: ReadParts, options: AnyServeOptions): CommandsRoute {
   const { store, limits, policy, onError, warn } = parts;
-  const definitions = Object.entries(options.commands as Readonly<Record<string, AnyCommand>>);
-  const own = definitions.map(([name, definition]) => new ServedCommand(name, definition));
+  const own = servedCommands(options.commands);
   const executor = executorOf(served, own, options, onError);
   if (executor !== undefined && !store.read((view) => SESSIONS in view))
     throw invalidOption(
@@ -60,7 +59,8 @@ export function commandsRoute(served: object, parts: ReadParts, options: AnyServ
     );
   const all = [...undoCommands(), ...own];
   const settings: JobSettings = {
-    commands: new Map(all.map((command) => [command.name, command])),
+    commands: byName(all),
+    nextCommands: parts.next && byName(servedCommands(parts.next.commands)),
     retention: withDefaults('retention', options.retention ?? {}, RETENTION, Number.isSafeInteger),
     // The entries of a state machine are its commands.
     recorders: ENCODE_CALL in served ? undefined : recordersOf(all, options, parts),
@@ -81,6 +81,14 @@ export function commandsRoute(served: object, parts: ReadParts, options: AnyServ
     describe,
     handlerFor: (other) => handlerOf(other.store, other, executorOf(other.store, own, options, other.onError), shared),
   };
+}
+
+function servedCommands(commands: AnyServeOptions['commands'] = {}): readonly ServedCommand[] {
+  return Object.entries(commands).map(([name, definition]) => new ServedCommand(name, definition as AnyCommand));
+}
+
+function byName(commands: readonly ServedCommand[]): ReadonlyMap<string, ServedCommand> {
+  return new Map(commands.map((command) => [command.name, command]));
 }
 
 function handlerOf(

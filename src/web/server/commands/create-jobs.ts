@@ -4,7 +4,7 @@ import type { CommandRecorder } from '../../../store/facade.js';
 import type { Refusal } from '../../../features/sessions/outcomes.js';
 import type { WireCommand } from '../../protocol/commands.js';
 import { digestOf, fromWire } from '../../protocol/wire-values.js';
-import { definitionsDiffer } from '../http/problems.js';
+import { definitionsDiffer, releaseInactive } from '../http/problems.js';
 import type { Limits } from '../limits.js';
 import type { AnyServeOptions, CommandRetention } from '../options.js';
 import type { ServedStore } from '../resources/store-states.js';
@@ -14,14 +14,18 @@ import type { Size } from './measure.js';
 import { commandPath, type CheckedRequest } from './read-request.js';
 import { warnOfSecrets } from './recorded-secrets.js';
 import type { ResultFilters } from './result-filter.js';
-import { findCommand, type ServedCommand } from './served-command.js';
+import { findCommand, type CheckedInput, type ServedCommand } from './served-command.js';
 import { traceOf } from './trace-context.js';
 
 /** The check of a smaller input is slow only by accident, as during a garbage collection. */
 const MANY_VALUES = 1000;
 
+type InputOrRefusal = CheckedInput & { readonly refusal?: Refusal };
+
 export interface JobSettings {
   readonly commands: ReadonlyMap<string, ServedCommand>;
+  /** Those of the release that a node has yet to activate. */
+  readonly nextCommands: ReadonlyMap<string, ServedCommand> | undefined;
   readonly retention: CommandRetention;
   readonly recorders: ReadonlyMap<string, CommandRecorder> | undefined;
   readonly filters: ResultFilters | undefined;
@@ -50,17 +54,22 @@ export function* createJobs(
   const jobs: Job[] = [];
   for (const [i, wire] of body.commands.entries()) {
     request.context.check();
-    const command = findCommand(settings.commands, wire, body.isSingle ? '' : commandPath(i));
+    const { name, version = 1 } = wire;
+    const path = body.isSingle ? '' : commandPath(i);
+    const next = settings.nextCommands?.get(name);
+    if (next?.hasVersion(version) && !settings.commands.get(name)?.hasVersion(version)) throw releaseInactive(path);
+    const command = findCommand(settings.commands, wire, path);
     const { values, bytes } = sizes[i]!;
     const unread = refusalUnread(wire, values, retentionMs, limits);
     const start = values > MANY_VALUES ? platform.elapsed() : undefined;
-    const { input, refusal } =
-      unread === undefined ? readInput(command, wire, settings) : { input: undefined, refusal: unread };
-    const digest = body.digests?.get(wire.name) ?? command.digest;
+    const { sent, input, refusal } = unread === undefined ? readInput(command, wire, settings) : refused(unread);
+    const digest = body.digests?.get(name) ?? command.digest;
     const isInputInvalid = unread === undefined && refusal?.path !== undefined;
     if (isInputInvalid && start !== undefined) request.noteInvalid(platform.elapsed() - start);
+    if (isInputInvalid && next?.hasVersion(version) && readInput(next, wire, settings).refusal === undefined)
+      throw releaseInactive(path);
     if (isInputInvalid && digest !== command.digest)
-      throw definitionsDiffer(`the input of ${wire.name}`, `${commandPath(i)}.input`);
+      throw definitionsDiffer(`the input of ${name}`, `${commandPath(i)}.input`);
     const after = body.commands[i - 1]?.id;
     const call: Call =
       client === undefined
@@ -69,7 +78,8 @@ export function* createJobs(
     const record = settings.recorders?.get(command.name)?.record(idOfCall(call), user, input);
     if (record !== undefined) warnOfSecrets(command, record.input, settings.warn);
     const filter = settings.filters?.(command.name, user, store);
-    jobs.push({ command, input, inputBytes: bytes, call, record, filter, request });
+    const older = version < command.version ? { version, input: sent } : undefined;
+    jobs.push({ command, input, older, inputBytes: bytes, call, record, filter, request });
     yield;
   }
   return jobs;
@@ -92,22 +102,23 @@ function readInput(
   command: ServedCommand,
   { version = 1, input }: WireCommand,
   { onError }: JobSettings,
-): { readonly input: unknown; readonly refusal: Refusal | undefined } {
+): InputOrRefusal {
   try {
-    return {
-      input: input === undefined ? readMissing(command, version) : command.read(version, fromWire(input)),
-      refusal: undefined,
-    };
+    return input === undefined ? readMissing(command, version) : command.read(version, fromWire(input));
   } catch (error) {
-    if (error instanceof MemoirError) return { input: undefined, refusal: invalidInput(error, command) };
+    if (error instanceof MemoirError) return refused(invalidInput(error, command));
     const refusal = refusalOf(error);
     if (refusal.code === 'CommandFailed') onError(error);
-    return { input: undefined, refusal };
+    return refused(refusal);
   }
 }
 
+function refused(refusal: Refusal): InputOrRefusal {
+  return { sent: undefined, input: undefined, refusal };
+}
+
 /** A missing input is null. If the schema refuses that, it may have a default. */
-function readMissing(command: ServedCommand, version: number): unknown {
+function readMissing(command: ServedCommand, version: number): CheckedInput {
   try {
     return command.read(version, null);
   } catch (error) {

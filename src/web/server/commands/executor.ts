@@ -10,6 +10,8 @@ export interface Job {
   readonly command: ServedCommand;
   /** Checked, and of the current version; undefined if the call has a refusal. */
   readonly input: unknown;
+  /** The checked input as the client has sent it, if that was in an older version. */
+  readonly older: { readonly version: number; readonly input: unknown } | undefined;
   /** The estimated size of the input. */
   readonly inputBytes: number;
   readonly call: Call;

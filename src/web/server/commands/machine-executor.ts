@@ -17,6 +17,7 @@ export function machineExecutor(fsm: ReplicatedFsm, propose: Propose, onError: (
     try {
       answer = await propose(data);
     } catch (error) {
+      if (error instanceof ProblemError) throw error;
       onError(error);
       throw unknownOutcome();
     }
@@ -32,11 +33,14 @@ export function machineExecutor(fsm: ReplicatedFsm, propose: Propose, onError: (
 }
 
 /**
+ * An input keeps the version in which it was sent, since nodes that have yet to be upgraded halt at a newer one.
+ *
  * A machine refuses undo and redo, because its nodes keep different amounts of history. The refusal needs an entry, so
  * that the queue goes on. That entry names a command which nodes of every release have: they halt at an unknown one.
  */
-function entryOf(fsm: ReplicatedFsm, { command, input, call }: Job): Uint8Array {
-  if (command.stack === undefined) return fsm[ENCODE_CALL](command.name, input, call);
+function entryOf(fsm: ReplicatedFsm, { command, input, older, call }: Job): Uint8Array {
+  if (command.stack === undefined)
+    return fsm[ENCODE_CALL](command.name, older === undefined ? input : older.input, call, older?.version);
   return fsm[ENCODE_CALL](SETTINGS, undefined, { ...call, refusal: call.refusal ?? refusalOf(undoUnavailable()) });
 }
 
@@ -50,7 +54,7 @@ function encode(encodeCall: () => Uint8Array): Uint8Array {
   }
 }
 
-function unknownOutcome(): ProblemError {
+export function unknownOutcome(): ProblemError {
   const detail = 'the replicated log has not confirmed the commands: send them again';
   return new ProblemError(503, { code: 'OutcomeUnknown', detail, retryAfter: 1 });
 }

@@ -6,6 +6,13 @@ import { pathOf } from '../http/json-body.js';
 import { ProblemError } from '../http/problems.js';
 import { invalidOption } from '../limits.js';
 
+export interface CheckedInput {
+  /** In the version of the client. */
+  readonly sent: unknown;
+  /** In the current version. */
+  readonly input: unknown;
+}
+
 /** A command with the readers for the versions of its input. */
 export class ServedCommand {
   readonly version: number;
@@ -22,6 +29,8 @@ export class ServedCommand {
   /** The option `recorded`, with each path as its names. */
   readonly recorded: readonly (readonly string[])[];
   readonly #readers = new Map<number, ReadInput>();
+  /** By older version, the conversion of a checked input to the current one. */
+  readonly #upcasts = new Map<number, ReadInput>();
 
   /**
    * @param stack only for `memoir.undo` and `memoir.redo`: the stack from which the command takes a step
@@ -52,11 +61,13 @@ export class ServedCommand {
     let convert: ReadInput = check;
     let oldest = version;
     for (let upcast = upcasts[oldest - 1]; upcast !== undefined; upcast = upcasts[oldest - 1]) {
-      const read = inputReader(upcast);
+      // An upcast may modify its argument, so it gets a copy.
+      const copy = inputReader({ codec: upcast.codec });
       const rest = convert;
       const { to } = upcast;
       const fromHere: ReadInput = (input) => rest(to(input as never));
-      this.#readers.set(--oldest, (input) => fromHere(read(input)));
+      this.#readers.set(--oldest, inputReader(upcast));
+      this.#upcasts.set(oldest, (input) => fromHere(copy(input)));
       convert = fromHere;
     }
     this.oldest = oldest;
@@ -66,8 +77,13 @@ export class ServedCommand {
   }
 
   /** Checks an input, and converts it to the current version. @param version from `oldest` to the current one */
-  read(version: number, input: unknown): unknown {
-    return this.#readers.get(version)!(input);
+  read(version: number, given: unknown): CheckedInput {
+    const sent = this.#readers.get(version)!(given);
+    return { sent, input: version === this.version ? sent : this.#upcasts.get(version)!(sent) };
+  }
+
+  hasVersion(version: number): boolean {
+    return version >= this.oldest && version <= this.version;
   }
 }
 
@@ -94,7 +110,7 @@ export function findCommand(
     const details = { code: 'SchemaIncompatible', reason: 'CommandUnknown', detail } as const;
     throw new ProblemError(409, { ...details, path: pathOf(path, 'name') });
   }
-  if (version >= command.oldest && version <= command.version) return command;
+  if (command.hasVersion(version)) return command;
   const isOld = version < command.oldest;
   const advice = isOld ? 'update the client, or reload its page' : 'send it again when the server has been updated';
   throw new ProblemError(409, {

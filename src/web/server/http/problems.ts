@@ -88,6 +88,12 @@ export function definitionsDiffer(what: string, path = what): ProblemError {
   return new ProblemError(409, { code: 'SchemaIncompatible', reason: 'DefinitionsDiffer', detail, path });
 }
 
+/** Refuses what only the next release of a cluster has. Its reason makes a client send the commands before it. */
+export function releaseInactive(path: string): ProblemError {
+  const detail = 'the release that the request needs is not active yet: send it again';
+  return new ProblemError(503, { code: 'SchemaIncompatible', reason: 'ClientTooNew', detail, path, retryAfter: 1 });
+}
+
 /** Ends a stream whose client has yet to take data that may have erased values. */
 export function erasedError(): ProblemError {
   const detail = 'values were erased while a message was being sent: resume the stream';

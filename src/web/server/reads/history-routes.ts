@@ -7,6 +7,8 @@ import { refTo, type Schemas } from '../openapi/json-schema.js';
 import { ClientTables } from '../releases/client-tables.js';
 import type { RequestContext } from '../request-context.js';
 import type { JsonObject, Route } from '../route.js';
+import { reach } from './catch-up.js';
+import { stateBefore } from './log-reads.js';
 import { positionParameter, readPosition, readValue } from './parameters.js';
 import type { ReadParts } from './read-parts.js';
 import {
@@ -48,6 +50,8 @@ async function answerGet(parts: ReadParts, context: RequestContext): Promise<Rep
     throw new ProblemError(404, { code: 'OptionInvalid', reason: 'NotFound', detail: `there is no table ${name}` });
   const [from, to] = ['from', 'to'].map((bound) => readPosition(query.get(bound), bound));
   const key = readKey(parseKey(query.get('key')), table);
+  if (from !== undefined) await reach(parts, context, stateBefore(from), 'from');
+  if (to !== undefined) await reach(parts, context, to, 'to');
   return await new VisibleHistory(parts, context, { table: name, key, from, to }).reply();
 }
 

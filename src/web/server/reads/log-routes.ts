@@ -1,9 +1,11 @@
 import type { Position } from '../../../core/facade.js';
-import { badRequest } from '../http/problems.js';
+import type { Policy } from '../access/policy.js';
+import { badRequest, releaseInactive } from '../http/problems.js';
 import { refTo, type Schemas } from '../openapi/json-schema.js';
 import type { RequestContext } from '../request-context.js';
 import type { JsonObject, Route } from '../route.js';
 import { ChangeWriter, eventWriter, type Selected } from './batch-writers.js';
+import { reach } from './catch-up.js';
 import { LogStream, type BatchWriter } from './follow-log.js';
 import { checkedOffset, stateBefore } from './log-reads.js';
 import { LogWatch } from './log-watch.js';
@@ -17,9 +19,9 @@ interface Contents {
   /** The path of the route, and the member of its messages. */
   readonly name: 'changes' | 'events';
   readonly operationId: string;
-  /** The parameter that selects some of `names`. */
+  /** The parameter that selects some of the names. */
   readonly filter: string;
-  readonly names: readonly string[];
+  readonly namesOf: (policy: Policy) => readonly string[];
   readonly createWriter: (context: RequestContext, selected: Selected) => BatchWriter;
   /** The members of a batch's message, besides those that both routes have. */
   readonly describeMembers: (schemas: Schemas) => JsonObject;
@@ -32,7 +34,7 @@ export function changesRoute(parts: ReadParts): Route {
     name: 'changes',
     operationId: 'followChanges',
     filter: 'table',
-    names: [...policy.tables.keys()],
+    namesOf: ({ tables }) => [...tables.keys()],
     createWriter: (context, selected) => new ChangeWriter(parts, context, selected),
     describeMembers(schemas) {
       const row = { table: tableNameSchema(policy), key: listOf({}) };
@@ -46,12 +48,11 @@ export function changesRoute(parts: ReadParts): Route {
 
 /** `GET events`: the domain events from a position on. */
 export function eventsRoute(parts: ReadParts): Route {
-  const { policy } = parts;
   return logRoute(parts, {
     name: 'events',
     operationId: 'followEvents',
     filter: 'type',
-    names: policy.eventTypes,
+    namesOf: ({ eventTypes }) => eventTypes,
     createWriter: (context, selected) => eventWriter(parts, context, selected),
     describeMembers() {
       const position = { type: 'integer', description: 'The position of the event in its stream, from 1.' };
@@ -61,16 +62,21 @@ export function eventsRoute(parts: ReadParts): Route {
 }
 
 function logRoute(parts: ReadParts, contents: Contents): Route {
-  const { name, filter, names, createWriter } = contents;
+  const { name, filter, namesOf, createWriter } = contents;
+  const names = namesOf(parts.policy);
+  const nextNames = parts.next === undefined ? [] : namesOf(parts.next.policy);
   const watch = new LogWatch(parts.store);
   return {
     method: 'GET',
     path: name,
-    handle(context) {
+    async handle(context) {
       const asked = context.query.getAll(filter);
       const unknown = asked.find((one) => !names.includes(one));
-      if (unknown !== undefined) throw badRequest(filter, `${unknown} is unknown`);
-      const start = startOf(parts, context);
+      if (unknown !== undefined)
+        throw nextNames.includes(unknown) ? releaseInactive(filter) : badRequest(filter, `${unknown} is unknown`);
+      const last = lastBatchOf(parts, context);
+      await reach(parts, context, last, 'from');
+      const start = { lineage: parts.store.lineage, offset: checkedOffset(parts.store, last, 'from') };
       const format = context.incoming.header('accept')?.toLowerCase().includes(SSE.type) === true ? SSE : NDJSON;
       const writer = createWriter(context, {
         names: new Set(asked.length > 0 ? asked : names),
@@ -84,12 +90,12 @@ function logRoute(parts: ReadParts, contents: Contents): Route {
   };
 }
 
-/** The last batch that the client already has. @throws `ProblemError` if the next one cannot be read */
-function startOf({ store }: ReadParts, { incoming, query }: RequestContext): Position {
-  const last =
+/** The last batch that the client already has. */
+function lastBatchOf({ store }: ReadParts, { incoming, query }: RequestContext): number | Position {
+  return (
     readPosition(incoming.header('last-event-id') || undefined, 'Last-Event-ID') ??
-    stateBefore(readPosition(query.get('from'), 'from') ?? store.head + 1);
-  return { lineage: store.lineage, offset: checkedOffset(store, last, 'from') };
+    stateBefore(readPosition(query.get('from'), 'from') ?? store.head + 1)
+  );
 }
 
 function operationOf({ name, operationId, filter, describeMembers }: Contents, schemas: Schemas): JsonObject {

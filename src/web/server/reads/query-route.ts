@@ -13,6 +13,7 @@ import type { RequestContext } from '../request-context.js';
 import { Output } from '../resources/output.js';
 import { QueryMeter } from '../resources/query-meter.js';
 import type { Route } from '../route.js';
+import { reach } from './catch-up.js';
 import { readValue } from './parameters.js';
 import { positionOf, type ReadParts } from './read-parts.js';
 import { ResultWriter } from './result-writer.js';
@@ -27,7 +28,13 @@ export function queryRoute(parts: ReadParts): Route {
   return {
     method: 'POST',
     path: 'query',
-    handle: async (context) => context.run(answer(parts, context, await context.json())),
+    async handle(context) {
+      const body = fieldsOf(await context.json(), '', ['query', 'at', 'user', 'definitions']);
+      context.checkUser(body.user);
+      const at = body.at === undefined ? undefined : readPoint(body.at);
+      if (at !== undefined && !(at instanceof Date)) await reach(parts, context, at, 'at');
+      return context.run(answer(parts, context, body, at));
+    },
     describe(schemas) {
       const time = { ...TEXT, format: 'date-time' };
       const at = { anyOf: [{ type: 'integer' }, refTo('Position'), time, objectOf({ $date: { type: 'number' } })] };
@@ -52,10 +59,13 @@ export function queryRoute(parts: ReadParts): Route {
   };
 }
 
-function* answer(parts: ReadParts, context: RequestContext, json: unknown): Steps<Reply> {
+function* answer(
+  parts: ReadParts,
+  context: RequestContext,
+  body: { readonly query?: unknown; readonly definitions?: unknown },
+  at: number | Date | Position | undefined,
+): Steps<Reply> {
   const { policy, limits, reader } = parts;
-  const body = fieldsOf(json, '', ['query', 'at', 'user', 'definitions']);
-  context.checkUser(body.user);
   const client = ClientTables.read(body.definitions, parts);
   const query = new UserQuery(body.query, new Rights(policy, context.user), limits, client);
   const charge = context.charge();
@@ -74,8 +84,8 @@ function* answer(parts: ReadParts, context: RequestContext, json: unknown): Step
     return outputReply(output);
   }
 
-  if (body.at === undefined) return yield* reader.present(context, reply);
-  const inPast = reader.past(context, readPoint(body.at), (past) =>
+  if (at === undefined) return yield* reader.present(context, reply);
+  const inPast = reader.past(context, at, (past) =>
     reader.present(context, function* (present) {
       using working = context.charge();
       using rights = new PastRights(parts, context, query.rights);

@@ -1,5 +1,6 @@
 import type { Position } from '../../../core/facade.js';
 import type { Policy } from '../access/policy.js';
+import type { AnyServeOptions } from '../options.js';
 import type { ServedDefinitions } from '../releases/served-definitions.js';
 import type { ServerParts } from '../route.js';
 
@@ -7,6 +8,10 @@ import type { ServerParts } from '../route.js';
 export interface ReadParts extends ServerParts {
   readonly policy: Policy;
   readonly definitions: ServedDefinitions;
+  /** True for a state machine, whose clients may have been at a node that is ahead. */
+  readonly canLag: boolean;
+  /** What a node serves once its newest release is active; undefined if it is, and for anything but a node. */
+  readonly next?: { readonly policy: Policy; readonly commands: AnyServeOptions['commands'] };
 }
 
 export function positionOf({ lineage, offset }: Position): Position {

@@ -15,17 +15,17 @@ export class ClientTables {
   readonly versions: Readonly<Record<string, number>>;
   /** By the client's name. */
   readonly #tables = new Map<string, TableTranslation>();
-  /** Names that are ambiguous, or that a server has served to this client before and this one lacks. */
+  /** Names that are ambiguous, or that this server lacks although the client has had them, or the next release has. */
   readonly #lost: ReadonlySet<string>;
   readonly #policy: Policy;
   #catalog: ClientCatalog | undefined;
 
   /** Undefined for a client that says nothing. @throws `ProblemError` */
-  static read(json: unknown, { definitions, policy }: ReadParts): ClientTables | undefined {
-    return json === undefined ? undefined : new ClientTables(readTables(json), definitions, policy);
+  static read(json: unknown, parts: ReadParts): ClientTables | undefined {
+    return json === undefined ? undefined : new ClientTables(readTables(json), parts);
   }
 
-  private constructor(given: ReadonlyMap<string, WireTable>, served: ServedDefinitions, policy: Policy) {
+  private constructor(given: ReadonlyMap<string, WireTable>, { definitions: served, policy, next }: ReadParts) {
     const { serverNames, ambiguous } = matchTables(given, served);
     const matches = Array.from(serverNames, ([name, ofServer]) => ({
       name,
@@ -41,8 +41,10 @@ export class ClientTables {
     for (const [name, own] of served)
       if (!matched.has(name) && !given.has(name))
         this.#tables.set(name, new TableTranslation(name, { digest: own.digest }, own));
-    const gone = [...given].filter(([name, { version }]) => version !== undefined && !serverNames.has(name));
-    this.#lost = new Set([...ambiguous, ...gone.map(([name]) => name)]);
+    const lacking = [...given].filter(
+      ([name, { version }]) => !serverNames.has(name) && (version !== undefined || next?.policy.tables.has(name)),
+    );
+    this.#lost = new Set([...ambiguous, ...lacking.map(([name]) => name)]);
     this.#policy = policy;
   }
 

@@ -1,4 +1,4 @@
-import { MemoirError, startTimer, type Position, type Steps, type Tables, type View } from '../../../core/facade.js';
+import { MemoirError, type Position, type Steps, type Tables, type View } from '../../../core/facade.js';
 import { compileQuery, Run } from '../../../query/facade.js';
 import type { SyncResume } from '../../protocol/sync.js';
 import type { UserQuery } from '../access/user-query.js';
@@ -12,10 +12,7 @@ import { checksumOf } from './row-changes.js';
 import type { RowEncoder } from './row-encoder.js';
 import { isServedAsRows, rowSelection } from './row-selection.js';
 import { RowSet, type RowsVersion } from './row-set.js';
-import { claimsOf, type Tokens } from './tokens.js';
-
-/** How long a process that lags behind a token may take to catch up. */
-export const CATCH_UP_MS = 2000;
+import type { Tokens } from './tokens.js';
 
 export interface ResumeParts extends ReadParts {
   readonly tokens: Tokens;
@@ -97,14 +94,4 @@ function* rowsIn(
     else sets.push(yield* new RowSet(selection, query, parts, charge).replace(rows as readonly unknown[]));
   }
   return sets;
-}
-
-/** Also for a token that this process cannot check: a client takes no state that is older than its own. */
-export async function waitForToken(store: ReadParts['store'], token: string): Promise<void> {
-  const { lineage, offset } = claimsOf(token);
-  if (lineage !== store.lineage || offset <= store.head) return;
-  const timeout = new AbortController();
-  const cancel = startTimer(CATCH_UP_MS, () => timeout.abort());
-  await Promise.allSettled([store.waitFor({ lineage, offset }, { signal: timeout.signal })]);
-  cancel();
 }

@@ -4,6 +4,8 @@ import { Rights } from '../access/rights.js';
 import { UserQuery } from '../access/user-query.js';
 import type { Reply } from '../http/exchange.js';
 import { ProblemError } from '../http/problems.js';
+import { catchUp } from '../reads/catch-up.js';
+import { positionOf } from '../reads/read-parts.js';
 import { NDJSON, streamReply } from '../reads/stream-formats.js';
 import { ClientTables } from '../releases/client-tables.js';
 import type { RequestContext } from '../request-context.js';
@@ -12,8 +14,9 @@ import type { Slot } from './channel.js';
 import { Connection } from './connection.js';
 import type { Hub, Interest } from './hub.js';
 import { textBytesOf, type Version } from './live-query.js';
-import { canResumeFrom, heldRows, waitForToken, type HeldRows, type ResumeParts, type Resumer } from './resume.js';
+import { canResumeFrom, heldRows, type HeldRows, type ResumeParts, type Resumer } from './resume.js';
 import { Subscription } from './subscription.js';
+import { claimsOf } from './tokens.js';
 import { firstDeltaBytes } from './update-writer.js';
 
 const CHANGED: Reply = {
@@ -45,7 +48,8 @@ export class SyncOpening {
     const { replaces, resume } = this.#request;
     const interest = await context.run(this.#subscribe());
     if (replaces && (await this.#toItsEnd(this.#change(interest)))) return CHANGED;
-    if (resume) await waitForToken(this.#parts.store, resume.token);
+    // Also for a token that this process cannot check: a client takes no state that is older than its own.
+    if (resume) await catchUp(this.#parts.store, context, positionOf(claimsOf(resume.token)));
     const connection = new Connection(context);
     await this.#toItsEnd(this.#open(connection, interest));
     context.check();

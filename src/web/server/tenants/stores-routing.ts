@@ -3,6 +3,7 @@ import type { Hosting } from '../../../tenants/hosting.js';
 import type { Reply } from '../http/exchange.js';
 import { openApiRoute } from '../openapi/openapi-route.js';
 import type { RequestContext } from '../request-context.js';
+import { readAs } from '../reads/read-as.js';
 import type { ReadParts } from '../reads/read-parts.js';
 import type { Routing } from '../responder.js';
 import type { JsonObject, Route } from '../route.js';
@@ -39,7 +40,7 @@ export function storesRouting(hosting: Hosting, parts: ReadParts, options: AnySt
   local.follow(hosting);
   return {
     authenticator,
-    readStore: storeReader(hosting, authenticator),
+    readAs: readAs(parts, storeReader(hosting, authenticator)),
     headersFor: answerHeaders,
     router: { match: (target) => router.match(prefix.generalize(target)), notFound: () => router.notFound() },
   };

@@ -1,0 +1,44 @@
+import type { EventSchemas, NoEvents, Tables } from '../../../core/facade.js';
+import type { User } from '../../../features/sessions/caller.js';
+import type { ReadableStore } from '../../../store/facade.js';
+import { OPTION_NAMES, type ServeOptions } from '../options.js';
+
+export const PREVIOUS_OPTION_NAMES = ['access', 'commands', 'events', 'relations'] as const;
+
+/** The options of `serve` that can differ for the previous release of a node. */
+export type PreviousServeOptions<
+  S extends Tables,
+  E extends EventSchemas = NoEvents,
+  U extends User = User,
+  X = unknown,
+> = Pick<ServeOptions<S, E, U, X>, (typeof PREVIOUS_OPTION_NAMES)[number]>;
+
+/** Options of `serve` for a node of a cluster. `P` is the type of `node.previous`. */
+export interface ServeNodeOptions<
+  S extends Tables,
+  E extends EventSchemas = NoEvents,
+  U extends User = User,
+  X = unknown,
+  P = undefined,
+> extends Omit<ServeOptions<S, E, U, X>, 'propose' | 'forward'> {
+  /**
+   * What to serve while the cluster runs the previous release. Default: the same rules, and the previous definitions of
+   * the same commands.
+   */
+  readonly previous?: P extends { readonly store: ReadableStore<infer T, infer F> }
+    ? PreviousServeOptions<T, F, NoInfer<U>, NoInfer<X>>
+    : never;
+}
+
+export type AnyNodeOptions = ServeNodeOptions<
+  Tables,
+  EventSchemas,
+  User,
+  unknown,
+  { readonly store: ReadableStore<Tables, EventSchemas> }
+>;
+
+export const NODE_OPTION_NAMES: readonly string[] = [
+  ...OPTION_NAMES.filter((name) => name !== 'propose' && name !== 'forward'),
+  'previous',
+];
