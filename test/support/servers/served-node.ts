@@ -6,6 +6,8 @@ import { serve, sessionTables, type StoreHandler } from '../../../src/entries/se
 import { buildFsm } from '../../../src/fsm/create-fsm.js';
 import { NODE, type GivenRelease, type NodeInternals } from '../../../src/fsm/host/node-internals.js';
 import type { NodeStatus } from '../../../src/fsm/host/node-types.js';
+import { SETTINGS } from '../../../src/fsm/setup.js';
+import { COMPACT, internalsOf } from '../../../src/store/facade.js';
 import { authenticate, poster } from './served-bank.js';
 
 export interface Definitions {
@@ -37,14 +39,21 @@ export function servedNode(definitions: readonly Definitions[], options: object 
     newest: releases.at(-1)!,
     previous: releases.at(-2),
     status: () => status,
-    propose: async ({ fsm }, data) => fsm.apply({ index: fsm.appliedIndex + 1, term: 1, data }),
+    propose: ({ fsm }, data) => Promise.resolve(fsm.apply({ index: fsm.appliedIndex + 1, term: 1, data })),
   };
   /** Replaces the machine by one of the newest release. @param whenClosed runs between the two */
   async function replace({ isEmpty = false, whenClosed = async (): Promise<void> => {} } = {}): Promise<void> {
     const fsm = internals.newest.createBlank();
-    if (!isEmpty) await fsm.restore(machines.current.fsm.snapshot().persist());
+    const old = machines.current.fsm;
+    if (!isEmpty) {
+      await fsm.restore(old.snapshot().persist());
+      // The batch of the activation, after which the streams get no turn.
+      const entry = { index: old.appliedIndex + 1, term: 1, data: old.encode(SETTINGS, { streams: [], limits: {} }) };
+      for (const machine of [old, fsm]) machine.apply(entry);
+      internalsOf(fsm.store)[COMPACT]!(fsm.store.head + 1);
+    }
     retiring.abort();
-    machines.current.fsm.close();
+    old.close();
     await whenClosed();
     retiring = new AbortController();
     machines.current = { fsm, release: internals.newest, retired: retiring.signal };

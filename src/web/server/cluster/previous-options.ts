@@ -1,7 +1,7 @@
 // The options with which a node serves its previous release.
 //
-// The server does not know the rules that the previous release had. It applies the new ones to the old tables only where
-// they can neither show a field that the new tables lack, nor fail. Otherwise the program has to state the old rules.
+// The server does not know the rules that the previous release had. It applies the new ones to the old tables only
+// where they can neither fail nor show a field that the new tables lack. Otherwise the program has to state them.
 
 import type { AnyCommand } from '../../../commands/command-types.js';
 import { SESSIONS, type TableDefinition } from '../../../core/facade.js';

@@ -56,6 +56,8 @@ export class LogStream implements Watcher, AsyncIterable<Chunk> {
   readonly #batches: BatchReader;
   readonly #output: Output;
   #position: Position;
+  /** The position up to which the client has taken all messages. */
+  #taken: Position;
   /** True once the stream has reached the head. */
   #isLive: boolean;
   /** From when the output was written. */
@@ -68,6 +70,7 @@ export class LogStream implements Watcher, AsyncIterable<Chunk> {
     this.#context = context;
     this.#options = options;
     this.#position = options.start;
+    this.#taken = options.start;
     this.#isLive = options.start.offset === parts.store.head;
     this.#batches = new BatchReader(parts, context, options.start.lineage);
     this.#output = new Output(context.charge());
@@ -98,12 +101,25 @@ export class LogStream implements Watcher, AsyncIterable<Chunk> {
     if (noted !== undefined) this.#erasuresNoted = noted.catch((error: unknown) => this.#context.abort(error));
   }
 
+  /**
+   * The newest position from which the client can resume. A node without a folder begins its history after the batch
+   * that activates a release, which the stream has had no turn to read, and which has nothing to show.
+   */
+  lastPosition(): Position {
+    const { store, policy } = this.#parts;
+    const { lineage, offset } = this.#taken;
+    const next = lineage === store.lineage && offset + 1 === store.head ? store.lastBatch() : undefined;
+    const isEmpty = next?.events.length === 0 && !next.changes.some(({ table }) => policy.allTables.has(table));
+    return { lineage, offset: isEmpty ? offset + 1 : offset };
+  }
+
   async *[Symbol.asyncIterator](): AsyncGenerator<Chunk> {
     const { store } = this.#parts;
     let heartbeatAt = -Infinity;
     while (!this.#context.signal.aborted) {
       const { head } = store;
       const hasOutput = this.#output.chunks.length > 0;
+      if (!hasOutput) this.#taken = this.#position;
       if (hasOutput || platform.elapsed() >= heartbeatAt) {
         if (hasOutput) yield* this.#chunks();
         else yield this.#options.format.write({ type: 'heartbeat', position: this.#position });

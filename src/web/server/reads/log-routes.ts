@@ -84,7 +84,8 @@ function logRoute(parts: ReadParts, contents: Contents): Route {
         format,
         metaNames: parts.policy.metaNames(context.user),
       });
-      return streamReply(format, new LogStream(parts, context, { start, format, watch, writer }));
+      const stream = new LogStream(parts, context, { start, format, watch, writer });
+      return streamReply(format, stream, () => stream.lastPosition());
     },
     describe: (schemas) => operationOf(contents, schemas),
   };

@@ -34,11 +34,20 @@ const RETRY_SECONDS = 3;
 /**
  * An answer that ends with an error message if it fails, unless a message is sent only in part: a client drops that
  * part, but would misread it with more text after it. `no-transform` keeps proxies from buffering to compress.
+ *
+ * @param lastPosition for a last heartbeat, if a node ends the stream because it has halted or replaces its machine
  */
-export function streamReply({ type, write }: StreamFormat, body: Exclude<Reply['body'], string>): Reply {
+export function streamReply(
+  { type, write }: StreamFormat,
+  body: Exclude<Reply['body'], string>,
+  lastPosition?: () => Position,
+): Reply {
   const headers = { 'content-type': type, 'cache-control': 'no-store, no-transform' };
-  const lastChunk: Reply['lastChunk'] = (problem, isWithinLine) =>
-    isWithinLine ? undefined : write({ type: 'error', problem });
+  const lastChunk: Reply['lastChunk'] = (problem, isWithinLine) => {
+    if (isWithinLine) return undefined;
+    const position = problem.code === 'LogRefused' ? lastPosition?.() : undefined;
+    return (position === undefined ? '' : write({ type: 'heartbeat', position })) + write({ type: 'error', problem });
+  };
   return { status: 200, headers, body, lastChunk };
 }
 

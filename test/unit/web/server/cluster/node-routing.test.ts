@@ -28,13 +28,14 @@ const v2 = {
 };
 const access = { jobs: { read: true, hide: ['secret'] }, notes: { read: true } };
 const options = { commands: v2.commands, access };
+const always = (): boolean => true;
 const ada = { id: 'ada' };
 const allJobs = queryOn(tables)('jobs', {});
 
 function clientOf(handler: StoreHandler) {
   const send = (url: string, init: RequestInit) => handler(new Request(url, init));
   const headers = { authorization: 'Bearer ada' };
-  const client = connect({ url: 'http://bank.test', ...v2, user: ada, headers, fetch: send as typeof fetch });
+  const client = connect({ url: 'http://bank.test', ...v2, user: ada, headers, fetch: send });
   onTestFinished(() => client.close());
   return client;
 }
@@ -107,10 +108,21 @@ describe('a served node', () => {
     const stream = (await eventSource(handler)).text();
     const whenClosed = async () => expect((await post({ id: '2', name: 'add', input: 'b' })).status).toBe(503);
     await replace({ whenClosed });
-    expect(await stream).toContain('"status":503');
+    const lastId = [...(await stream).matchAll(/^id: (.*)/gm)].at(-1)![1];
+    expect([lastId, internals.machines.current.fsm.store.retainedFrom]).toEqual([`${lineage}:2`, 3]);
     await post({ id: '2', name: 'add', input: 'b' });
-    expect(await readUntil(await eventSource(handler, `${lineage}:1`), '"b"')).toContain(`id: ${lineage}:2`);
+    expect(await readUntil(await eventSource(handler, lastId), '"b"')).toContain(`id: ${lineage}:3`);
     expect(errors).toEqual([]);
+  });
+
+  it('lets no stream pass a batch that it has yet to send', async () => {
+    const { post, replace, handler, internals } = servedNode([v2], options);
+    const { lineage } = internals.machines.current.fsm.store;
+    const unread = await eventSource(handler);
+    await post({ id: '1', name: 'add', input: 'a' });
+    await replace({ isEmpty: true });
+    const text = await unread.text();
+    expect(text.includes(`id: ${lineage}:1`)).toBe(text.includes('"a"'));
   });
 
   it('keeps its limits, disconnect and close across machines', async () => {
@@ -166,13 +178,13 @@ describe('the options of a node', () => {
     ['a dropped inner field', nested(Job), nested(Job.omit({ secret: true })), { access: open }],
     ['a renamed table', v1, withJobs(Job, 'tasks'), { access: { tasks: { read: true } } }],
     ['a rule on a new field', v1, wider, { access: { jobs: { read: { team: 'a' } } } }],
-    ['a function that may read a new field', v1, wider, { access: { jobs: { read: () => true } } }],
+    ['a function that may read a new field', v1, wider, { access: { jobs: { read: always } } }],
     ['a function that may hide one', v1, wider, { access: { jobs: { read: true, hide: () => [] } } }],
     [
       'a function that may read a new table',
       v1,
       { ...v1, tables: { jobs, members } },
-      { access: { jobs: { read: () => true } }, relations },
+      { access: { jobs: { read: always } }, relations },
     ],
   ])('need the previous rules for %s', (_, before, after, given) => {
     expect(() => servedNode([before, after], given)).toThrow(/previous.* access|previous\.access/);
@@ -181,7 +193,7 @@ describe('the options of a node', () => {
 
   it('need none for a new field under a fixed rule, or a new table that a function cannot reach', () => {
     expect(() => servedNode([v1, wider], { access: open })).not.toThrow();
-    expect(() => servedNode([v1, v2], { access: { jobs: { read: () => true } } })).not.toThrow();
+    expect(() => servedNode([v1, v2], { access: { jobs: { read: always } } })).not.toThrow();
   });
 
   it('are checked at once for both releases', () => {
