@@ -12,7 +12,8 @@ import {
   type Transaction,
 } from '../core/facade.js';
 import type { MachineSetup } from '../store/facade.js';
-import { internalsOf, STORED_LAST_BATCH, type Firing, type Store } from '../store/facade.js';
+import { internalsOf, STORED_LAST_BATCH, type Firing, type OutboxEntry, type Store } from '../store/facade.js';
+import { answerOf } from './call-answer.js';
 import { callCoder } from './call-encoding.js';
 import { decodeCommand, encodeCommand, type EncodedCommand } from './command-encoding.js';
 import type { CommandGuard } from './command-guard.js';
@@ -27,6 +28,7 @@ import {
   type Call,
   type CallResult,
 } from '../commands/run-once.js';
+import { OUTBOX } from './outbox-command.js';
 import { FIRE_TIMER, SETUP_COMMANDS } from './setup.js';
 import type { AnyCommand, EntryInfo } from '../commands/command-types.js';
 import type { Answer, Entry } from './types.js';
@@ -52,7 +54,7 @@ export interface EntryApplierParts {
 }
 
 /** The `meta` of an entry's batch. */
-interface EntryMeta {
+export interface EntryMeta {
   readonly index: number;
   readonly term: number;
   readonly outcome: 'accepted' | 'rejected' | 'skipped';
@@ -145,19 +147,38 @@ export class EntryApplier {
     }
     const info = { index, term, at: Math.max(before, command.at) };
     if (command.name === FIRE_TIMER) return this.#fireTimer(command, info);
+    if (command.name === OUTBOX && this.#parts.setup.effects !== undefined) return this.#changeOutbox(command, info);
     const call = command.decodedCall;
     return call === undefined ? this.#run(command, info) : this.#runCall(command, call, info);
   }
 
   /**
+   * Applies an entry that a node has proposed for itself.
+   *
+   * @param sequences what its batch records; without them, the batch has the rows that have expired
+   */
+  record(meta: EntryMeta, at: number, sequences?: Readonly<Record<string, number>>): number {
+    const { store, setup, setTime } = this.#parts;
+    const time = Math.max(lastBatchOf(store)?.at ?? 0, at);
+    if (sequences === undefined) return this.#append(meta, time).offset;
+    setTime(time);
+    return setup.hosted.append(sequences, sortedMeta({ ...meta }), idOf(meta.index));
+  }
+
+  /**
    * Compares an entry with the one that was applied at its index, if the id of that one's batch is remembered. In Raft,
-   * entries with the same index and term are equal (the Log Matching Property).
+   * entries with the same index and term are equal (the Log Matching Property), and terms never decrease in one log.
    */
   #checkRepeated({ index, term }: Entry): void {
     const first = metaOf(this.#parts.store.batchOf(idOf(index)));
     // Without its batch, only the id is known.
-    if (first?.index !== index || first.term === term) return;
-    throw this.#invalid(index, `the log has an entry of term ${term} here, but one of term ${first.term} was applied`);
+    const isKnown = first?.index === index;
+    if (isKnown ? first.term === term : term <= this.term) return;
+    const problem = isKnown
+      ? `the log has an entry of term ${term} here, but one of term ${first.term} was applied`
+      : `it has term ${term}, but the state is at index ${this.index} of term ${this.term}, so it is from another ` +
+        'log. To start a cluster from a backup, use node.restore of openNode';
+    throw this.#invalid(index, problem);
   }
 
   /** The command of an entry, or a message that says why it cannot be decoded. */
@@ -221,6 +242,14 @@ export class EntryApplier {
     const { code, message } = rejectionReason(done.error);
     const offset = timer.park(done.error, { id: idOf(index), meta: { ...entry, outcome: 'rejected', code } });
     return { status: 'rejected', index, offset, code, message };
+  }
+
+  #changeOutbox({ value }: DecodedCommand, { index, term, at }: EntryInfo): Answer<unknown> {
+    const { setup, setTime } = this.#parts;
+    const entry = value as OutboxEntry;
+    const meta = { command: OUTBOX, effect: entry.effect, index, outcome: 'accepted', term };
+    setTime(at);
+    return { status: 'accepted', index, offset: setup.effects!.apply(entry, idOf(index), meta), value: undefined };
   }
 
   /** Runs a command from a server once, and records its outcome. @param message of the error that has refused it */
@@ -337,21 +366,6 @@ export class EntryApplier {
     const known = [...this.#inputs.keys()].filter((one) => !SETUP_COMMANDS.includes(one));
     return `unknown command ${JSON.stringify(name)}: the commands are ${known.join(', ')}`;
   }
-}
-
-function answerOf(
-  { kind, value, refusal }: CallResult,
-  index: number,
-  offset: number,
-  message?: string,
-): Answer<unknown> {
-  const call = refusal === undefined ? { kind } : { kind, refusal };
-  if (kind === 'early')
-    return { status: 'rejected', index, offset, code: 'Conflict', message: 'an earlier command is missing', call };
-  if (refusal === undefined) return { status: 'accepted', index, offset, value, call };
-  const { code } = refusal;
-  const text = message ?? refusal.message ?? code;
-  return { status: 'rejected', index, offset, code, message: text, ...optionalDetails(refusal), call };
 }
 
 /** What the batch of an entry says about it; undefined without a batch. */

@@ -13,6 +13,7 @@ export { recordedCommand } from '../features/recorded-commands/recorded-command.
 export { runOf } from '../features/recorded-commands/recording-feature.js';
 export type { StoredRecording } from '../features/recorded-commands/stored-record.js';
 export type { VerifiedSnapshot } from '../features/snapshots/verified-snapshot.js';
+export type { OutboxEntry } from '../features/state-machines/machine-effects.js';
 export type { Firing } from '../features/state-machines/machine-timers.js';
 export { MachineSetup } from '../features/state-machines/machine-setup.js';
 export { MACHINE, type MachineSettings } from '../features/state-machines/machine-settings.js';
@@ -41,8 +42,12 @@ export {
   STORED_LAST_BATCH,
   type Histograms,
   type MachineInternals,
+  type PastReads,
   type StoreSetup,
 } from './internals.js';
 export { isInHistory } from '../features/subscriptions/copy-validity.js';
 export type { StoreEffects } from '../features/effects/control-types.js';
 export type { Keep } from '../log/retention-options.js';
+export { releaseSequences, type ActiveRelease, type Digests } from '../features/state-machines/active-release.js';
+export { DELETED_BEFORE, type HostedState } from '../features/state-machines/hosted-state.js';
+export { summarizeSnapshot } from '../features/state-machines/snapshot-summary.js';
