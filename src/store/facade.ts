@@ -22,7 +22,7 @@ export type { CommandStacks, StackTop, UndoStep } from '../features/undo/command
 export type { UndoRange } from '../features/undo/undo-types.js';
 export { projectionsIn } from '../txn/metadata/reserved-sequences.js';
 export { createStore } from './create-store.js';
-export { timeline, workOnPast } from './past-functions.js';
+export { readAt, timeline, workOnPast } from './past-functions.js';
 export { openStore } from './open-store.js';
 export type { FollowingOptions, FollowingStore } from './types/following-store.js';
 export type { OpenOptions, Sampling, StoreOptions, SyncOptions } from './types/options.js';
@@ -51,3 +51,6 @@ export type { Keep } from '../log/retention-options.js';
 export { releaseSequences, type ActiveRelease, type Digests } from '../features/state-machines/active-release.js';
 export { DELETED_BEFORE, type HostedState } from '../features/state-machines/hosted-state.js';
 export { summarizeSnapshot } from '../features/state-machines/snapshot-summary.js';
+export { asChunks } from '../codecs/bytes/byte-arrays.js';
+export type { NodeLog } from '../log/node-log.js';
+export { nodeFolderOf, openNodeStore, snapshotOfNodeFolder } from './node/open-node-store.js';

@@ -38,6 +38,8 @@ import { getOrInsert } from '../../platform/collections/maps.js';
 /** How rows become bytes, and how rows of other definitions are read. */
 export interface EncodingSettings extends StoreDefinitions {
   readonly codec: ByteCodec;
+  /** For the store of a node with a folder: the codec of its entries and snapshots, which other nodes read. */
+  readonly sharedCodec?: ByteCodec;
   readonly migrate: unknown;
   readonly drop: Drop;
   readonly unknownFields: TablesWithUnknownFields;
@@ -167,7 +169,7 @@ const ONLY_ROWS = { streams: new Map<string, number>(), unknown: new UnknownTabl
  * removed, so it needs the event section.
  */
 export function snapshotLayoutFor(
-  { codec, machine }: Pick<EncodingSettings, 'codec' | 'machine'>,
+  { codec, sharedCodec = codec, machine }: Pick<EncodingSettings, 'codec' | 'sharedCodec' | 'machine'>,
   today: CurrentSchema,
   content: LayoutContent,
 ): SnapshotLayout {
@@ -180,7 +182,7 @@ export function snapshotLayoutFor(
     events: events ?? (content.streams.size > 0 ? [] : undefined),
     record: record && { ...record, ids: { ...record.ids, ...ids } },
   };
-  return new SnapshotLayout(codec, schema, undefined, machine !== undefined);
+  return new SnapshotLayout(sharedCodec, schema, undefined, machine !== undefined);
 }
 
 export function batchFormatFor(codec: ByteCodec, today: CurrentSchema, hasTimers = false): BatchFormat {
