@@ -14,8 +14,8 @@ export interface GivenRelease {
   readonly number: number;
   readonly tables: Tables;
   readonly commands: Readonly<Record<string, AnyCommand>>;
-  /** An empty machine in memory with these definitions, against which `serve` checks its options. Close it. */
-  createBlank(): ReplicatedFsm;
+  /** An empty machine with these definitions, against which `serve` checks its options. It stays open. */
+  readonly encoder: ReplicatedFsm;
 }
 
 /** A state machine that runs the definitions of one release. */

@@ -201,8 +201,7 @@ export function serveRoutes(served: object, options: unknown, routesOf: typeof c
 
 function serveNode(node: NodeInternals, options: unknown): StoreHandler {
   const given = checkOptions(options, NODE_OPTION_NAMES);
-  using blank = node.newest.createBlank();
-  return createHandler(blank, given, (parts) => nodeRouting(node, blank, parts, given));
+  return createHandler(node.newest.encoder, given, (parts) => nodeRouting(node, parts, given));
 }
 
 function createHandler(served: object, given: AnyServeOptions, routingOf: (parts: ReadParts) => Routing): StoreHandler {

@@ -4,11 +4,10 @@
 // - Each machine has routes of its own, with the options of its release. Logins, limits and open requests belong to the
 //   handler, so they outlast a machine.
 // - A request uses one machine. It ends with 503 when that one is retired, and its client comes again.
-// - The options of both releases are checked on blank machines at the start, so that no activation fails on them.
+// - The options of both releases are checked on empty machines at the start, so that no activation fails on them.
 
 import { MemoirError, messageOf, onAbort } from '../../../core/facade.js';
 import type { GivenRelease, NodeInternals, RunningMachine } from '../../../fsm/host/node-internals.js';
-import type { ReplicatedFsm } from '../../../fsm/replicated-fsm.js';
 import { Policy } from '../access/policy.js';
 import { Authenticator } from '../authenticator.js';
 import { unknownOutcome } from '../commands/machine-executor.js';
@@ -24,27 +23,21 @@ import { halted, machineRouting, type MachineRouting, type Outage } from './mach
 import type { AnyNodeOptions } from './node-options.js';
 import { previousOptions } from './previous-options.js';
 
-/** @param blank of the newest release, as are the parts @throws `DefinitionInvalid` */
-export function nodeRouting(
-  node: NodeInternals,
-  blank: ReplicatedFsm,
-  parts: ReadParts,
-  options: AnyNodeOptions,
-): Routing {
+/** @param parts those of an empty machine of the newest release @throws `DefinitionInvalid` */
+export function nodeRouting(node: NodeInternals, parts: ReadParts, options: AnyNodeOptions): Routing {
   const { newest, previous, machines } = node;
   const next = { policy: parts.policy, commands: options.commands };
-  const check = (release: GivenRelease, fsm: ReplicatedFsm, given: AnyServeOptions): MachineRouting => {
+  const check = (release: GivenRelease, given: AnyServeOptions): MachineRouting => {
     checkCommands(release, given);
-    return routingOf(node, { fsm, release, retired: AbortSignal.abort() }, parts, given);
+    return routingOf(node, { fsm: release.encoder, release, retired: AbortSignal.abort() }, parts, given);
   };
   // It refuses all requests, and is used only until a running machine is found.
-  let routing = check(newest, blank, options);
+  let routing = check(newest, options);
   let ofPrevious: AnyServeOptions | undefined;
   if (previous !== undefined) {
-    using old = previous.createBlank();
-    ofPrevious = previousOptions(options, parts.policy, previous, old.store);
+    ofPrevious = previousOptions(options, parts.policy, previous);
     try {
-      check(previous, old, ofPrevious);
+      check(previous, ofPrevious);
     } catch (error) {
       const problem = `must have the access, relations or commands that fit release ${previous.number}`;
       throw invalidOption('previous', `${problem}: ${messageOf(error)}`);

@@ -10,7 +10,6 @@ import { digestOfTable } from '../../protocol/definitions.js';
 import { Policy, type StatedRelation } from '../access/policy.js';
 import { invalidOption } from '../limits.js';
 import type { AnyServeOptions } from '../options.js';
-import type { ServedStore } from '../resources/store-states.js';
 import { PREVIOUS_OPTION_NAMES, type AnyNodeOptions } from './node-options.js';
 
 type Definitions = ReadonlyMap<string, TableDefinition>;
@@ -21,13 +20,13 @@ interface Upgrade {
   readonly after: Definitions;
 }
 
-/** @param policy of the newest release @param store of the previous one @throws `DefinitionInvalid` */
+/** @param policy of the newest release @param release the previous one @throws `DefinitionInvalid` */
 export function previousOptions(
   { previous: given = {}, ...options }: AnyNodeOptions,
   policy: Policy,
   release: GivenRelease,
-  store: ServedStore,
 ): AnyServeOptions {
+  const { store } = release.encoder;
   const unknown = Object.keys(given).find((name) => !(PREVIOUS_OPTION_NAMES as readonly string[]).includes(name));
   if (unknown !== undefined)
     throw invalidOption(`previous.${unknown}`, `is not an option: use ${PREVIOUS_OPTION_NAMES.join(', ')}`);

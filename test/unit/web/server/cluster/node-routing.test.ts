@@ -3,11 +3,15 @@ import { z } from 'zod';
 
 import { connect } from '../../../../../src/entries/client.js';
 import { commandOn } from '../../../../../src/entries/commands.js';
+import type { NodeStatus } from '../../../../../src/entries/fsm.js';
 import { MemoirError, table } from '../../../../../src/entries/index.js';
+import { inspector } from '../../../../../src/entries/inspector.js';
+import { metrics } from '../../../../../src/entries/metrics.js';
 import { queryOn } from '../../../../../src/entries/query.js';
 import type { StoreHandler } from '../../../../../src/entries/server.js';
+import { readAll } from '../../../../../src/fsm/replicated-fsm.js';
 import { queue, results } from '../../../../support/servers/served-bank.js';
-import { eventSource, readUntil, servedNode } from '../../../../support/servers/served-node.js';
+import { eventSource, readUntil, servedNode, upgradedNode } from '../../../../support/servers/served-node.js';
 
 const Job = z.object({ id: z.string(), secret: z.string() });
 const jobs = table(Job, { primaryKey: 'id' });
@@ -51,7 +55,7 @@ function useFakeTimeouts(): void {
 
 describe('a served node', () => {
   it('runs the listed commands of the active release, and holds back what only the next one reads', async () => {
-    const { post, replace, handler } = servedNode([v1, v2], options);
+    const { post, node, handler } = servedNode(await upgradedNode(v1, v2), options);
     expect((await post({ id: '1', name: 'add', input: 'a' })).body.value).toBe('one');
     expect((await post({ id: '2', name: 'purge' })).body.reason).toBe('CommandUnknown');
     const early = [
@@ -62,30 +66,30 @@ describe('a served node', () => {
       expect((await post(queue(1, [one]))).body).toMatchObject({ status: 503, reason: 'ClientTooNew', retryAfter: 1 });
     expect((await post({ id: '3', name: 'rank', input: 'none' })).status).toBe(422);
     expect(await (await eventSource(handler, undefined, '?table=notes')).text()).toContain('retry: 1000');
-    await replace();
+    await node.activate();
     expect(results(await post(queue(1, [...early, { name: 'add', input: 'b' }])))).toEqual([undefined, 2, 'two']);
     expect(await handler.readAs(ada, allJobs as never)).toEqual([{ id: 'a' }, { id: 'b' }]);
   });
 
   it('serves the options of previous only until the activation', async () => {
     const previous = { commands: v1.commands, access: { jobs: { read: false } } };
-    const { post, replace, handler } = servedNode([v1, v2], { ...options, previous });
+    const { post, node, handler } = servedNode(await upgradedNode(v1, v2), { ...options, previous });
     expect(results(await post(queue(1, [{ name: 'purge' }, { name: 'add', input: 'a' }])))).toEqual(['purged', 'one']);
     expect(await handler.readAs(ada, allJobs as never)).toEqual([]);
-    await replace();
+    await node.activate();
     expect(await handler.readAs(ada, allJobs as never)).toEqual([{ id: 'a' }]);
   });
 
   it('answers 503 unless it runs, and reports a halt once', async () => {
-    const { post, status, errors, handler } = servedNode([v2], options);
+    const { post, node, internals, errors, handler } = servedNode(await upgradedNode(v2), options);
     const states = [
-      { release: 0 },
-      { release: 1, state: 'starting' },
+      { release: 0, appliedIndex: 0 },
+      { state: 'starting' },
       { state: 'closed' },
       { state: 'halted', halted: 'disk full' },
     ];
     for (const state of states) {
-      Object.assign(status, state);
+      internals.status = () => ({ ...node.status(), ...state }) as NodeStatus;
       const { body } = await post({ id: '1', name: 'add', input: 'a' });
       expect(body).toMatchObject({ status: 503, retryAfter: 1, detail: expect.not.stringContaining('disk') });
       await expect(handler.readAs(ada, allJobs as never)).rejects.toBeInstanceOf(MemoirError);
@@ -94,7 +98,7 @@ describe('a served node', () => {
   });
 
   it.each(['LogRefused', 'OutcomeUnknown'] as const)('answers 503 for %s, which is no error', async (code) => {
-    const { post, internals, errors } = servedNode([v2], options);
+    const { post, internals, errors } = servedNode(await upgradedNode(v2), options);
     internals.propose = () => Promise.reject(new MemoirError(code, 'at 10.0.0.1'));
     const { body } = await post({ id: '1', name: 'add', input: 'a' });
     expect(body).toMatchObject({ status: 503, code, retryAfter: 1, detail: expect.not.stringContaining('10.') });
@@ -102,38 +106,43 @@ describe('a served node', () => {
   });
 
   it('ends streams with their machine, and resumes them on the next', async () => {
-    const { post, replace, handler, internals, errors } = servedNode([v1, v2], options);
-    const { lineage } = internals.machines.current.fsm.store;
+    const { post, node, handler, internals, errors } = servedNode(await upgradedNode(v1, v2), options);
     await post({ id: '1', name: 'add', input: 'a' });
     const stream = (await eventSource(handler)).text();
-    const whenClosed = async () => expect((await post({ id: '2', name: 'add', input: 'b' })).status).toBe(503);
-    await replace({ whenClosed });
+    let between: ReturnType<typeof post> | undefined;
+    internals.machines.current.retired.addEventListener(
+      'abort',
+      () => (between = post({ id: '2', name: 'add', input: 'b' })),
+    );
+    await node.activate();
+    expect((await between)?.status).toBe(503);
     const lastId = [...(await stream).matchAll(/^id: (.*)/gm)].at(-1)![1];
-    expect([lastId, internals.machines.current.fsm.store.retainedFrom]).toEqual([`${lineage}:2`, 3]);
     await post({ id: '2', name: 'add', input: 'b' });
-    expect(await readUntil(await eventSource(handler, lastId), '"b"')).toContain(`id: ${lineage}:3`);
+    expect(await readUntil(await eventSource(handler, lastId), '"b"')).toContain('"key":["b"]');
     expect(errors).toEqual([]);
   });
 
   it('lets no stream pass a batch that it has yet to send', async () => {
-    const { post, replace, handler, internals } = servedNode([v2], options);
-    const { lineage } = internals.machines.current.fsm.store;
+    const { post, node, handler } = servedNode(await upgradedNode(v1, v2), options);
     const unread = await eventSource(handler);
-    await post({ id: '1', name: 'add', input: 'a' });
-    await replace({ isEmpty: true });
-    const text = await unread.text();
-    expect(text.includes(`id: ${lineage}:1`)).toBe(text.includes('"a"'));
+    const { position } = (await post({ id: '1', name: 'add', input: 'a' })).body;
+    await node.activate();
+    const offsets = [...(await unread.text()).matchAll(/^id: .*:(\d+)/gm)].map(([, offset]) => Number(offset));
+    expect(Math.max(...offsets)).toBe(position.offset - 1);
   });
 
   it('keeps its limits, disconnect and close across machines', async () => {
-    const { replace, handler, post } = servedNode([v2], { ...options, limits: { commandsPerSecond: 1 } });
+    const { node, handler, post } = servedNode(await upgradedNode(v1, v2), {
+      ...options,
+      limits: { commandsPerSecond: 1 },
+    });
     await post(
       queue(
         1,
         Array.from({ length: 20 }, () => ({ name: 'add', input: 'a' })),
       ),
     );
-    await replace();
+    await node.activate();
     expect((await post({ id: '1', name: 'add', input: 'a' })).status).toBe(429);
     const first = (await eventSource(handler)).text();
     handler.disconnect('ada');
@@ -144,8 +153,9 @@ describe('a served node', () => {
   });
 
   it('takes a new client through an activation, and lets it start over under a new lineage', async () => {
+    const { handler, node, post, errors } = servedNode(await upgradedNode(v1, v2), options);
+    const backup = await readAll(node.store.snapshot().chunks());
     useFakeTimeouts();
-    const { handler, replace, post, errors } = servedNode([v1, v2], options);
     const client = clientOf(handler);
     let notes: unknown;
     client.live(queryOn(tables)('notes', {})).subscribe(({ value }) => (notes = value));
@@ -153,9 +163,10 @@ describe('a served node', () => {
     void client.run('add', 'a').then((value) => done.push(value));
     void client.run('note', 'n').then(() => done.push('note'));
     await soon(() => expect(client.status.problem).toBeDefined());
-    await replace();
+    await node.activate();
     await soon(() => expect([done.at(-1), notes]).toEqual(['note', [{ id: 'n' }]]));
-    await replace({ isEmpty: true });
+    await node.restore(backup);
+    await node.activate();
     await post({ id: '1', name: 'note', input: 'm' });
     await soon(() => expect(notes).toEqual([{ id: 'm' }]));
     expect(errors).toEqual([]);
@@ -186,31 +197,39 @@ describe('the options of a node', () => {
       { ...v1, tables: { jobs, members } },
       { access: { jobs: { read: always } }, relations },
     ],
-  ])('need the previous rules for %s', (_, before, after, given) => {
-    expect(() => servedNode([before, after], given)).toThrow(/previous.* access|previous\.access/);
-    expect(() => servedNode([before, after], { ...given, previous: { access: open, relations: {} } })).not.toThrow();
+  ])('need the previous rules for %s', async (_, before, after, given) => {
+    const node = await upgradedNode(before, after);
+    expect(() => servedNode(node, given)).toThrow(/previous.* access|previous\.access/);
+    expect(() => servedNode(node, { ...given, previous: { access: open, relations: {} } })).not.toThrow();
   });
 
-  it('need none for a new field under a fixed rule, or a new table that a function cannot reach', () => {
-    expect(() => servedNode([v1, wider], { access: open })).not.toThrow();
-    expect(() => servedNode([v1, v2], { access: { jobs: { read: always } } })).not.toThrow();
+  it('need none for a new field under a fixed rule, or a new table that a function cannot reach', async () => {
+    const [withField, withTable] = [await upgradedNode(v1, wider), await upgradedNode(v1, v2)];
+    expect(() => servedNode(withField, { access: open })).not.toThrow();
+    expect(() => servedNode(withTable, { access: { jobs: { read: always } } })).not.toThrow();
   });
 
-  it('are checked at once for both releases', () => {
+  it('are checked at once for both releases', async () => {
+    const node = await upgradedNode(v1, v2);
     const guarded = {
       ...v2,
       commands: { add: commandOn(tables).forUser()(z.string(), () => 1, { allow: () => false }) },
     };
-    expect(() => servedNode([v1, guarded], { commands: guarded.commands })).toThrow('previous.commands');
-    expect(() => servedNode([v1, v2], { events: { done: (_a: 0, _b: 0, _view: 0) => true } })).toThrow(
-      'previous.events',
-    );
-    expect(() => servedNode([v1, v2], { access: { notes: { read: { text: 'a' } } } })).toThrow('access.notes');
-    expect(() => servedNode([v1, v2], { commands: v1.commands })).toThrow('is not a command of release 2');
-    expect(() => servedNode([v1, v2], { previous: { commands: v2.commands } })).toThrow(
-      'is not a command of release 1',
-    );
-    expect(() => servedNode([v1, v2], { previous: { acess: {} } })).toThrow('previous.acess');
-    expect(() => servedNode([v2], { propose: () => undefined })).toThrow('propose');
+    const other = await upgradedNode(v1, guarded);
+    expect(() => servedNode(other, { commands: guarded.commands })).toThrow('previous.commands');
+    expect(() => servedNode(node, { events: { done: (_a: 0, _b: 0, _view: 0) => true } })).toThrow('previous.events');
+    expect(() => servedNode(node, { access: { notes: { read: { text: 'a' } } } })).toThrow('access.notes');
+    expect(() => servedNode(node, { commands: v1.commands })).toThrow('is not a command of release 2');
+    expect(() => servedNode(node, { previous: { commands: v2.commands } })).toThrow('is not a command of release 1');
+    expect(() => servedNode(node, { previous: { acess: {} } })).toThrow('previous.acess');
+    expect(() => servedNode(node, { propose: () => undefined })).toThrow('propose');
   });
+});
+
+it('lets the inspector and the metrics read the store of a node, also after an activation', async () => {
+  const node = await upgradedNode(v1, v2);
+  const measured = metrics(node.store);
+  expect(inspector(node.store)).toBeTypeOf('function');
+  await node.activate();
+  expect(measured.text()).toContain('notes');
 });
