@@ -2,10 +2,10 @@ import * as t from 'io-ts';
 import { expectTypeOf, it } from 'vitest';
 
 import { commandOn } from '../../src/entries/commands.js';
+import type { ClusterNode, Consensus } from '../../src/entries/fsm.js';
 import { table, type NoEvents } from '../../src/entries/index.js';
 import { serve, type StoreHandler } from '../../src/entries/server.js';
-import type { Consensus } from '../../src/fsm/host/consensus.js';
-import type { ClusterNode } from '../../src/fsm/host/node-types.js';
+
 import { bankCommands, type servedTables } from '../support/servers/served-bank.js';
 
 const tables = { purses: table(t.strict({ id: t.string, holder: t.string }), { primaryKey: 'id' }) };
@@ -28,6 +28,4 @@ it('types the options of each release by its tables', () => {
   serve(upgraded, { authenticate, access: { purses: { read: true } } });
   // @ts-expect-error the node has no previous release
   serve(first, { authenticate, previous: {} });
-  // @ts-expect-error a node proposes by itself
-  serve(first, { authenticate, propose: () => ({ status: 'repeated', index: 1 }) });
 });

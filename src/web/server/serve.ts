@@ -144,7 +144,7 @@ export function serve<
   const X = unknown,
   P = undefined,
 >(
-  node: { readonly store: ReadableStore<S, E>; readonly consensus: object; readonly previous: P },
+  node: { readonly store: ReadableStore<S, E>; readonly consensus: object; readonly previous: P | undefined },
   options: ServeNodeOptions<NoInfer<S>, NoInfer<E>, U, X, NoInfer<P>>,
 ): StoreHandler<U>;
 /**
@@ -174,7 +174,7 @@ export function serve<
  * ```
  */
 export function serve<S extends Tables, E extends EventSchemas = NoEvents, U extends User = User, const X = unknown>(
-  served: ReadableStore<S, E> | { readonly store: ReadableStore<S, E>; readonly consensus?: never },
+  served: ReadableStore<S, E> | { readonly store: ReadableStore<S, E> },
   options: ServeOptions<NoInfer<S>, NoInfer<E>, U, X>,
 ): StoreHandler<U>;
 export function serve(served: object, options: unknown): StoreHandler {

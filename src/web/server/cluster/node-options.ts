@@ -13,7 +13,7 @@ export type PreviousServeOptions<
   X = unknown,
 > = Pick<ServeOptions<S, E, U, X>, (typeof PREVIOUS_OPTION_NAMES)[number]>;
 
-/** Options of `serve` for a node of a cluster. `P` is the type of `node.previous`. */
+/** Options of `serve` for a node of a cluster. `P` is the type of `node.previous` while that is defined. */
 export interface ServeNodeOptions<
   S extends Tables,
   E extends EventSchemas = NoEvents,
