@@ -42,4 +42,3 @@ export function createTaskMachine() {
     },
   });
 }
-export type TaskMachine = ReturnType<typeof createTaskMachine>;
