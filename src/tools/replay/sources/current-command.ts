@@ -37,9 +37,9 @@ export class CurrentCommand {
   /** @throws `CannotRerun`, and what an upcast throws */
   read(version: number, input: unknown): unknown {
     try {
-      return this.#withCodecs.read(version, input);
+      return this.#withCodecs.read(version, input).input;
     } catch {
-      return this.#withCodecs.read(version, this.#withDefaults(version, input));
+      return this.#withCodecs.read(version, this.#withDefaults(version, input)).input;
     }
   }
 

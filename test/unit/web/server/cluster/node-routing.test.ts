@@ -112,7 +112,7 @@ describe('a served node', () => {
     let between: ReturnType<typeof post> | undefined;
     internals.machines.current.retired.addEventListener(
       'abort',
-      () => (between = post({ id: '2', name: 'add', input: 'b' })),
+      () => void (between = post({ id: '2', name: 'add', input: 'b' })),
     );
     await node.activate();
     expect((await between)?.status).toBe(503);
