@@ -5,7 +5,7 @@ import { TIMER_MS_MAX } from '../../platform/platform.js';
 import { avro } from '../../codecs/avro/avro-codec.js';
 import { json } from '../../codecs/json/json-codec.js';
 import type { FollowedLog, LogPlan, SnapshotEvery } from '../byte-log.js';
-import { NODE_FOLDER, type NodeFolder } from '../node-log.js';
+import { NODE_FOLDER, type NodeFolder, type NodePlan } from '../node-log.js';
 import { keepOptionError, type Keep } from '../retention-options.js';
 import type { FileLogSettings } from './file-log-settings.js';
 import { openFileLog } from './open-file-log.js';
@@ -161,8 +161,8 @@ export function fileLog(options: FileLogOptions): FileLogPlan {
     open: (lineage) => openFileLog({ ...settings, policy: 'always', blockingWrites: false, node: { lineage } }),
     newestSnapshot: async () => (await newestIntactSnapshot(settings))?.bytes,
   };
-  return {
-    ...{ [NODE_FOLDER]: nodeFolder },
+  const plan: FileLogPlan & NodePlan = {
+    [NODE_FOLDER]: nodeFolder,
     dir,
     codec,
     ...(keep !== undefined && { keep: copyGraph(keep) }),
@@ -179,6 +179,7 @@ export function fileLog(options: FileLogOptions): FileLogPlan {
     updateBackup: (to, given = {}) => updateBackupOfFolder(settings, to, given),
     restore: (from, given = {}) => restoreFolder(settings, from, given),
   };
+  return plan;
 }
 
 function settingsOf(options: FileLogOptions, codecs: readonly ByteCodec[]): FileLogSettings {

@@ -41,7 +41,7 @@ export class WriteBehind extends MemoryCommitter implements LogQueue {
   readonly #log: ByteLog;
   /** Appends, and other work on the log. */
   readonly #turns = new SerialQueue();
-  #groups: Group[] = [];
+  readonly #groups: Group[] = [];
   #unwrittenBytes = 0;
   /** Keeps the batches in memory that the log lacks. */
   #pin: TransactionPin | undefined;
@@ -162,7 +162,12 @@ export class WriteBehind extends MemoryCommitter implements LogQueue {
   #fail(error: unknown): void {
     if (this.hasFailed) return;
     this.handleLogFailure(error);
-    // A transaction may be running, in which the listener could not use the store.
-    void platform.pause().then(() => this.onFailure(this.#failure!));
+    void this.#report();
+  }
+
+  /** A transaction may be running, in which the listener could not use the store. */
+  async #report(): Promise<void> {
+    await platform.pause();
+    this.onFailure(this.#failure!);
   }
 }
