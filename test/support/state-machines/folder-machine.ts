@@ -23,7 +23,7 @@ const commands = {
 };
 
 export const machineOptions = (options: object): AnyFsmOptions =>
-  ({ tables: { orders }, commands, lineage: 'cluster', ...options }) as AnyFsmOptions;
+  ({ tables: { orders }, commands, lineage: 'cluster', ...options }) as unknown as AnyFsmOptions;
 
 /** The third one multiplies the cents of stored orders by this. */
 export const FACTOR = 10;

@@ -3,9 +3,10 @@
 const DIGITS = 16;
 
 /** The names that files get by a rename. Other programs may use the same suffixes as memoir, so these are checked. */
-const FINAL_NAME =
-  /(?:log|snapshot|cut)-\d{16}\.avro|index-\d{16}(?:\.migrated)?|clean|consumers|memoir-node|backup-of|begin-[0-9a-f]{32}\.avro/
-    .source;
+const FINAL_NAME = [
+  /(?:log|snapshot|cut)-\d{16}\.avro|index-\d{16}(?:\.migrated)?|begin-[0-9a-f]{32}\.avro/.source,
+  'clean|consumers|memoir-node|backup-of',
+].join('|');
 const TEMPORARY_NAME = new RegExp(String.raw`^(?:(?:${FINAL_NAME})(?:\.[0-9a-f]{8})?|lock-[0-9a-f]{32})\.tmp$`);
 const REPLACED_NAME = new RegExp(String.raw`^(${FINAL_NAME})\.replaced$`);
 

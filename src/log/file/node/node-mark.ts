@@ -20,6 +20,6 @@ export async function refuseNodeFolder(disk: Disk, dir: string): Promise<void> {
   if (!(await listIfExists(disk, dir)).includes(NODE_MARK)) return;
   const message =
     `${dir} is the folder of a node, and a change would make it differ from the rest of its cluster. Send a command ` +
-    'to the cluster, open the folder with `readOnly: true`, or restore a backup of it to another folder and change that';
+    'to the cluster, open the folder with `readOnly: true`, or restore a backup of it elsewhere and change that';
   throw new MemoirError('LogRefused', message, { reason: 'NodeFolder', file: dir });
 }

@@ -5,7 +5,7 @@ import { z } from 'zod';
 
 import { avro } from '../../../../src/entries/avro.js';
 import { commandOn } from '../../../../src/entries/commands.js';
-import { openStore, readAt, table, timeline } from '../../../../src/entries/index.js';
+import { openStore, readAt, table, timeline, type Store, type Tables } from '../../../../src/entries/index.js';
 import { buildFsm } from '../../../../src/fsm/create-fsm.js';
 import {
   newestSnapshot,
@@ -66,7 +66,7 @@ describe('a machine with a folder', () => {
     expect((await store.follow({ from: 2 }).next()).value).toMatchObject({ offset: 2 });
     expect([...store.history('orders', 'a')]).toHaveLength(6);
     expect(await firstValueFrom(timeline(store, customerIn, { from: 1 }))).toMatchObject({ value: '<1>' });
-    const fork = await store.fork({ at: 2 });
+    const fork = await (store as Store<Tables>).fork({ at: 2 });
     expect(fork.read(customerIn)).toBe('<2>');
     fork.close();
     expect(await fsm.watch(customerIn, { since: 3, timeoutMs: 1000 })).toEqual({ index: 12, value: '<6>' });
