@@ -22,13 +22,14 @@ const (
 	// In both directions.
 	kindRead = 8
 	// From Node to raftd.
-	kindStart    = 16
-	kindPropose  = 17
-	kindBarrier  = 18
-	kindStatus   = 19
-	kindCompact  = 20
-	kindReplace  = 21
-	kindTransfer = 22
+	kindStart          = 16
+	kindPropose        = 17
+	kindBarrier        = 18
+	kindStatus         = 19
+	kindCompact        = 20
+	kindReplace        = 21
+	kindTransfer       = 22
+	kindProposeInOrder = 29
 	// From Node to raftd, which passes them to the leader.
 	kindRequest = 23
 	kindRemove  = 24

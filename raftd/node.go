@@ -4,12 +4,10 @@ import (
 	"encoding/json"
 	"math"
 	"os"
-	"reflect"
 	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
-	"unsafe"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -104,16 +102,7 @@ func (n *node) startRaft() (err error) {
 		return err
 	}
 	n.storage.raft.Store(n.raft)
-	bufferProposals(n.raft, config.MaxAppendEntries)
 	return nil
-}
-
-// bufferProposals does what Config.BatchApplyCh does in later versions of the library. The leader syncs as one group
-// the entries that wait in applyCh (leaderLoop in raft.go). Without a buffer, only one ordered proposal can wait, and
-// each costs a sync. Raft reads the field anew in each round of its loops, and nothing has been proposed yet.
-func bufferProposals(r *raft.Raft, size int) {
-	field := reflect.ValueOf(r).Elem().FieldByName("applyCh")
-	reflect.NewAt(field.Type(), unsafe.Pointer(field.UnsafeAddr())).Elem().Set(reflect.MakeChan(field.Type(), size))
 }
 
 // barrier commits an empty entry, which takes a majority in this term, and waits until all before it are applied.

@@ -13,7 +13,7 @@ type server struct {
 	link    *link
 	machine *machine
 	node    atomic.Pointer[node] // nil until it has started
-	// Closed when Raft has the newest proposal.
+	// Closed when Raft has the newest ordered proposal.
 	proposed chan struct{}
 }
 
@@ -25,9 +25,16 @@ func newServer(l *link) *server {
 
 func (s *server) onRequest(f frame) {
 	if f.kind == kindPropose {
-		previous := s.proposed
-		s.proposed = make(chan struct{})
-		go s.propose(f, previous, s.proposed)
+		go s.propose(f, func() {})
+		return
+	}
+	if f.kind == kindProposeInOrder {
+		previous, proposed := s.proposed, make(chan struct{})
+		s.proposed = proposed
+		go func() {
+			<-previous
+			s.propose(f, func() { close(proposed) })
+		}()
 		return
 	}
 	go func() {
@@ -36,17 +43,17 @@ func (s *server) onRequest(f frame) {
 	}()
 }
 
-// propose passes an entry to Raft after the previous one, so that indexes have the order of the frames.
-func (s *server) propose(f frame, previous, proposed chan struct{}) {
-	<-previous
+// propose calls onPassed when Raft has taken the entry. The leader syncs as one group the entries whose goroutines
+// wait in Apply (leaderLoop in raft.go), so those that wait for each other cost a sync each.
+func (s *server) propose(f frame, onPassed func()) {
 	n := s.node.Load()
 	if n.raft.State() != raft.Leader {
-		close(proposed)
+		onPassed()
 		s.link.reply(f.id, nil, classify(raft.ErrNotLeader))
 		return
 	}
 	future := n.raft.Apply(f.data, 0)
-	close(proposed)
+	onPassed()
 	err := classify(future.Error())
 	s.link.reply(f.id, long(future.Index()), err)
 }

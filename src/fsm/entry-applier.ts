@@ -6,7 +6,6 @@ import {
   purely,
   SESSIONS,
   type Batch,
-  type ByteCodec,
   type Meta,
   type Tables,
   type Transaction,
@@ -14,10 +13,8 @@ import {
 import type { MachineSetup } from '../store/facade.js';
 import { internalsOf, STORED_LAST_BATCH, type Firing, type OutboxEntry, type Store } from '../store/facade.js';
 import { answerOf } from './call-answer.js';
-import { callCoder } from './call-encoding.js';
-import { decodeCommand, encodeCommand, type EncodedCommand } from './command-encoding.js';
+import { CommandCoder, type CommandCoderParts, type DecodedCommand } from './command-coder.js';
 import type { CommandGuard } from './command-guard.js';
-import { CommandInputCoder } from './command-input.js';
 import { EntryIndexes } from './entry-indexes.js';
 import { rejectionReason } from '../commands/rejection.js';
 import {
@@ -30,22 +27,20 @@ import {
   type CallResult,
 } from '../commands/run-once.js';
 import { OUTBOX } from './outbox-command.js';
-import { FIRE_TIMER, SETUP_COMMANDS } from './setup.js';
-import type { AnyCommand, EntryInfo } from '../commands/command-types.js';
+import { FIRE_TIMER } from './setup.js';
+import type { EntryInfo } from '../commands/command-types.js';
 import type { Answer, Entry } from './types.js';
 
 /** What a state machine does with a command that is unknown or cannot be decoded: stop, or skip the entry. */
 export type OnInvalid = 'halt' | 'skip';
 
-export interface EntryApplierParts {
+export interface EntryApplierParts extends CommandCoderParts {
   readonly store: Store<Tables>;
   readonly guard: CommandGuard;
   readonly setup: MachineSetup;
-  readonly commands: ReadonlyMap<string, AnyCommand>;
-  readonly codec: ByteCodec;
   readonly onInvalid: OnInvalid;
-  /** Throws `ImpureFold` when a command reads a clock or anything else that differs between nodes. */
-  readonly development: boolean;
+  /** True if all nodes have the same inputs, so that they all skip one that cannot be decoded. */
+  readonly hasSameInputs: boolean;
   /** Runs the command of every nth entry twice and compares the results; 0 for never. */
   readonly purityCheckEvery: number;
   /** Treats a gap between indexes as an error. */
@@ -63,9 +58,10 @@ export interface EntryMeta {
   readonly code?: string;
 }
 
-interface DecodedCommand extends EncodedCommand {
-  readonly value: unknown;
-  readonly decodedCall: Call | undefined;
+/** Why an entry cannot be applied. */
+interface Invalid {
+  readonly problem: string;
+  readonly isOfInput?: true;
 }
 
 interface Committed {
@@ -84,17 +80,16 @@ class NotRun extends Error {
 
 /** Applies entries to a store. Each entry becomes one batch, whatever its outcome. */
 export class EntryApplier {
+  readonly coder: CommandCoder;
   readonly indexes: EntryIndexes;
   readonly #parts: EntryApplierParts;
-  readonly #inputs: ReadonlyMap<string, CommandInputCoder>;
-  readonly #calls = callCoder();
   #foundSessions = false;
   #halted: MemoirError | undefined;
 
   constructor(parts: EntryApplierParts) {
     this.#parts = parts;
     this.indexes = new EntryIndexes(parts.store, parts.setup, () => this.index);
-    this.#inputs = new Map(Array.from(parts.commands, ([name, it]) => [name, new CommandInputCoder(name, it, parts)]));
+    this.coder = new CommandCoder(parts);
   }
 
   /** The index of the newest applied entry. Read from the store, so that its subscribers already see the new index. */
@@ -117,19 +112,6 @@ export class EntryApplier {
     this.indexes.reset();
   }
 
-  /**
-   * @param call of a command from a server, which has checked the input. With a refusal, there is no input.
-   * @param olderVersion that of the call's input, unless it is the current one
-   */
-  encode(name: string, input: unknown, at: number, call?: Call, olderVersion?: number): Uint8Array {
-    const inputs = this.#inputs.get(name);
-    if (inputs === undefined) throw new MemoirError('OptionInvalid', this.#unknown(name));
-    const version = olderVersion ?? inputs.version;
-    if (call === undefined) return encodeCommand({ name, version, at, input: inputs.encode(input) });
-    const bytes = call.refusal === undefined ? inputs.encodeOutput(input, version) : new Uint8Array();
-    return encodeCommand({ name, version, at, input: bytes, call: this.#calls.encode(call) });
-  }
-
   apply(entry: Entry): Answer<unknown> {
     if (this.#halted !== undefined) throw this.#halted;
     const { index, term } = checkEntry(entry);
@@ -145,10 +127,11 @@ export class EntryApplier {
     // The clock of a new leader may be behind; time must not go back.
     const before = last?.at ?? 0;
     const command = this.#decode(entry);
-    if (typeof command === 'string') {
-      if (this.#parts.onInvalid === 'halt') throw this.#invalid(index, command);
+    if ('problem' in command) {
+      const { onInvalid, hasSameInputs } = this.#parts;
+      if (onInvalid === 'halt' && !(command.isOfInput && hasSameInputs)) throw this.#invalid(index, command.problem);
       const { offset } = this.#append({ index, term, outcome: 'skipped' }, before);
-      return { status: 'skipped', index, offset, message: command };
+      return { status: 'skipped', index, offset, message: command.problem };
     }
     const info = { index, term, at: Math.max(before, command.at) };
     if (command.name === FIRE_TIMER) return this.#fireTimer(command, info);
@@ -186,25 +169,18 @@ export class EntryApplier {
     throw this.#invalid(index, problem);
   }
 
-  /** The command of an entry, or a message that says why it cannot be decoded. */
-  #decode({ index, data }: Entry): DecodedCommand | string {
-    const encoded = decodeCommand(data);
-    if (encoded === undefined) return 'its data is not an encoded command';
-    const { name, version, at, input, call } = encoded;
-    const inputs = this.#inputs.get(name);
-    if (inputs === undefined) return this.#unknown(name);
-    if (version < 1 || version > inputs.version)
-      return `unknown version ${version} of the command ${name}: the newest is ${inputs.version}`;
-    if (call !== undefined && !this.#hasSessions()) return 'it comes from a server, and needs the sessionTables';
+  #decode({ index, data }: Entry): DecodedCommand | Invalid {
+    const encoded = this.coder.find(data);
+    if (typeof encoded === 'string') return { problem: encoded };
+    const { name, call } = encoded;
+    if (call !== undefined && !this.#hasSessions())
+      return { problem: 'it comes from a server, and needs the sessionTables' };
     try {
-      const decodedCall = call && this.#calls.decode(call);
-      const value = decodedCall?.refusal === undefined ? inputs.decode(version, input) : undefined;
-      // No spread: V8 (Node 20) creates a new hidden class whenever a field is added to a copied object.
-      return { name, version, at, input, value, decodedCall };
+      return this.coder.decode(encoded);
     } catch (error) {
       if (isImpure(error)) throw this.#halt(error);
       if (isStackFull(error)) throw this.#overflow(index, name);
-      return `the input of the command ${name} cannot be decoded: ${messageOf(error)}`;
+      return { problem: `the input of the command ${name} cannot be decoded: ${messageOf(error)}`, isOfInput: true };
     }
   }
 
@@ -328,11 +304,11 @@ export class EntryApplier {
   }
 
   /** Runs a command twice, decoding its input each time, and undoes it. @throws `ImpureFold` if the results differ */
-  #checkPurity(run: Run, { name, version, input }: EncodedCommand, { id, meta }: { id: string; meta: Meta }): void {
-    const inputs = this.#inputs.get(name)!;
+  #checkPurity(run: Run, command: DecodedCommand, { id, meta }: { id: string; meta: Meta }): void {
+    const { name } = command;
     const dryRun = (): unknown => {
       try {
-        const body = (tx: Transaction<Tables>): unknown => run(tx, inputs.decode(version, input));
+        const body = (tx: Transaction<Tables>): unknown => run(tx, this.coder.decode(command).value);
         const { result, changes, events, violations } = this.#parts.store.with(body, { id, meta });
         return { result, changes, events, violations: violations.map(String) };
       } catch (error) {
@@ -365,11 +341,6 @@ export class EntryApplier {
   #halt(error: MemoirError): MemoirError {
     this.#halted = error;
     return error;
-  }
-
-  #unknown(name: string): string {
-    const known = [...this.#inputs.keys()].filter((one) => !SETUP_COMMANDS.includes(one));
-    return `unknown command ${JSON.stringify(name)}: the commands are ${known.join(', ')}`;
   }
 }
 

@@ -2,7 +2,7 @@ import type { AnyCommand } from '../commands/command-types.js';
 import { json, MemoirError, type EventSchemas, type Tables } from '../core/facade.js';
 import { MACHINE, type MachineSettings, type MachineSetup, type Store, type StoreOptions } from '../store/facade.js';
 import { CommandGuard } from './command-guard.js';
-import type { AnyFsmOptions } from './create-fsm.js';
+import type { AnyFsmOptions } from './fsm-options.js';
 import { EntryApplier } from './entry-applier.js';
 import { OUTBOX, outboxCommand } from './outbox-command.js';
 import { ReplicatedFsm } from './replicated-fsm.js';
@@ -62,6 +62,7 @@ export function planMachine(options: AnyFsmOptions, hosting: Hosting | undefined
       commands: new Map(Object.entries(all as Readonly<Record<string, AnyCommand>>)),
       codec: options.codec ?? json,
       onInvalid,
+      hasSameInputs: isActive,
       contiguous,
       development: options.mode !== 'production',
       purityCheckEvery: options.checkPurity?.every ?? 0,

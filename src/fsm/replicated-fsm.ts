@@ -91,11 +91,11 @@ export class ReplicatedFsm {
   }
 
   encode(name: string, input: unknown, { at = platform.clock() }: { readonly at?: number } = {}): Uint8Array {
-    return this.#applier.encode(name, input, at);
+    return this.#applier.coder.encode(name, input, at);
   }
 
   [ENCODE_CALL](name: string, input: unknown, call: Call, olderVersion?: number): Uint8Array {
-    return this.#applier.encode(name, input, platform.clock(), call, olderVersion);
+    return this.#applier.coder.encode(name, input, platform.clock(), call, olderVersion);
   }
 
   get [HALTED](): MemoirError | undefined {

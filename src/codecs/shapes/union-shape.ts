@@ -6,7 +6,7 @@ import { sortedEnumValues, fromEnumValue } from './enum-value.js';
 import { avroTypeName } from './named-shapes.js';
 import { satisfiesRefinement } from '../values/codec.js';
 import type { Field } from '../values/object-fields.js';
-import { acceptsNormalized } from '../values/validate-and-copy.js';
+import { acceptsNormalized } from '../values/absent-fields.js';
 import { avroName, typeName } from './avro-names.js';
 import { plainShape } from './plain-shapes.js';
 import { enumShape, type CodecPosition } from './shape-context.js';

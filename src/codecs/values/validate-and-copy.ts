@@ -1,4 +1,5 @@
 import { showOutline } from '../../platform/errors.js';
+import { acceptsNormalized } from './absent-fields.js';
 import { allowsUndefined, isImmutable, satisfiesRefinement, tagged, type Codec, type Tagged } from './codec.js';
 import { ValueError, atPath, toMemoirError } from '../bytes/value-error.js';
 import { fieldCopier, type PatchFields } from './field-copier.js';
@@ -276,16 +277,6 @@ function unionOf(codec: Codec, members: readonly Codec[]): Normalize {
     }
     throw first ?? mismatch(codec, value);
   };
-}
-
-/** The codec's `is`, except that fields that may be undefined may also be absent, as they are in normal form. */
-export function acceptsNormalized(codec: Codec): (value: unknown) => boolean {
-  const fields = fieldsOf(codec);
-  if (fields === undefined) return codec.is;
-  const omissible = [...fields.known].filter(([, field]) => allowsUndefined(field.codec));
-  if (omissible.length === 0) return codec.is;
-  const absent: Record<string, undefined> = Object.fromEntries(omissible.map(([name]) => [name, undefined]));
-  return (value) => codec.is(isPlainObject(value) ? { ...absent, ...value } : value);
 }
 
 function refined(codec: Codec, base: Codec): Normalize {

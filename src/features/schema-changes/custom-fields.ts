@@ -9,7 +9,8 @@ import { tagged, type Codec } from '../../codecs/values/codec.js';
 import { fieldsOf } from '../../codecs/values/object-fields.js';
 import { getOwn } from '../../codecs/values/plain-data.js';
 import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
-import { acceptsNormalized, normalizer } from '../../codecs/values/validate-and-copy.js';
+import { acceptsNormalized } from '../../codecs/values/absent-fields.js';
+import { normalizer } from '../../codecs/values/validate-and-copy.js';
 
 /** Tests one field of a row. The error has the path of the value that does not fit. */
 export type FieldTest = (row: Row) => ValueError | undefined;

@@ -8,7 +8,7 @@ import {
   type NodeLog,
   type Store,
 } from '../../store/facade.js';
-import type { AnyFsmOptions } from '../create-fsm.js';
+import type { AnyFsmOptions } from '../fsm-options.js';
 import { planMachine, type Hosting } from '../plan-machine.js';
 import type { FolderMachine, SnapshotBytes } from './folder-types.js';
 

@@ -3,6 +3,7 @@ import type { Consensus } from './consensus.js';
 import { REPORT_MS, type Report } from './members.js';
 import type { NodeMachines } from './node-machines.js';
 import type { NodeState } from './node-state.js';
+import { isRefusal } from './proposals.js';
 import type { Releases } from './releases.js';
 import type { LeaderClient } from './requests.js';
 import { sleep, Wakeup, type Runtime } from './runtime.js';
@@ -84,8 +85,10 @@ export class Background {
         if (!state.isReplacing && state.halted === undefined) await this.#compact();
         await sleep(runtime, REPORT_MS / 2, this.#stopped);
       } catch (error) {
-        if (!machine.retired.aborted && !state.isClosed) state.report(error);
-        await sleep(runtime, RETRY_MS, this.#stopped);
+        // After a start, the folder can be ahead of what the consensus library has delivered.
+        const isEarly = isRefusal(error);
+        if (!isEarly && !machine.retired.aborted && !state.isClosed) state.report(error);
+        await sleep(runtime, isEarly ? REPORT_MS : RETRY_MS, this.#stopped);
       }
     }
   }

@@ -1,6 +1,6 @@
 import { lineageOfCopy, MemoirError, type Abort, type LogPlan } from '../../core/facade.js';
 import { summarizeSnapshot } from '../../store/facade.js';
-import { newestSnapshot, snapshotOfFolder } from '../folder/machine-folder.js';
+import { snapshotOfFolder } from '../folder/machine-folder.js';
 import { readAll } from '../replicated-fsm.js';
 import type { Host } from './host.js';
 import { bytesOf } from './node-machines.js';
@@ -42,9 +42,15 @@ async function snapshotOf({ releases, hosting }: Host, backup: Backup): Promise<
   if (backup instanceof Uint8Array) return backup;
   if (typeof (backup as Partial<LogPlan> | undefined)?.open !== 'function')
     return readAll(backup as AsyncIterable<Uint8Array>);
-  const log = backup as LogPlan;
-  const newest = await newestSnapshot(log);
-  if (newest === undefined) throw new MemoirError('OptionInvalid', 'the folder is not that of a node, or its backup');
-  const { release } = summarizeSnapshot(newest, [...releases.codecs, log.codec]);
-  return snapshotOfFolder(releases.find(release, 'the backup').options, hosting(release.number > 0), log);
+  // Only the newest state of a folder tells its release, and other definitions would drop a part of it.
+  let failure: unknown;
+  for (const release of releases.all.toReversed()) {
+    try {
+      const bytes = await snapshotOfFolder(release.options, hosting(true), backup as LogPlan);
+      if (releases.find(summarizeSnapshot(bytes, releases.codecs).release, 'the backup') === release) return bytes;
+    } catch (error) {
+      failure = error;
+    }
+  }
+  throw failure;
 }

@@ -41,12 +41,13 @@ export interface Consensus {
   /** The id of this node among the members. */
   readonly id: string;
   /**
-   * Appends an entry, if this node is the leader. Entries get their indexes in the order of the calls.
+   * Appends an entry, if this node is the leader.
+   * @param isOrdered true for entries that must get their indexes in the order of their calls, as those of timers
    * @returns the index, once the entry is committed
    * @throws (rejects) an error with the `code` `LogRefused` if the entry is certainly not in the log; after any other
    *   error, it may still be committed
    */
-  propose(data: Uint8Array): Promise<number>;
+  propose(data: Uint8Array, isOrdered?: boolean): Promise<number>;
   /**
    * Resolves when a majority has confirmed that this node is the leader, and it has applied all entries that were
    * committed before the call. With Raft's ReadIndex: get the index, and wait until it is applied.
@@ -66,6 +67,7 @@ export interface Consensus {
    * Takes a snapshot on this node, unless the newest one has all applied entries. Then deletes the entries up to an
    * applied index, and the snapshots before it, whatever the library would retain.
    * @param upTo 0 to delete nothing
+   * @throws (rejects) an error with the `code` `LogRefused` if that entry has not been delivered yet
    */
   compact(upTo: number): Promise<void>;
   /**

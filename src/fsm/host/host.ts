@@ -122,7 +122,7 @@ export class Host {
   status(): NodeStatus {
     const { halted, leader, members, isClosed, digests } = this.state;
     const { fsm } = this.machines.current;
-    const running = this.#hasStarted() ? 'running' : 'starting';
+    const running = this.hasStarted() ? 'running' : 'starting';
     return {
       id: this.consensus.id,
       state: isClosed ? 'closed' : halted === undefined ? running : 'halted',
@@ -135,7 +135,8 @@ export class Host {
     };
   }
 
-  #hasStarted(): boolean {
+  /** Whether the node has caught up with a leader once. */
+  hasStarted(): boolean {
     const { fsm, isActive } = this.machines.current;
     if (isActive && fsm.appliedIndex >= this.state.startIndex) this.state.startIndex = 0;
     return this.state.startIndex === 0;
@@ -144,7 +145,7 @@ export class Host {
   /** Whether a release that is not active here may be so in a moment. */
   expects({ number }: GivenRelease): boolean {
     const { members } = this.state;
-    if (!this.#hasStarted()) return true;
+    if (!this.hasStarted()) return true;
     if (number < this.machines.current.release.number || this.#settings.leader.activation === 'manual') return false;
     return members.every(({ releases }) => releases?.includes(number));
   }
@@ -158,7 +159,7 @@ export class Host {
     const { state, machines, client } = this;
     if (this.#isDraining) throw new MemoirError('StoreClosed', 'the node is closed');
     // A node that lags would learn only much later that the term or the release has changed.
-    if (!this.#hasStarted() || state.isReplacing) await this.catchUp(deadline, 'the command was not run');
+    if (!this.hasStarted() || state.isReplacing) await this.catchUp(deadline, 'the command was not run');
     const release = (): number => {
       const { number } = suited();
       const active = machines.current.release.number;

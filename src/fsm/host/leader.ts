@@ -258,7 +258,7 @@ export class Leader {
       return number;
     };
     const payload = isEncoded ? message : toJson(message);
-    return proposals.propose({ payload, release, send: (entry) => consensus.propose(entry) }, this.#ended);
+    return proposals.propose({ payload, release, send: (entry) => consensus.propose(entry, true) }, this.#ended);
   }
 
   #checkClock(): void {

@@ -1,6 +1,6 @@
 import { Subject } from 'rxjs';
 
-import type { LogPlan } from '../../core/facade.js';
+import { MemoirError, type LogPlan } from '../../core/facade.js';
 import { COMPACT, internalsOf, summarizeSnapshot, type Keep } from '../../store/facade.js';
 import { buildFsm } from '../create-fsm.js';
 import type { FolderMachine, SnapshotBytes } from '../folder/folder-types.js';
@@ -65,8 +65,9 @@ export class NodeMachines implements Machines {
     );
     const active = this.#current.fsm.setup.hosted.release;
     if (active.number === saved.number) return;
-    // The process has ended after the batch of an activation, and before the converted snapshot was saved.
     try {
+      // The process has ended after the batch of an activation, and before the converted snapshot was saved.
+      if (!endsWithActivation(this.#current.fsm)) throw lostConversion(active.number);
       await this.replace(await this.convert(releases.find(active, 'the folder')), 'keep history');
     } catch (error) {
       await this.close().catch(() => undefined);
@@ -156,4 +157,13 @@ export async function bytesOf(fsm: ReplicatedFsm): Promise<SnapshotBytes> {
   const { lineage, head: offset } = fsm.store;
   const snapshot = fsm.snapshot();
   return { lineage, offset, bytes: await readAll(snapshot.persist()).finally(() => snapshot.release()) };
+}
+
+function endsWithActivation({ setup, store, appliedIndex }: ReplicatedFsm): boolean {
+  return setup.hosted.release.since === appliedIndex || store.head === 1;
+}
+
+function lostConversion(release: number): MemoirError {
+  const advice = 'Delete the folder: the node then gets the state from its cluster';
+  return new MemoirError('Damaged', `the folder has batches of release ${release}, but no snapshot of it. ${advice}`);
 }

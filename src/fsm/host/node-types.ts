@@ -1,7 +1,7 @@
 import type { AnswerOf, Commands, InputOf } from '../../commands/command-types.js';
 import type { EventSchemas, LogPlan, NoEvents, Tables } from '../../core/facade.js';
 import type { Keep, Projection, ReadableStore, StoreEffects, StoreOptions, TablesOf } from '../../store/facade.js';
-import type { FsmOptions } from '../create-fsm.js';
+import type { FsmOptions } from '../fsm-options.js';
 import type { Fsm, WaitOptions } from '../types.js';
 import type { Consensus, ConsensusPlan, Member } from './consensus.js';
 
@@ -151,9 +151,14 @@ export interface ClusterNode<
   readonly consensus: K;
   /** The tables and commands of the `previous` release, while the cluster still runs that one; undefined afterwards. */
   readonly previous: MethodsOf<R> | undefined;
-  /** Lists and controls the deliveries of effects, on any node. @throws `OptionInvalid` if the release has none */
+  /** Lists and controls the deliveries of effects, on any node. */
   readonly effects: StoreEffects;
   status(): NodeStatus;
+  /**
+   * Resolves when the node has caught up, and its own release is active. In a rolling upgrade, that is only after the
+   * last member has it. @throws (rejects) `WaitAborted`, `StoreClosed`; `LogRefused` if the node halts
+   */
+  waitForRelease(options?: WaitOptions): Promise<void>;
   /**
    * Activates the release of this node, and resolves when it is active here.
    * @throws (rejects) `LogRefused` if a member lacks the release or is unreachable; `SchemaIncompatible` if the state

@@ -7,16 +7,17 @@ import { restoreBackup } from './backup.js';
 import type { Consensus } from './consensus.js';
 import { toJson } from './envelope.js';
 import type { Host } from './host.js';
+import { nodeEffects } from './node-effects.js';
 import { NODE, type NodeInternals } from './node-internals.js';
 import { nodeStore } from './node-store.js';
 import type { Committed, NodeStatus, RequestOptions } from './node-types.js';
-import { noLeader } from './proposals.js';
 import type { NodeRelease } from './releases.js';
 import { Deadline } from './runtime.js';
 
 /** Implements `ClusterNode`, without its type parameters. */
 export class Node {
   readonly store: ReadableStore<Tables>;
+  readonly effects: StoreEffects;
   readonly [NODE]: NodeInternals;
   readonly #host: Host;
   readonly #previous: object | undefined;
@@ -26,6 +27,7 @@ export class Node {
     const { newest, previous } = releases;
     this.#host = host;
     this.store = nodeStore(machines);
+    this.effects = nodeEffects(host);
     this.#previous = previous && {
       store: this.store,
       run: this.#run.bind(this, previous),
@@ -47,12 +49,6 @@ export class Node {
   get previous(): object | undefined {
     const { machines, releases } = this.#host;
     return machines.current.release === releases.previous ? this.#previous : undefined;
-  }
-
-  get effects(): StoreEffects {
-    const { effects } = this.#fsm.setup;
-    if (effects !== undefined) return effects.control;
-    throw new MemoirError('OptionInvalid', 'no release with effects is active on this node');
   }
 
   get appliedIndex(): number {
@@ -114,6 +110,14 @@ export class Node {
       throw new MemoirError('OffsetInvalid', `an index must be a whole number from 0, got ${index}`);
     if (await this.#host.state.until(() => this.appliedIndex >= index, signal)) return;
     throw new MemoirError('WaitAborted', `the wait for index ${index} was aborted`);
+  }
+
+  async waitForRelease({ signal }: WaitOptions = {}): Promise<void> {
+    const { state, releases } = this.#host;
+    const { number } = releases.newest;
+    if (await state.until(() => this.#host.hasStarted() && this.#fsm.setup.hosted.release.number === number, signal))
+      return;
+    throw new MemoirError('WaitAborted', `the wait for release ${number} was aborted`);
   }
 
   async watch<A>(query: (view: View) => A, options: WatchOptions): Promise<Watched<A>> {
@@ -180,6 +184,7 @@ const SLOW_MS = 60_000;
 
 function committed(answer: Answer<unknown>): Committed<unknown> {
   if (answer.status === 'accepted') return { value: answer.value, index: answer.index, offset: answer.offset };
-  if (answer.status !== 'rejected') throw noLeader('the command was not run', answer.status);
+  if (answer.status !== 'rejected')
+    throw new MemoirError('RowInvalid', 'message' in answer ? answer.message : answer.status);
   throw new Rejection(answer.code, answer.message, answer.data, { userMessage: answer.userMessage });
 }

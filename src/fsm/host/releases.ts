@@ -1,6 +1,7 @@
 import { json, MemoirError, sha256, show, toHex, type ByteCodec } from '../../core/facade.js';
 import type { ActiveRelease, Digests } from '../../store/facade.js';
-import { buildFsm, type AnyFsmOptions } from '../create-fsm.js';
+import { buildFsm } from '../create-fsm.js';
+import type { AnyFsmOptions } from '../fsm-options.js';
 import type { Hosting } from '../plan-machine.js';
 import type { ReplicatedFsm } from '../replicated-fsm.js';
 import { toJson } from './envelope.js';

@@ -17,6 +17,7 @@ export const Kind = {
   transfer: 22,
   request: 23,
   remove: 24,
+  proposeInOrder: 29,
   reply: 32,
   error: 33,
 } as const;

@@ -78,9 +78,9 @@ class RaftNode implements RaftConsensus {
     );
   }
 
-  async propose(data: Uint8Array): Promise<number> {
+  async propose(data: Uint8Array, isOrdered = false): Promise<number> {
     checkSize(data);
-    return longAt(await this.#bridge.link.ask(Kind.propose, data), 0);
+    return longAt(await this.#bridge.link.ask(isOrdered ? Kind.proposeInOrder : Kind.propose, data), 0);
   }
 
   async readBarrier(): Promise<void> {

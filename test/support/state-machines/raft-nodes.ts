@@ -137,7 +137,8 @@ export function untilVoters(nodes: readonly TestNode[], ids: readonly string[]):
   });
 }
 
-export const propose = ({ raft }: TestNode, text: string) => raft.propose(Buffer.from(text));
+export const propose = ({ raft }: TestNode, text: string, isOrdered = true) =>
+  raft.propose(Buffer.from(text), isOrdered);
 
 export async function ask({ raft }: TestNode, text: string): Promise<string> {
   return Buffer.from(await raft.requestLeader(Buffer.from(text))).toString();

@@ -3,7 +3,8 @@ import { Subject } from 'rxjs';
 
 import { commandOn } from '../../../src/entries/commands.js';
 import { table, type CheckableStore } from '../../../src/entries/index.js';
-import { buildFsm, type AnyFsmOptions } from '../../../src/fsm/create-fsm.js';
+import { buildFsm } from '../../../src/fsm/create-fsm.js';
+import type { AnyFsmOptions } from '../../../src/fsm/fsm-options.js';
 import type { RunningMachine } from '../../../src/fsm/host/node-internals.js';
 import { nodeStore } from '../../../src/fsm/host/node-store.js';
 import type { ReplicatedFsm } from '../../../src/fsm/replicated-fsm.js';

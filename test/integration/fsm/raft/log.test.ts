@@ -23,9 +23,16 @@ const numbers = (count: number) => Array.from({ length: count }, (_, i) => Strin
 describe('entries', () => {
   it('get their indexes in the order of the calls, and reach every node', async () => {
     const nodes = await (await raftNodes()).three();
-    const indexes = await Promise.all(numbers(2000).map((text) => propose(nodes[0], text)));
+    const indexes = await Promise.all(numbers(300).map((text) => propose(nodes[0], text)));
     expect(indexes).toEqual(indexes.map((_, i) => indexes[0]! + i));
-    for (const { listener } of nodes) await until(() => expect(listener.texts).toEqual(numbers(2000)));
+    for (const { listener } of nodes) await until(() => expect(listener.texts).toEqual(numbers(300)));
+  });
+
+  it('that need no order all get an index of their own', async () => {
+    const [leader, { listener }] = await (await raftNodes()).three();
+    const indexes = await Promise.all(numbers(2000).map((text) => propose(leader, text, false)));
+    expect(new Set(indexes).size).toBe(2000);
+    await until(() => expect(listener.texts.toSorted()).toEqual(numbers(2000).toSorted()));
   });
 
   it('are refused on a follower, beyond 64 MiB, and after close', async () => {

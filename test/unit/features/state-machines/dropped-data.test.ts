@@ -3,7 +3,8 @@ import { z } from 'zod';
 
 import { commandOn } from '../../../../src/entries/commands.js';
 import { table, type MemoirError } from '../../../../src/entries/index.js';
-import { buildFsm, type AnyFsmOptions } from '../../../../src/fsm/create-fsm.js';
+import { buildFsm } from '../../../../src/fsm/create-fsm.js';
+import type { AnyFsmOptions } from '../../../../src/fsm/fsm-options.js';
 import type { Hosting } from '../../../../src/fsm/plan-machine.js';
 
 const id = z.string();

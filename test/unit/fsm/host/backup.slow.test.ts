@@ -113,3 +113,27 @@ describe.each([false, true])('restore (folders: %s)', (hasFolders) => {
     expect((await hashesOf(...nodes)).size).toBe(1);
   });
 });
+
+it('restores a moment of a backup after an upgrade, with the release of that moment', async () => {
+  const { open, root } = testCluster({ hasFolders: true });
+  const first = await open('n1');
+  const before = await first.run('add', job('a'));
+  await first.close();
+  const node = await open('n1', { ...v2, previous: v1 });
+  await node.waitForRelease();
+  const after = await node.run('grant', 'kept');
+  await node.run('grant', 'lost');
+  await node.close();
+  await fileLog({ dir: join(root, 'n1') }).updateBackup(join(root, 'backup'));
+  for (const [{ offset }, tokens] of [
+    [before, []],
+    [after, [{ id: 'kept' }]],
+  ] as const) {
+    const moment = fileLog({ dir: join(root, `at-${offset}`) });
+    await moment.restore(join(root, 'backup'), { at: offset });
+    const restored = await open(`new-${offset}`, { ...v2, previous: v1 }, localCluster().member('n1'));
+    await restored.restore(moment);
+    await restored.waitForRelease();
+    expect([await idsOf(restored), [...restored.store.now().tokens.scan()]]).toEqual([['a'], tokens]);
+  }
+});

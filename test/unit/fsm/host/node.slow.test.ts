@@ -1,3 +1,4 @@
+import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 
@@ -70,6 +71,17 @@ describe('commands', () => {
     const refusal = { code: 'LogRefused', reason: 'NoLeader' };
     await expect(node.run('count', null, { timeoutMs: 600 })).rejects.toMatchObject(refusal);
     await expect(node.read(() => 1, { timeoutMs: 600 })).rejects.toMatchObject(refusal);
+  });
+
+  it('whose input cannot be decoded again halt no node', async () => {
+    let checks = 0;
+    const Once = t.refinement(t.string, () => checks++ === 0);
+    const commands = { ...v1.commands, odd: commandOn(v1.tables)(Once, () => {}) };
+    const node = await testCluster().open('n1', { ...v1, commands });
+    await node.waitForRelease();
+    checks = 0;
+    await expect(node.run('odd', 'x')).rejects.toThrow('cannot be decoded');
+    expect((await node.run('count', null)).value).toBe(1n);
   });
 
   it('are seen by a read on a node that lags', async () => {

@@ -1,0 +1,67 @@
+import type { AnyCommand } from '../commands/command-types.js';
+import type { Call } from '../commands/run-once.js';
+import { MemoirError, type ByteCodec } from '../core/facade.js';
+import { callCoder } from './call-encoding.js';
+import { decodeCommand, encodeCommand, type EncodedCommand } from './command-encoding.js';
+import { CommandInputCoder } from './command-input.js';
+import { OUTBOX } from './outbox-command.js';
+import { SETUP_COMMANDS } from './setup.js';
+
+export interface CommandCoderParts {
+  readonly commands: ReadonlyMap<string, AnyCommand>;
+  readonly codec: ByteCodec;
+  /** Throws `ImpureFold` when a command reads a clock or anything else that differs between nodes. */
+  readonly development: boolean;
+}
+
+export interface DecodedCommand extends EncodedCommand {
+  readonly value: unknown;
+  readonly decodedCall: Call | undefined;
+}
+
+/** Converts between the commands of a machine and the data of entries. */
+export class CommandCoder {
+  readonly #inputs: ReadonlyMap<string, CommandInputCoder>;
+  readonly #calls = callCoder();
+
+  constructor(parts: CommandCoderParts) {
+    this.#inputs = new Map(Array.from(parts.commands, ([name, it]) => [name, new CommandInputCoder(name, it, parts)]));
+  }
+
+  /**
+   * @param call of a command from a server, which has checked the input. With a refusal, there is no input.
+   * @param olderVersion that of the call's input, unless it is the current one
+   */
+  encode(name: string, input: unknown, at: number, call?: Call, olderVersion?: number): Uint8Array {
+    const inputs = this.#inputs.get(name);
+    if (inputs === undefined) throw new MemoirError('OptionInvalid', this.#unknown(name));
+    const version = olderVersion ?? inputs.version;
+    if (call === undefined) return encodeCommand({ name, version, at, input: inputs.encode(input) });
+    const bytes = call.refusal === undefined ? inputs.encodeOutput(input, version) : new Uint8Array();
+    return encodeCommand({ name, version, at, input: bytes, call: this.#calls.encode(call) });
+  }
+
+  /** The command in the data of an entry, or a message that says why this machine does not have it. */
+  find(data: Uint8Array): EncodedCommand | string {
+    const encoded = decodeCommand(data);
+    if (encoded === undefined) return 'its data is not an encoded command';
+    const { name, version } = encoded;
+    const newest = this.#inputs.get(name)?.version;
+    if (newest === undefined) return this.#unknown(name);
+    if (version >= 1 && version <= newest) return encoded;
+    return `unknown version ${version} of the command ${name}: the newest is ${newest}`;
+  }
+
+  /** @throws `Damaged`, `ImpureFold`, and what upcasts throw */
+  decode({ name, version, at, input, call }: EncodedCommand): DecodedCommand {
+    const decodedCall = call && this.#calls.decode(call);
+    const value = decodedCall?.refusal === undefined ? this.#inputs.get(name)!.decode(version, input) : undefined;
+    // No spread: V8 (Node 20) creates a new hidden class whenever a field is added to a copied object.
+    return { name, version, at, input, value, decodedCall };
+  }
+
+  #unknown(name: string): string {
+    const known = [...this.#inputs.keys()].filter((one) => !SETUP_COMMANDS.includes(one) && one !== OUTBOX);
+    return `unknown command ${JSON.stringify(name)}: the commands are ${known.join(', ')}`;
+  }
+}

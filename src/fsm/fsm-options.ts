@@ -1,0 +1,42 @@
+import type { Commands } from '../commands/command-types.js';
+import type { EventSchemas, NoEvents, Tables } from '../core/facade.js';
+import type { Projection, Sampling, StoreOptions, TablesOf } from '../store/facade.js';
+import type { OnInvalid } from './entry-applier.js';
+
+/** Options of a state machine: those of a store, and commands. */
+export interface FsmOptions<
+  S extends Tables,
+  C extends Commands<S & TablesOf<P>, E>,
+  E extends EventSchemas = NoEvents,
+  P extends readonly Projection[] = readonly [],
+> extends Omit<
+  StoreOptions<S, E>,
+  | 'clock'
+  | 'snapshot'
+  | 'stateHash'
+  | 'projections'
+  | 'effects'
+  | 'environment'
+  | 'upgrades'
+  | 'expiry'
+  | 'clockJumpMax'
+  | 'timers'
+  | 'importing'
+> {
+  /** The commands by name, defined with `commandOn`. */
+  readonly commands: C;
+  /** Projections of what the commands write, as defined with `projection`. They are the same on every node. */
+  readonly projections?: P;
+  /** What to do with an unknown or invalid command: `halt` (the default) or `skip`. Use the same value on all nodes. */
+  readonly onInvalid?: OnInvalid;
+  /** Treats a gap between indexes as an error, for logs that deliver every entry; false by default. */
+  readonly contiguous?: boolean;
+  /** Runs every nth command and fold twice, and halts with `ImpureFold` if the results differ. */
+  readonly checkPurity?: Sampling;
+  /** Maintains the state hash, for `stateHash` and `bisect`; true by default. */
+  readonly stateHash?: boolean;
+}
+
+/** The options of any state machine. Only that of a node takes `effects`. */
+export type AnyFsmOptions = FsmOptions<Tables, Commands<Tables, EventSchemas>, EventSchemas, readonly Projection[]> &
+  Pick<StoreOptions<Tables, EventSchemas>, 'effects'>;
