@@ -3,6 +3,7 @@ import { summarizeSnapshot } from '../../store/facade.js';
 import { snapshotOfFolder } from '../folder/machine-folder.js';
 import { readAll } from '../replicated-fsm.js';
 import type { Host } from './host.js';
+import type { Leader } from './leader.js';
 import { bytesOf } from './node-machines.js';
 
 type Backup = Uint8Array | AsyncIterable<Uint8Array> | LogPlan;
@@ -12,12 +13,9 @@ type Backup = Uint8Array | AsyncIterable<Uint8Array> | LogPlan;
  * installs it, now or later, refuses the positions of the history that is lost.
  */
 export async function restoreBackup(host: Host, backup: Backup, deadline: Abort): Promise<void> {
-  const { consensus, machines, releases, runtime, state } = host;
+  const { machines, releases, runtime, state } = host;
   await state.until(() => state.leader !== undefined, deadline);
-  if (state.leader !== consensus.id) {
-    const message = `restore works only on the leader, which is ${state.leader ?? 'not elected yet'}`;
-    throw new MemoirError('LogRefused', message, { reason: 'NoLeader' });
-  }
+  leaderOf(host);
   const bytes = await snapshotOf(host, backup);
   const { release: active } = summarizeSnapshot(bytes, releases.codecs);
   const release = releases.find(active, 'the backup');
@@ -26,8 +24,14 @@ export async function restoreBackup(host: Host, backup: Backup, deadline: Abort)
   const { fsm } = await machines.load({ release, isActive: active.number > 0 }, bytes, lineage);
   const { appliedIndex } = fsm;
   const snapshot = await bytesOf(fsm).finally(() => fsm.close());
-  await consensus.restore(snapshot.bytes, appliedIndex);
+  await leaderOf(host).restore(snapshot.bytes, appliedIndex);
   await host.catchUp(deadline);
+}
+
+function leaderOf({ leader, state }: Host): Leader {
+  if (leader !== undefined) return leader;
+  const message = `restore works only on the leader, which is ${state.leader ?? 'not elected yet'}`;
+  throw new MemoirError('LogRefused', message, { reason: 'NoLeader' });
 }
 
 /** A member that cannot use the snapshot would halt. */

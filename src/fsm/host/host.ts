@@ -38,11 +38,12 @@ export class Host {
   machines!: NodeMachines;
   consensus!: Consensus;
   client!: LeaderClient;
+  /** Undefined unless this node leads. */
+  leader: Leader | undefined;
   readonly #settings: HostSettings;
   readonly #proposals: Proposals;
   #applier!: LogApplier;
   #background: Background | undefined;
-  #leader: Leader | undefined;
   #closed: Promise<void> | undefined;
   #isDraining = false;
 
@@ -77,7 +78,7 @@ export class Host {
       throw error;
     }
     const { consensus } = this;
-    this.client = new LeaderClient({ consensus, state, runtime, leader: () => this.#leader });
+    this.client = new LeaderClient({ consensus, state, runtime, leader: () => this.leader });
     this.#background = new Background({ consensus, client: this.client, machines, releases, state, runtime });
     this.#onLeader(state.leader);
   }
@@ -87,7 +88,7 @@ export class Host {
       apply: (entries) => detached(() => this.#applier.apply(entries)),
       snapshot: () => this.#applier.snapshot(),
       restore: (source) => detached(() => this.#applier.restore(source)),
-      respond: (request) => respond(this.#leader, request),
+      respond: (request) => respond(this.leader, request),
       onLeader: (leader) => detached(() => this.#onLeader(leader)),
       onFailure: (error) => {
         if (this.state.isClosed) return;
@@ -103,9 +104,9 @@ export class Host {
     state.leader = id;
     state.hasReported = false;
     if (this.#background === undefined || state.isClosed) return;
-    this.#leader?.end();
+    this.leader?.end();
     const parts = { consensus, machines, releases, runtime, state, proposals: this.#proposals };
-    this.#leader = id === consensus.id ? new Leader({ ...parts, settings: this.#settings.leader }) : undefined;
+    this.leader = id === consensus.id ? new Leader({ ...parts, settings: this.#settings.leader }) : undefined;
     this.#background.reportNow();
     state.changed.notify();
   }
@@ -201,12 +202,12 @@ export class Host {
     const hasSuccessor = state.members.some(
       ({ id, isVoter, isReachable }) => id !== consensus.id && isVoter && isReachable,
     );
-    if (this.#leader !== undefined && hasSuccessor) {
+    if (this.leader !== undefined && hasSuccessor) {
       // If this fails, the others elect a leader after their timeout.
       await consensus.transferLeadership().catch(() => undefined);
     }
-    this.#leader?.end();
-    this.#leader = undefined;
+    this.leader?.end();
+    this.leader = undefined;
     state.isClosed = true;
     this.#proposals.giveUp('the node was closed');
     state.changed.notify();

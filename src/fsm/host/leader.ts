@@ -2,7 +2,7 @@ import { Cancellation, MemoirError } from '../../core/facade.js';
 import type { Answer } from '../types.js';
 import { notActivated } from './activation.js';
 import type { Consensus } from './consensus.js';
-import { stamp, toJson, type Control } from './envelope.js';
+import { decodeEnvelope, stamp, toJson, type Control } from './envelope.js';
 import { divergedError } from './log-applier.js';
 import { Members, REPORT_MS, type Report } from './members.js';
 import type { NodeMachine, NodeMachines } from './node-machines.js';
@@ -41,6 +41,7 @@ export class Leader {
   readonly members: Members;
   readonly #parts: LeaderParts;
   readonly #ended = new Cancellation();
+  readonly #appending = new Set<Promise<unknown>>();
   /** The machine whose settings are in the log. Until then, the leader takes no commands. */
   #ready: NodeMachine | undefined;
   /** Why no release is active yet. */
@@ -67,12 +68,36 @@ export class Leader {
 
   /** Appends the entry of a member. @throws (rejects) `LogRefused` if it is not in the log */
   async accept(entry: Uint8Array): Promise<void> {
-    const { consensus, machines, runtime, state } = this.#parts;
+    const { machines, runtime, state } = this.#parts;
     state.checkRunning();
     if (this.#ready !== machines.current) throw refused(this.#whyNotReady());
+    // It would halt the nodes. Its member has yet to install a backup of an earlier release.
+    if (decodeEnvelope(entry)!.release > machines.current.release.number) throw refused('the state was replaced');
     this.#checkClock();
     stamp(entry, runtime.clock());
-    await consensus.propose(entry);
+    await this.#append(entry, false);
+  }
+
+  /** Replaces the state of the cluster. No entry that was made for the old state may follow the new one. */
+  async restore(snapshot: Uint8Array, index: number): Promise<void> {
+    const { consensus, state } = this.#parts;
+    if (state.isRestoring) throw refused('another restore is running');
+    state.isRestoring = true;
+    try {
+      this.#setReady(undefined);
+      await Promise.allSettled(this.#appending);
+      await consensus.restore(snapshot, index);
+      await consensus.readBarrier();
+    } finally {
+      state.isRestoring = false;
+      state.changed.notify();
+    }
+  }
+
+  async #append(entry: Uint8Array, isOrdered: boolean): Promise<void> {
+    const appended = this.#parts.consensus.propose(entry, isOrdered);
+    this.#appending.add(appended);
+    await appended.finally(() => this.#appending.delete(appended));
   }
 
   #whyNotReady(): string {
@@ -139,7 +164,7 @@ export class Leader {
       this.#last.members = runtime.elapsed();
     }
     if (state.halted !== undefined) return this.#stepDown();
-    if (state.isReplacing) return REPORT_MS;
+    if (state.isReplacing || state.isRestoring) return REPORT_MS;
     if (machines.current.isActive) await this.#checkIfDue();
     const clocks = this.members.compareClocks(settings.clockSkewMax);
     if (clocks === 'skewed') return this.#stepDown(skewError(settings.clockSkewMax));
@@ -156,7 +181,7 @@ export class Leader {
 
   #setReady(machine: NodeMachine | undefined): void {
     this.#ready?.fsm.setup.effects?.setActive(false);
-    this.#ready = this.#ended.aborted ? undefined : machine;
+    this.#ready = this.#ended.aborted || this.#parts.state.isRestoring ? undefined : machine;
     this.#ready?.fsm.setup.effects?.setActive(true);
   }
 
@@ -247,18 +272,19 @@ export class Leader {
   }
 
   #propose(message: Control | Uint8Array, machine: NodeMachine): Promise<Applied> {
-    const { proposals, consensus } = this.#parts;
+    const { proposals, state } = this.#parts;
     const { number } = machine.fsm.setup.hosted.release;
     const { lineage } = machine.fsm.store;
     const isEncoded = message instanceof Uint8Array;
     const release = (): number => {
-      if (machine.retired.aborted || machine.fsm.store.lineage !== lineage) throw refused('the state was replaced');
+      if (state.isRestoring || machine.retired.aborted || machine.fsm.store.lineage !== lineage)
+        throw refused('the state was replaced');
       // Digests have no time.
       if (isEncoded || message.kind !== 'check') this.#checkClock();
       return number;
     };
     const payload = isEncoded ? message : toJson(message);
-    return proposals.propose({ payload, release, send: (entry) => consensus.propose(entry, true) }, this.#ended);
+    return proposals.propose({ payload, release, send: (entry) => this.#append(entry, true) }, this.#ended);
   }
 
   #checkClock(): void {

@@ -23,6 +23,8 @@ export class NodeState {
   wantsSnapshot = false;
   /** True while the state is converted or replaced. The applied index says nothing about it then. */
   isReplacing = false;
+  /** True while this node, as the leader, gives the cluster a backup. */
+  isRestoring = false;
   /** The index up to which the leader says that the log has only entries of earlier releases. */
   obsolete = 0;
   /** The index before which this node has deleted its history. */

@@ -155,7 +155,7 @@ export class Node {
       await this.#host.propose(toJson({ kind: 'delete-history', before }), deadline, () => machines.current.release);
       const left = () => state.members.filter(({ deletedBefore = 0 }) => deletedBefore < before).map(({ id }) => id);
       if (await state.until(() => state.deletedBefore >= before && left().length === 0, deadline)) return;
-      const message = `the history is not yet deleted on ${left().join(', ')}: a member does that when it has the entry`;
+      const message = `the history is not yet deleted on ${left().join(', ')}, which will do so later`;
       throw new MemoirError('WaitAborted', message);
     });
   }

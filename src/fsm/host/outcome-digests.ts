@@ -23,7 +23,7 @@ export class OutcomeDigests {
     return this.size >= CHECK_MAX;
   }
 
-  /** Call right after the entry was applied. Messages are left out: those of the runtime differ between its versions. */
+  /** Call right after the entry was applied. Messages are left out: they differ between versions of Node. */
   add(answer: Answer<unknown>, { shortHash, newestBatch }: HostedState): void {
     let digest = mix(shortHash, hashOf(answer.status));
     if (answer.status === 'accepted') digest = mix(digest, hashOf(answer.value));
@@ -46,7 +46,7 @@ export class OutcomeDigests {
     return { steps, digests };
   }
 
-  /** Compares, and forgets, the digests up to the last one of a check. Returns true if it finds the first difference. */
+  /** Compares, and forgets, the digests up to the last one of a check. Returns true at the first difference. */
   compare({ steps, digests }: Check): boolean {
     const known = this.divergedAt;
     let index = 0;
@@ -69,7 +69,7 @@ export class OutcomeDigests {
   }
 }
 
-/** A step of FNV-1a on 32 bits, with a rotation so that high bits count, too. Nodes of all versions must agree on it. */
+/** A step of FNV-1a, with a rotation so that high bits count, too. Nodes of all versions must agree on it. */
 function mix(hash: number, word: number): number {
   return Math.imul(((hash << 5) | (hash >>> 27)) ^ word, 0x01000193);
 }

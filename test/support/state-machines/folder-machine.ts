@@ -13,7 +13,7 @@ import type { SimulatedDisk } from '../logs/simulated-disk.js';
 import { orders, totals } from '../stores/order-projections.js';
 import { bytesOf } from './row-machine.js';
 
-export const hosting: Hosting = { isActive: true, commands: () => ({}), propose: () => Promise.resolve() };
+export const hosting: Hosting = { isActive: true, propose: () => Promise.resolve() };
 
 const Order = t.strict({ id: t.string, customer: t.string, cents: t.Int });
 const notes = table(t.strict({ id: t.string }), { primaryKey: 'id' });

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { z } from 'zod';
 
-import { commandOn, Rejection } from '../../../src/entries/commands.js';
-import { openNode, type ClusterNode, type ConsensusPlan } from '../../../src/entries/fsm.js';
+import { commandOn, Rejection, type Command } from '../../../src/entries/commands.js';
+import { openNode, type ClusterNode, type ConsensusPlan, type ReleaseMethods } from '../../../src/entries/fsm.js';
 import { table, type MemoirError } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/log/file/file-log.js';
 import { REAL_RUNTIME, RUNTIME, type Runtime } from '../../../src/fsm/host/runtime.js';
@@ -49,9 +49,12 @@ export const v2 = {
   },
 };
 
-// Tests give their nodes many kinds of definitions.
-// oxlint-disable-next-line typescript/no-explicit-any
-export type TestNode = ClusterNode<any, any, any, any, any> & { readonly previous: any; readonly store: any };
+type Loose = Readonly<Record<string, Command<typeof tables2, unknown, unknown>>>;
+
+/** Tests give their nodes many kinds of definitions, which these types cover. */
+export type TestNode = Omit<ClusterNode<typeof tables2, Loose>, 'previous'> & {
+  readonly previous: ReleaseMethods<typeof tables2, Loose> | undefined;
+};
 
 /** A cluster in this process, whose nodes do their background work ten times as often. All ends with the test. */
 export function testCluster({ hasFolders = false } = {}) {
@@ -93,5 +96,5 @@ export async function hashesOf(...nodes: readonly TestNode[]): Promise<Set<strin
 }
 
 export async function idsOf(node: TestNode): Promise<string[]> {
-  return node.read((db) => [...db['jobs']!.scan()].map((job) => (job as { id: string }).id));
+  return node.read((db) => [...db.jobs.scan()].map(({ id }) => id));
 }

@@ -38,7 +38,7 @@ export function fakeNode() {
   let retiring = new AbortController();
   const running = (fsm: ReplicatedFsm): RunningMachine => ({
     fsm,
-    release: { number: 1, tables, commands: {} },
+    release: { number: 1, tables, commands: {}, encoder: fsm },
     retired: retiring.signal,
   });
   const machines = { current: running(machine()), replacements: new Subject<RunningMachine>() };

@@ -9,7 +9,7 @@ import type { AnyFsmOptions } from '../../../../src/fsm/fsm-options.js';
 import type { ReplicatedFsm } from '../../../../src/fsm/replicated-fsm.js';
 import { lineageOfCopy } from '../../../../src/log/lineage.js';
 import { platform } from '../../../../src/platform/platform.js';
-import { createStore, type MachineSetup } from '../../../../src/store/facade.js';
+import { createStore } from '../../../../src/store/facade.js';
 
 const tables = { notes: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
 const events = { Said: t.strict({ text: t.string }) };

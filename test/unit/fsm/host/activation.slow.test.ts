@@ -34,10 +34,8 @@ describe.each([false, true])('a release (folders: %s)', (hasFolders) => {
     const { nodes, restart, errors, first } = await halfUpgraded();
     const [n1] = nodes;
     const seen: unknown[] = [];
-    await n1.previous.run('add', { id: 'c', name: 'db' });
-    n1.store
-      .changes({ tables: ['jobs'] })
-      .subscribe(({ changes }: { changes: { after: unknown }[] }) => seen.push(changes[0]!.after));
+    await n1.previous!.run('add', { id: 'c', name: 'db' });
+    n1.store.changes({ tables: ['jobs'] }).subscribe(({ changes }) => seen.push(changes[0]!.after));
     expect((await n1.run('count', null)).value).toBe(1n);
     await expect(n1.run('grant', 't')).rejects.toMatchObject({ code: 'LogRefused', reason: 'ReleaseInactive' });
     await expect(n1.run('add', { id: 'd', name: 'x', urgent: true })).rejects.toMatchObject({
@@ -50,7 +48,7 @@ describe.each([false, true])('a release (folders: %s)', (hasFolders) => {
     await expect.poll(() => n1.previous).toBeUndefined();
     await n1.run('add', { id: 'd', name: 'x', urgent: true });
     expect(seen).toEqual([{ id: 'd', name: 'x', urgent: true }]);
-    expect(await nodes[2].read((db) => db['jobs']!.get('a'))).toEqual({ id: 'a', name: 'web', urgent: false });
+    expect(await nodes[2].read((db) => db.jobs.get('a'))).toEqual({ id: 'a', name: 'web', urgent: false });
     expect((await hashesOf(...nodes)).size).toBe(1);
     const past = () => n1.store.asOf(n1.offsetOf(first.index)).jobs.size;
     if (hasFolders) expect(past()).toBe(1);
@@ -83,7 +81,7 @@ describe.each([false, true])('a release (folders: %s)', (hasFolders) => {
     await expect.poll(() => errors.length).toBe(3);
     expect(errors[0]!.message).toMatch(/release 2 was not activated.*two rows of jobs/);
     await expect(n3.activate()).rejects.toMatchObject({ code: 'SchemaIncompatible' });
-    await n3.previous.run('remove', 'a');
+    await n3.previous!.run('remove', 'a');
     await n3.activate();
     expect([n3.status().release, await idsOf(n3)]).toEqual([2, ['b']]);
     expect((await hashesOf(...nodes)).size).toBe(1);
@@ -96,7 +94,7 @@ describe.each([false, true])('a release (folders: %s)', (hasFolders) => {
     await n3.read(() => {});
     expect(n3.status().release).toBe(1);
     const counting = nodes.map(async (node) => {
-      const values = [];
+      const values: unknown[] = [];
       do values.push((await node.run('count', null)).value);
       while (node.previous !== undefined);
       return values;
@@ -176,6 +174,6 @@ it('converts again after a crash between the batch of an activation and its snap
   await expect.poll(() => crashing.status().state).toBe('halted');
   await crashing.close();
   const node = await open('n1', upgrading);
-  expect([node.status().release, node.store.now().jobs.get('a').urgent]).toEqual([2, false]);
+  expect([node.status().release, node.store.now().jobs.get('a')!.urgent]).toEqual([2, false]);
   expect(node.store.asOf(node.offsetOf(index) - 1).jobs.size).toBe(0);
 });

@@ -55,7 +55,7 @@ describe('a node with a folder', () => {
     const [, n2, n3] = await openThree();
     await n2.run('add', job('secret'));
     await n2.run('add', job('kept'));
-    const { index } = await n3.run('remove', 'secret');
+    const { index, offset } = await n3.run('remove', 'secret');
     await n3.close();
     const holders = () =>
       ['n1', 'n2', 'n3'].filter((id) =>
@@ -63,12 +63,12 @@ describe('a node with a folder', () => {
           (file) => file.isFile() && readFileSync(join(file.parentPath, file.name)).includes('secret'),
         ),
       );
-    await expect(n2.deleteHistory(index, { timeoutMs: 3000 })).rejects.toThrow('not yet deleted on n3:');
+    await expect(n2.deleteHistory(index, { timeoutMs: 3000 })).rejects.toThrow('not yet deleted on n3,');
     expect(holders()).toEqual(['n3']);
     const again = await open('n3');
     await n2.deleteHistory(index);
     expect(holders()).toEqual([]);
-    expect(again.store.asOf(again.offsetOf(index)).jobs.size).toBe(1);
+    expect([n2.offsetOf(index), again.store.asOf(offset).jobs.size]).toEqual([offset, 1]);
     expect(() => again.offsetOf(index - 1)).toThrow('compacted');
     await expect(n2.deleteHistory(1e6)).rejects.toMatchObject({ code: 'OffsetInvalid' });
   });

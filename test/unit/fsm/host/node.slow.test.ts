@@ -4,7 +4,7 @@ import { z } from 'zod';
 
 import { commandOn, Rejection } from '../../../../src/entries/commands.js';
 import { createFsm, type Consensus, type ConsensusListener, type ConsensusPlan } from '../../../../src/entries/fsm.js';
-import { effects, schedule, table } from '../../../../src/entries/index.js';
+import { effects, schedule, table, type View } from '../../../../src/entries/index.js';
 import { hashesOf, idsOf, Job, testCluster, v1 } from '../../../support/state-machines/nodes.js';
 
 /** A plan whose node has some methods replaced. */
@@ -114,8 +114,8 @@ describe('the leader', () => {
   it('deletes expired rows in an idle cluster', async () => {
     const [, n2] = await testCluster().openThree({ tables, events, commands });
     await n2.run('lock', 100);
-    await expect.poll(() => n2.store.now().locks.size).toBe(0);
-    expect(n2.store.lastBatch().meta).toMatchObject({ command: 'memoir.expire' });
+    await expect.poll(() => (n2.store.now() as unknown as View<typeof tables>).locks.size).toBe(0);
+    expect(n2.store.lastBatch()!.meta).toMatchObject({ command: 'memoir.expire' });
   });
 
   it('fires timers, and a successor that has only a snapshot runs their effects', async () => {
