@@ -27,7 +27,7 @@ export interface LogApplierParts {
 }
 
 interface Activation {
-  readonly id: number;
+  readonly id: number | undefined;
   readonly message: Activate;
 }
 
@@ -65,29 +65,43 @@ export class LogApplier {
 
   /** Applies entries, up to an activation, which it returns. */
   #applyGroup(cursor: { readonly entries: readonly Entry[]; next: number }): Activation | undefined {
+    const { fsm } = this.#parts.machines.current;
     const end = Math.min(cursor.next + GROUP_MAX, cursor.entries.length);
     let activation: Activation | undefined;
-    this.#parts.machines.current.fsm.together(() => {
-      while (cursor.next < end && (activation = this.#applyEntry(cursor.entries[cursor.next]!)) === undefined)
-        cursor.next++;
+    fsm.together(() => {
+      for (; cursor.next < end; cursor.next++) {
+        const entry = cursor.entries[cursor.next]!;
+        const opened = this.#open(entry);
+        if (opened === undefined) continue;
+        const { id, content } = opened;
+        if (content instanceof Uint8Array)
+          this.#answer(id, fsm.apply({ index: entry.index, term: entry.term, data: content }));
+        else if (content.kind !== 'activate') this.#applyControl(entry, id, content);
+        else {
+          activation = { id, message: content };
+          break;
+        }
+      }
     });
     return activation;
   }
 
-  #applyEntry(entry: Entry): Activation | undefined {
+  /** The command or control message of an entry; undefined if the entry is to have no effect. */
+  #open(entry: Entry): { readonly id: number | undefined; readonly content: Uint8Array | Control } | undefined {
     const { machines, proposals, state } = this.#parts;
     const { fsm } = machines.current;
     if (entry.term > state.term) proposals.onTerm(entry.term);
+    const isRepeated = entry.index <= fsm.appliedIndex;
     const envelope = decodeEnvelope(entry.data);
-    if (entry.index <= fsm.appliedIndex) return void this.#checkRepeated(entry, envelope);
-    if (envelope === undefined) return void this.#answer(undefined, fsm.apply(entry));
+    if (envelope === undefined) return isRepeated ? undefined : { id: undefined, content: entry.data };
     const { id, payload } = envelope;
     const control = isJson(payload) ? (fromJson(payload) as Control) : undefined;
-    if (control?.kind === 'check') this.#checkLineage(entry, control);
-    if (!this.#isInEffect(entry, envelope)) return void proposals.onVoid(id);
-    if (control?.kind === 'activate') return { id, message: control };
-    if (control !== undefined) return void this.#applyControl(entry, id, control);
-    return void this.#answer(id, fsm.apply({ index: entry.index, term: entry.term, data: payload }));
+    // A folder can be ahead of what is delivered, but not have an entry that this process has just proposed.
+    if (isRepeated && proposals.has(id)) throw foreignFolder(entry);
+    if (control?.kind === 'check' && control.lineage !== fsm.store.lineage) throw foreignFolder(entry);
+    if (!isRepeated && this.#isInEffect(entry, envelope)) return { id, content: control ?? payload };
+    proposals.onVoid(id);
+    return undefined;
   }
 
   #isInEffect({ index, term }: Entry, envelope: Envelope): boolean {
@@ -97,7 +111,7 @@ export class LogApplier {
     throw new MemoirError('EntryInvalid', `${problem}. ${REPLACE}`, { offset: index });
   }
 
-  #applyControl({ index, term }: Entry, id: number, control: Exclude<Control, Activate>): void {
+  #applyControl({ index, term }: Entry, id: number | undefined, control: Exclude<Control, Activate>): void {
     const { fsm } = this.#parts.machines.current;
     const meta = { command: `memoir.${control.kind}`, index, outcome: 'accepted', term } as const;
     const accept = (offset: number): void => this.#answer(id, { status: 'accepted', index, offset, value: undefined });
@@ -119,26 +133,14 @@ export class LogApplier {
     const { machines, proposals, state } = this.#parts;
     const { fsm, isActive } = machines.current;
     if (isActive) state.digests.add(answer, fsm.setup.hosted);
-    if (id !== undefined) proposals.onApplied(id, answer);
+    proposals.onApplied(id, answer);
   }
 
-  #compare(id: number, check: Check): void {
+  #compare(id: number | undefined, check: Check): void {
     const { proposals, state } = this.#parts;
     state.obsolete = Math.max(state.obsolete, check.obsolete);
     if (state.digests.compare(check)) state.report(divergedError('this node', state.digests.divergedAt!));
     proposals.onApplied(id, undefined);
-  }
-
-  /** The machine has the entry already, unless its folder does not belong to this log. */
-  #checkRepeated(entry: Entry, envelope: Envelope | undefined): void {
-    if (envelope === undefined) return;
-    if (this.#parts.proposals.has(envelope.id)) throw foreignFolder(entry);
-    const control = isJson(envelope.payload) ? (fromJson(envelope.payload) as Control) : undefined;
-    if (control?.kind === 'check') this.#checkLineage(entry, control);
-  }
-
-  #checkLineage(entry: Entry, { lineage }: Check): void {
-    if (lineage !== this.#parts.machines.current.fsm.store.lineage) throw foreignFolder(entry);
   }
 
   async #activate(entry: Entry, { id, message }: Activation): Promise<void> {

@@ -25,7 +25,7 @@ export function nodeEffects(host: Host): StoreEffects {
   const idle = async (): Promise<void> => {
     const found = await upToDate();
     const { retired } = machines.current;
-    await found?.idle().catch((error: unknown) => (retired.aborted ? idle() : Promise.reject(error as Error)));
+    await found?.idle().catch((error: unknown) => (retired.aborted ? idle() : Promise.reject(error)));
   };
   return {
     due: (effect) => control()?.due(effect) ?? [],

@@ -79,7 +79,7 @@ function hashOf(value: unknown, depth = 0): number {
   if (value === undefined || typeof value === 'function' || typeof value === 'symbol' || depth > DEPTH_MAX) return 0;
   let hash = 1;
   if (typeof value !== 'object' || value === null) {
-    const text = String(value as string | number | bigint | boolean | null);
+    const text = String(value);
     for (let i = 0; i < text.length; i++) hash = mix(hash, text.charCodeAt(i));
   } else if (Array.isArray(value)) {
     for (const item of value) hash = mix(hash, hashOf(item, depth + 1));

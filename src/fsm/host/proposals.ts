@@ -91,8 +91,9 @@ export class Proposals {
     return this.#pending.has(id);
   }
 
-  onApplied(id: number, answer: Applied): void {
-    this.#pending.get(id)?.end({ kind: 'applied', answer });
+  /** @param id undefined for an entry without an envelope */
+  onApplied(id: number | undefined, answer: Applied): void {
+    if (id !== undefined) this.#pending.get(id)?.end({ kind: 'applied', answer });
   }
 
   /** Call for an entry that has no effect, because its term or its release is over. */

@@ -96,16 +96,15 @@ export class LeaderClient {
     let failure: unknown = refused('the leader has not answered in time');
     while (!deadline.aborted) {
       const { leader } = state;
-      let outcome: PromiseSettledResult<ResultOf<R>> | undefined;
-      void Promise.allSettled([this.ask(request)]).then(([settled]) => {
-        outcome = settled;
-        state.changed.notify();
-      });
-      await state.until(() => outcome !== undefined || state.leader !== leader, deadline);
-      const ended = outcome as typeof outcome | PromiseSettledResult<ResultOf<R>>;
-      if (ended?.status === 'fulfilled') return ended.value;
-      if (ended === undefined) continue;
-      failure = ended.reason;
+      const outcomes: PromiseSettledResult<ResultOf<R>>[] = [];
+      void Promise.allSettled([this.ask(request)])
+        .then((settled) => outcomes.push(...settled))
+        .finally(() => state.changed.notify());
+      await state.until(() => outcomes.length > 0 || state.leader !== leader, deadline);
+      const [outcome] = outcomes;
+      if (outcome?.status === 'fulfilled') return outcome.value;
+      if (outcome === undefined) continue;
+      failure = outcome.reason;
       if (failure instanceof MemoirError && failure.code === 'SchemaIncompatible') throw failure;
       await sleep(runtime, RETRY_MS, deadline);
     }

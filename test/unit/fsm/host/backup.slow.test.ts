@@ -56,6 +56,7 @@ describe('a node with a folder', () => {
     await n2.run('add', job('secret'));
     await n2.run('add', job('kept'));
     const { index, offset } = await n3.run('remove', 'secret');
+    await n3.run('count', null);
     await n3.close();
     const holders = () =>
       ['n1', 'n2', 'n3'].filter((id) =>

@@ -108,7 +108,7 @@ describe('the leader', () => {
   const command = commandOn(tables, events);
   const commands = {
     lock: command(z.number(), (tx, ms, { at }) => void tx.locks.insert({ name: 'deploy', until: at + ms })),
-    start: command(z.string(), (tx, job) => void schedule(tx, 'Overdue', { job }, { at: tx.at + 20 })),
+    start: command(z.string(), (tx, job) => schedule(tx, 'Overdue', { job }, { at: tx.at + 20 })),
   };
 
   it('deletes expired rows in an idle cluster', async () => {
