@@ -9,14 +9,14 @@ import { collect, type Measured } from '../harness/measure.js';
 import { quiet, Turns } from '../harness/turns.js';
 import { rowOf } from '../scale/rows.js';
 import { readIndexes, watched } from '../scale/tasks.js';
-import { machineWithFolder } from './folder.js';
+import { machineWithFolder, nodeWithFolder, type WithFolder } from './folder.js';
 import { machine, moveOf, type Machine, type MachineOptions } from './machine.js';
 import { GO_FSM } from './places.js';
 import { inRaft } from './raft.js';
 
 interface FsmOrder extends Order {
   readonly part: 'apply' | 'snapshot' | 'raft';
-  /** One of `MACHINES`, 'memoir, folder', or go-memdb. */
+  /** One of `MACHINES`, 'memoir, folder', 'memoir, node', or go-memdb. */
   readonly peer: string;
   /** Entries per group. */
   readonly group: number;
@@ -41,12 +41,14 @@ class Bench {
   readonly fsm: Machine;
   rejected = 0;
   readonly #flush: (() => Promise<void>) | undefined;
-  #index = 0;
+  readonly #node: WithFolder['node'];
+  #index: number;
 
-  /** @param flush if the machine has a folder */
-  constructor(fsm: Machine, flush?: () => Promise<void>) {
+  constructor({ fsm, flush, node }: Partial<WithFolder> & { readonly fsm: Machine }) {
     this.fsm = fsm;
     this.#flush = flush;
+    this.#node = node;
+    this.#index = fsm.appliedIndex;
   }
 
   entries(from: number, to: number, dataOf: (i: number) => Uint8Array): Entry[] {
@@ -55,12 +57,14 @@ class Bench {
 
   /** Nanoseconds per entry. */
   async run(count: number, group: number, dataOf: (i: number) => Uint8Array): Promise<number> {
+    const wrap = this.#node?.wrap ?? ((data: Uint8Array) => data);
     let ms = 0;
     for (let from = 0; from < count; from += CHUNK) {
-      const entries = this.entries(from, Math.min(from + CHUNK, count), dataOf);
+      const entries = this.entries(from, Math.min(from + CHUNK, count), (i) => wrap(dataOf(i)));
       const begin = performance.now();
       for (let at = 0; at < entries.length; at += group) {
-        if (group === 1) this.note(this.fsm.apply(entries[at]!));
+        if (this.#node !== undefined) await this.#node.apply(entries.slice(at, at + group));
+        else if (group === 1) this.note(this.fsm.apply(entries[at]!));
         else for (const answer of this.fsm.applyBatch(entries.slice(at, at + group))) this.note(answer);
         if (this.#flush !== undefined && at % TURN === 0) await setImmediate();
       }
@@ -93,9 +97,8 @@ class Bench {
 }
 
 async function benchOf(peer: string): Promise<Bench> {
-  if (peer !== 'memoir, folder') return new Bench(machine(MACHINES[peer]));
-  const { fsm, flush } = await machineWithFolder();
-  return new Bench(fsm, flush);
+  if (peer === 'memoir, node') return new Bench(await nodeWithFolder());
+  return new Bench(peer === 'memoir, folder' ? await machineWithFolder() : { fsm: machine(MACHINES[peer]) });
 }
 
 async function warmUp(peer: string, group: number, rows: number): Promise<void> {

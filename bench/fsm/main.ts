@@ -9,11 +9,20 @@ import { report } from './report.js';
 const USAGE = `npm run bench -- fsm [options]
   --rows 100000       entries that create a row, and entries that change one
   --rounds 9          rounds per case
-  --peers 'a;b'       some of: memoir; memoir, default mode; memoir, Avro; memoir, unhashed; memoir, folder; go-memdb
+  --peers 'a;b'       some of: memoir; memoir, default mode; memoir, Avro; memoir, unhashed;
+                      memoir, folder; memoir, node; go-memdb
   --only apply        some of apply, snapshot, raft
   --smoke             small sizes: only checks that everything runs`;
 
-const PEERS = ['memoir', 'memoir, default mode', 'memoir, Avro', 'memoir, unhashed', 'memoir, folder', 'go-memdb'];
+const PEERS = [
+  'memoir',
+  'memoir, default mode',
+  'memoir, Avro',
+  'memoir, unhashed',
+  'memoir, folder',
+  'memoir, node',
+  'go-memdb',
+];
 const PARTS = ['apply', 'snapshot', 'raft'];
 
 const text = { type: 'string' } as const;

@@ -1,8 +1,8 @@
 import type { Tables } from '../../core/facade.js';
 import type { Projection, ReadableStore } from '../../store/facade.js';
-import { lastingStore } from './lasting/lasting-store.js';
-import { lastingProjection } from './lasting/projection.js';
-import { Succession, type Term } from './lasting/succession.js';
+import { resumingStore } from './resuming/resuming-store.js';
+import { resumingProjection } from './resuming/projection.js';
+import { StoreSwitch, type Generation } from './resuming/store-switch.js';
 import type { Machines, RunningMachine } from './node-internals.js';
 
 /**
@@ -10,13 +10,16 @@ import type { Machines, RunningMachine } from './node-internals.js';
  * Call it while the present machine is open.
  */
 export function nodeStore(machines: Machines): ReadableStore<Tables> {
-  const stores = new Succession(termOf(machines.current));
-  machines.replacements.subscribe({ next: (machine) => stores.replace(termOf(machine)), complete: () => stores.end() });
-  return lastingStore(stores, {
-    project: (projection: Projection, options?: object) => lastingProjection(stores, projection, options),
+  const stores = new StoreSwitch(generationOf(machines.current));
+  machines.replacements.subscribe({
+    next: (machine) => stores.replace(generationOf(machine)),
+    complete: () => stores.end(),
+  });
+  return resumingStore(stores, {
+    project: (projection: Projection, options?: object) => resumingProjection(stores, projection, options),
   });
 }
 
-function termOf({ fsm, retired }: RunningMachine): Term {
+function generationOf({ fsm, retired }: RunningMachine): Generation {
   return { store: fsm.store, retired };
 }

@@ -41,16 +41,21 @@ export class Releases {
   /** Finds at the start what would keep any state from being converted. @throws (rejects) `SchemaIncompatible` */
   async checkConversion(): Promise<void> {
     if (this.previous === undefined) return;
-    using next = buildFsm(this.newest.options, this.#hosting);
+    const { drop = [] } = this.newest.options;
+    using next = buildFsm({ ...this.newest.options, drop: 'all' }, this.#hosting);
     const { codec = json } = this.previous.options;
     await next.restoreAs(this.previous.encoder.snapshot().persist(), { codec });
     const { tables, encoder } = this.previous;
     const dropped = encoder.setup.hosted.droppedIn(next.setup.hosted).filter(({ table }) => table in tables);
-    if (dropped.length === 0 || this.newest.options.drop !== undefined) return;
-    const names = dropped.map(({ table, path }) => (path === undefined ? table : `${table}.${path}`));
+    if (drop === 'all') return;
+    // The table of a field may have been renamed.
+    const names = dropped
+      .filter(({ table, path }) => !drop.some((name) => name === table || name.endsWith(`.${path}`)))
+      .map(({ table, path }) => (path === undefined ? table : `${table}.${path}`));
+    if (names.length === 0) return;
     const message =
       `release ${this.newest.number} would delete the data of ${names.join(', ')} on all nodes. If that is a rename, ` +
-      `give the former name in \`aliases\`. If the data are no longer needed, pass drop: ${JSON.stringify(names)}`;
+      `give the former name in \`aliases\`. If the data are no longer needed, pass drop: ${JSON.stringify([...drop, ...names])}`;
     throw new MemoirError('SchemaIncompatible', message, { reasons: names.map((name) => `drops ${name}`) });
   }
 

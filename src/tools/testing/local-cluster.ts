@@ -1,14 +1,21 @@
-import { MemoirError, SerialQueue } from '../../core/facade.js';
+import { binarySearch, getOrInsert, MemoirError, SerialQueue } from '../../core/facade.js';
 import type { Consensus, ConsensusListener, ConsensusPlan } from '../../fsm/host/consensus.js';
 import { readAll } from '../../fsm/replicated-fsm.js';
 import type { Entry } from '../../fsm/types.js';
 
-/** A node that is running. */
-interface Running {
-  readonly listener: ConsensusListener;
-  readonly calls: SerialQueue;
+interface Snapshot {
+  readonly index: number;
+  readonly bytes: Uint8Array;
+}
+
+/** What a member has stored, and its node while that runs. */
+interface Server {
+  snapshot: Snapshot | undefined;
+  /** The index up to which it has deleted the entries. */
+  deleted: number;
   /** The index up to which it has got the log. */
-  delivered: number;
+  stored: number;
+  node: { readonly listener: ConsensusListener; readonly calls: SerialQueue; delivered: number } | undefined;
 }
 
 /**
@@ -16,12 +23,10 @@ interface Running {
  * no faults: the first node that runs is the leader, and an entry is committed at once.
  */
 export class LocalCluster {
-  /** Undefined for a member that is not running. */
-  readonly #members = new Map<string, Running | undefined>();
-  #entries: Entry[] = [];
-  /** The index up to which the entries are deleted. The snapshot covers them. */
-  #deleted = 0;
-  #snapshot: { readonly index: number; readonly bytes: Uint8Array } | undefined;
+  readonly #servers = new Map<string, Server>();
+  readonly #entries: Entry[] = [];
+  /** The newest backup that was restored. */
+  #backup: Snapshot | undefined;
   #index = 0;
   #term = 0;
   #leader: string | undefined;
@@ -33,14 +38,14 @@ export class LocalCluster {
 
   /** The option `consensus` for a node. It is a member from now on, also while it is closed. */
   member(id: string): ConsensusPlan {
-    if (!this.#members.has(id)) this.#members.set(id, undefined);
-    return { start: (listener) => this.#start(id, listener) };
+    const create = (): Server => ({ snapshot: undefined, deleted: 0, stored: 0, node: undefined });
+    const server = getOrInsert(this.#servers, id, create);
+    return { start: (listener) => this.#start(id, server, listener) };
   }
 
-  /** Removes a member, which should be closed. */
+  /** Removes a member whose node is closed. */
   remove(id: string): void {
-    this.#members.delete(id);
-    if (this.#leader === id) this.#electOther(id);
+    this.#servers.delete(id);
   }
 
   /** Makes a running node the leader, in a new term. */
@@ -49,7 +54,7 @@ export class LocalCluster {
     this.#term++;
     // As Raft's empty entry at the start of a term.
     this.#index++;
-    for (const running of this.#members.values()) running?.listener.onLeader(id);
+    for (const { node } of this.#servers.values()) node?.listener.onLeader(id);
   }
 
   /** Commits an entry without a node, such as a command that `createFsm` has encoded. Returns its index. */
@@ -59,11 +64,15 @@ export class LocalCluster {
     return this.#index;
   }
 
-  async #start(id: string, listener: ConsensusListener): Promise<Consensus> {
-    const running = { listener, calls: new SerialQueue(), delivered: 0 };
-    await this.#deliver(running);
-    this.#members.set(id, running);
-    this.#deliverToAll();
+  async #start(id: string, server: Server, listener: ConsensusListener): Promise<Consensus> {
+    const node = { listener, calls: new SerialQueue(), delivered: 0 };
+    const stop = (): Promise<void> => {
+      server.node = undefined;
+      if (this.#leader === id) this.#electOther(id);
+      return node.calls.whenIdle();
+    };
+    server.node = node;
+    await this.#deliver(server).catch((error: unknown) => stop().then(() => Promise.reject(error)));
     if (this.#leader === undefined) this.elect(id);
     else listener.onLeader(this.#leader);
     const asLeader = async <A>(work: () => A | Promise<A>): Promise<A> => {
@@ -73,74 +82,68 @@ export class LocalCluster {
     return {
       id,
       propose: (data) => asLeader(() => this.append(data)),
-      readBarrier: () => asLeader(() => this.#deliver(running)),
-      members: () => Promise.resolve(Array.from(this.#members.keys(), (member) => ({ id: member, isVoter: true }))),
+      readBarrier: () => asLeader(() => this.#deliver(server)),
+      members: () => Promise.resolve(Array.from(this.#servers.keys(), (member) => ({ id: member, isVoter: true }))),
       requestLeader: (request) => this.#request(request),
       transferLeadership: () => asLeader(() => this.#electOther(id)),
-      compact: (upTo) => this.#compact(running, upTo),
-      restore: (bytes, index) => asLeader(() => this.#restore(running, bytes, index)),
-      close: () => {
-        if (this.#members.has(id)) this.#members.set(id, undefined);
-        if (this.#leader === id) this.#electOther(id);
-        return running.calls.whenIdle();
-      },
+      compact: (upTo) => this.#compact(server, node, upTo),
+      restore: (bytes, index) => asLeader(() => this.#restore(bytes, index)),
+      close: stop,
     };
   }
 
   #electOther(id: string): void {
-    const running = [...this.#members.keys()].filter((one) => this.#members.get(one) !== undefined);
+    const running = [...this.#servers].filter(([, { node }]) => node !== undefined).map(([other]) => other);
     this.elect(running[(running.indexOf(id) + 1) % running.length]);
   }
 
   async #request(request: Uint8Array): Promise<Uint8Array> {
-    const leader = this.#members.get(this.#leader ?? '');
+    const leader = this.#servers.get(this.#leader ?? '')?.node;
     if (leader === undefined) throw new MemoirError('LogRefused', 'there is no leader');
     return await leader.listener.respond(request.slice());
   }
 
   #deliverToAll(): void {
     // A node that refuses a snapshot reports that itself.
-    for (const running of this.#members.values()) if (running) this.#deliver(running).catch(() => undefined);
+    for (const server of this.#servers.values()) this.#deliver(server).catch(() => undefined);
   }
 
-  #deliver(running: Running): Promise<void> {
-    return running.calls.run(async () => {
-      while (running.delivered < this.#deleted) {
-        const { index, bytes } = this.#snapshot!;
-        await running.listener.restore(bytes);
-        running.delivered = index;
-      }
-      const entries = this.#entries.slice(this.#entries.findLastIndex(({ index }) => index <= running.delivered) + 1);
-      running.delivered = this.#index;
-      if (entries.length > 0) await running.listener.apply(entries);
+  async #deliver(server: Server): Promise<void> {
+    const { node } = server;
+    if (node === undefined) return;
+    const leader = this.#servers.get(this.#leader ?? '') ?? server;
+    if (server.stored < leader.deleted) install(server, leader.snapshot!);
+    if (this.#backup !== undefined && server.stored < this.#backup.index) install(server, this.#backup);
+    server.stored = this.#index;
+    await node.calls.run(async () => {
+      const { snapshot, stored } = server;
+      if (snapshot !== undefined && node.delivered < snapshot.index) await node.listener.restore(snapshot.bytes);
+      const after = (index: number): number =>
+        binarySearch(0, this.#entries.length, (at) => this.#entries[at]!.index > index);
+      const entries = this.#entries.slice(after(Math.max(node.delivered, snapshot?.index ?? 0)), after(stored));
+      node.delivered = stored;
+      if (entries.length > 0) await node.listener.apply(entries);
     });
   }
 
-  async #compact(running: Running, upTo: number): Promise<void> {
-    if (upTo <= this.#deleted) return;
-    const before = this.#snapshot;
-    const [snapshot, index] = await running.calls.run(
-      async () => [await running.listener.snapshot(), running.delivered] as const,
-    );
+  async #compact(server: Server, node: NonNullable<Server['node']>, upTo: number): Promise<void> {
+    const capture = async () => ({ snapshot: await node.listener.snapshot(), index: node.delivered });
+    const { snapshot, index } = await node.calls.run(capture);
     const bytes = await readAll(snapshot.persist()).finally(() => snapshot.release());
-    if (this.#snapshot !== before) return this.#compact(running, upTo);
-    // The members share the log, so those that are running get their entries first.
-    await Promise.allSettled([...this.#members.values()].map(async (one) => one && this.#deliver(one)));
-    if (this.#snapshot === before) this.#replaceLog(upTo, { index, bytes });
+    if (index >= (server.snapshot?.index ?? 0)) server.snapshot = { index, bytes };
+    server.deleted = Math.max(server.deleted, upTo);
   }
 
-  async #restore(running: Running, bytes: Uint8Array, index: number): Promise<void> {
+  #restore(bytes: Uint8Array, index: number): void {
     this.#index = Math.max(this.#index, index) + 1;
-    this.#replaceLog(this.#index, { index: this.#index, bytes });
+    this.#backup = { index: this.#index, bytes };
     this.#deliverToAll();
-    await this.#deliver(running);
   }
+}
 
-  #replaceLog(upTo: number, snapshot: { readonly index: number; readonly bytes: Uint8Array }): void {
-    this.#snapshot = snapshot;
-    this.#deleted = upTo;
-    this.#entries = this.#entries.filter(({ index }) => index > upTo);
-  }
+function install(server: Server, snapshot: Snapshot): void {
+  server.snapshot = snapshot;
+  server.deleted = server.stored = snapshot.index;
 }
 
 /**

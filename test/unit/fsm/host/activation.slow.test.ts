@@ -138,6 +138,7 @@ describe('the definitions of the active release', () => {
       previous: v2,
     };
     await expect(open('n1', next)).rejects.toThrow('would delete the data of jobs.name, jobs.urgent, tokens');
+    await expect(open('n1', { ...next, drop: ['jobs.name', 'tokens'] })).rejects.toThrow('data of jobs.urgent on');
     await (await open('n1', { ...next, drop: ['jobs.name', 'jobs.urgent', 'tokens'] })).run('count', null);
     await expect(open('n2', { ...v1, previous: v2 })).rejects.toThrow('release must be higher');
   });

@@ -17,7 +17,7 @@ describe('a node with a folder', () => {
     const [n1, n2] = await openThree();
     const first = await n2.run('add', job('a'));
     await n2.run('add', job('b'));
-    await n1.consensus.compact(first.index);
+    await n2.consensus.compact(first.index);
     await n2.close();
     const add = commandOn(v1.tables)(Job, () => expect.unreachable());
     const again = await open('n2', { ...v1, commands: { ...v1.commands, add } });
@@ -30,11 +30,11 @@ describe('a node with a folder', () => {
 
   it('starts again from a snapshot if the folder is lost, and says where its history begins', async () => {
     const { openThree, open, errors, root } = testCluster({ hasFolders: true });
-    const [n1, n2] = await openThree();
+    const [, n2] = await openThree();
     const { index } = await n2.run('add', job('a'));
+    await n2.consensus.compact(index);
     await n2.close();
     rmSync(join(root, 'n2'), { recursive: true });
-    await n1.consensus.compact(index);
     expect(await idsOf(await open('n2'))).toEqual(['a']);
     expect(errors).toMatchObject([{ node: 'n2', reason: 'HistoryIncomplete', floor: index }]);
   });

@@ -1,11 +1,11 @@
 import { RELAY, type Relay } from '../../../core/facade.js';
 import type { OnError } from './observables.js';
-import { isInterrupted, type Succession, type Term } from './succession.js';
+import { isInterrupted, type StoreSwitch, type Generation } from './store-switch.js';
 
 /** `consume` across stores. It turns to the present store when it has handled all that the closed one has. */
-export class LastingConsumer {
+export class ResumingConsumer {
   closed = false;
-  readonly #stores: Succession;
+  readonly #stores: StoreSwitch;
   readonly #onError: OnError;
   readonly #handler: (item: unknown) => unknown;
   readonly #options: () => object;
@@ -13,7 +13,7 @@ export class LastingConsumer {
   #consumer: { close(): void } | undefined;
   #stopWaiting: (() => void) | undefined;
 
-  constructor(stores: Succession, onError: OnError, handler: (item: unknown) => unknown, options: () => object) {
+  constructor(stores: StoreSwitch, onError: OnError, handler: (item: unknown) => unknown, options: () => object) {
     this.#stores = stores;
     this.#onError = onError;
     // The handler can close this while it gets the history, before `consume` has returned.
@@ -33,23 +33,23 @@ export class LastingConsumer {
     this.close();
   }
 
-  #run(term: Term): void {
+  #run(generation: Generation): void {
     const onEnd = (error: unknown): void => {
       if (this.closed) return;
-      if (isInterrupted(term, error)) this.#continue(error);
+      if (isInterrupted(generation, error)) this.#continue(error);
       else this.#end(error);
     };
     this.#relay = { ...this.#relay, onEnd };
-    this.#consumer = term.store.consume(this.#handler, { ...this.#options(), [RELAY]: this.#relay } as never);
+    this.#consumer = generation.store.consume(this.#handler, { ...this.#options(), [RELAY]: this.#relay } as never);
     if (this.closed) this.#consumer.close();
   }
 
   /** @param interruption is reported if no store follows */
   #continue(interruption: unknown): void {
-    this.#stopWaiting = this.#stores.whenSettled((term) => {
-      if (term.retired.aborted) return this.#end(this.#stores.failure ?? interruption);
+    this.#stopWaiting = this.#stores.whenSettled((generation) => {
+      if (generation.retired.aborted) return this.#end(this.#stores.failure ?? interruption);
       try {
-        this.#run(term);
+        this.#run(generation);
       } catch (error) {
         this.#end(error);
       }

@@ -1,17 +1,17 @@
 import { onAbort, type MemoirError, type Tables } from '../../../core/facade.js';
 import { internalsOf, SETUP, type ProjectedStore, type Projection } from '../../../store/facade.js';
-import { lastingStore } from './lasting-store.js';
-import { isInterrupted, Succession, type Term } from './succession.js';
+import { resumingStore } from './resuming-store.js';
+import { isInterrupted, StoreSwitch, type Generation } from './store-switch.js';
 
 type Projected = ProjectedStore<Tables>;
 
 /** `project` across stores: each builds the projection again, since it may read the rows differently. */
-export async function lastingProjection(
-  sources: Succession,
+export async function resumingProjection(
+  sources: StoreSwitch,
   given: Projection,
   options: object = {},
 ): Promise<Projected> {
-  const stores = new Succession(await build(sources, given, options));
+  const stores = new StoreSwitch(await build(sources, given, options));
   const present = (): Projected => stores.current.store;
   const { onError, readSnapshot } = internalsOf(present())[SETUP]!();
   const closing = new AbortController();
@@ -21,7 +21,7 @@ export async function lastingProjection(
     stores.end(failure);
     present().close();
   };
-  const buildNext = (): Promise<Term<Projected>> =>
+  const buildNext = (): Promise<Generation<Projected>> =>
     build(sources, projection, { ...options, snapshot: undefined }).catch(async (error: unknown) => {
       if ((error as Partial<MemoirError>).code !== 'OffsetCompacted') throw error;
       // Without the earlier batches, it goes on from its own state.
@@ -44,8 +44,8 @@ export async function lastingProjection(
     const stopListening = onAbort(retired, () => void rebuild());
     onAbort(closing.signal, stopListening);
   });
-  return lastingStore(stores, {
-    project: (inner: Projection, settings?: object) => lastingProjection(stores, inner, settings),
+  return resumingStore(stores, {
+    project: (inner: Projection, settings?: object) => resumingProjection(stores, inner, settings),
     get lag() {
       return stores.isBetween ? Math.max(1, sources.current.store.head - present().head) : present().lag;
     },
@@ -66,7 +66,7 @@ export async function lastingProjection(
 }
 
 /** Starts again if the source is replaced meanwhile. */
-async function build(sources: Succession, projection: Projection, options: object): Promise<Term<Projected>> {
+async function build(sources: StoreSwitch, projection: Projection, options: object): Promise<Generation<Projected>> {
   for (;;) {
     await sources.settled();
     const source = sources.current;

@@ -7,13 +7,13 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 
 import { openStore, table, type CheckableStore } from '../../../../../src/entries/index.js';
 import { fileLog } from '../../../../../src/entries/log-file.js';
-import { lastingStore } from '../../../../../src/fsm/host/lasting/lasting-store.js';
-import { Succession, type Term } from '../../../../../src/fsm/host/lasting/succession.js';
+import { resumingStore } from '../../../../../src/fsm/host/resuming/resuming-store.js';
+import { StoreSwitch, type Generation } from '../../../../../src/fsm/host/resuming/store-switch.js';
 
 const tables = { tasks: table(t.strict({ id: t.number }), { primaryKey: 'id' }) };
 
 it('continues streams that were reading old batches from a folder when it was opened again', async () => {
-  const dir = mkdtempSync(join(tmpdir(), 'memoir-lasting-'));
+  const dir = mkdtempSync(join(tmpdir(), 'memoir-resuming-'));
   onTestFinished(() => rmSync(dir, { recursive: true }));
   const errors: unknown[] = [];
   const open = async () => {
@@ -24,13 +24,13 @@ it('continues streams that were reading old batches from a folder when it was op
       keep: { batches: 2 },
       onError: (error) => errors.push(error),
     });
-    return { store, retiring, term: { store, retired: retiring.signal } as unknown as Term };
+    return { store, retiring, generation: { store, retired: retiring.signal } as unknown as Generation };
   };
   const first = await open();
   await Promise.all(Array.from({ length: 30 }, (_, id) => first.store.transact((tx) => tx.tasks.insert({ id }))));
   await vi.waitFor(() => expect(first.store.floor).toBeGreaterThan(20));
-  const stores = new Succession(first.term);
-  const store = lastingStore(stores, {}) as unknown as CheckableStore<typeof tables>;
+  const stores = new StoreSwitch(first.generation);
+  const store = resumingStore(stores, {}) as unknown as CheckableStore<typeof tables>;
 
   const seen = { changes: [] as unknown[], named: [] as unknown[], consume: [] as unknown[], follow: [] as unknown[] };
   const follower = store.follow({ from: 1 });
@@ -50,7 +50,7 @@ it('continues streams that were reading old batches from a folder when it was op
   for (const ack of unacked) ack();
   await closing;
   const second = await open();
-  stores.replace(second.term);
+  stores.replace(second.generation);
   await second.store.transact((tx) => tx.tasks.insert({ id: 30 }));
   for await (const { offset } of follower) if (seen.follow.push(offset) === 31) break;
 

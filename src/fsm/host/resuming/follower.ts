@@ -1,18 +1,18 @@
 import { ignoreRejection, InteropIterator, RELAY, type Relay, type Warn } from '../../../core/facade.js';
-import { isInterrupted, type Succession, type Term } from './succession.js';
+import { isInterrupted, type StoreSwitch, type Generation } from './store-switch.js';
 
 type Step = IteratorResult<unknown, undefined>;
 
 interface Opened {
-  readonly term: Term;
+  readonly generation: Generation;
   readonly items: AsyncIterator<unknown>;
 }
 
 const DONE: Step = { done: true, value: undefined };
 
 /** `follow` across stores. It reads what a closed store still has before it turns to the present one. */
-export class LastingFollower extends InteropIterator<unknown> {
-  readonly #stores: Succession;
+export class ResumingFollower extends InteropIterator<unknown> {
+  readonly #stores: StoreSwitch;
   readonly #options: () => object;
   readonly #relay: Relay = {};
   /** Undefined once the iteration has ended. */
@@ -23,7 +23,7 @@ export class LastingFollower extends InteropIterator<unknown> {
   #last: Promise<unknown> = Promise.resolve();
   #isReturned = false;
 
-  constructor(stores: Succession, warn: Warn, options: () => object) {
+  constructor(stores: StoreSwitch, warn: Warn, options: () => object) {
     super(warn);
     this.#stores = stores;
     this.#options = options;
@@ -52,9 +52,9 @@ export class LastingFollower extends InteropIterator<unknown> {
       failure = undefined;
       try {
         const step = await opened.items.next();
-        if (step.done !== true || !isInterrupted(opened.term, undefined)) return step as Step;
+        if (step.done !== true || !isInterrupted(opened.generation, undefined)) return step as Step;
       } catch (error) {
-        if (!isInterrupted(opened.term, error)) throw error;
+        if (!isInterrupted(opened.generation, error)) throw error;
         failure = error as Error;
       }
       if (!this.#isReturned) this.#opened = this.#openNext();
@@ -66,10 +66,10 @@ export class LastingFollower extends InteropIterator<unknown> {
 
   #openNext(): Promise<Opened | undefined> {
     // oxlint-disable-next-line typescript/require-await -- it opens in the same turn, and rejects instead of throwing
-    const open = async (term: Term): Promise<Opened | undefined> =>
-      term.retired.aborted ? undefined : this.#open(term);
+    const open = async (generation: Generation): Promise<Opened | undefined> =>
+      generation.retired.aborted ? undefined : this.#open(generation);
     const opened = new Promise<Opened | undefined>((resolve) => {
-      const stopWaiting = this.#stores.whenSettled((term) => resolve(open(term)));
+      const stopWaiting = this.#stores.whenSettled((generation) => resolve(open(generation)));
       this.#cancel = () => {
         stopWaiting();
         resolve(undefined);
@@ -80,8 +80,8 @@ export class LastingFollower extends InteropIterator<unknown> {
     return opened;
   }
 
-  #open(term: Term): Opened {
-    return { term, items: term.store.follow({ ...this.#options(), [RELAY]: this.#relay } as object) };
+  #open(generation: Generation): Opened {
+    return { generation, items: generation.store.follow({ ...this.#options(), [RELAY]: this.#relay } as object) };
   }
 }
 

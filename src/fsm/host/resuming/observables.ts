@@ -2,7 +2,7 @@ import { defer, filter, Subscription, takeWhile, tap, type Observable } from 'rx
 
 import { equalPlain, GuardedObservable, RELAY, type Relay, type Tables } from '../../../core/facade.js';
 import type { ReadableStore } from '../../../store/facade.js';
-import { isInterrupted, type Succession, type Term } from './succession.js';
+import { isInterrupted, type StoreSwitch, type Generation } from './store-switch.js';
 
 export type OnError = (error: unknown) => void;
 
@@ -15,22 +15,22 @@ interface LiveOptions {
 }
 
 /** `changes` across stores. */
-export function lastingChanges(stores: Succession, onError: OnError, options: () => object): Observable<unknown> {
-  return lasting(stores, onError, () => {
+export function resumingChanges(stores: StoreSwitch, onError: OnError, options: () => object): Observable<unknown> {
+  return resuming(stores, onError, () => {
     const relay: Relay = {};
     return (store) => store.changes({ ...options(), [RELAY]: relay } as object);
   });
 }
 
 /** `live` across stores. Each emits its first result, which is left out if it equals the last one. */
-export function lastingLive(
-  stores: Succession,
+export function resumingLive(
+  stores: StoreSwitch,
   onError: OnError,
   query: () => unknown,
   options: LiveOptions = {},
 ): Observable<unknown> {
   const { stamped, equal = equalPlain } = options;
-  return lasting(stores, onError, () => {
+  return resuming(stores, onError, () => {
     let last: { readonly value: unknown } | undefined;
     const isNew = (result: unknown, index: number): boolean => {
       const value = stamped === true ? (result as { readonly value: unknown }).value : result;
@@ -43,22 +43,22 @@ export function lastingLive(
 }
 
 /** @param forSubscriber is called for each subscriber */
-function lasting(stores: Succession, onError: OnError, forSubscriber: () => Open): Observable<unknown> {
+function resuming(stores: StoreSwitch, onError: OnError, forSubscriber: () => Open): Observable<unknown> {
   // Invalid options throw at once, as with any store.
   if (!stores.isBetween) forSubscriber()(stores.current.store);
   return new GuardedObservable(onError, (sink) => {
     const open = forSubscriber();
     const subscription = new Subscription();
-    const run = (term: Term): void => {
+    const run = (generation: Generation): void => {
       const finish = (error: unknown): void => (error === undefined ? sink.complete() : sink.error(error));
       const onEnd = (error?: unknown): void => {
-        if (!isInterrupted(term, error)) return finish(error);
+        if (!isInterrupted(generation, error)) return finish(error);
         subscription.add(
           stores.whenSettled((next) => (next.retired.aborted ? finish(stores.failure ?? error) : run(next))),
         );
       };
       // A subscriber can leave while it gets the history, before `subscribe` has returned.
-      const items = defer(() => open(term.store)).pipe(
+      const items = defer(() => open(generation.store)).pipe(
         tap((item) => sink.next(item)),
         takeWhile(() => !sink.closed),
       );

@@ -14,10 +14,10 @@ import {
 } from '../../../store/facade.js';
 import { METHODS } from '../../read-only-store.js';
 import type { WaitOptions } from '../../types.js';
-import { LastingConsumer } from './consumer.js';
-import { LastingFollower } from './follower.js';
-import { lastingChanges, lastingLive, type OnError } from './observables.js';
-import { isInterrupted, type Succession } from './succession.js';
+import { ResumingConsumer } from './consumer.js';
+import { ResumingFollower } from './follower.js';
+import { resumingChanges, resumingLive, type OnError } from './observables.js';
+import { isInterrupted, type StoreSwitch } from './store-switch.js';
 
 const GETTERS = ['lineage', 'head', 'lastErasure', 'floor', 'retainedFrom'];
 
@@ -28,9 +28,9 @@ type Members = Readonly<Record<string | symbol, (...args: readonly unknown[]) =>
  *
  * @param own members that it has in addition, or in place of those that it forwards
  */
-export function lastingStore(stores: Succession, own: object): ReadableStore<Tables> {
-  const setup = lastingSetup(stores);
-  const histograms = lastingHistograms(stores);
+export function resumingStore(stores: StoreSwitch, own: object): ReadableStore<Tables> {
+  const setup = resumingSetup(stores);
+  const histograms = resumingHistograms(stores);
   const present = (): Members => stores.current.store as unknown as Members;
   const forward =
     (key: string | symbol) =>
@@ -50,43 +50,43 @@ export function lastingStore(stores: Succession, own: object): ReadableStore<Tab
   ) as unknown as ReadableStore<Tables>;
 }
 
-function streamMethods(stores: Succession, onError: OnError): object {
+function streamMethods(stores: StoreSwitch, onError: OnError): object {
   const warn = warnOnce(onError).warn;
   const forEachStore = (options: object = {}): (() => object) => {
     const given: { readonly from?: unknown } = { ...options };
     return () => (given.from === undefined ? given : { ...given, from: stores.adopt(given.from) });
   };
   return {
-    changes: (options?: object) => lastingChanges(stores, onError, forEachStore(options)),
-    live: (query: () => unknown, options?: object) => lastingLive(stores, onError, query, options),
-    follow: (options?: object) => new LastingFollower(stores, warn, forEachStore(options)),
+    changes: (options?: object) => resumingChanges(stores, onError, forEachStore(options)),
+    live: (query: () => unknown, options?: object) => resumingLive(stores, onError, query, options),
+    follow: (options?: object) => new ResumingFollower(stores, warn, forEachStore(options)),
     consume: (handler: () => unknown, options?: object) =>
-      new LastingConsumer(stores, onError, handler, forEachStore(options)),
+      new ResumingConsumer(stores, onError, handler, forEachStore(options)),
     waitFor: (point: number | Position, options?: WaitOptions) => waitFor(stores, point, options),
   };
 }
 
-async function waitFor(stores: Succession, point: number | Position, options: WaitOptions = {}): Promise<void> {
+async function waitFor(stores: StoreSwitch, point: number | Position, options: WaitOptions = {}): Promise<void> {
   // The offset may mean another batch in a later store.
   const position = typeof point === 'number' ? { lineage: stores.current.store.lineage, offset: point } : point;
   for (;;) {
-    const term = stores.current;
+    const generation = stores.current;
     try {
-      return await term.store.waitFor(stores.adopt(position), options);
+      return await generation.store.waitFor(stores.adopt(position), options);
     } catch (error) {
-      if (!isInterrupted(term, error)) throw error;
+      if (!isInterrupted(generation, error)) throw error;
       await stores.settled(options.signal);
       if (options.signal?.aborted === true)
         throw new MemoirError('WaitAborted', `the wait for offset ${position.offset} was aborted`, {
           offset: position.offset,
         });
-      if (stores.current === term) throw stores.failure ?? error;
+      if (stores.current === generation) throw stores.failure ?? error;
     }
   }
 }
 
 /** A timeline cannot go on, since the next store may read the earlier states differently. It must not just complete. */
-function pastReads(stores: Succession): PastReads {
+function pastReads(stores: StoreSwitch): PastReads {
   const { store, retired } = stores.current;
   const past = internalsOf(store)[PAST]!();
   const failIfReplaced = defer(async () => {
@@ -102,7 +102,7 @@ function pastReads(stores: Succession): PastReads {
 }
 
 /** A closed store has no setup, so the last one counts until the next store is there. */
-function lastingSetup(stores: Succession): () => StoreSetup {
+function resumingSetup(stores: StoreSwitch): () => StoreSetup {
   let last: StoreSetup;
   const setup = (): StoreSetup => {
     if (stores.isBetween) return last;
@@ -114,7 +114,7 @@ function lastingSetup(stores: Succession): () => StoreSetup {
 }
 
 /** Their listeners get the durations of every store. */
-function lastingHistograms(stores: Succession): Histograms {
+function resumingHistograms(stores: StoreSwitch): Histograms {
   const all = {
     durations: { listeners: new Set<(seconds: number) => void>() },
     syncs: { listeners: new Set<(seconds: number) => void>() },

@@ -2,24 +2,24 @@ import { MemoirError, onAbort, type Position, type Tables } from '../../../core/
 import type { ReadableStore } from '../../../store/facade.js';
 
 /** A store that another one may replace. */
-export interface Term<Store = ReadableStore<Tables>> {
+export interface Generation<Store = ReadableStore<Tables>> {
   readonly store: Store;
   /** Aborted before the store is closed. */
   readonly retired: AbortSignal;
 }
 
 /** Stores that replace each other. */
-export class Succession<Store extends ReadableStore<Tables> = ReadableStore<Tables>> {
-  current: Term<Store>;
+export class StoreSwitch<Store extends ReadableStore<Tables> = ReadableStore<Tables>> {
+  current: Generation<Store>;
   /** Why no store follows, unless they were closed. */
   failure: MemoirError | undefined;
-  readonly #watchers: ((term: Term) => void)[] = [];
+  readonly #watchers: ((generation: Generation) => void)[] = [];
   readonly #waiting = new Set<() => void>();
   /** For the lineage of each store that was replaced before its first batch, the one that has followed it. */
-  readonly #heirs = new Map<unknown, string>();
+  readonly #successors = new Map<unknown, string>();
   #isEnded = false;
 
-  constructor(first: Term<Store>) {
+  constructor(first: Generation<Store>) {
     this.current = first;
   }
 
@@ -28,9 +28,9 @@ export class Succession<Store extends ReadableStore<Tables> = ReadableStore<Tabl
     return !this.#isEnded && this.current.retired.aborted;
   }
 
-  replace(next: Term<Store>): void {
+  replace(next: Generation<Store>): void {
     const { head, lineage } = this.current.store;
-    if (head === 0) this.#heirs.set(lineage, next.store.lineage);
+    if (head === 0) this.#successors.set(lineage, next.store.lineage);
     this.current = next;
     for (const watch of this.#watchers) watch(next);
     this.#wake();
@@ -43,17 +43,17 @@ export class Succession<Store extends ReadableStore<Tables> = ReadableStore<Tabl
     this.#wake();
   }
 
-  /** Calls `act` with the present term, and with each later one. */
-  forEach(act: (term: Term) => void): void {
+  /** Calls `act` with the present generation, and with each later one. */
+  forEach(act: (generation: Generation) => void): void {
     this.#watchers.push(act);
     act(this.current);
   }
 
   /**
-   * Calls `act` at once, or in the turn in which `isBetween` ends, so that it misses no batch. Its term is retired if
-   * no other follows. Returns a function that cancels the call.
+   * Calls `act` at once, or in the turn in which `isBetween` ends, so that it misses no batch. It gets a retired store
+   * if no other follows. Returns a function that cancels the call.
    */
-  whenSettled(act: (term: Term) => void): () => void {
+  whenSettled(act: (generation: Generation) => void): () => void {
     const call = (): void => act(this.current);
     if (this.isBetween) this.#waiting.add(call);
     else call();
@@ -75,7 +75,7 @@ export class Succession<Store extends ReadableStore<Tables> = ReadableStore<Tabl
 
   /** Moves a position of an empty store to its successor, since every log continues an empty one. */
   adopt<A>(point: A): A {
-    const lineage = this.#heirs.get((point as Partial<Position> | null | undefined)?.lineage);
+    const lineage = this.#successors.get((point as Partial<Position> | null | undefined)?.lineage);
     return lineage === undefined ? point : { ...point, lineage };
   }
 
@@ -85,6 +85,6 @@ export class Succession<Store extends ReadableStore<Tables> = ReadableStore<Tabl
 }
 
 /** True if a stream has ended only because its store was closed. @param error undefined if it has completed */
-export function isInterrupted({ retired }: Term, error: unknown): boolean {
+export function isInterrupted({ retired }: Generation, error: unknown): boolean {
   return retired.aborted && (error === undefined || (error instanceof MemoirError && error.code === 'StoreClosed'));
 }
