@@ -9,7 +9,7 @@ import { collect, type Measured } from '../harness/measure.js';
 import { quiet, Turns } from '../harness/turns.js';
 import { rowOf } from '../scale/rows.js';
 import { readIndexes, watched } from '../scale/tasks.js';
-import { machineWithFolder, nodeWithFolder, type WithFolder } from './folder.js';
+import { nodeWithFolder, type WithFolder } from './folder.js';
 import { machine, moveOf, type Machine, type MachineOptions } from './machine.js';
 import { GO_FSM } from './places.js';
 import { inRaft } from './raft.js';
@@ -41,7 +41,7 @@ class Bench {
   readonly fsm: Machine;
   rejected = 0;
   readonly #flush: (() => Promise<void>) | undefined;
-  readonly #node: WithFolder['node'];
+  readonly #node: WithFolder['node'] | undefined;
   #index: number;
 
   constructor({ fsm, flush, node }: Partial<WithFolder> & { readonly fsm: Machine }) {
@@ -97,8 +97,9 @@ class Bench {
 }
 
 async function benchOf(peer: string): Promise<Bench> {
-  if (peer === 'memoir, node') return new Bench(await nodeWithFolder());
-  return new Bench(peer === 'memoir, folder' ? await machineWithFolder() : { fsm: machine(MACHINES[peer]) });
+  if (peer in MACHINES) return new Bench({ fsm: machine(MACHINES[peer]) });
+  const { node, ...withFolder } = await nodeWithFolder();
+  return new Bench(peer === 'memoir, node' ? { ...withFolder, node } : withFolder);
 }
 
 async function warmUp(peer: string, group: number, rows: number): Promise<void> {
