@@ -1,12 +1,13 @@
-import { execFileSync, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import { hashicorpRaft, type RaftTls } from '../../../../src/entries/raft.js';
+import { hashicorpRaft } from '../../../../src/entries/raft.js';
+import { certificate } from '../../../support/network/certificate.js';
 import { root } from '../../../support/repository/repository.js';
 import {
   ask,
@@ -129,13 +130,6 @@ describe('leadership', () => {
 
 describe('TLS', () => {
   /** Makes a certificate that is its own authority. */
-  function certificate(folder: string, name: string): RaftTls {
-    const [cert, key] = [join(folder, `${name}.pem`), join(folder, `${name}.key`)];
-    const request = `req -x509 -newkey ed25519 -nodes -subj /CN=${name} -addext subjectAltName=IP:127.0.0.1`;
-    execFileSync('openssl', [...request.split(' '), '-out', cert, '-keyout', key], { stdio: 'ignore' });
-    return { ca: readFileSync(cert), cert: readFileSync(cert, 'utf8'), key: readFileSync(key) };
-  }
-
   it('carries entries and requests, and admits only nodes with a certificate of the cluster', async () => {
     const nodes = await raftNodes();
     const tls = certificate(nodes.folder, 'cluster');
@@ -144,7 +138,7 @@ describe('TLS', () => {
     await until(() => expect(follower.listener.texts).toEqual(['secret']));
     expect(await ask(follower, 'x')).toBe(`${leader.raft.id}:x`);
 
-    const foreign = { ...certificate(nodes.folder, 'other'), ca: tls.ca };
+    const foreign = { ...certificate(nodes.folder, 'other'), ca: Buffer.from(tls.ca) };
     for (const options of [{}, { tls: foreign }]) {
       const stranger = await nodes.start('d', { bootstrap: true, join: [nodes.addresses.a], ...options });
       await until(async () => expect((await stranger.raft.status()).joinProblem).toBeDefined());

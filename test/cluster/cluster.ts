@@ -1,0 +1,115 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { expect, onTestFailed, onTestFinished, vi } from 'vitest';
+
+import { freePorts } from '../support/databases/database-cluster.js';
+import { certificate } from '../support/network/certificate.js';
+import { NodeProcess, type Report } from './node-process.js';
+import type { Order } from './program.js';
+
+export const FOUNDERS = ['a', 'b', 'c'] as const;
+const IDS: readonly string[] = [...FOUNDERS, 'd'];
+
+/** A node that lags by more needs a snapshot, and loses its history. */
+export const ENTRIES_KEPT = 1000;
+
+/** The time limit only ends a test that hangs. */
+export const until = <A>(check: () => A | Promise<A>) => vi.waitFor(check, { timeout: 90_000, interval: 25 });
+
+/** Processes of the installed package on loopback, with mutual TLS. They end with the test. */
+export class Cluster {
+  readonly folder = mkdtempSync(join(tmpdir(), 'memoir-cluster-'));
+  readonly inbox = join(this.folder, 'inbox');
+  /** Those that are open, by id. */
+  readonly nodes = new Map<string, NodeProcess>();
+  readonly reports: Report[] = [];
+  readonly #started: NodeProcess[] = [];
+  readonly #ports: readonly number[];
+  readonly #tls = certificate(this.folder, 'cluster');
+
+  private constructor(ports: readonly number[]) {
+    this.#ports = ports;
+    onTestFailed(() => console.error(this.reports, ...this.#started.map(({ output }) => output.slice(-2000))));
+    onTestFinished(async () => {
+      await Promise.all(this.#started.map((node) => node.stop('SIGKILL', 'node and raftd')));
+      rmSync(this.folder, { recursive: true });
+    });
+  }
+
+  /** Starts three nodes of the first release. */
+  static async found(): Promise<Cluster> {
+    const cluster = new Cluster(await freePorts(2 * IDS.length));
+    await Promise.all(FOUNDERS.map((id) => cluster.start(id, [1])));
+    await cluster.untilActive(1);
+    return cluster;
+  }
+
+  node(id: string): NodeProcess {
+    return this.nodes.get(id)!;
+  }
+
+  url(id: string): string {
+    return `http://127.0.0.1:${this.#httpPort(id)}`;
+  }
+
+  async start(id: string, releases: Order['releases']): Promise<void> {
+    const founders = Object.fromEntries(FOUNDERS.map((one) => [one, this.#address(one)]));
+    const entrance =
+      id in founders ? { bootstrap: founders } : { join: [...this.nodes.keys()].map((one) => this.#address(one)) };
+    const limits = { snapshotEvery: 100, entriesKept: ENTRIES_KEPT };
+    const raft = { id, address: this.#address(id), tls: this.#tls, ...entrance, ...limits };
+    const order = { releases, raft, dir: join(this.folder, id), port: this.#httpPort(id), inbox: this.inbox };
+    const node = new NodeProcess(order, (report) => this.reports.push(report));
+    this.#started.push(node);
+    await node.opened;
+    this.nodes.set(id, node);
+  }
+
+  stop(id: string, ...how: Parameters<NodeProcess['stop']>): Promise<number | null> {
+    const node = this.node(id);
+    this.nodes.delete(id);
+    return node.stop(...how);
+  }
+
+  /** Makes a call without arguments on all nodes. */
+  all<N extends 'status' | 'raftStatus' | 'rows' | 'hash'>(name: N) {
+    return Promise.all([...this.nodes.values()].map((node) => node.call(name, ...([] as never))));
+  }
+
+  /** Waits until all nodes follow one of them. */
+  leader(): Promise<string> {
+    return until(async () => {
+      const leaders = [...new Set((await this.all('status')).map(({ leader }) => leader))];
+      expect(leaders).toEqual([expect.toBeOneOf([...this.nodes.keys()])]);
+      return leaders[0]!;
+    });
+  }
+
+  /** Waits until all nodes run a release, and have a vote. */
+  untilActive(release: number): Promise<void> {
+    const members = [...this.nodes.keys()].map((id) => expect.objectContaining({ id, isVoter: true }) as unknown);
+    return until(async () => {
+      for (const status of await this.all('status'))
+        expect(status).toMatchObject({ state: 'running', release, members: expect.arrayContaining(members) });
+    });
+  }
+
+  /** Waits until all nodes have applied the same entries, and returns their hashes without duplicates. */
+  hashes(): Promise<string[]> {
+    return until(async () => {
+      const states = await this.all('hash');
+      expect(new Set(states.map(({ index }) => index)).size).toBe(1);
+      return [...new Set(states.map(({ hash }) => hash))];
+    });
+  }
+
+  #address(id: string): string {
+    return `127.0.0.1:${this.#ports[IDS.indexOf(id)]}`;
+  }
+
+  #httpPort(id: string): number {
+    return this.#ports[IDS.length + IDS.indexOf(id)]!;
+  }
+}

@@ -1,0 +1,95 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join, relative } from 'node:path';
+
+import { query } from 'memoir/query';
+import { expect, it } from 'vitest';
+
+import { Cluster, FOUNDERS, until } from './cluster.js';
+import { clientOf } from './writers.js';
+
+function filesWith(text: string, folder: string): string[] {
+  return readdirSync(folder, { recursive: true, withFileTypes: true })
+    .filter((file) => file.isFile())
+    .map((file) => join(file.parentPath, file.name))
+    .filter((path) => readFileSync(path).includes(text))
+    .map((path) => relative(folder, path));
+}
+
+async function notesOf(cluster: Cluster): Promise<string[]> {
+  return (await cluster.all('rows')).map(({ notes }) => notes.map(({ id }) => id).join());
+}
+
+/** Opens an event stream, as an `EventSource` does. */
+function changes(cluster: Cluster, id: string, lastId = ''): Promise<Response> {
+  return fetch(`${cluster.url(id)}/changes`, { headers: { accept: 'text/event-stream', 'last-event-id': lastId } });
+}
+
+/** Backs up the folder of a node, once that has a note. */
+async function backUp(cluster: Cluster, note: string): Promise<string> {
+  const backup = join(cluster.folder, 'backup');
+  await until(async () => {
+    await cluster.node('a').call('backUp', backup);
+    expect(filesWith(note, backup)).not.toEqual([]);
+  });
+  return backup;
+}
+
+async function restore(cluster: Cluster, backup: string): Promise<void> {
+  await cluster.node(await cluster.leader()).call('restore', backup);
+}
+
+it('deletes the history from the folders of all nodes, and from those of Raft', async () => {
+  const cluster = await Cluster.found();
+  const node = cluster.node('b');
+  await node.call('run', 'note', 'a secret');
+  await Promise.all(Array.from({ length: 120 }, () => node.call('run', 'note', 'kept')));
+  for (const id of FOUNDERS)
+    await until(() => expect(filesWith('a secret', join(cluster.folder, id, 'raft/snapshots'))).not.toEqual([]));
+  const { index } = await node.call('run', 'forget', 'a secret');
+  await node.call('deleteHistory', index);
+  console.log('REMAINS', filesWith('a secret', cluster.folder));
+  // The free pages of a Bolt file keep their bytes.
+  expect(filesWith('a secret', cluster.folder).filter((path) => !path.endsWith('raft.db'))).toEqual([]);
+
+  await cluster.stop('c', 'SIGKILL', 'node and raftd');
+  await Promise.all([cluster.start('c', [1]), cluster.start('d', [1])]);
+  expect(await notesOf(cluster)).toEqual(['kept', 'kept', 'kept', 'kept']);
+  expect(filesWith('a secret', join(cluster.folder, 'd'))).toEqual([]);
+  await expect(cluster.node('c').call('jobsAt', index - 1)).rejects.toMatchObject({ code: 'OffsetCompacted' });
+  expect(cluster.reports).toMatchObject([{ id: 'd', reason: 'HistoryIncomplete' }]);
+});
+
+it('restores a backup into a running cluster, whose clients and streams start over, and into a new one', async () => {
+  const cluster = await Cluster.found();
+  const client = clientOf(cluster);
+  let shown: string | undefined;
+  client.live(query('notes', {})).subscribe(({ value }) => (shown = value.map(({ id }) => id).join()));
+  await client.run('note', 'saved');
+  const backup = await backUp(cluster, 'saved');
+  const stream = await changes(cluster, 'b');
+  await client.run('note', 'lost');
+  await until(() => expect(shown).toBe('lost,saved'));
+  await cluster.stop('c', 'SIGTERM');
+
+  await restore(cluster, backup);
+  await until(() => expect(shown).toBe('saved'));
+  await client.run('note', 'later');
+  await cluster.start('c', [1]);
+  expect(await notesOf(cluster)).toEqual(FOUNDERS.map(() => 'later,saved'));
+  expect(await cluster.hashes()).toHaveLength(1);
+  const text = await stream.text();
+  console.log('STREAM', text, cluster.reports);
+  const lastId = [...text.matchAll(/^id: ?(.+)$/gm)].at(-1)![1];
+  for (const id of FOUNDERS)
+    await until(async () => expect(await (await changes(cluster, id, lastId)).text()).toContain('LineageChanged'));
+
+  await Promise.all(FOUNDERS.map((id) => cluster.stop(id, 'SIGKILL', 'node and raftd')));
+  const fresh = await Cluster.found();
+  await restore(fresh, backup);
+  await fresh.node('a').call('run', 'note', 'anew');
+  await Promise.all(FOUNDERS.map((id) => fresh.stop(id, 'SIGKILL', 'node and raftd')));
+  await Promise.all(FOUNDERS.map((id) => fresh.start(id, [1])));
+  expect(await notesOf(fresh)).toEqual(FOUNDERS.map(() => 'anew,saved'));
+  expect(await fresh.hashes()).toHaveLength(1);
+  expect([...cluster.reports, ...fresh.reports].filter(({ reason }) => reason !== 'HistoryIncomplete')).toEqual([]);
+});

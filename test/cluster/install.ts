@@ -1,0 +1,35 @@
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+
+import { buildSync } from 'esbuild';
+import type { TestProject } from 'vitest/node';
+
+import manifest from '../../package.json' with { type: 'json' };
+import { root } from '../support/repository/repository.js';
+
+declare module 'vitest' {
+  export interface ProvidedContext {
+    /** The path of program.ts, compiled into a project that has installed the package. */
+    readonly program: string;
+  }
+}
+
+/** Installs the package as a user does, and builds raftd. MEMOIR_TARBALL names a tarball, which saves packing one. */
+export function setup(project: TestProject): () => void {
+  const folder = mkdtempSync(join(tmpdir(), 'memoir-installed-'));
+  const npm = (args: readonly string[], cwd = folder) => execFileSync('npm', args, { cwd, encoding: 'utf8' }).trim();
+  const pack = () => join(folder, npm(['pack', '--silent', '--pack-destination', folder], root));
+  const peers = (['fp-ts', 'io-ts', 'rxjs'] as const).map((name) => `${name}@${manifest.devDependencies[name]}`);
+  writeFileSync(join(folder, 'package.json'), '{"private":true,"type":"module"}');
+  const tarball = resolve(process.env['MEMOIR_TARBALL'] ?? pack());
+  npm(['install', '--silent', '--prefer-offline', '--no-audit', '--no-fund', tarball, ...peers]);
+  npm(['exec', '--offline', '--', 'memoir-raftd', 'build']);
+  const outfile = join(folder, 'program.js');
+  // Without the paths of tsconfig.json, which lead to the sources.
+  const options = { bundle: true, format: 'esm', packages: 'external', tsconfigRaw: {} } as const;
+  buildSync({ ...options, entryPoints: [join(import.meta.dirname, 'program.ts')], outfile });
+  project.provide('program', outfile);
+  return () => rmSync(folder, { recursive: true });
+}

@@ -1,0 +1,73 @@
+import { fork, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+
+import { inject } from 'vitest';
+
+import type { Calls, Order } from './program.js';
+
+/** What a node has passed to `onError`. */
+export interface Report {
+  readonly id: string;
+  readonly code: string;
+  readonly reason?: string;
+  readonly message: string;
+}
+
+interface Message {
+  readonly call: number;
+  readonly value?: unknown;
+  readonly error?: object;
+  readonly report?: Report;
+}
+
+/** Runs program.ts. */
+export class NodeProcess {
+  /** Resolves when the node is open. */
+  readonly opened: Promise<unknown>;
+  /** What the node and its raftd have written to stderr. */
+  output = '';
+  readonly #child: ChildProcess;
+  readonly #closed: Promise<unknown>;
+  readonly #waiting = new Map<number, (message: Omit<Message, 'call'>) => void>();
+  #calls = 0;
+
+  constructor(order: Order, onReport: (report: Report) => void) {
+    // In a process group of its own, with its raftd.
+    this.#child = fork(inject('program'), [JSON.stringify(order)], { execArgv: [], silent: true, detached: true });
+    this.#child.stderr!.on('data', (chunk: Buffer) => (this.output += chunk.toString()));
+    this.#child.on('message', ({ call, report, ...answer }: Message) =>
+      report ? onReport(report) : this.#waiting.get(call)!(answer),
+    );
+    this.#closed = once(this.#child, 'close').then(() => {
+      for (const settle of this.#waiting.values()) settle({ error: this.#ended() });
+    });
+    this.opened = this.#answerTo(0);
+  }
+
+  /** @throws (rejects) the error of the call, or one with the code `Ended` */
+  call<N extends keyof Calls>(name: N, ...args: Parameters<Calls[N]>): Promise<Awaited<ReturnType<Calls[N]>>> {
+    const call = ++this.#calls;
+    this.#child.send({ call, name, args }, (error) => error && this.#waiting.get(call)!({ error: this.#ended() }));
+    return this.#answerTo(call) as never;
+  }
+
+  /** Resolves with the exit code. */
+  async stop(signal: 'SIGTERM' | 'SIGKILL', whom: 'node' | 'node and raftd' = 'node'): Promise<number | null> {
+    const { pid, exitCode, signalCode } = this.#child;
+    if (exitCode === null && signalCode === null) process.kill(whom === 'node' ? pid! : -pid!, signal);
+    await this.#closed;
+    return this.#child.exitCode;
+  }
+
+  #answerTo(call: number): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      this.#waiting.set(call, ({ value, error }) =>
+        error ? reject(Object.assign(new Error(), error)) : resolve(value),
+      );
+    });
+  }
+
+  #ended(): object {
+    return { code: 'Ended', message: `the process has ended:\n${this.output}` };
+  }
+}

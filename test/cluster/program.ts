@@ -1,0 +1,82 @@
+// A node in a process of its own. It serves HTTP, and its parent calls `calls` with messages.
+import { appendFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { join } from 'node:path';
+
+import { effects, type MemoirError } from 'memoir';
+import { openNode } from 'memoir/fsm';
+import { fileLog } from 'memoir/log/file';
+import { hashicorpRaft, type RaftOptions } from 'memoir/raft';
+import { serve } from 'memoir/server';
+import { nodeHandler } from 'memoir/server/node';
+
+import { events, noteCommands, v1, v2, v3 } from './releases.js';
+
+/** The argument of the process, as JSON. */
+export interface Order {
+  /** The newest release of the program, and the previous one, if it has one. */
+  readonly releases: readonly [number, number?];
+  readonly raft: Omit<RaftOptions, 'dir'>;
+  readonly dir: string;
+  readonly port: number;
+  /** The file to which the effect appends the ids of jobs. */
+  readonly inbox: string;
+}
+
+const { releases, raft, dir, port, inbox } = JSON.parse(process.argv[2]!) as Order;
+const on = { Due: ({ data }: { readonly data: { readonly id: string } }) => appendFileSync(inbox, `${data.id}\n`) };
+// The releases are chosen at run time, so all get the types of one.
+const [newest, previous] = releases.map((number) => ({
+  ...([v1, v2, v3][number! - 1] as unknown as typeof v2),
+  effects: [effects({ name: 'inbox', events, on })],
+}));
+
+function onError(error: unknown): void {
+  const { code, reason, message } = error as MemoirError;
+  process.send!({ report: { id: raft.id, code, reason, message } });
+}
+
+const log = fileLog({ dir: join(dir, 'store') });
+const consensus = hashicorpRaft({ ...raft, dir: join(dir, 'raft') });
+const node = await openNode({ ...newest!, ...(previous && { previous }), consensus, log, onError });
+const handler = serve(node, {
+  commands: noteCommands,
+  access: { notes: { read: true } },
+  authenticate: () => ({ user: { id: 'ada' } }),
+  onError,
+});
+createServer(nodeHandler(handler)).listen(port, '127.0.0.1');
+
+const calls = {
+  status: () => node.status(),
+  raftStatus: () => node.consensus.status(),
+  remove: (id: string) => node.consensus.remove(id),
+  run: (name: keyof typeof noteCommands, id: string) => node.run(name, id, { timeoutMs: 60_000 }),
+  add(id: string, timeoutMs: number) {
+    const [release, number] = node.previous ? [node.previous, releases[1]] : [node, releases[0]];
+    return release.run('add', (number === 1 ? id : { id, weight: 2 }) as never, { timeoutMs });
+  },
+  rows: () => node.read((db) => ({ jobs: [...db.jobs.scan()], notes: [...db.notes.scan()] }), { timeoutMs: 60_000 }),
+  hash: () => ({ index: node.appliedIndex, hash: node.stateHash() }),
+  jobsAt: (index: number) => [...node.store.asOf(node.offsetOf(index)).jobs.scan()],
+  deleteHistory: (before: number) => node.deleteHistory(before),
+  backUp: async (to: string) => void (await log.updateBackup(to)),
+  restore: (from: string) => node.restore(fileLog({ dir: from })),
+};
+export type Calls = typeof calls;
+
+process.on('message', async ({ call, name, args }: { call: number; name: keyof Calls; args: unknown[] }) => {
+  try {
+    process.send!({ call, value: await Reflect.apply(calls[name], undefined, args) });
+  } catch (error) {
+    const { code, reason, message } = error as MemoirError;
+    process.send!({ call, error: { code, reason, message } });
+  }
+});
+process.on('disconnect', () => process.exit(1));
+process.on('SIGTERM', async () => {
+  handler.close();
+  await node.close();
+  process.exit(0);
+});
+process.send!({ call: 0 });
