@@ -107,11 +107,19 @@ func (n *node) offerLeadership(voters []member) error {
 	if voter == nil {
 		return errors.New("no other voter answers")
 	}
+	n.offers.Add(1)
+	defer n.offers.Add(-1)
 	n.raft.LeadershipTransferToServer(raft.ServerID(voter.ID), raft.ServerAddress(voter.Address))
 	for deadline := time.Now().Add(n.options.election()); n.raft.State() == raft.Leader && time.Now().Before(deadline); {
 		time.Sleep(pollPause)
 	}
 	return nil
+}
+
+// takesEntries is false during a handover. Raft takes entries again as soon as the successor stands for election
+// (leadershipTransfer in raft.go), which then lacks them, gets no votes, and leaves the cluster without a leader.
+func (n *node) takesEntries() bool {
+	return n.raft.State() == raft.Leader && n.offers.Load() == 0
 }
 
 func (n *node) firstToAnswer(members []member) *member {

@@ -40,6 +40,8 @@ type node struct {
 	snapshotting sync.Mutex
 	// Held while the leader changes the members.
 	changing sync.Mutex
+	// How many calls are offering the leadership to another node.
+	offers atomic.Int32
 	// Why the last attempt to become a voter has failed.
 	joinProblem atomic.Pointer[string]
 }
@@ -107,7 +109,7 @@ func (n *node) startRaft() (err error) {
 
 // barrier commits an empty entry, which takes a majority in this term, and waits until all before it are applied.
 func (n *node) barrier() error {
-	if n.raft.State() != raft.Leader {
+	if !n.takesEntries() {
 		return classify(raft.ErrNotLeader)
 	}
 	return classify(n.raft.Barrier(0).Error())

@@ -47,7 +47,7 @@ func (s *server) onRequest(f frame) {
 // wait in Apply (leaderLoop in raft.go), so those that wait for each other cost a sync each.
 func (s *server) propose(f frame, onPassed func()) {
 	n := s.node.Load()
-	if n.raft.State() != raft.Leader {
+	if !n.takesEntries() {
 		onPassed()
 		s.link.reply(f.id, nil, classify(raft.ErrNotLeader))
 		return
