@@ -147,6 +147,7 @@ func (n *node) status() map[string]interface{} {
 	} {
 		status[name], _ = strconv.ParseUint(stats[stat], 10, 64)
 	}
+	status["firstIndex"], _ = n.storage.FirstIndex()
 	status["lastIndex"] = n.raft.LastIndex()
 	if leader := n.idAt(n.raft.Leader()); leader != "" {
 		status["leader"] = leader

@@ -11,6 +11,8 @@ export interface RaftStatus {
   /** The id of the leader, if one is known. */
   readonly leader?: string;
   readonly term: number;
+  /** The index of the oldest entry in the log; 0 if it is empty. */
+  readonly firstIndex: number;
   /** The index of the newest entry that this node has. */
   readonly lastIndex: number;
   readonly commitIndex: number;
