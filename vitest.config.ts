@@ -231,11 +231,15 @@ export default defineConfig({
         testTimeout: 240_000,
         hookTimeout: 60_000,
       }),
-      project('cluster', {
-        include: ['test/cluster/*.test.ts'],
-        globalSetup: ['test/cluster/install.ts'],
-        testTimeout: 600_000, // only to end a test that hangs
-      }),
+      // Without the aliases, which lead to the sources.
+      {
+        test: {
+          name: 'cluster',
+          include: ['test/cluster/*.test.ts'],
+          globalSetup: ['test/cluster/install.ts'],
+          testTimeout: 600_000, // only to end a test that hangs
+        },
+      },
       compiled('structures', {
         include: ['test/structures/**/*.test.ts'],
         setupFiles: ['test/support/setup/check-stores.ts'],

@@ -2,12 +2,15 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { expect, onTestFailed, onTestFinished, vi } from 'vitest';
+import { expect, inject, onTestFailed, onTestFinished, vi } from 'vitest';
 
 import { freePorts } from '../support/databases/database-cluster.js';
 import { certificate } from '../support/network/certificate.js';
-import { NodeProcess, type Report } from './node-process.js';
+import type * as Client from './client.js';
+import { NodeProcess, type Ending, type Report } from './node-process.js';
 import type { Order } from './program.js';
+
+export const { allNotes, connectTo } = (await import(join(inject('installed'), 'client.js'))) as typeof Client;
 
 export const FOUNDERS = ['a', 'b', 'c'] as const;
 const IDS: readonly string[] = [...FOUNDERS, 'd'];
@@ -33,7 +36,7 @@ export class Cluster {
     this.#ports = ports;
     onTestFailed(() => console.error(this.reports, ...this.#started.map(({ output }) => output.slice(-2000))));
     onTestFinished(async () => {
-      await Promise.all(this.#started.map((node) => node.stop('SIGKILL', 'node and raftd')));
+      await Promise.all(this.#started.map((node) => node.stop('a crash')));
       rmSync(this.folder, { recursive: true });
     });
   }
@@ -54,6 +57,12 @@ export class Cluster {
     return `http://127.0.0.1:${this.#httpPort(id)}`;
   }
 
+  connect() {
+    const client = connectTo(() => [...this.nodes.keys()].map((id) => this.url(id)));
+    onTestFinished(() => client.close());
+    return client;
+  }
+
   async start(id: string, releases: Order['releases']): Promise<void> {
     const founders = Object.fromEntries(FOUNDERS.map((one) => [one, this.#address(one)]));
     const entrance =
@@ -67,10 +76,10 @@ export class Cluster {
     this.nodes.set(id, node);
   }
 
-  stop(id: string, ...how: Parameters<NodeProcess['stop']>): Promise<number | null> {
+  stop(id: string, ending: Ending): Promise<number | null> {
     const node = this.node(id);
     this.nodes.delete(id);
-    return node.stop(...how);
+    return node.stop(ending);
   }
 
   /** Makes a call without arguments on all nodes. */

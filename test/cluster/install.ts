@@ -11,8 +11,8 @@ import { root } from '../support/repository/repository.js';
 
 declare module 'vitest' {
   export interface ProvidedContext {
-    /** The path of program.ts, compiled into a project that has installed the package. */
-    readonly program: string;
+    /** A project that has installed the package, with program.ts and client.ts compiled. */
+    readonly installed: string;
   }
 }
 
@@ -26,10 +26,10 @@ export function setup(project: TestProject): () => void {
   const tarball = resolve(process.env['MEMOIR_TARBALL'] ?? pack());
   npm(['install', '--silent', '--prefer-offline', '--no-audit', '--no-fund', tarball, ...peers]);
   npm(['exec', '--offline', '--', 'memoir-raftd', 'build']);
-  const outfile = join(folder, 'program.js');
+  const entryPoints = ['program.ts', 'client.ts'].map((name) => join(import.meta.dirname, name));
   // Without the paths of tsconfig.json, which lead to the sources.
   const options = { bundle: true, format: 'esm', packages: 'external', tsconfigRaw: {} } as const;
-  buildSync({ ...options, entryPoints: [join(import.meta.dirname, 'program.ts')], outfile });
-  project.provide('program', outfile);
+  buildSync({ ...options, entryPoints, outdir: folder });
+  project.provide('installed', folder);
   return () => rmSync(folder, { recursive: true });
 }

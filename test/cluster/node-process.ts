@@ -1,5 +1,6 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
+import { join } from 'node:path';
 
 import { inject } from 'vitest';
 
@@ -12,6 +13,9 @@ export interface Report {
   readonly reason?: string;
   readonly message: string;
 }
+
+/** A signal for the node alone, whose raftd then hands over the leadership; or SIGKILL for both. */
+export type Ending = 'SIGTERM' | 'SIGKILL' | 'a crash';
 
 interface Message {
   readonly call: number;
@@ -32,8 +36,9 @@ export class NodeProcess {
   #calls = 0;
 
   constructor(order: Order, onReport: (report: Report) => void) {
+    const program = join(inject('installed'), 'program.js');
     // In a process group of its own, with its raftd.
-    this.#child = fork(inject('program'), [JSON.stringify(order)], { execArgv: [], silent: true, detached: true });
+    this.#child = fork(program, [JSON.stringify(order)], { execArgv: [], silent: true, detached: true });
     this.#child.stderr!.on('data', (chunk: Buffer) => (this.output += chunk.toString()));
     this.#child.on('message', ({ call, report, ...answer }: Message) =>
       report ? onReport(report) : this.#waiting.get(call)!(answer),
@@ -52,9 +57,10 @@ export class NodeProcess {
   }
 
   /** Resolves with the exit code. */
-  async stop(signal: 'SIGTERM' | 'SIGKILL', whom: 'node' | 'node and raftd' = 'node'): Promise<number | null> {
+  async stop(ending: Ending): Promise<number | null> {
     const { pid, exitCode, signalCode } = this.#child;
-    if (exitCode === null && signalCode === null) process.kill(whom === 'node' ? pid! : -pid!, signal);
+    if (ending !== 'a crash') this.#child.kill(ending);
+    else if (exitCode === null && signalCode === null) process.kill(-pid!, 'SIGKILL');
     await this.#closed;
     return this.#child.exitCode;
   }

@@ -1,0 +1,102 @@
+import { readFileSync } from 'node:fs';
+
+import { expect, it } from 'vitest';
+
+import { Cluster, until } from './cluster.js';
+import type { Ending } from './node-process.js';
+import type { Order } from './program.js';
+import { Writers } from './writers.js';
+
+const REFUSED = ['LogRefused', 'StoreClosed', 'Unwanted'];
+const UNKNOWN = ['OutcomeUnknown', 'Ended'];
+
+/** Prints how long a step takes, which nothing asserts. */
+async function timed(what: string, step: () => Promise<unknown>): Promise<void> {
+  const start = performance.now();
+  await step();
+  console.log(`${what}: ${Math.round(performance.now() - start)} ms`);
+}
+
+/** Stops a node, and starts it again once another one has taken a command. */
+async function restart(cluster: Cluster, id: string, ending: Ending, releases: Order['releases']): Promise<void> {
+  const role = (await cluster.leader()) === id ? 'the leader' : 'a follower';
+  await timed(`from ${ending} of ${role} to the next command`, async () => {
+    expect(await cluster.stop(id, ending)).toBe(ending === 'SIGTERM' ? 0 : null);
+    await [...cluster.nodes.values()][0]!.call('run', 'forget', 'nothing');
+  });
+  await cluster.start(id, releases);
+}
+
+/** Resolves with an index from before the activation. */
+async function rollOut(cluster: Cluster, writers: Writers, release: number): Promise<number> {
+  const leader = await cluster.leader();
+  const [follower, last] = [...cluster.nodes.keys()].filter((id) => id !== leader) as [string, string];
+  const deploy = (id: string) => restart(cluster, id, 'SIGTERM', [release, release - 1]);
+  for (const id of [leader, follower]) await writers.during(() => deploy(id));
+  const status = await cluster.node(leader).call('status');
+  expect(status.release).toBe(release - 1);
+  await writers.during(async () => {
+    await deploy(last);
+    await timed(`from the last start to release ${release}`, () => cluster.untilActive(release));
+  });
+  return status.appliedIndex;
+}
+
+/** Replaces `c` by `d`, whose program lacks the first release. */
+async function replace(cluster: Cluster): Promise<void> {
+  await cluster.stop('c', 'a crash');
+  await until(async () => {
+    const { members } = await cluster.node('a').call('raftStatus');
+    if (members.some(({ id }) => id === 'c')) await cluster.node('a').call('remove', 'c');
+  });
+  await cluster.start('d', [2]);
+  await cluster.untilActive(2);
+}
+
+/** Checks the rows against the answers that the writers have got, and resolves with the jobs. */
+async function checkRows(cluster: Cluster, writers: Writers) {
+  const all = await cluster.all('rows');
+  const { jobs, notes } = all[0]!;
+  for (const rows of all) expect(rows).toEqual({ jobs, notes });
+  const stored = new Set([...jobs, ...notes].map(({ id }) => id));
+  expect([...jobs, ...notes].filter(({ runs }) => runs !== 1)).toEqual([]);
+  expect(writers.idsWith('acknowledged').filter((id) => !stored.has(id))).toEqual([]);
+  expect(writers.idsWith(...REFUSED).filter((id) => stored.has(id))).toEqual([]);
+  // A client repeats a command until it has an answer.
+  for (const [id, outcome] of writers.outcomes)
+    expect(outcome).toBeOneOf(id.startsWith('client') ? ['acknowledged'] : ['acknowledged', ...REFUSED, ...UNKNOWN]);
+  return jobs;
+}
+
+it('loses nothing while leaders die, a node is replaced, and two releases are rolled out', async () => {
+  const cluster = await Cluster.found();
+  const first = await cluster.node('b').call('add', 'first', 60_000);
+  const writers = new Writers(cluster);
+  const killLeader = (ending: Ending, release: number) =>
+    writers.during(async () => restart(cluster, await cluster.leader(), ending, [release]));
+
+  await killLeader('a crash', 1);
+  await killLeader('SIGKILL', 1);
+  const index = await rollOut(cluster, writers, 2);
+  await until(async () => {
+    for (const { firstIndex } of await cluster.all('raftStatus')) expect(firstIndex).toBeGreaterThan(index);
+  });
+  await writers.during(() => replace(cluster));
+  await killLeader('a crash', 2);
+  await rollOut(cluster, writers, 3);
+  await killLeader('a crash', 3);
+  await writers.stop();
+
+  const jobs = await checkRows(cluster, writers);
+  // Each release gives its jobs another weight.
+  expect(new Set(jobs.map(({ weight }) => weight))).toEqual(new Set([1, 2, 3]));
+
+  const arrived = () => new Set(readFileSync(cluster.inbox, 'utf8').trimEnd().split('\n'));
+  await until(() => expect(arrived()).toEqual(new Set(jobs.map(({ id }) => id))));
+  expect(await cluster.hashes()).toHaveLength(1);
+
+  for (const id of ['a', 'b'])
+    expect(await cluster.node(id).call('jobsAt', first.index)).toEqual([{ id: 'first', runs: 1, weight: 1 }]);
+  await expect(cluster.node('d').call('jobsAt', first.index)).rejects.toMatchObject({ code: 'OffsetCompacted' });
+  expect(new Set(cluster.reports.map(({ id, reason }) => `${id} ${reason}`))).toEqual(new Set(['d HistoryIncomplete']));
+});
