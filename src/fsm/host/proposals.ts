@@ -59,7 +59,7 @@ export class Proposals {
       const attempt = await this.#attempt(proposal, deadline);
       if (attempt.kind === 'applied') return attempt.answer;
       if (attempt.kind === 'unknown') {
-        const message = `the command may have run, or may still run: ${attempt.why}. Read the state before you repeat it`;
+        const message = `the command may have run, or may still: ${attempt.why}. Read the state before you repeat it`;
         throw new MemoirError('OutcomeUnknown', message);
       }
       if (attempt.kind === 'void') continue;
@@ -91,8 +91,9 @@ export class Proposals {
     return this.#pending.has(id);
   }
 
-  onApplied(id: number, answer: Applied): void {
-    this.#pending.get(id)?.end({ kind: 'applied', answer });
+  /** @param id undefined for an entry without an envelope */
+  onApplied(id: number | undefined, answer: Applied): void {
+    if (id !== undefined) this.#pending.get(id)?.end({ kind: 'applied', answer });
   }
 
   /** Call for an entry that has no effect, because its term or its release is over. */
