@@ -16,7 +16,7 @@ export function connectTo(urls: () => readonly string[]) {
     tables,
     commands: noteCommands,
     user: { id: 'ada' },
-    fetch: (url, init) => fetch((url as string).replace(ORIGIN, urls()[requests++ % urls().length]!), init),
+    fetch: (url, init) => fetch(url.replace(ORIGIN, urls()[requests++ % urls().length]!), init),
     onError: () => undefined,
   });
 }

@@ -43,7 +43,7 @@ export class NodeProcess {
     this.#child.on('message', ({ call, report, ...answer }: Message) =>
       report ? onReport(report) : this.#waiting.get(call)!(answer),
     );
-    this.#closed = once(this.#child, 'close').then(() => {
+    this.#closed = once(this.#child, 'close').finally(() => {
       for (const settle of this.#waiting.values()) settle({ error: this.#ended() });
     });
     this.opened = this.#answerTo(0);

@@ -66,18 +66,25 @@ const calls = {
 };
 export type Calls = typeof calls;
 
-process.on('message', async ({ call, name, args }: { call: number; name: keyof Calls; args: unknown[] }) => {
+interface Request {
+  readonly call: number;
+  readonly name: keyof Calls;
+  readonly args: readonly unknown[];
+}
+
+async function answer({ call, name, args }: Request): Promise<void> {
   try {
     process.send!({ call, value: await Reflect.apply(calls[name], undefined, args) });
   } catch (error) {
     const { code, reason, message } = error as MemoirError;
     process.send!({ call, error: { code, reason, message } });
   }
-});
+}
+
+process.on('message', (request: Request) => void answer(request));
 process.on('disconnect', () => process.exit(1));
-process.on('SIGTERM', async () => {
+process.on('SIGTERM', () => {
   handler.close();
-  await node.close();
-  process.exit(0);
+  void node.close().then(() => process.exit(0));
 });
 process.send!({ call: 0 });
