@@ -33,8 +33,8 @@ export class Writers {
   }
 
   /**
-   * Runs a step while commands are sent. Their number is limited until all nodes have caught up, so that one which takes
-   * long to start on a busy machine still finds its entries in the log.
+   * Runs a step while commands are sent. Their number is limited until all nodes have caught up, so that one which
+   * takes long to start on a busy machine still finds its entries in the log.
    */
   async during(step: () => Promise<void>): Promise<void> {
     await this.#untilMore();
