@@ -23,7 +23,7 @@ it("opens Raft's folder of 0.4 with the same hashes, and lets another node join"
   writeFileSync(join(dir, 'raft.db'), gunzipSync(readFileSync(join(GOLDEN, 'raft.db.gz'))));
   const hashes = JSON.parse(readFileSync(join(GOLDEN, 'hashes.json'), 'utf8')) as Record<number, string>;
   const errors: unknown[] = [];
-  const raftOf = (id: Id) => hashicorpRaft({ ...optionsOf(id), join: [addresses.a] });
+  const raftOf = (id: Id) => hashicorpRaft({ ...optionsOf(id), join: [addresses.a], onLog: () => undefined });
   const open = (id: Id, consensus: ConsensusPlan) => {
     const log = fileLog({ dir: join(folder, `${id}-store`) });
     return openNode({ ...definitions, consensus, log, onError: (error) => errors.push(error) });
