@@ -9,7 +9,6 @@ import (
 	"github.com/boltdb/bolt"
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb"
 )
 
 // Snapshots kept by each node, in case the newest is damaged.
@@ -19,9 +18,12 @@ const snapshotsKept = 2
 // the entry after it (appendEntries in raft.go), and would otherwise be sent the same snapshot again and again.
 const marker = "deleted"
 
+// The key of the index up to which not even the free pages of the log have entries.
+var keyPurged = []byte("memoir.purged")
+
 // storage is the folder of a node: Raft's log, its votes and its snapshots.
 type storage struct {
-	*raftboltdb.BoltStore
+	*logFile
 	*raft.FileSnapshotStore
 	snapshotsDir string
 	raft         atomic.Pointer[raft.Raft]
@@ -33,8 +35,7 @@ func openStorage(o options, logger hclog.Logger) (s *storage, err error) {
 		return nil, failure{invalid, err}
 	}
 	// Long enough for the raftd of a process that has just ended to hand over its leadership.
-	lock := &bolt.Options{Timeout: 3 * o.election()}
-	s.BoltStore, err = raftboltdb.New(raftboltdb.Options{Path: filepath.Join(o.Dir, "raft.db"), BoltOptions: lock})
+	s.logFile, err = openLogFile(filepath.Join(o.Dir, "raft.db"), 3*o.election())
 	if err == bolt.ErrTimeout {
 		return nil, fail(locked, "another process is using %s: each node needs a folder of its own", o.Dir)
 	}
@@ -60,7 +61,7 @@ func (s *storage) isNew() (bool, error) {
 
 // GetLog hides markers from a leader, which then sends a snapshot (replicateTo in replication.go).
 func (s *storage) GetLog(index uint64, entry *raft.Log) error {
-	err := s.BoltStore.GetLog(index, entry)
+	err := s.logFile.GetLog(index, entry)
 	if r := s.raft.Load(); err == nil && isMarker(entry) && r != nil && r.State() == raft.Leader {
 		return raft.ErrLogNotFound
 	}
@@ -100,10 +101,18 @@ func (s *storage) deleteUpTo(index uint64) error {
 		return err
 	}
 	var last raft.Log
-	if s.BoltStore.GetLog(index, &last) != nil || last.Type != raft.LogCommand {
+	if s.logFile.GetLog(index, &last) == nil && last.Type == raft.LogCommand {
+		if err := s.mark(index, last.Term); err != nil {
+			return err
+		}
+	}
+	if purged, _ := s.GetUint64(keyPurged); purged >= index {
 		return nil
 	}
-	return s.mark(index, last.Term)
+	if err := s.rewrite(); err != nil {
+		return err
+	}
+	return s.SetUint64(keyPurged, index)
 }
 
 // snapshotIndex returns the index of the newest snapshot; 0 if there is none.
@@ -142,7 +151,7 @@ func (t trimmingMachine) Restore(source io.ReadCloser) error {
 
 func (s *storage) trimFor(snapshot *raft.SnapshotMeta) error {
 	var last raft.Log
-	isInLog := s.BoltStore.GetLog(snapshot.Index, &last) == nil
+	isInLog := s.logFile.GetLog(snapshot.Index, &last) == nil
 	if isInLog && last.Term == snapshot.Term {
 		return nil
 	}

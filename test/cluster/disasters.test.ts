@@ -55,8 +55,7 @@ it('deletes the history from the folders of all nodes, and from those of Raft', 
     await until(() => expect(filesWith('a secret', join(cluster.folder, id, 'raft/snapshots'))).not.toEqual([]));
   const { index } = await node.call('run', 'forget', 'a secret');
   await node.call('deleteHistory', index);
-  // The free pages of a Bolt file keep their bytes.
-  expect(filesWith('a secret', cluster.folder).filter((path) => !path.endsWith('raft.db'))).toEqual([]);
+  expect(filesWith('a secret', cluster.folder)).toEqual([]);
 
   await cluster.stop('c', 'a crash');
   await Promise.all([cluster.start('c', [1]), cluster.start('d', [1])]);

@@ -1,0 +1,146 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/boltdb/bolt"
+	"github.com/hashicorp/raft"
+	raftboltdb "github.com/hashicorp/raft-boltdb"
+)
+
+// logFile is the Bolt file with Raft's log and votes. Bolt keeps deleted values in its free pages, and never shrinks
+// (see "Caveats & Limitations" in its README), so the file can be rewritten while Raft runs.
+type logFile struct {
+	path    string
+	options *bolt.Options
+	mutex   sync.RWMutex
+	store   *raftboltdb.BoltStore
+}
+
+func openLogFile(path string, lockTimeout time.Duration) (*logFile, error) {
+	f := &logFile{path: path, options: &bolt.Options{Timeout: lockTimeout}}
+	return f, f.open()
+}
+
+func (f *logFile) open() error {
+	store, err := raftboltdb.New(raftboltdb.Options{Path: f.path, BoltOptions: f.options})
+	if err == nil {
+		f.store = store
+	}
+	return err
+}
+
+// rewrite replaces the file by a copy without its free pages. Raft waits meanwhile.
+func (f *logFile) rewrite() error {
+	f.mutex.Lock()
+	defer f.mutex.Unlock()
+	if err := f.store.Close(); err != nil {
+		return err
+	}
+	err := f.replaceByCopy()
+	if openErr := f.open(); openErr != nil {
+		return openErr
+	}
+	return err
+}
+
+func (f *logFile) replaceByCopy() error {
+	temporary := f.path + ".tmp"
+	if err := os.RemoveAll(temporary); err != nil {
+		return err
+	}
+	from, err := bolt.Open(f.path, 0o600, f.options)
+	if err != nil {
+		return err
+	}
+	defer from.Close()
+	to, err := bolt.Open(temporary, 0o600, nil)
+	if err != nil {
+		return err
+	}
+	defer to.Close()
+	if err = copyBuckets(from, to); err != nil {
+		return err
+	}
+	if err = os.Rename(temporary, f.path); err != nil {
+		return err
+	}
+	dir, err := os.Open(filepath.Dir(f.path))
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	return dir.Sync()
+}
+
+func copyBuckets(from, to *bolt.DB) error {
+	return from.View(func(source *bolt.Tx) error {
+		return to.Update(func(target *bolt.Tx) error {
+			return source.ForEach(func(name []byte, bucket *bolt.Bucket) error {
+				copied, err := target.CreateBucket(name)
+				if err != nil {
+					return err
+				}
+				return bucket.ForEach(copied.Put)
+			})
+		})
+	})
+}
+
+// use keeps the file from being rewritten until the function that it returns is called.
+func (f *logFile) use() func() {
+	f.mutex.RLock()
+	return f.mutex.RUnlock
+}
+
+// The methods of raft.LogStore and raft.StableStore.
+
+func (f *logFile) FirstIndex() (uint64, error) {
+	defer f.use()()
+	return f.store.FirstIndex()
+}
+
+func (f *logFile) LastIndex() (uint64, error) {
+	defer f.use()()
+	return f.store.LastIndex()
+}
+
+func (f *logFile) GetLog(index uint64, entry *raft.Log) error {
+	defer f.use()()
+	return f.store.GetLog(index, entry)
+}
+
+func (f *logFile) StoreLog(entry *raft.Log) error { return f.StoreLogs([]*raft.Log{entry}) }
+
+func (f *logFile) StoreLogs(entries []*raft.Log) error {
+	defer f.use()()
+	return f.store.StoreLogs(entries)
+}
+
+func (f *logFile) DeleteRange(first, last uint64) error {
+	defer f.use()()
+	return f.store.DeleteRange(first, last)
+}
+
+func (f *logFile) Get(key []byte) ([]byte, error) {
+	defer f.use()()
+	return f.store.Get(key)
+}
+
+func (f *logFile) Set(key, value []byte) error {
+	defer f.use()()
+	return f.store.Set(key, value)
+}
+
+func (f *logFile) GetUint64(key []byte) (uint64, error) {
+	defer f.use()()
+	return f.store.GetUint64(key)
+}
+
+func (f *logFile) SetUint64(key []byte, value uint64) error {
+	defer f.use()()
+	return f.store.SetUint64(key, value)
+}
