@@ -18,10 +18,11 @@ export {
 export {
   simulateCluster,
   type Asked,
-  type ClusterFaults,
   type ClusterOptions,
   type SimulatedCluster,
 } from '../tools/testing/cluster/simulated-cluster.js';
+export { simulateNodes, type NodesOptions, type SimulatedNodes } from '../tools/testing/cluster/simulated-nodes.js';
+export type { ClusterFaults } from '../tools/testing/cluster/simulation.js';
 export { localCluster, type LocalCluster } from '../tools/testing/local-cluster.js';
 export type { StateMachine } from '../fsm/types.js';
 export type { NetworkFaults } from '../tools/testing/cluster/network.js';

@@ -55,8 +55,8 @@ export interface Consensus {
   /** The present members, including this node. */
   members(): Promise<readonly Member[]>;
   /**
-   * Passes a request to `respond` of the leader, and resolves with the response. Only members may be able to send one,
-   * since it can write to the log.
+   * Passes a request to `respond` of the leader, at most once, and resolves with the response. Only members may be able
+   * to send one, since it can write to the log.
    * @throws (rejects) an error with the `code` `LogRefused` if the request was certainly not delivered
    */
   requestLeader(request: Uint8Array): Promise<Uint8Array>;

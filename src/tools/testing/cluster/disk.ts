@@ -8,6 +8,8 @@ export interface LogEntry {
   /** The number of the proposal; 0 for the entry of a new leader. */
   readonly proposal: number;
   readonly data: Uint8Array | undefined;
+  /** Instead of data: a state that replaces that of all nodes, and the highest index that it has seen. */
+  readonly backup?: { readonly bytes: Uint8Array; readonly index: number };
 }
 
 /** A snapshot of a machine, with the index and term of its newest entry. */
@@ -15,6 +17,8 @@ export interface StoredSnapshot {
   readonly index: number;
   readonly term: number;
   readonly bytes: Uint8Array;
+  /** What a node adds to the indexes of later entries, so that they are above those of a restored backup. */
+  readonly shift?: number;
 }
 
 /** The state that a node must not lose in a crash. */
@@ -25,6 +29,15 @@ export interface PersistentState {
   /** The entries after the snapshot, and possibly a few before. */
   readonly log: readonly LogEntry[];
   readonly snapshot: StoredSnapshot | undefined;
+  /** The newest entry of a disk that this one has replaced. The node has promised it, so it votes as if it had it. */
+  readonly lost?: Position;
+}
+
+export type Position = Pick<LogEntry, 'index' | 'term'>;
+
+/** Whether a log that ends at one position is less recent than one that ends at the other. */
+export function isBefore(one: Position, other: Position): boolean {
+  return one.term < other.term || (one.term === other.term && one.index < other.index);
 }
 
 const EMPTY: PersistentState = { term: 0, vote: undefined, log: [], snapshot: undefined };
@@ -63,6 +76,13 @@ export class Disk {
       this.#written.splice(0, Math.max(0, index));
       await callback();
     });
+  }
+
+  /** Loses the log and the snapshot. The term and the vote stay, which stands in for joining under a new id. */
+  replace(): void {
+    const { term, vote, log, snapshot, lost } = this.state;
+    const last = log.at(-1) ?? snapshot ?? { index: 0, term: 0 };
+    this.#written = [{ ...EMPTY, term, vote, lost: lost !== undefined && isBefore(last, lost) ? lost : last }];
   }
 
   /** Reverts to the synced state or to any state written after it. */

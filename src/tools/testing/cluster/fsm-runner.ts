@@ -1,29 +1,29 @@
 import type { FsmSnapshot, StateMachine } from '../../../fsm/types.js';
 import type { LogEntry, StoredSnapshot } from './disk.js';
-import type { NodeParts } from './node-parts.js';
+import { CHUNK_MS, KEPT_ENTRIES, type NodeParts, type Runner } from './node-parts.js';
 
-/** Entries kept before a snapshot, for nodes that are slightly behind. */
-const KEPT_ENTRIES = 5;
-/** Maximum time to write a chunk of a snapshot, in ms. */
-const CHUNK_MS = 10;
+export interface FsmRunnerParts extends NodeParts {
+  readonly create: () => StateMachine;
+  readonly applied: (entry: LogEntry, answer: unknown, machine: StateMachine) => void;
+  readonly restored: (machine: StateMachine) => void;
+}
 
 /** Runs the state machine of a node, from the snapshot on its disk until the node stops. */
-export class FsmRunner {
+export class FsmRunner implements Runner {
   readonly machine: StateMachine;
-  /** The index of the newest applied entry, including entries without data. */
   applied = 0;
-  readonly #parts: NodeParts;
+  readonly #parts: FsmRunnerParts;
   #snapshot: FsmSnapshot | undefined;
   #isStopped = false;
 
-  constructor(parts: NodeParts) {
+  constructor(parts: FsmRunnerParts) {
     this.#parts = parts;
     this.machine = parts.create();
   }
 
   async start(): Promise<void> {
     const { snapshot } = this.#parts.disk.state;
-    if (snapshot !== undefined) await this.restore(snapshot);
+    if (snapshot !== undefined) await this.install(snapshot);
   }
 
   stop(): void {
@@ -51,7 +51,7 @@ export class FsmRunner {
     for (const entry of group) this.#parts.applied(entry, answerTo.get(entry.index), this.machine);
   }
 
-  async restore({ index, bytes }: StoredSnapshot): Promise<void> {
+  async install({ index, bytes }: StoredSnapshot): Promise<void> {
     this.#releaseSnapshot();
     await this.machine.restore(bytes);
     this.applied = index;
@@ -65,7 +65,7 @@ export class FsmRunner {
     this.#snapshot = snapshot;
     const chunks = snapshot.persist()[Symbol.asyncIterator]();
     const bytes: number[] = [];
-    const writeNext = (): void =>
+    const writeNext = (): unknown =>
       scheduler.schedule(random.between(1, CHUNK_MS), async () => {
         if (this.#isStopped || this.#snapshot !== snapshot) return;
         const { done, value } = await chunks.next();

@@ -1,5 +1,4 @@
-import type { Disk, LogEntry } from './disk.js';
-import type { StateMachine } from '../../../fsm/types.js';
+import type { Disk, LogEntry, StoredSnapshot } from './disk.js';
 import type { Message } from './raft-messages.js';
 import type { SeededRandom } from './seeded-random.js';
 import type { VirtualTimeScheduler } from './virtual-time-scheduler.js';
@@ -22,10 +21,24 @@ export interface NodeParts {
   readonly random: SeededRandom;
   readonly snapshotEvery: number;
   readonly broken: BrokenRule | undefined;
-  readonly create: () => StateMachine;
   readonly send: (to: string, message: Message) => void;
   readonly elected: (term: number) => void;
   readonly committed: (entry: LogEntry) => void;
-  readonly applied: (entry: LogEntry, answer: unknown, machine: StateMachine) => void;
-  readonly restored: (machine: StateMachine) => void;
 }
+
+/** What a node of Raft passes its log to, from its start until it stops. */
+export interface Runner {
+  /** The index of the newest applied entry, including entries without data. */
+  readonly applied: number;
+  /** Begins with the snapshot on the disk. */
+  start(): void | Promise<void>;
+  stop(): void;
+  apply(entries: readonly LogEntry[]): void;
+  install(snapshot: StoredSnapshot): void | Promise<void>;
+  onLeader?(leader: string | undefined): void;
+}
+
+/** Entries kept before a snapshot, for nodes that are slightly behind. */
+export const KEPT_ENTRIES = 5;
+/** Maximum time to write a chunk of a snapshot, in ms. */
+export const CHUNK_MS = 10;

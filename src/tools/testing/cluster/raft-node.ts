@@ -1,7 +1,6 @@
-import type { StateMachine } from '../../../fsm/types.js';
-import { FsmRunner } from './fsm-runner.js';
+import { isBefore, type LogEntry, type Position } from './disk.js';
 import type { Message, MessageOf } from './raft-messages.js';
-import type { NodeParts } from './node-parts.js';
+import type { NodeParts, Runner } from './node-parts.js';
 
 const HEARTBEAT_MS = 40;
 const ELECTION_MS = [150, 300] as const;
@@ -19,14 +18,15 @@ interface Follower {
 /** A read that waits until a majority confirms that the node was still the leader. */
 interface PendingRead {
   readonly round: number;
-  readonly query: (machine: StateMachine) => void;
+  readonly query: () => void;
 }
 
 /** A running node, with the parts of Raft that simulations need. Its persistent state is on its disk. */
-export class RaftNode {
-  readonly runner: FsmRunner;
+export class RaftNode<R extends Runner = Runner> {
+  readonly runner: R;
   readonly #parts: NodeParts;
   #role: 'follower' | 'candidate' | 'leader' = 'follower';
+  #leader: string | undefined;
   #commit: number;
   readonly #votes = new Set<string>();
   readonly #followers = new Map<string, Follower>();
@@ -38,9 +38,9 @@ export class RaftNode {
   #timeouts = 0;
   #isDown = false;
 
-  constructor(parts: NodeParts) {
+  constructor(parts: NodeParts, createRunner: (node: RaftNode<R>) => R) {
     this.#parts = parts;
-    this.runner = new FsmRunner(parts);
+    this.runner = createRunner(this);
     this.#commit = this.#snapshotIndex;
   }
 
@@ -64,12 +64,20 @@ export class RaftNode {
   }
 
   /** Calls `query` once the state includes everything answered before. Returns false if the node cannot serve reads. */
-  read(query: (machine: StateMachine) => void): boolean {
+  read(query: () => void): boolean {
     // A new leader does not know the commit index until an entry of its own term is committed.
     if (!this.isLeader || this.#termAt(this.#commit) !== this.term) return false;
     this.#reads.add({ round: ++this.#round, query });
     this.#sendAll();
+    this.#answerReads();
     return true;
+  }
+
+  /** Asks a follower with the most entries to start an election. Must be called on the leader. */
+  transferLeadership(): void {
+    const best = Math.max(...Array.from(this.#followers.values(), ({ match }) => match));
+    const peers = this.#parts.peers.filter((peer) => this.#followers.get(peer)!.match === best);
+    if (peers.length > 0) this.#send(this.#parts.random.pick(peers), { type: 'takeOver' });
   }
 
   async receive(message: Message): Promise<void> {
@@ -78,13 +86,13 @@ export class RaftNode {
     else if (message.type === 'vote') this.#onVote(message);
     else if (message.type === 'append') this.#onAppend(message);
     else if (message.type === 'install') await this.#onInstall(message);
-    else this.#onAppended(message);
+    else if (message.type === 'appended') this.#onAppended(message);
+    else if (message.term === this.term) this.#startElection();
   }
 
   #onAskVote({ from, term, lastIndex, lastTerm }: MessageOf<'askVote'>): void {
     const { disk, broken } = this.#parts;
-    const own = this.#termAt(this.#lastIndex);
-    const isRecent = lastTerm > own || (lastTerm === own && lastIndex >= this.#lastIndex);
+    const isRecent = !isBefore({ index: lastIndex, term: lastTerm }, this.#lost ?? this.#last);
     const { vote } = disk.state;
     const isGranted = term === this.term && isRecent && (vote === undefined || vote === from);
     if (isGranted) {
@@ -102,11 +110,11 @@ export class RaftNode {
 
   #onAppend({ from, term, prevIndex, prevTerm, entries, commit, round }: MessageOf<'append'>): void {
     if (term < this.term) return this.#send(from, { type: 'appended', isMatch: false, index: 0, round });
-    this.#onLeaderMessage();
+    this.#onLeaderMessage(from);
     const known = Math.max(prevIndex, this.#snapshotIndex);
     if (prevIndex > this.#lastIndex || (prevIndex >= this.#snapshotIndex && this.#termAt(prevIndex) !== prevTerm)) {
       const index = Math.min(prevIndex - 1, this.#lastIndex);
-      return this.#send(from, { type: 'appended', isMatch: false, index, round });
+      return this.#send(from, { type: 'appended', isMatch: false, index, round, hasLost: this.#lost !== undefined });
     }
     for (const entry of entries) {
       if (entry.index <= known || this.#termAt(entry.index) === entry.term) continue;
@@ -122,22 +130,23 @@ export class RaftNode {
 
   async #onInstall({ from, term, snapshot, round }: MessageOf<'install'>): Promise<void> {
     if (term < this.term) return this.#send(from, { type: 'appended', isMatch: false, index: 0, round });
-    this.#onLeaderMessage();
+    this.#onLeaderMessage(from);
     if (snapshot.index > this.#commit) {
       const isKnown = this.#termAt(snapshot.index) === snapshot.term;
       const log = isKnown ? this.#parts.disk.state.log.filter(({ index }) => index > snapshot.index) : [];
       this.#parts.disk.write({ snapshot, log });
       this.#commit = snapshot.index;
-      await this.runner.restore(snapshot);
+      await this.runner.install(snapshot);
     }
     const { index } = snapshot;
     this.#whenSynced(() => this.#answer(from, term, { type: 'appended', isMatch: true, index, round }));
   }
 
-  #onAppended({ from, term, isMatch, index, round }: MessageOf<'appended'>): void {
+  #onAppended({ from, term, isMatch, index, round, hasLost }: MessageOf<'appended'>): void {
     if (!this.isLeader || term !== this.term) return;
     const follower = this.#followers.get(from)!;
     follower.round = Math.max(follower.round, round);
+    if (hasLost === true) follower.match = 0;
     if (isMatch) {
       follower.match = Math.max(follower.match, index);
       follower.next = Math.max(follower.next, follower.match + 1);
@@ -150,9 +159,16 @@ export class RaftNode {
   }
 
   /** Called on each message from the leader of this term. */
-  #onLeaderMessage(): void {
+  #onLeaderMessage(from: string): void {
     if (this.#role !== 'follower') this.#follow(this.term);
     this.#resetElectionTimeout();
+    this.#setLeader(from);
+  }
+
+  #setLeader(leader: string | undefined): void {
+    if (leader === this.#leader) return;
+    this.#leader = leader;
+    this.runner.onLeader?.(leader);
   }
 
   #follow(term: number): void {
@@ -160,6 +176,7 @@ export class RaftNode {
     if (this.#role === 'leader') this.#resetElectionTimeout();
     this.#role = 'follower';
     this.#reads.clear();
+    this.#setLeader(undefined);
   }
 
   /** Resets the election timeout, after which the node becomes a candidate. */
@@ -173,7 +190,9 @@ export class RaftNode {
 
   #startElection(): void {
     const { disk, name, peers, broken } = this.#parts;
+    if (this.#lost !== undefined) return;
     this.#role = 'candidate';
+    this.#setLeader(undefined);
     this.#votes.clear();
     disk.write({ term: this.term + 1, vote: broken === 'forgets its vote' ? undefined : name });
     this.#resetElectionTimeout();
@@ -189,14 +208,15 @@ export class RaftNode {
   }
 
   #becomeLeader(): void {
-    const { peers, elected } = this.#parts;
+    const { name, peers, elected } = this.#parts;
     this.#role = 'leader';
     this.#synced = 0;
     this.#followers.clear();
     for (const peer of peers) this.#followers.set(peer, { next: this.#lastIndex + 1, match: 0, round: 0 });
     elected(this.term);
-    this.propose(0, undefined);
+    this.propose({ proposal: 0, data: undefined });
     this.#sendHeartbeats(this.term);
+    this.#setLeader(name);
   }
 
   #sendHeartbeats(term: number): void {
@@ -205,18 +225,19 @@ export class RaftNode {
     this.#parts.scheduler.schedule(HEARTBEAT_MS, () => this.#sendHeartbeats(term));
   }
 
-  /** Appends a proposal, or the entry of a new leader: 0 without data. Must be called on the leader. */
-  propose(proposal: number, data: Uint8Array | undefined): void {
+  /** Appends an entry, and returns its index. Must be called on the leader. */
+  propose(content: Omit<LogEntry, keyof Position>): number {
     const { disk } = this.#parts;
     const { term } = this;
     const index = this.#lastIndex + 1;
-    disk.write({ log: [...disk.state.log, { index, term, proposal, data }] });
+    disk.write({ log: [...disk.state.log, { index, term, ...content }] });
     this.#whenSynced(() => {
       if (this.term !== term || !this.isLeader) return;
       this.#synced = Math.max(this.#synced, index);
       this.#commitByMajority();
     });
     this.#sendAll();
+    return index;
   }
 
   #sendAll(): void {
@@ -230,7 +251,7 @@ export class RaftNode {
     const round = this.#round;
     const prevIndex = next - 1;
     const first = log[0]?.index ?? this.#lastIndex + 1;
-    const isKept = prevIndex === 0 || prevIndex === snapshot?.index || prevIndex >= first;
+    const isKept = (prevIndex === 0 && first === 1) || prevIndex === snapshot?.index || prevIndex >= first;
     if (!isKept && snapshot !== undefined) return this.#send(peer, { type: 'install', snapshot, round });
     const entries = log.filter(({ index }) => index >= next).slice(0, ENTRIES_MAX);
     this.#send(peer, { type: 'append', prevIndex, prevTerm: this.#termAt(prevIndex), entries, commit, round });
@@ -260,7 +281,7 @@ export class RaftNode {
       const count = [...this.#followers.values()].filter(({ round }) => round >= read.round).length;
       if (!this.#isMajority(count + 1)) continue;
       this.#reads.delete(read);
-      read.query(this.runner.machine);
+      read.query();
     }
   }
 
@@ -295,6 +316,16 @@ export class RaftNode {
 
   get #lastIndex(): number {
     return this.#parts.disk.state.log.at(-1)?.index ?? this.#snapshotIndex;
+  }
+
+  get #last(): Position {
+    return { index: this.#lastIndex, term: this.#termAt(this.#lastIndex) };
+  }
+
+  /** The newest entry of the disk that was replaced, until the log is as recent again. */
+  get #lost(): Position | undefined {
+    const { lost } = this.#parts.disk.state;
+    return lost !== undefined && isBefore(this.#last, lost) ? lost : undefined;
   }
 
   /** The term of an entry; −1 if it is unknown. */

@@ -12,9 +12,14 @@ export class VirtualTimeScheduler {
   /** In the order in which they run. */
   readonly #events: ScheduledEvent[] = [];
 
-  schedule(ms: number, run: () => void | Promise<void>): void {
+  /** Returns a function that cancels the event. */
+  schedule(ms: number, run: () => void | Promise<void>): () => void {
     const event = { at: this.now + ms, run };
     this.#events.splice(this.#events.findLastIndex(({ at }) => at <= event.at) + 1, 0, event);
+    return () => {
+      const index = this.#events.lastIndexOf(event);
+      if (index >= 0) this.#events.splice(index, 1);
+    };
   }
 
   /** Runs the next event if it is due by `until`; otherwise advances the time to `until` and returns false. */

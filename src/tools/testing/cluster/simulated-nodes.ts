@@ -1,0 +1,140 @@
+import { messageOf, onAbort, platform } from '../../../core/facade.js';
+import type { ConsensusPlan } from '../../../fsm/host/consensus.js';
+import { RUNTIME, type Runtime } from '../../../fsm/host/runtime.js';
+import { HostRunner } from './host-runner.js';
+import type { NodeParts } from './node-parts.js';
+import type { RaftNode } from './raft-node.js';
+import { Simulation, type SimulationOptions } from './simulation.js';
+import { inVirtualTime } from './virtual-platform.js';
+
+/** Options of `simulateNodes`. */
+export interface NodesOptions<N extends AsyncDisposable> extends SimulationOptions {
+  /**
+   * Calls `openNode`, at every start and restart of a node.
+   * @param options spread them into those of `openNode`
+   * @param process `stopped` is aborted when the node crashes, or has left the cluster in `close`
+   */
+  readonly open: (
+    options: { readonly consensus: ConsensusPlan; readonly onError: (error: unknown) => void },
+    process: { readonly name: string; readonly stopped: AbortSignal },
+  ) => Promise<N>;
+}
+
+/** The time of the nodes' clocks when a simulation begins. */
+const START = Date.UTC(2030, 0, 1);
+
+/** Resolves in a later turn of the real event loop. */
+const { pause } = platform;
+
+/**
+ * Nodes of `openNode` in a simulated Raft cluster. A run fails if a node cannot be opened, or reports an error that is
+ * no warning: for example that it has halted, or has diverged from the leader. Not for production.
+ */
+export class SimulatedNodes<N extends AsyncDisposable> extends Simulation<HostRunner> {
+  readonly #open: NodesOptions<N>['open'];
+  readonly #nodes = new Map<string, N>();
+  #failure: Error | undefined;
+
+  constructor(options: NodesOptions<N>) {
+    super(options);
+    this.#open = options.open;
+  }
+
+  /** Undefined while the node is down or being opened. Its promises settle only while the simulation runs. */
+  node(name: string): N | undefined {
+    return this.server(name).node && this.#nodes.get(name);
+  }
+
+  /** Stops a node, and deletes its log and snapshot of Raft. Let it catch up before you replace another one. */
+  replace(name: string): void {
+    this.crash(name);
+    this.server(name).disk.replace();
+  }
+
+  protected createRunner(parts: NodeParts, raft: RaftNode): HostRunner {
+    const { name } = parts;
+    return new HostRunner({
+      ...parts,
+      raft,
+      open: (runner) => void this.scheduler.schedule(0, () => void this.#start(runner)),
+      close: () => this.crash(name),
+      post: (to, arrive) => {
+        let hasArrived = false;
+        this.network.send(name, to, ({ runner }) => {
+          if (!hasArrived) arrive(runner);
+          hasArrived = true;
+        });
+      },
+    });
+  }
+
+  async #start(runner: HostRunner): Promise<void> {
+    const { id: name, stopped } = runner;
+    if (stopped.aborted) return;
+    const onError = (error: unknown): void => {
+      if (stopped.aborted || (error as { readonly isWarning?: unknown } | undefined)?.isWarning === true) return;
+      this.#failure ??= new Error(`${name}: ${messageOf(error)}`, { cause: error });
+    };
+    const consensus: ConsensusPlan = { start: (listener) => runner.connect(listener) };
+    const options = { consensus, onError, [RUNTIME]: this.#runtime };
+    try {
+      const node = await this.#open(options, { name, stopped });
+      if (!runner.stopped.aborted) this.#nodes.set(name, node);
+      if (!runner.stopped.aborted) await new Promise<void>((resolve) => void onAbort(stopped, resolve));
+      if (this.#nodes.get(name) === node) this.#nodes.delete(name);
+      // It is cut off from the cluster by now. This only ends its calls and timers.
+      await node[Symbol.asyncDispose]();
+    } catch (error) {
+      onError(error);
+    }
+  }
+
+  readonly #runtime: Runtime = {
+    clock: () => START + Math.floor(this.now),
+    elapsed: () => this.now,
+    after: (ms, act) => this.scheduler.schedule(ms, act),
+    randomId: () => Array.from({ length: 32 }, () => this.random.between(0, 16).toString(16)).join(''),
+  };
+
+  protected override until(time: number, isDone: () => boolean): Promise<boolean> {
+    return inVirtualTime(this.scheduler, this.random, () => super.until(time, isDone));
+  }
+
+  protected override async step(until: number): Promise<boolean> {
+    // The nodes get as far as they can before the time goes on.
+    await pause();
+    if (this.#failure !== undefined) throw this.#failure;
+    return super.step(until);
+  }
+}
+
+/**
+ * Simulates a cluster of nodes, with the faults of `simulateCluster`; see {@link SimulatedNodes}. While it runs, all
+ * stores of the process wait in its virtual time, so run one at a time.
+ *
+ * @param options the seed, the function that opens a node, and the faults; see {@link NodesOptions}
+ * @returns the cluster at time 0; nothing happens until you call `run`
+ *
+ * @example
+ * ```ts
+ * import * as t from 'io-ts';
+ * import { table } from 'memoir';
+ * import { commandOn } from 'memoir/commands';
+ * import { openNode } from 'memoir/fsm';
+ * import { simulateNodes } from 'memoir/testing';
+ *
+ * const tables = { jobs: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
+ * const commands = { add: commandOn(tables)(t.string, (tx, id) => void tx.jobs.put({ id })) };
+ * const cluster = simulateNodes({ seed: 1, open: (options) => openNode({ tables, commands, ...options }) });
+ * for (let i = 0; i < 30; i++) {
+ *   await cluster.run(100);
+ *   cluster.node('n2')?.run('add', `job ${i}`).catch(() => 'refused, or unknown');
+ * }
+ * await cluster.settle();
+ * console.log(new Set(cluster.names.map((name) => cluster.node(name)!.stateHash())).size); // 1
+ * cluster.close();
+ * ```
+ */
+export function simulateNodes<N extends AsyncDisposable>(options: NodesOptions<N>): SimulatedNodes<N> {
+  return new SimulatedNodes(options);
+}
