@@ -4,7 +4,8 @@ import * as t from 'io-ts';
 import { avro } from '../../../src/entries/avro.js';
 import { commandOn } from '../../../src/entries/commands.js';
 import { table } from '../../../src/entries/index.js';
-import { buildFsm, type AnyFsmOptions } from '../../../src/fsm/create-fsm.js';
+import { buildFsm } from '../../../src/fsm/create-fsm.js';
+import type { AnyFsmOptions } from '../../../src/fsm/fsm-options.js';
 import type { SnapshotBytes } from '../../../src/fsm/folder/folder-types.js';
 import type { Hosting } from '../../../src/fsm/plan-machine.js';
 import type { ReplicatedFsm } from '../../../src/fsm/replicated-fsm.js';
@@ -23,7 +24,7 @@ const commands = {
 };
 
 export const machineOptions = (options: object): AnyFsmOptions =>
-  ({ tables: { orders }, commands, lineage: 'cluster', ...options }) as AnyFsmOptions;
+  ({ tables: { orders }, commands, lineage: 'cluster', ...options }) as unknown as AnyFsmOptions;
 
 /** The third one multiplies the cents of stored orders by this. */
 export const FACTOR = 10;
