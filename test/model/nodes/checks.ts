@@ -1,0 +1,69 @@
+import { expect } from 'vitest';
+
+import { readAt } from '../../../src/entries/index.js';
+import type { TestNode } from '../../support/state-machines/nodes.js';
+import type { Model } from './model.js';
+import type { Line } from './releases.js';
+import type { World } from './world.js';
+
+type View = TestNode['store'];
+
+export const journalIn = (db: View): Line[] => [...db.journal.scan()];
+
+const countsIn = (db: View): object => Object.fromEntries([...db.counters.scan()].map(({ key, n }) => [key, n]));
+
+/** Stops the clients, and compares what they have seen with the state. */
+export async function checkLineage(world: World): Promise<readonly Line[]> {
+  const { model, cluster } = world;
+  world.hasClients = false;
+  await world.until('an end to all calls', () => model.calls.every(({ outcome }) => outcome !== undefined));
+  // An entry whose outcome is unknown may be on its way.
+  await world.pass(100);
+  const [journal, counts] = await world.insist('a read', (node) =>
+    node.read((db) => [journalIn(db), countsIn(db)] as const),
+  );
+  model.check(journal, cluster.now);
+  expect(counts, 'the counters').toEqual(model.countsAfter(journal));
+  const timers = model.callsIn(journal).filter(({ kind }) => kind === 'ring');
+  await world.until('the effects of all timers', () => timers.every(({ id }) => world.rung.has(id)));
+  return journal;
+}
+
+/** Ends the faults, and checks that the cluster comes to rest with the state and the past of the model. */
+export async function checkEnd(world: World): Promise<void> {
+  const { cluster, model } = world;
+  world.hasFaults = false;
+  await cluster.settle();
+  await world.pass(500);
+  await world.insist('a command', (node) => node.run('lease', { id: 'last', ms: 100 }));
+  const journal = await checkLineage(world);
+  const isIdle = (node: TestNode) => node.store.now().leases.size === 0 && node.effects.due().length === 0;
+  await world.until('no leases and no effects', () => world.all(isIdle));
+  await world.until('the end of all streams', () => world.subscribers.every(({ next }) => next === journal.length));
+  await cluster.settle();
+  await world.pass(1);
+  expect(new Set(world.nodes.map((node) => node.stateHash())).size, 'the hashes agree').toBe(1);
+  model.check(journal, cluster.now);
+  const sum = Object.values(model.countsAfter(journal)).reduce((a, b) => a + b, 0);
+  for (const node of world.nodes) {
+    expect(node.store.now().sums.get('all').n, 'the projection').toBe(sum);
+    expect(node.status()).toMatchObject({ state: 'running' });
+    await world.finish('reads of the past', checkPast(node, model, journal));
+  }
+}
+
+/** Compares the states after the answered commands that a node retains with those of the model. */
+export async function checkPast(node: TestNode, model: Model, journal: readonly Line[]): Promise<void> {
+  const { store } = node;
+  for (const [position, call] of model.callsIn(journal).entries()) {
+    if (position % 7 !== 0 || call.offset === undefined || call.offset < store.retainedFrom) continue;
+    expect(node.offsetOf(call.index!), 'the offset of an index').toBe(call.offset);
+    const past = journal.slice(0, position + 1);
+    const counts = model.countsAfter(past);
+    const found = await readAt(store, call.offset, (db: View) => {
+      const units = node.status().release > 1 ? [...db.counters.scan()].filter(({ unit }) => unit !== 'piece') : [];
+      return [db.journal.size, countsIn(db), units];
+    });
+    expect(found, `the past of ${node.consensus.id} at index ${call.index}`).toEqual([past.length, counts, []]);
+  }
+}

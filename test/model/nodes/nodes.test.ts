@@ -1,0 +1,32 @@
+import { describe, expect, it } from 'vitest';
+
+import { randomSeed } from '../../support/random/random-seed.js';
+import { deploy, live } from './life.js';
+import { World } from './world.js';
+
+const SEEDS = Number(process.env['MEMOIR_SEEDS'] ?? 12);
+
+describe('a simulated cluster of nodes', () => {
+  it.each(Array.from({ length: SEEDS }, (_, i) => randomSeed + i))(
+    'keeps its guarantees through faults, upgrades and restores (MEMOIR_SEED=%i)',
+    async (seed) => expect((await live(seed)).answered).toBeGreaterThan(20),
+  );
+
+  it('runs alike for equal seeds', async () => {
+    expect(await live(randomSeed)).toEqual(await live(randomSeed));
+  });
+
+  it('reports the first entry at which a node has diverged', async () => {
+    using world = new World(randomSeed, { crashes: 0, partitions: 0 });
+    world.hasFaults = false;
+    world.injected.add('NodeDiverged');
+    world.servers.get('n2')!.wrongId = 'wrong';
+    await deploy(world, 'n2', [1]);
+    await world.pass(2000);
+    expect(world.reported).toEqual([]);
+    const input = { id: 'wrong', key: 'c', amount: 'few' };
+    const { index } = await world.insist('a command', (node) => node.run('add', input));
+    await world.pass(2000);
+    expect(new Set(world.reported.map(({ offset }) => offset))).toEqual(new Set([index]));
+  });
+});

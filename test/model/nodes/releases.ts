@@ -1,0 +1,92 @@
+// Three releases of a program. Each command that the model knows adds a row to `journal`, which gives their order.
+import { z } from 'zod';
+
+import { avro } from '../../../src/entries/avro.js';
+import { commandOn } from '../../../src/entries/commands.js';
+import { effects, projection, schedule, table } from '../../../src/entries/index.js';
+
+const Line = z.object({ position: z.number(), id: z.string(), at: z.number() });
+export type Line = z.infer<typeof Line>;
+
+const Counter = z.object({ key: z.string(), n: z.number() });
+const User = z.object({ id: z.string(), email: z.string() });
+const events = { Rang: z.object({ id: z.string(), dueAt: z.number() }) };
+
+const tables1 = {
+  journal: table(Line, { primaryKey: 'position' }),
+  counters: table(Counter, { primaryKey: 'key' }),
+  users: table(User, { primaryKey: 'id' }),
+  leases: table(z.object({ id: z.string(), until: z.number() }), { primaryKey: 'id', expires: 'until' }),
+};
+
+const tables2 = {
+  ...tables1,
+  counters: table(Counter.extend({ unit: z.string() }), { primaryKey: 'key' }),
+  users: table(User, { primaryKey: 'id', indexes: { byEmail: { on: ['email'], unique: true } } }),
+};
+
+const sums = projection({
+  name: 'sums',
+  sources: { counters: tables2.counters },
+  tables: { sums: table(Counter, { primaryKey: 'key' }) },
+  from: 'rows',
+  on: {
+    changes: {
+      counters(tx, { before, after }) {
+        tx.sums.put({ key: 'all', n: (tx.sums.get('all')?.n ?? 0) + (after?.n ?? 0) - (before?.n ?? 0) });
+      },
+    },
+  },
+});
+
+export const AMOUNTS = { few: 1, some: 10, many: 100 };
+export type Amount = keyof typeof AMOUNTS;
+
+export interface Program {
+  /** Whether the first two releases use Avro, too. */
+  readonly hasAvro: boolean;
+  readonly onRang: (id: string, earlyMs: number) => Promise<void>;
+  /** The id of a command for which this program adds one too much. */
+  readonly wrongId: string | undefined;
+}
+
+function commandsOf(release: number, { wrongId }: Program) {
+  const command = commandOn((release === 1 ? tables1 : tables2) as typeof tables1, events);
+  // Avro writes the position of a value, so the old release would take `many` for `few`.
+  const amount = z.enum(release < 3 ? ['few', 'some'] : ['many', 'few', 'some']);
+  const Timed = z.object({ id: z.string(), ms: z.number() });
+  return {
+    add: command(z.object({ id: z.string(), key: z.string(), amount }), (tx, input, { at }) => {
+      const { id, key } = input;
+      tx.journal.insert({ position: tx.journal.size, id, at });
+      const n = (tx.counters.get(key)?.n ?? 0) + AMOUNTS[input.amount] + Number(id === wrongId);
+      return tx.counters.put({ key, n, ...(release > 1 && { unit: 'piece' }) }).n;
+    }),
+    ring: command(Timed, (tx, { id, ms }, { at }) => {
+      tx.journal.insert({ position: tx.journal.size, id, at });
+      schedule(tx, 'Rang', { id, dueAt: at + ms }, { at: at + ms });
+    }),
+    lease: command(Timed, (tx, { id, ms }, { at }) => void tx.leases.put({ id, until: at + ms })),
+    register: command(User, (tx, user) => void tx.users.put(user)),
+    unregister: command(z.string(), (tx, id) => void tx.users.delete(id)),
+  };
+}
+
+/** The second migrates rows and has a new unique index; the third has a changed input and a projection. */
+export function definitionsOf(release: number, program: Program): object {
+  const effect = effects({
+    name: 'bell',
+    events,
+    on: { Rang: ({ data }, { at }) => program.onRang(data.id, data.dueAt - at) },
+  });
+  const migrate = { counters: { 2: (counter: object) => ({ ...counter, unit: 'piece' }) } };
+  return {
+    release,
+    events,
+    commands: commandsOf(release, program),
+    effects: [effect],
+    ...(release === 1 ? { tables: tables1 } : { tables: tables2, migrate }),
+    ...(release === 3 && { projections: [sums] }),
+    ...((release === 3 || program.hasAvro) && { codec: avro }),
+  };
+}

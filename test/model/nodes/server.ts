@@ -1,0 +1,140 @@
+import { json } from '../../../src/core/facade.js';
+import { avro } from '../../../src/entries/avro.js';
+import { openNode, type ConsensusListener, type ConsensusPlan } from '../../../src/entries/fsm.js';
+import type { MemoirError } from '../../../src/entries/index.js';
+import { fileLog } from '../../../src/entries/log-file.js';
+import type { NodesOptions } from '../../../src/entries/testing.js';
+import { RUNTIME, type Runtime } from '../../../src/fsm/host/runtime.js';
+import { readAll } from '../../../src/fsm/replicated-fsm.js';
+import { platform } from '../../../src/platform/platform.js';
+import { summarizeSnapshot } from '../../../src/store/facade.js';
+import { SimulatedDisk } from '../../support/logs/simulated-disk.js';
+import type { TestRandom } from '../../support/random/test-random.js';
+import type { TestNode } from '../../support/state-machines/nodes.js';
+import { definitionsOf, type Program } from './releases.js';
+
+type Given = Parameters<NodesOptions<TestNode>['open']>[0];
+
+export const CLOCK_SKEW_MAX = 1000;
+
+/** The longest time that a call of the disk takes, in ms. A crash can come between any two. */
+const DISK_MS = 3;
+
+/** The computer of a node: its program, its clock, and the disk with its folder. */
+export class Server {
+  /** The releases of the program that the next start runs. */
+  releases: readonly number[] = [1];
+  wrongId: string | undefined;
+  skewMs = 0;
+  /** The release of the newest snapshot that the node has given to Raft, or has got from it. */
+  snapshotRelease = 0;
+  /** Undefined for a node without a folder. */
+  disk: SimulatedDisk | undefined;
+  /** Called with each error and warning of a running node. */
+  onError: (error: MemoirError) => void = () => undefined;
+  readonly #random: TestRandom;
+  readonly #program: Omit<Program, 'wrongId'>;
+  #pid = 0;
+  /** The snapshots that the node has made of what its folder has. */
+  readonly #covered = new Set<string>();
+  #isCovered = false;
+
+  constructor(random: TestRandom, program: Omit<Program, 'wrongId'>, hasFolder: boolean) {
+    this.#random = random;
+    this.#program = program;
+    this.disk = hasFolder ? new SimulatedDisk() : undefined;
+  }
+
+  /** Call while the node is down. */
+  loseFolder(): void {
+    this.disk &&= new SimulatedDisk();
+    this.#covered.clear();
+  }
+
+  open(given: Given, stopped: AbortSignal): Promise<TestNode> {
+    const runtime = (given as Given & { [RUNTIME]: Runtime })[RUNTIME];
+    const program = { ...this.#program, wrongId: this.wrongId };
+    const [newest, previous] = this.releases.toReversed().map((release) => definitionsOf(release, program));
+    stopped.addEventListener('abort', () => this.#cutPower());
+    const consensus: ConsensusPlan = { start: (listener) => given.consensus.start(this.#watched(listener, stopped)) };
+    return openNode({
+      ...newest,
+      previous,
+      consensus,
+      clockSkewMax: CLOCK_SKEW_MAX,
+      mode: this.#random.bool(0.2) ? 'development' : 'production',
+      ...(this.disk && { log: this.#folder(this.disk, runtime) }),
+      onError: (error: MemoirError) => {
+        if (stopped.aborted) return;
+        if (error.reason !== 'HistoryIncomplete') this.onError(error);
+        else if (this.#isCovered) given.onError(new Error('the folder is behind a snapshot of its own node'));
+      },
+      [RUNTIME]: { ...runtime, clock: () => runtime.clock() + this.skewMs },
+    } as never) as Promise<TestNode>;
+  }
+
+  /** The process that has stopped keeps the old disk. */
+  #cutPower(): void {
+    if (this.disk === undefined) return;
+    const { names, bytes } = this.disk.unsynced;
+    this.disk = this.disk.afterCrash({ names: this.#random.below(names + 1), bytes: this.#random.below(bytes + 1) });
+  }
+
+  #folder(disk: SimulatedDisk, { after, randomId }: Runtime) {
+    const pid = ++this.#pid;
+    const delay = () => new Promise<void>((resolve) => void after(this.#random.next() * DISK_MS, resolve));
+    const host = {
+      disk: slowed(disk, delay),
+      me: { pid, host: 'simulated' },
+      isAlive: (owner: { readonly pid: number }) => Promise.resolve(owner.pid === pid),
+      token: randomId,
+      after,
+      every: () => () => undefined,
+      pause: () => platform.pause(),
+      watch: () => () => undefined,
+    };
+    return fileLog({ dir: 'log', segmentBytes: 16_000, snapshotEvery: { batches: 60 }, host });
+  }
+
+  #watched(listener: ConsensusListener, stopped: AbortSignal): ConsensusListener {
+    const covered = this.#covered;
+    const note = (bytes: Uint8Array): void => {
+      this.snapshotRelease = summarizeSnapshot(bytes, [json, avro]).release.number;
+    };
+    return {
+      ...listener,
+      async snapshot() {
+        const snapshot = await listener.snapshot();
+        async function* persist() {
+          const bytes = await readAll(snapshot.persist());
+          if (!stopped.aborted) covered.add(textOf(bytes));
+          if (!stopped.aborted) note(bytes);
+          yield bytes;
+        }
+        return { ...snapshot, persist };
+      },
+      restore: (bytes) => {
+        this.#isCovered = covered.has(textOf(bytes as Uint8Array));
+        if (!this.#isCovered) covered.clear();
+        note(bytes as Uint8Array);
+        return listener.restore(bytes);
+      },
+    };
+  }
+}
+
+const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1');
+
+/** Delays the calls that change a disk, or a file that it has opened. */
+function slowed<A extends object>(target: A, delay: () => Promise<void>): A {
+  return new Proxy(target, {
+    get(_, name) {
+      const own = Reflect.get(target, name) as (...given: unknown[]) => Promise<object>;
+      if (name === 'blocking') return undefined;
+      if (typeof own !== 'function') return own;
+      if (name === 'open') return async (...given: unknown[]) => slowed(await own.apply(target, given), delay);
+      if (!['write', 'sync', 'syncDir', 'rename', 'remove'].includes(name as string)) return own.bind(target);
+      return (...given: unknown[]) => delay().then(() => own.apply(target, given));
+    },
+  });
+}
