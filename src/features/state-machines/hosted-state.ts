@@ -1,6 +1,7 @@
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import type { AnyBatch, Meta } from '../../log/batch.js';
 import { SETTING_PREFIX } from '../../log/format/snapshot-layout.js';
+import { dependencySequence } from '../../txn/metadata/reserved-sequences.js';
 import type { ExpiryParts } from '../expiry/expiry-feature.js';
 import type { EventParts } from '../events/events-feature.js';
 import { checkReferencesInSlices } from '../references/check-stored-references.js';
@@ -59,6 +60,15 @@ export class HostedState {
   /** The tables and fields of this machine that the one of another release would drop. */
   droppedIn(next: HostedState): readonly DroppedPart[] {
     return droppedParts(next.#parts.settings, currentSchema(this.#parts.settings));
+  }
+
+  /** The sequences which say that the projections that a conversion has just built are valid from the next batch on. */
+  builtSequences(): Readonly<Record<string, number>> {
+    const { metadata, log } = this.#parts;
+    const built = [...metadata.sequences].filter(
+      ([name, since]) => since === log.head && name.startsWith(dependencySequence('', 'since')),
+    );
+    return Object.fromEntries(built.map(([name]) => [name, log.head + 1]));
   }
 
   /** Appends a batch without rows. No row expires in it, so it is the same under all definitions. */

@@ -36,7 +36,11 @@ export async function applyActivation(
     const offset = fsm.record({ ...meta, outcome: 'rejected', code }, at, {});
     return { status: 'rejected', index, offset, code, message };
   }
-  const sequences = releaseSequences(fsm.setup.hosted.release, { number, since: head === 0 ? 0 : index, digests });
+  const sequences = {
+    ...releaseSequences(fsm.setup.hosted.release, { number, since: head === 0 ? 0 : index, digests }),
+    // A folder gets the batch without their tables, and then the converted state.
+    ...next.fsm.setup.hosted.builtSequences(),
+  };
   // The old machine gets the batch, too: for its subscribers, and for the folder.
   for (const machine of [fsm, next.fsm]) machine.record({ ...meta, outcome: 'accepted' }, at, sequences);
   await machines.replace(next, 'keep history');

@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 
 import { commandOn } from '../../../../src/entries/commands.js';
-import { table } from '../../../../src/entries/index.js';
+import { projection, table } from '../../../../src/entries/index.js';
 import { avro } from '../../../../src/codecs/avro/avro-codec.js';
 import { nodeHost } from '../../../../src/log/file/host/node-host.js';
 import { fileLog } from '../../../../src/log/file/file-log.js';
@@ -161,6 +161,26 @@ describe('the definitions of the active release', () => {
       }
     `);
   });
+});
+
+it('opens a folder with a new projection, if the activation is the first batch with its schema', async () => {
+  const { open } = testCluster({ hasFolders: true });
+  const copies = projection({
+    name: 'copies',
+    sources: { jobs: v2.tables.jobs },
+    tables: { copies: v1.tables.jobs },
+    from: 'rows',
+    on: { changes: { jobs: (tx, { after }) => void tx.copies.put({ id: after!.id, name: after!.name }) } },
+  });
+  const first = await open('n1');
+  await first.run('add', { id: 'a', name: 'web' });
+  await first.close();
+  const second = await open('n1', upgrading);
+  await second.activate();
+  await second.close();
+  const third = await open('n1', { ...v2, release: 3, projections: [copies], previous: v2 });
+  await third.activate();
+  expect(third.store.now().copies.size).toBe(1);
 });
 
 it('converts again after a crash between the batch of an activation and its snapshot', async () => {
