@@ -174,7 +174,8 @@ export interface ClusterNode<
   /**
    * Replaces the state of the cluster by a backup, under a new lineage. Call it on the leader.
    * @param backup the bytes of a snapshot, or `fileLog({ dir })` for a backup of a node's folder
-   * @throws (rejects) `LogRefused` on another node; `Damaged`; `SchemaIncompatible` if this node lacks its release
+   * @throws (rejects) `LogRefused` on another node; `Damaged`; `SchemaIncompatible` if this node lacks its release;
+   *   `OutcomeUnknown` if the leader changes meanwhile
    */
   restore(backup: Uint8Array | AsyncIterable<Uint8Array> | LogPlan, options?: RequestOptions): Promise<void>;
   /** Hands over the leadership, if this node has it, and stops the node. It stays a member. */

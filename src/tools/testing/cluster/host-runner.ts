@@ -93,7 +93,9 @@ export class HostRunner implements Runner, Consensus {
     const last = entries.at(-1);
     if (last === undefined) return;
     this.#call(async () => {
-      const given = entries.flatMap(({ index, term, data }) => (data ? { index: index + this.#shift, term, data } : []));
+      const given = entries.flatMap(({ index, term, data }) =>
+        data ? { index: index + this.#shift, term, data } : [],
+      );
       if (given.length > 0) await this.#listener!.apply(given);
       this.applied = last.index;
       this.#term = last.term;

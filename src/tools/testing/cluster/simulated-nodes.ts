@@ -21,7 +21,7 @@ export interface NodesOptions<N extends AsyncDisposable> extends SimulationOptio
 }
 
 /** The time of the nodes' clocks when a simulation begins. */
-const START = Date.UTC(2030, 0, 1);
+const START = Date.UTC(2020, 0, 1);
 
 /** Resolves in a later turn of the real event loop. */
 const { pause } = platform;
