@@ -3,7 +3,7 @@ import { summarizeSnapshot } from '../../store/facade.js';
 import { snapshotOfFolder } from '../folder/machine-folder.js';
 import { readAll } from '../replicated-fsm.js';
 import type { Host } from './host.js';
-import type { Leader } from './leader.js';
+import { restoreUnknown, type Leader } from './leader.js';
 import { bytesOf } from './node-machines.js';
 
 type Backup = Uint8Array | AsyncIterable<Uint8Array> | LogPlan;
@@ -25,7 +25,7 @@ export async function restoreBackup(host: Host, backup: Backup, deadline: Abort)
   const { appliedIndex } = fsm;
   const snapshot = await bytesOf(fsm).finally(() => fsm.close());
   await leaderOf(host).restore(snapshot.bytes, appliedIndex);
-  await host.catchUp(deadline);
+  await host.catchUp(deadline).catch((error: unknown) => Promise.reject(restoreUnknown(error)));
 }
 
 function leaderOf({ leader, state }: Host): Leader {

@@ -1,4 +1,4 @@
-import { Cancellation, MemoirError } from '../../core/facade.js';
+import { Cancellation, MemoirError, messageOf } from '../../core/facade.js';
 import type { Answer } from '../types.js';
 import { notActivated } from './activation.js';
 import type { Consensus } from './consensus.js';
@@ -8,7 +8,7 @@ import { Members, REPORT_MS, type Report } from './members.js';
 import type { NodeMachine, NodeMachines } from './node-machines.js';
 import type { NodeState } from './node-state.js';
 import type { MemberStatus } from './node-types.js';
-import type { Applied, Proposals } from './proposals.js';
+import { isRefusal, type Applied, type Proposals } from './proposals.js';
 import type { NodeRelease, Releases } from './releases.js';
 import { sleep, type Runtime } from './runtime.js';
 
@@ -86,8 +86,10 @@ export class Leader {
     try {
       this.#setReady(undefined);
       await Promise.allSettled(this.#appending);
-      await consensus.restore(snapshot, index);
-      await consensus.readBarrier();
+      await consensus.restore(snapshot, index).catch((error: unknown) => {
+        throw isRefusal(error) ? error : restoreUnknown(error);
+      });
+      await consensus.readBarrier().catch((error: unknown) => Promise.reject(restoreUnknown(error)));
     } finally {
       state.isRestoring = false;
       state.changed.notify();
@@ -297,6 +299,11 @@ const EXPECTED: readonly string[] = ['LogRefused', 'OutcomeUnknown', 'StoreClose
 
 export function refused(why: string): MemoirError {
   return new MemoirError('LogRefused', why);
+}
+
+export function restoreUnknown(cause: unknown): MemoirError {
+  const message = `the backup may have been restored: ${messageOf(cause)}. If so, node.store.lineage has changed`;
+  return new MemoirError('OutcomeUnknown', message, { cause });
 }
 
 function skewError(skewMax: number): MemoirError {

@@ -93,6 +93,18 @@ describe.each([false, true])('restore (folders: %s)', (hasFolders) => {
     }
   });
 
+  it('is not said to be refused if the leader changes after it', async () => {
+    const { cluster, openThree } = testCluster({ hasFolders });
+    const [n1, n2] = await openThree();
+    await n1.run('add', job('a'));
+    const backup = await n1.store.snapshot().toBytes();
+    await n1.run('add', job('lost'));
+    const { restore } = n1.consensus;
+    n1.consensus.restore = (...given: unknown[]) => restore(...given).then(() => cluster.elect('n2'));
+    await expect(n1.restore(backup)).rejects.toMatchObject({ code: 'OutcomeUnknown' });
+    expect(await idsOf(n2)).toEqual(['a']);
+  });
+
   it('starts a new cluster from the backup of a folder, and activates the next release', async () => {
     const production = testCluster({ hasFolders: true });
     const source = await production.open('n1');
