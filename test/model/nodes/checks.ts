@@ -52,8 +52,18 @@ export async function checkEnd(world: World): Promise<void> {
   }
 }
 
+/** Compares the past of any node with the model, while faults go on. */
+export function checkSomePast(world: World): Promise<void> {
+  return world.insist('reads of the past', async (node) => {
+    const journal = await node.read(journalIn);
+    const { disk, hasWholeHistory } = world.servers.get(node.consensus.id)!;
+    if (disk !== undefined && hasWholeHistory) expect(node.store.retainedFrom, 'the first batch').toBeLessThan(2);
+    await checkPast(node, world.model, journal);
+  });
+}
+
 /** Compares the states after the answered commands that a node retains with those of the model. */
-export async function checkPast(node: TestNode, model: Model, journal: readonly Line[]): Promise<void> {
+async function checkPast(node: TestNode, model: Model, journal: readonly Line[]): Promise<void> {
   const { store } = node;
   for (const [position, call] of model.callsIn(journal).entries()) {
     if (position % 7 !== 0 || call.offset === undefined || call.offset < store.retainedFrom) continue;

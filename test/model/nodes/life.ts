@@ -2,7 +2,7 @@
 import { expect } from 'vitest';
 
 import type { MemoirError } from '../../../src/entries/index.js';
-import { checkEnd, checkLineage, journalIn } from './checks.js';
+import { checkEnd, checkLineage, checkSomePast, journalIn } from './checks.js';
 import { Model } from './model.js';
 import type { Line } from './releases.js';
 import { World } from './world.js';
@@ -17,6 +17,7 @@ export async function live(seed: number): Promise<{ readonly hash: string; reado
   using world = new World(seed);
   const { random } = world;
   const mishap = async (): Promise<void> => {
+    await checkSomePast(world);
     await random.pick([loseFolder, replaceNode, skewClock, deleteHistory])(world);
     await world.pass(random.below(1500));
   };
@@ -108,6 +109,7 @@ async function skewClock(world: World): Promise<void> {
 async function deleteHistory(world: World): Promise<void> {
   const read = () => world.insist('a read', (node) => node.read(() => [node.appliedIndex, node.store.head] as const));
   const [index, offset] = await read();
+  for (const server of world.servers.values()) server.hasWholeHistory = false;
   await world.insist('a deleted history', (node) => node.deleteHistory(index, { timeoutMs: 5000 }));
   for (const node of world.nodes)
     if (node.status().state === 'running' && node.appliedIndex > index)

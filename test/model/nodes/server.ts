@@ -19,6 +19,8 @@ export const CLOCK_SKEW_MAX = 1000;
 
 /** The longest time that a call of the disk takes, in ms. A crash can come between any two. */
 const DISK_MS = 3;
+/** The longest time that an effect takes, in ms. */
+const EFFECT_MS = 200;
 
 /** The computer of a node: its program, its clock, and the disk with its folder. */
 export class Server {
@@ -28,6 +30,8 @@ export class Server {
   skewMs = 0;
   /** The release of the newest snapshot that the node has given to Raft, or has got from it. */
   snapshotRelease = 0;
+  /** False once the node may have dropped its first batches. */
+  hasWholeHistory = true;
   /** Undefined for a node without a folder. */
   disk: SimulatedDisk | undefined;
   /** Called with each error and warning of a running node. */
@@ -49,11 +53,16 @@ export class Server {
   loseFolder(): void {
     this.disk &&= new SimulatedDisk();
     this.#covered.clear();
+    this.hasWholeHistory = false;
   }
 
   open(given: Given, stopped: AbortSignal): Promise<TestNode> {
     const runtime = (given as Given & { [RUNTIME]: Runtime })[RUNTIME];
-    const program = { ...this.#program, wrongId: this.wrongId };
+    const onRang: Program['onRang'] = async (...given) => {
+      await new Promise<void>((resolve) => void runtime.after(this.#random.below(EFFECT_MS), resolve));
+      if (!stopped.aborted) await this.#program.onRang(...given);
+    };
+    const program = { ...this.#program, onRang, wrongId: this.wrongId };
     const [newest, previous] = this.releases.toReversed().map((release) => definitionsOf(release, program));
     stopped.addEventListener('abort', () => this.#cutPower());
     const consensus: ConsensusPlan = { start: (listener) => given.consensus.start(this.#watched(listener, stopped)) };
@@ -66,8 +75,8 @@ export class Server {
       ...(this.disk && { log: this.#folder(this.disk, runtime) }),
       onError: (error: MemoirError) => {
         if (stopped.aborted) return;
-        if (error.reason !== 'HistoryIncomplete') this.onError(error);
-        else if (this.#isCovered) given.onError(new Error('the folder is behind a snapshot of its own node'));
+        if (error.reason !== 'HistoryIncomplete') return this.onError(error);
+        if (this.#isCovered) given.onError(new Error('the folder is behind a snapshot of its own node'));
       },
       [RUNTIME]: { ...runtime, clock: () => runtime.clock() + this.skewMs },
     } as never) as Promise<TestNode>;
@@ -116,6 +125,8 @@ export class Server {
       restore: (bytes) => {
         this.#isCovered = covered.has(textOf(bytes as Uint8Array));
         if (!this.#isCovered) covered.clear();
+        // It may crash before it says so.
+        if (!this.#isCovered) this.hasWholeHistory = false;
         note(bytes as Uint8Array);
         return listener.restore(bytes);
       },
