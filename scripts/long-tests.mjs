@@ -9,6 +9,7 @@ const RUNS = new Map([
   ['property', { sizes: { MEMOIR_RUNS: 1000 }, args: '--project property' }],
   ['model', { sizes: { MEMOIR_PROGRAMS: 10_000 }, args: '--project model' }],
   ['simulation', { sizes: { MEMOIR_SEEDS: 2000 }, args: '--project structures simulated-cluster' }],
+  ['nodes', { sizes: { MEMOIR_SEEDS: 500 }, args: '--project model model/nodes' }],
   ['tabs', { sizes: { MEMOIR_SEEDS: 1000 }, args: '--project structures client/tabs' }],
   ['cluster', { sizes: { MEMOIR_SECONDS: 300 }, args: '--project integration store/shared-store' }],
   ['consumers', { sizes: { MEMOIR_BATCHES: 10_000_000 }, args: '--project slow consume.slow --testTimeout 900000' }],

@@ -1,12 +1,9 @@
 import { expect } from 'vitest';
 
 import { readAt } from '../../../src/entries/index.js';
-import type { TestNode } from '../../support/state-machines/nodes.js';
 import type { Model } from './model.js';
-import type { Line } from './releases.js';
+import type { AppNode, View, Line } from './releases.js';
 import type { World } from './world.js';
-
-type View = TestNode['store'];
 
 export const journalIn = (db: View): Line[] => [...db.journal.scan()];
 
@@ -37,7 +34,7 @@ export async function checkEnd(world: World): Promise<void> {
   await world.pass(500);
   await world.insist('a command', (node) => node.run('lease', { id: 'last', ms: 100 }));
   const journal = await checkLineage(world);
-  const isIdle = (node: TestNode) => node.store.now().leases.size === 0 && node.effects.due().length === 0;
+  const isIdle = (node: AppNode) => node.store.now().leases.size === 0 && node.effects.due().length === 0;
   await world.until('no leases and no effects', () => world.all(isIdle));
   await world.until('the end of all streams', () => world.subscribers.every(({ next }) => next === journal.length));
   await cluster.settle();
@@ -46,7 +43,7 @@ export async function checkEnd(world: World): Promise<void> {
   model.check(journal, cluster.now);
   const sum = Object.values(model.countsAfter(journal)).reduce((a, b) => a + b, 0);
   for (const node of world.nodes) {
-    expect(node.store.now().sums.get('all').n, 'the projection').toBe(sum);
+    expect(node.store.now().sums.get('all')?.n, 'the projection').toBe(sum);
     expect(node.status()).toMatchObject({ state: 'running' });
     await world.finish('reads of the past', checkPast(node, model, journal));
   }
@@ -63,7 +60,7 @@ export function checkSomePast(world: World): Promise<void> {
 }
 
 /** Compares the states after the answered commands that a node retains with those of the model. */
-async function checkPast(node: TestNode, model: Model, journal: readonly Line[]): Promise<void> {
+async function checkPast(node: AppNode, model: Model, journal: readonly Line[]): Promise<void> {
   const { store } = node;
   for (const [position, call] of model.callsIn(journal).entries()) {
     if (position % 7 !== 0 || call.offset === undefined || call.offset < store.retainedFrom) continue;

@@ -107,8 +107,9 @@ async function skewClock(world: World): Promise<void> {
 }
 
 async function deleteHistory(world: World): Promise<void> {
-  const read = () => world.insist('a read', (node) => node.read(() => [node.appliedIndex, node.store.head] as const));
-  const [index, offset] = await read();
+  const [index, offset] = await world.insist('a read', (node) =>
+    node.read(() => [node.appliedIndex, node.store.head] as const),
+  );
   for (const server of world.servers.values()) server.hasWholeHistory = false;
   await world.insist('a deleted history', (node) => node.deleteHistory(index, { timeoutMs: 5000 }));
   for (const node of world.nodes)
@@ -135,6 +136,8 @@ async function restore(world: World, { bytes, journal }: Backup): Promise<void> 
   await world.until('a new lineage', () => world.all((node) => node.store.lineage !== lineage));
   await world.until('release 3', () => world.all((node) => node.status().release === 3));
   // After a restore, effects wait. An attempt whose outcome was unknown may have ended that.
-  const isResumed = (error: MemoirError) => (error.code === 'OptionInvalid' ? undefined : Promise.reject(error));
+  const isResumed = (failure: MemoirError): void => {
+    if (failure.code !== 'OptionInvalid') throw failure;
+  };
   await world.insist('resumed effects', (node) => node.effects.resume('bell', { from: 'earliest' }).catch(isResumed));
 }

@@ -4,7 +4,7 @@ import { randomSeed } from '../../support/random/random-seed.js';
 import { deploy, live } from './life.js';
 import { World } from './world.js';
 
-const SEEDS = Number(process.env['MEMOIR_SEEDS'] ?? 12);
+const SEEDS = Number(process.env['MEMOIR_SEEDS'] ?? 10);
 
 describe('a simulated cluster of nodes', () => {
   it.each(Array.from({ length: SEEDS }, (_, i) => randomSeed + i))(

@@ -3,6 +3,7 @@ import { z } from 'zod';
 
 import { avro } from '../../../src/entries/avro.js';
 import { commandOn } from '../../../src/entries/commands.js';
+import type { ClusterNode } from '../../../src/entries/fsm.js';
 import { effects, projection, schedule, table } from '../../../src/entries/index.js';
 
 const Line = z.object({ position: z.number(), id: z.string(), at: z.number() });
@@ -45,13 +46,13 @@ export type Amount = keyof typeof AMOUNTS;
 export interface Program {
   /** Whether the first two releases use Avro, too. */
   readonly hasAvro: boolean;
-  readonly onRang: (id: string, earlyMs: number) => Promise<void>;
+  readonly onRang: (id: string, earlyMs: number) => void | Promise<void>;
   /** The id of a command for which this program adds one too much. */
   readonly wrongId: string | undefined;
 }
 
 function commandsOf(release: number, { wrongId }: Program) {
-  const command = commandOn((release === 1 ? tables1 : tables2) as typeof tables1, events);
+  const command = commandOn(release === 1 ? tables1 : tables2, events);
   // Avro writes the position of a value, so the old release would take `many` for `few`.
   const amount = z.enum(release < 3 ? ['few', 'some'] : ['many', 'few', 'some']);
   const Timed = z.object({ id: z.string(), ms: z.number() });
@@ -71,6 +72,13 @@ function commandsOf(release: number, { wrongId }: Program) {
     unregister: command(z.string(), (tx, id) => void tx.users.delete(id)),
   };
 }
+
+type Tables = typeof tables2 & typeof sums.tables;
+// The nodes have several releases, and their clients choose commands at random.
+// oxlint-disable-next-line typescript/no-explicit-any
+type Methods = ClusterNode<Tables, any, typeof events>;
+export type AppNode = Omit<Methods, 'previous'> & { readonly previous: Pick<Methods, 'run' | 'read'> | undefined };
+export type View = ReturnType<AppNode['store']['now']>;
 
 /** The second migrates rows and has a new unique index; the third has a changed input and a projection. */
 export function definitionsOf(release: number, program: Program): object {

@@ -10,10 +10,9 @@ import { platform } from '../../../src/platform/platform.js';
 import { summarizeSnapshot } from '../../../src/store/facade.js';
 import { SimulatedDisk } from '../../support/logs/simulated-disk.js';
 import type { TestRandom } from '../../support/random/test-random.js';
-import type { TestNode } from '../../support/state-machines/nodes.js';
-import { definitionsOf, type Program } from './releases.js';
+import { definitionsOf, type Program, type AppNode } from './releases.js';
 
-type Given = Parameters<NodesOptions<TestNode>['open']>[0];
+type Given = Parameters<NodesOptions<AppNode>['open']>[0];
 
 export const CLOCK_SKEW_MAX = 1000;
 
@@ -56,11 +55,11 @@ export class Server {
     this.hasWholeHistory = false;
   }
 
-  open(given: Given, stopped: AbortSignal): Promise<TestNode> {
+  open(given: Given, stopped: AbortSignal): Promise<AppNode> {
     const runtime = (given as Given & { [RUNTIME]: Runtime })[RUNTIME];
-    const onRang: Program['onRang'] = async (...given) => {
+    const onRang: Program['onRang'] = async (id, earlyMs) => {
       await new Promise<void>((resolve) => void runtime.after(this.#random.below(EFFECT_MS), resolve));
-      if (!stopped.aborted) await this.#program.onRang(...given);
+      if (!stopped.aborted) await this.#program.onRang(id, earlyMs);
     };
     const program = { ...this.#program, onRang, wrongId: this.wrongId };
     const [newest, previous] = this.releases.toReversed().map((release) => definitionsOf(release, program));
@@ -79,7 +78,7 @@ export class Server {
         if (this.#isCovered) given.onError(new Error('the folder is behind a snapshot of its own node'));
       },
       [RUNTIME]: { ...runtime, clock: () => runtime.clock() + this.skewMs },
-    } as never) as Promise<TestNode>;
+    } as never) as Promise<AppNode>;
   }
 
   /** The process that has stopped keeps the old disk. */

@@ -1,8 +1,7 @@
 import type { Subscription } from 'rxjs';
 
 import type { MemoirError, Position } from '../../../src/entries/index.js';
-import type { TestNode } from '../../support/state-machines/nodes.js';
-import type { Line } from './releases.js';
+import type { AppNode, Line } from './releases.js';
 
 interface Item {
   readonly offset: number;
@@ -12,8 +11,6 @@ interface Item {
 
 /** Follows the journal on one node, and resumes on another when that one is gone. */
 export class Subscriber {
-  /** The number of times that it has continued on another node. */
-  resumed = 0;
   readonly #onLine: (line: Line, lineage: string) => void;
   readonly #fail: (error: unknown) => void;
   #subscription: Subscription | undefined;
@@ -28,7 +25,7 @@ export class Subscriber {
   }
 
   /** Does nothing while it is subscribed. */
-  connect(node: TestNode): void {
+  connect(node: AppNode): void {
     if (this.#subscription?.closed === false || node.status().state !== 'running') return;
     try {
       const { head, lineage } = node.store;
@@ -36,10 +33,12 @@ export class Subscriber {
         this.next = node.store.now().journal.size;
         this.#from = { lineage, offset: head + 1 };
       } else if (lineage === this.#from.lineage && head + 1 < this.#from.offset) return;
-      else this.resumed++;
       this.#subscription = node.store
         .changes({ from: this.#from, tables: ['journal', 'leases'] })
-        .subscribe({ next: (item: Item) => this.#onItem(item), error: (error: MemoirError) => this.#onError(error) });
+        .subscribe({
+          next: (item) => this.#onItem(item as unknown as Item),
+          error: (error: MemoirError) => this.#onError(error),
+        });
     } catch (error) {
       this.#onError(error as MemoirError);
     }

@@ -1,9 +1,8 @@
 import type { MemoirError } from '../../../src/entries/index.js';
 import { simulateNodes, type ClusterFaults, type SimulatedNodes } from '../../../src/entries/testing.js';
 import { TestRandom } from '../../support/random/test-random.js';
-import type { TestNode } from '../../support/state-machines/nodes.js';
 import { Model, type Call } from './model.js';
-import { AMOUNTS, type Amount } from './releases.js';
+import { AMOUNTS, type Amount, type AppNode, type View } from './releases.js';
 import { Server } from './server.js';
 import { Subscriber } from './subscriber.js';
 
@@ -16,7 +15,7 @@ const TRANSIENT: readonly string[] = ['LogRefused', 'OutcomeUnknown', 'StoreClos
 /** A simulated cluster with its clients. The time passes only in `until`, and in the methods that call it. */
 export class World implements Disposable {
   readonly random: TestRandom;
-  readonly cluster: SimulatedNodes<TestNode>;
+  readonly cluster: SimulatedNodes<AppNode>;
   readonly servers = new Map<string, Server>();
   readonly subscribers: readonly Subscriber[];
   /** The ids of the timers whose effect has succeeded. */
@@ -64,12 +63,12 @@ export class World implements Disposable {
   }
 
   /** The nodes that are open. */
-  get nodes(): readonly TestNode[] {
+  get nodes(): readonly AppNode[] {
     return this.cluster.names.flatMap((name) => this.cluster.node(name) ?? []);
   }
 
   /** Whether all nodes are open, and meet a condition. */
-  all(condition: (node: TestNode) => boolean): boolean {
+  all(condition: (node: AppNode) => boolean): boolean {
     return this.nodes.length === this.servers.size && this.nodes.every(condition);
   }
 
@@ -99,7 +98,7 @@ export class World implements Disposable {
   }
 
   /** Repeats a call on one node or another until it succeeds, as an operator would. */
-  async insist<A>(what: string, call: (node: TestNode) => Promise<A>): Promise<A> {
+  async insist<A>(what: string, call: (node: AppNode) => Promise<A>): Promise<A> {
     for (const end = this.cluster.now + PATIENCE_MS; ; await this.pass(100)) {
       await this.until('an open node', () => this.nodes.length > 0);
       try {
@@ -111,7 +110,7 @@ export class World implements Disposable {
     }
   }
 
-  #act(node: TestNode): void {
+  #act(node: AppNode): void {
     const { random } = this;
     for (const subscriber of this.subscribers) subscriber.connect(node);
     if (this.hasFaults && random.bool(0.03)) node.consensus.transferLeadership().catch(() => undefined);
@@ -131,11 +130,11 @@ export class World implements Disposable {
     else
       this.#record(
         call,
-        methods.read((db: TestNode['store']) => ({ value: db.counters.get(key)?.n ?? 0 }), options),
+        methods.read((db: View) => ({ value: db.counters.get(key)?.n ?? 0 }), options),
       );
   }
 
-  #record(call: Call, answer: Promise<{ readonly value: number }>): void {
+  #record(call: Call, answer: Promise<{ readonly value: unknown }>): void {
     this.model.add(call);
     answer.then(
       (result) => Object.assign(call, result, { outcome: 'answered', returned: this.cluster.now }),
@@ -148,7 +147,7 @@ export class World implements Disposable {
     return error.code === 'OutcomeUnknown' ? 'unknown' : 'refused';
   };
 
-  readonly #onRang = async (id: string, earlyMs: number): Promise<void> => {
+  readonly #onRang = (id: string, earlyMs: number): void => {
     if (earlyMs > 0) this.#fail(new Error(`the timer of ${id} has fired ${earlyMs} ms early`), 'an effect');
     this.rung.add(id);
   };

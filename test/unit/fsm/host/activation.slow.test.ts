@@ -178,7 +178,7 @@ it('opens a folder with a new projection, if the activation is the first batch w
   await second.close();
   const third = await open('n1', { ...v2, release: 3, projections: [copies], previous: v2 });
   await third.activate();
-  expect(third.store.now().copies.size).toBe(1);
+  expect(third.store.now()).toHaveProperty('copies.size', 1);
 });
 
 it('converts again after a crash between the batch of an activation and its snapshot', async () => {

@@ -99,8 +99,8 @@ describe.each([false, true])('restore (folders: %s)', (hasFolders) => {
     await n1.run('add', job('a'));
     const backup = await n1.store.snapshot().toBytes();
     await n1.run('add', job('lost'));
-    const { restore } = n1.consensus;
-    n1.consensus.restore = (...given: unknown[]) => restore(...given).then(() => cluster.elect('n2'));
+    const restore = n1.consensus.restore.bind(n1.consensus);
+    n1.consensus.restore = (bytes, index) => restore(bytes, index).then(() => cluster.elect('n2'));
     await expect(n1.restore(backup)).rejects.toMatchObject({ code: 'OutcomeUnknown' });
     expect(await idsOf(n2)).toEqual(['a']);
   });
