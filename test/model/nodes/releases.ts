@@ -3,7 +3,7 @@ import { z } from 'zod';
 
 import { avro } from '../../../src/entries/avro.js';
 import { commandOn } from '../../../src/entries/commands.js';
-import type { ClusterNode } from '../../../src/entries/fsm.js';
+import type { ClusterNode, Committed, RequestOptions } from '../../../src/entries/fsm.js';
 import { effects, projection, schedule, table } from '../../../src/entries/index.js';
 
 const Line = z.object({ position: z.number(), id: z.string(), at: z.number() });
@@ -74,10 +74,11 @@ function commandsOf(release: number, { wrongId }: Program) {
 }
 
 type Tables = typeof tables2 & typeof sums.tables;
-// The nodes have several releases, and their clients choose commands at random.
-// oxlint-disable-next-line typescript/no-explicit-any
-type Methods = ClusterNode<Tables, any, typeof events>;
-export type AppNode = Omit<Methods, 'previous'> & { readonly previous: Pick<Methods, 'run' | 'read'> | undefined };
+type Untyped = Omit<ClusterNode<Tables, Record<never, never>, typeof events>, 'run' | 'previous'> & {
+  run(name: string, input: unknown, options?: RequestOptions): Promise<Committed<unknown>>;
+};
+/** A node of any of the releases, whose clients choose commands at random. */
+export type AppNode = Untyped & { readonly previous: Pick<Untyped, 'run' | 'read'> | undefined };
 export type View = ReturnType<AppNode['store']['now']>;
 
 /** The second migrates rows and has a new unique index; the third has a changed input and a projection. */

@@ -33,12 +33,10 @@ export class Subscriber {
         this.next = node.store.now().journal.size;
         this.#from = { lineage, offset: head + 1 };
       } else if (lineage === this.#from.lineage && head + 1 < this.#from.offset) return;
-      this.#subscription = node.store
-        .changes({ from: this.#from, tables: ['journal', 'leases'] })
-        .subscribe({
-          next: (item) => this.#onItem(item as unknown as Item),
-          error: (error: MemoirError) => this.#onError(error),
-        });
+      this.#subscription = node.store.changes({ from: this.#from, tables: ['journal', 'leases'] }).subscribe({
+        next: (item) => this.#onItem(item as unknown as Item),
+        error: (error: MemoirError) => this.#onError(error),
+      });
     } catch (error) {
       this.#onError(error as MemoirError);
     }

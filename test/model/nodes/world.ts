@@ -22,7 +22,7 @@ export class World implements Disposable {
   readonly rung = new Set<string>();
   /** The errors that were injected, and then reported. */
   readonly reported: (MemoirError & { readonly node: string })[] = [];
-  /** The reasons or codes of the errors that were injected, each alone or after the name of the node that may report it. */
+  /** The reasons or codes of injected errors, each alone or after the name of the node that may report it. */
   readonly injected = new Set<string>();
   /** The models of the lineages that have ended, and of the present one. */
   readonly models = new Map<string, Model>();
