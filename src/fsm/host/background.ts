@@ -71,7 +71,8 @@ export class Background {
       ...(divergedAt !== undefined && { divergedAt }),
     };
     const { members, index } = await client.ask(report);
-    state.members = members;
+    // A new leader has yet to list them.
+    if (members.length > 0) state.members = members;
     state.hasReported = members.length > 0 && (index !== undefined || state.startIndex < Infinity);
     if (index !== undefined) state.startIndex = Math.min(state.startIndex, index);
     state.changed.notify();

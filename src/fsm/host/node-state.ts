@@ -13,7 +13,7 @@ export class NodeState {
   leader: string | undefined;
   /** The highest term of the entries that were delivered. */
   term = 0;
-  /** As the leader has last sent them. */
+  /** As a leader has last sent them; empty until then. */
   members: readonly MemberStatus[] = [];
   /** Whether the present leader has answered a report. */
   hasReported = false;

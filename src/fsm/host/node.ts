@@ -154,8 +154,9 @@ export class Node {
         throw new MemoirError('OffsetInvalid', `the index must be from 0 to ${this.appliedIndex}, got ${before}`);
       await this.#host.propose(toJson({ kind: 'delete-history', before }), deadline, () => machines.current.release);
       const left = () => state.members.filter(({ deletedBefore = 0 }) => deletedBefore < before).map(({ id }) => id);
-      if (await state.until(() => state.deletedBefore >= before && left().length === 0, deadline)) return;
-      const message = `the history is not yet deleted on ${left().join(', ')}, which will do so later`;
+      const isDone = () => state.deletedBefore >= before && state.members.length > 0 && left().length === 0;
+      if (await state.until(isDone, deadline)) return;
+      const message = `the history is not yet deleted on ${left().join(', ') || 'all members'}, which will do so later`;
       throw new MemoirError('WaitAborted', message);
     });
   }

@@ -5,6 +5,7 @@ import { firstValueFrom } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 
 import { commandOn } from '../../../../src/entries/commands.js';
+import type { ConsensusPlan } from '../../../../src/entries/fsm.js';
 import { fileLog } from '../../../../src/log/file/file-log.js';
 import { localCluster } from '../../../../src/tools/testing/local-cluster.js';
 import { hashesOf, idsOf, Job, testCluster, v1, v2 } from '../../../support/state-machines/nodes.js';
@@ -73,6 +74,26 @@ describe('a node with a folder', () => {
     expect(() => again.offsetOf(index - 1)).toThrow('compacted');
     await expect(n2.deleteHistory(1e6)).rejects.toMatchObject({ code: 'OffsetInvalid' });
   });
+});
+
+it('does not say that the history is deleted before it knows the members', async () => {
+  const { cluster, open } = testCluster();
+  await open('n1');
+  const down = await open('n2');
+  const { index } = await down.run('add', job('secret'));
+  await down.close();
+  const unheard: ConsensusPlan = {
+    async start(listener) {
+      const consensus = await cluster.member('n3').start(listener);
+      const requestLeader = (request: Uint8Array) =>
+        Buffer.from(request).includes('"report"')
+          ? Promise.reject(new Error('lost'))
+          : consensus.requestLeader(request);
+      return { ...consensus, requestLeader };
+    },
+  };
+  const n3 = await open('n3', v1, unheard);
+  await expect(n3.deleteHistory(index, { timeoutMs: 1500 })).rejects.toThrow('not yet deleted');
 });
 
 describe.each([false, true])('restore (folders: %s)', (hasFolders) => {
