@@ -5,6 +5,7 @@ import { firstValueFrom } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 
 import { commandOn } from '../../../../src/entries/commands.js';
+import type { ConsensusPlan } from '../../../../src/entries/fsm.js';
 import { fileLog } from '../../../../src/log/file/file-log.js';
 import { localCluster } from '../../../../src/tools/testing/local-cluster.js';
 import { hashesOf, idsOf, Job, testCluster, v1, v2 } from '../../../support/state-machines/nodes.js';
@@ -75,6 +76,26 @@ describe('a node with a folder', () => {
   });
 });
 
+it('does not say that the history is deleted before it knows the members', async () => {
+  const { cluster, open } = testCluster();
+  await open('n1');
+  const down = await open('n2');
+  const { index } = await down.run('add', job('secret'));
+  await down.close();
+  const unheard: ConsensusPlan = {
+    async start(listener) {
+      const consensus = await cluster.member('n3').start(listener);
+      const requestLeader = (request: Uint8Array) =>
+        Buffer.from(request).includes('"report"')
+          ? Promise.reject(new Error('lost'))
+          : consensus.requestLeader(request);
+      return { ...consensus, requestLeader };
+    },
+  };
+  const n3 = await open('n3', v1, unheard);
+  await expect(n3.deleteHistory(index, { timeoutMs: 1500 })).rejects.toThrow('not yet deleted');
+});
+
 describe.each([false, true])('restore (folders: %s)', (hasFolders) => {
   it('gives all nodes a new lineage, so that positions in the lost history are refused', async () => {
     const { openThree, open } = testCluster({ hasFolders });
@@ -91,6 +112,18 @@ describe.each([false, true])('restore (folders: %s)', (hasFolders) => {
       expect(await idsOf(node)).toEqual(['a', 'b', 'c']);
       expect(() => node.store.changes({ from })).toThrow(expect.objectContaining({ code: 'LineageChanged' }));
     }
+  });
+
+  it('is not said to be refused if the leader changes after it', async () => {
+    const { cluster, openThree } = testCluster({ hasFolders });
+    const [n1, n2] = await openThree();
+    await n1.run('add', job('a'));
+    const backup = await n1.store.snapshot().toBytes();
+    await n1.run('add', job('lost'));
+    const restore = n1.consensus.restore.bind(n1.consensus);
+    n1.consensus.restore = (bytes, index) => restore(bytes, index).then(() => cluster.elect('n2'));
+    await expect(n1.restore(backup)).rejects.toMatchObject({ code: 'OutcomeUnknown' });
+    expect(await idsOf(n2)).toEqual(['a']);
   });
 
   it('starts a new cluster from the backup of a folder, and activates the next release', async () => {
