@@ -1,6 +1,6 @@
 import { Cancellation, MemoirError } from '../../core/facade.js';
 import type { Consensus } from './consensus.js';
-import { REPORT_MS, type Report } from './members.js';
+import { REPORT_MS, type Report } from './leader/members.js';
 import type { NodeMachines } from './node-machines.js';
 import type { NodeState } from './node-state.js';
 import { isRefusal } from './proposals.js';

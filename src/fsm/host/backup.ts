@@ -3,7 +3,7 @@ import { summarizeSnapshot } from '../../store/facade.js';
 import { snapshotOfFolder } from '../folder/machine-folder.js';
 import { readAll } from '../replicated-fsm.js';
 import type { Host } from './host.js';
-import { restoreUnknown, type Leader } from './leader.js';
+import { restoreUnknown, type Leader } from './leader/leader.js';
 import { bytesOf } from './node-machines.js';
 
 type Backup = Uint8Array | AsyncIterable<Uint8Array> | LogPlan;

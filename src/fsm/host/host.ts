@@ -3,7 +3,8 @@ import type { Hosting } from '../plan-machine.js';
 import type { Answer } from '../types.js';
 import { Background } from './background.js';
 import type { Consensus, ConsensusListener, ConsensusPlan } from './consensus.js';
-import { Leader, type LeaderParts } from './leader.js';
+import { Leader } from './leader/leader.js';
+import type { LeaderSettings } from './leader/leader-parts.js';
 import { LogApplier } from './log-applier.js';
 import type { GivenRelease } from './node-internals.js';
 import { NodeMachines, type NodeMachinesParts } from './node-machines.js';
@@ -19,7 +20,7 @@ export interface HostSettings extends Pick<NodeMachinesParts, 'folder'> {
   readonly plan: ConsensusPlan;
   readonly newest: ReleaseOptions;
   readonly previous: ReleaseOptions | undefined;
-  readonly leader: LeaderParts['settings'];
+  readonly leader: LeaderSettings;
   readonly runtime: Runtime;
   readonly onError: (error: unknown) => void;
 }

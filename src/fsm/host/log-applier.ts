@@ -14,6 +14,7 @@ import {
 } from './envelope.js';
 import type { NodeMachines } from './node-machines.js';
 import type { NodeState } from './node-state.js';
+import { divergedError } from './outcome-digests.js';
 import type { Proposals } from './proposals.js';
 import type { Releases } from './releases.js';
 import { sleep, type Runtime } from './runtime.js';
@@ -227,13 +228,6 @@ export class LogApplier {
 }
 
 const REPLACE = 'Delete the folders of the node and of its consensus library, and let it join again';
-
-export function divergedError(who: string, index: number): MemoirError {
-  const problem = `${who} has diverged from the leader: the outcome of entry ${index} is the first that differs`;
-  const cause = 'A handler is not deterministic, or was changed without a new release';
-  const advice = 'node.status().members shows which nodes differ: deploy the right code, and replace them';
-  return new MemoirError('ImpureFold', `${problem}. ${cause}. ${advice}`, { reason: 'NodeDiverged', offset: index });
-}
 
 function foreignFolder({ index }: Entry): MemoirError {
   const problem = `entry ${index} shows that the folder of this node belongs to another cluster, or to an earlier one`;

@@ -1,4 +1,4 @@
-import { isPlainObject } from '../../core/facade.js';
+import { isPlainObject, MemoirError } from '../../core/facade.js';
 import type { HostedState } from '../../store/facade.js';
 import type { Answer } from '../types.js';
 import type { Check } from './envelope.js';
@@ -67,6 +67,13 @@ export class OutcomeDigests {
     this.#byIndex.clear();
     this.divergedAt = undefined;
   }
+}
+
+export function divergedError(who: string, index: number): MemoirError {
+  const problem = `${who} has diverged from the leader: the outcome of entry ${index} is the first that differs`;
+  const cause = 'A handler is not deterministic, or was changed without a new release';
+  const advice = 'node.status().members shows which nodes differ: deploy the right code, and replace them';
+  return new MemoirError('ImpureFold', `${problem}. ${cause}. ${advice}`, { reason: 'NodeDiverged', offset: index });
 }
 
 /** A step of FNV-1a, with a rotation so that high bits count, too. Nodes of all versions must agree on it. */

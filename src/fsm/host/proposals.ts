@@ -121,3 +121,7 @@ export function noLeader(what: string, cause: unknown): MemoirError {
   const why = cause === undefined ? 'this node has not caught up with the leader in time' : messageOf(cause);
   return new MemoirError('LogRefused', `${what}: ${why}`, { reason: 'NoLeader', cause });
 }
+
+export function refused(why: string): MemoirError {
+  return new MemoirError('LogRefused', why);
+}

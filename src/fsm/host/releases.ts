@@ -55,7 +55,7 @@ export class Releases {
     if (names.length === 0) return;
     const message =
       `release ${this.newest.number} would delete the data of ${names.join(', ')} on all nodes. If that is a rename, ` +
-      `give the former name in \`aliases\`. If the data are no longer needed, pass drop: ${JSON.stringify([...drop, ...names])}`;
+      `give the former name in \`aliases\`. Otherwise, pass drop: ${JSON.stringify([...drop, ...names])}`;
     throw new MemoirError('SchemaIncompatible', message, { reasons: names.map((name) => `drops ${name}`) });
   }
 

@@ -3,11 +3,11 @@
 import { MemoirError, messageOf, type Abort, type ErrorCode, type ErrorFields } from '../../core/facade.js';
 import type { Consensus } from './consensus.js';
 import { decodeEnvelope, fromJson, toJson } from './envelope.js';
-import { refused, type Leader } from './leader.js';
-import type { Report } from './members.js';
+import type { Leader } from './leader/leader.js';
+import type { Report } from './leader/members.js';
 import type { NodeState } from './node-state.js';
 import type { MemberStatus } from './node-types.js';
-import { isRefusal, noLeader } from './proposals.js';
+import { isRefusal, noLeader, refused } from './proposals.js';
 import { sleep, type Runtime } from './runtime.js';
 
 /** A state of the cluster. */

@@ -1,0 +1,39 @@
+import type { NodeMachine } from '../node-machines.js';
+import type { TaskParts } from './leader-parts.js';
+
+/** Time between two entries with digests, in ms. */
+export const CHECK_MS = 500;
+
+/** How long the entries before an activation stay in the log for a member that has not applied it, in ms. */
+const LAGGING_MS = 60_000;
+
+/** Proposes the leader's digests of outcomes. The first entry of a term also tells that the earlier terms are over. */
+export class Checks {
+  readonly #parts: TaskParts;
+  /** By the monotonic clock, as the next. */
+  #checkedAt = -Infinity;
+  /** The index of the newest activation, and since when this leader knows it. */
+  #activation = { index: -1, seenAt: 0 };
+
+  constructor(parts: TaskParts) {
+    this.#parts = parts;
+  }
+
+  async proposeIfDue(machine: NodeMachine): Promise<void> {
+    const { state, runtime, propose } = this.#parts;
+    const { digests } = state;
+    if (runtime.elapsed() - this.#checkedAt < CHECK_MS && !digests.hasFullCheck) return;
+    const obsolete = this.#obsolete(machine.fsm.setup.hosted.release.since);
+    if (this.#checkedAt > -Infinity && digests.size === 0 && obsolete <= state.obsolete) return;
+    await propose({ kind: 'check', lineage: machine.fsm.store.lineage, obsolete, ...digests.toCheck() }, machine);
+    this.#checkedAt = runtime.elapsed();
+  }
+
+  /** A member that lacks deleted entries gets a snapshot, and loses its history. */
+  #obsolete(index: number): number {
+    const { runtime, members } = this.#parts;
+    if (this.#activation.index !== index) this.#activation = { index, seenAt: runtime.elapsed() };
+    const isApplied = members.statuses().every(({ appliedIndex = 0 }) => appliedIndex >= index);
+    return isApplied || runtime.elapsed() - this.#activation.seenAt > LAGGING_MS ? index : 0;
+  }
+}

@@ -1,0 +1,41 @@
+import type { NodeMachine } from '../node-machines.js';
+import type { TaskParts } from './leader-parts.js';
+
+/** Time between two entries for an expired row that cannot be deleted, in ms. */
+const STUCK_MS = 10_000;
+
+/** Proposes the entries that become due with time: those that fire timers, and those that delete expired rows. */
+export class DueEntries {
+  readonly #parts: TaskParts;
+  /** The time of the last entry for expired rows. */
+  #expiredAt = -Infinity;
+
+  constructor(parts: TaskParts) {
+    this.#parts = parts;
+  }
+
+  /** Returns the time until the next one is due, in ms. */
+  async propose(machine: NodeMachine): Promise<number> {
+    return Math.min(await this.#fireTimers(machine), await this.#expireRows(machine));
+  }
+
+  async #fireTimers(machine: NodeMachine): Promise<number> {
+    const { runtime, propose } = this.#parts;
+    const at = runtime.clock();
+    const dueMs = machine.fsm.setup.timers.next() - at;
+    if (dueMs > 0) return dueMs;
+    await Promise.all(machine.fsm.timerEntries({ at }).map((payload) => propose(payload, machine)));
+    return 0;
+  }
+
+  async #expireRows(machine: NodeMachine): Promise<number> {
+    const { runtime, propose } = this.#parts;
+    const at = runtime.clock();
+    const { nextExpiry } = machine.fsm.setup.hosted;
+    const dueMs = (nextExpiry <= this.#expiredAt ? this.#expiredAt + STUCK_MS : nextExpiry) - at;
+    if (dueMs > 0) return dueMs;
+    await propose({ kind: 'expire', at }, machine);
+    this.#expiredAt = at;
+    return 0;
+  }
+}

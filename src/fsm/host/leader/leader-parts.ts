@@ -1,0 +1,32 @@
+import type { Consensus } from '../consensus.js';
+import type { Control } from '../envelope.js';
+import type { NodeMachine, NodeMachines } from '../node-machines.js';
+import type { NodeState } from '../node-state.js';
+import type { Applied, Proposals } from '../proposals.js';
+import type { Releases } from '../releases.js';
+import type { Runtime } from '../runtime.js';
+import type { Members } from './members.js';
+
+export interface LeaderSettings {
+  readonly activation: 'automatic' | 'manual';
+  readonly clockSkewMax: number;
+  /** True if all nodes were given the same lineage. */
+  readonly hasLineage: boolean;
+}
+
+export interface LeaderParts {
+  readonly consensus: Consensus;
+  readonly machines: NodeMachines;
+  readonly releases: Releases;
+  readonly proposals: Proposals;
+  readonly state: NodeState;
+  readonly runtime: Runtime;
+  readonly settings: LeaderSettings;
+}
+
+/** What the tasks of a leader work with. */
+export interface TaskParts extends LeaderParts {
+  readonly members: Members;
+  /** Resolves when the leader has applied the entry. Rejects if the machine or the leader is replaced before. */
+  readonly propose: (message: Control | Uint8Array, machine: NodeMachine) => Promise<Applied>;
+}

@@ -1,0 +1,214 @@
+import { Cancellation, MemoirError, messageOf } from '../../../core/facade.js';
+import { decodeEnvelope, stamp, toJson, type Control } from '../envelope.js';
+import type { NodeMachine } from '../node-machines.js';
+import type { MemberStatus } from '../node-types.js';
+import { divergedError } from '../outcome-digests.js';
+import { isRefusal, refused, type Applied } from '../proposals.js';
+import { sleep } from '../runtime.js';
+import { Activator } from './activator.js';
+import { CHECK_MS, Checks } from './checks.js';
+import { DueEntries } from './due-entries.js';
+import type { LeaderParts } from './leader-parts.js';
+import { Members, REPORT_MS, type Report } from './members.js';
+
+/** The pause after a failure, and after an attempt to step down, in ms. */
+const RETRY_MS = 500;
+
+/** How long the clocks must disagree before the leader steps down, in ms. Reports are old after it has paused. */
+const SKEW_MS = 2 * REPORT_MS;
+
+/** These come from a change of the leader, or were reported when the node halted. */
+const EXPECTED: readonly string[] = ['LogRefused', 'OutcomeUnknown', 'StoreClosed'];
+
+/** A node during one term as the leader: it appends the entries of the members, and does what is due. */
+export class Leader {
+  readonly #parts: LeaderParts;
+  readonly #members: Members;
+  readonly #activator: Activator;
+  readonly #checks: Checks;
+  readonly #dueEntries: DueEntries;
+  readonly #ended = new Cancellation();
+  readonly #appending = new Set<Promise<unknown>>();
+  /** The machine whose settings are in the log. Until then, the leader takes no commands. */
+  #ready: NodeMachine | undefined;
+  /** By the monotonic clock, as the next. */
+  #listedAt = -Infinity;
+  #skewedSince = Infinity;
+  #hasReportedClock = false;
+
+  constructor(parts: LeaderParts) {
+    this.#parts = parts;
+    this.#members = new Members(parts.consensus.id, parts.runtime);
+    const tasks = { ...parts, members: this.#members, propose: this.#propose.bind(this) };
+    this.#activator = new Activator(tasks, () => this.#setReady(undefined));
+    this.#checks = new Checks(tasks);
+    this.#dueEntries = new DueEntries(tasks);
+    void this.#run();
+  }
+
+  end(): void {
+    this.#ended.abort();
+    this.#setReady(undefined);
+  }
+
+  /** Appends the entry of a member. @throws (rejects) `LogRefused` if it is not in the log */
+  async accept(entry: Uint8Array): Promise<void> {
+    const { machines, runtime, state } = this.#parts;
+    state.checkRunning();
+    if (this.#ready !== machines.current) throw refused(this.#whyNotReady());
+    // It would halt the nodes. Its member has yet to install a backup of an earlier release.
+    if (decodeEnvelope(entry)!.release > machines.current.release.number) throw refused('the state was replaced');
+    this.#checkClock();
+    stamp(entry, runtime.clock());
+    await this.#append(entry, false);
+  }
+
+  /** Replaces the state of the cluster. No entry that was made for the old state may follow the new one. */
+  async restore(snapshot: Uint8Array, index: number): Promise<void> {
+    const { consensus, state } = this.#parts;
+    if (state.isRestoring) throw refused('another restore is running');
+    state.isRestoring = true;
+    try {
+      this.#setReady(undefined);
+      await Promise.allSettled(this.#appending);
+      await consensus.restore(snapshot, index).catch((error: unknown) => {
+        throw isRefusal(error) ? error : restoreUnknown(error);
+      });
+      await consensus.readBarrier().catch((error: unknown) => Promise.reject(restoreUnknown(error)));
+    } finally {
+      state.isRestoring = false;
+      state.changed.notify();
+    }
+  }
+
+  async #append(entry: Uint8Array, isOrdered: boolean): Promise<void> {
+    const appended = this.#parts.consensus.propose(entry, isOrdered);
+    this.#appending.add(appended);
+    await appended.finally(() => this.#appending.delete(appended));
+  }
+
+  #whyNotReady(): string {
+    if (this.#activator.obstacles.length === 0) return 'the leader is not ready yet';
+    const advice = 'Run openNode on all members, or remove those that are gone';
+    return `no release is active yet, because ${this.#activator.obstacles.join(', and ')}. ${advice}`;
+  }
+
+  /** Resolves with where the state is that has all committed entries. */
+  async readIndex(): Promise<{ readonly lineage: string; readonly index: number }> {
+    const { consensus, machines, state } = this.#parts;
+    await consensus.readBarrier();
+    state.checkRunning();
+    const { fsm, isActive } = machines.current;
+    if (!isActive || state.isReplacing) throw refused(this.#whyNotReady());
+    return { lineage: fsm.store.lineage, index: fsm.appliedIndex };
+  }
+
+  /** Returns what the member learns: the others, and how far the leader is, if it is ready. */
+  onReport(report: Report): { readonly members: readonly MemberStatus[]; readonly index: number | undefined } {
+    const { state, consensus } = this.#parts;
+    const before = this.#members.add(report);
+    if (report.divergedAt !== undefined && before?.divergedAt === undefined && report.id !== consensus.id)
+      state.report(divergedError(`the node ${report.id}`, report.divergedAt));
+    if (before === undefined) state.changed.notify();
+    return { members: this.#members.statuses(), index: this.#ready?.fsm.appliedIndex };
+  }
+
+  /** Implements `node.activate`. @throws (rejects) `LogRefused`, `SchemaIncompatible` */
+  async activate(number: number): Promise<void> {
+    if (this.#ready !== this.#parts.machines.current) throw refused(this.#whyNotReady());
+    await this.#activator.activate(number);
+  }
+
+  async #run(): Promise<void> {
+    const { state, runtime, consensus } = this.#parts;
+    let hasCaughtUp = false;
+    while (!this.#ended.aborted) {
+      try {
+        if (!hasCaughtUp) await consensus.readBarrier();
+        hasCaughtUp = true;
+        const waitMs = await this.#step();
+        if (waitMs > 0) await state.changed.next(this.#ended, waitMs);
+      } catch (error) {
+        // An adapter can fail with any error when its node loses the leadership.
+        if (error instanceof MemoirError ? !EXPECTED.includes(error.code) : error instanceof TypeError)
+          state.report(error);
+        await sleep(runtime, RETRY_MS, this.#ended);
+      }
+    }
+  }
+
+  /** Does what is due. Returns the time until something else may be, in ms. */
+  async #step(): Promise<number> {
+    const { state, runtime, machines, consensus, settings } = this.#parts;
+    if (runtime.elapsed() - this.#listedAt >= REPORT_MS) {
+      this.#members.list = await consensus.members();
+      this.#listedAt = runtime.elapsed();
+    }
+    if (state.halted !== undefined) return this.#stepDown();
+    if (state.isReplacing || state.isRestoring) return REPORT_MS;
+    if (machines.current.isActive) await this.#checks.proposeIfDue(machines.current);
+    const clocks = this.#members.compareClocks(settings.clockSkewMax);
+    this.#skewedSince = clocks === 'skewed' ? Math.min(this.#skewedSince, runtime.elapsed()) : Infinity;
+    if (runtime.elapsed() - this.#skewedSince >= SKEW_MS) return this.#stepDown(skewError(settings.clockSkewMax));
+    if (await this.#activator.activateIfDue()) return 0;
+    const machine = machines.current;
+    if (!machine.isActive || clocks !== 'agreed') return REPORT_MS;
+    if (this.#ready !== machine) {
+      for (const payload of machine.fsm.setupEntries({ at: runtime.clock() })) await this.#propose(payload, machine);
+      this.#setReady(machine);
+    }
+    const dueMs = await this.#dueEntries.propose(machine);
+    return state.digests.hasFullCheck ? 0 : Math.min(dueMs, CHECK_MS);
+  }
+
+  #setReady(machine: NodeMachine | undefined): void {
+    this.#ready?.fsm.setup.effects?.setActive(false);
+    this.#ready = this.#ended.aborted || this.#parts.state.isRestoring ? undefined : machine;
+    this.#ready?.fsm.setup.effects?.setActive(true);
+  }
+
+  async #stepDown(reason?: MemoirError): Promise<number> {
+    const { consensus, state, runtime } = this.#parts;
+    this.#setReady(undefined);
+    if (reason !== undefined && !this.#hasReportedClock) state.report(reason);
+    this.#hasReportedClock ||= reason !== undefined;
+    const others = this.#members.statuses().filter(({ id, isVoter }) => isVoter && id !== consensus.id);
+    if (others.some(({ isReachable, halted }) => isReachable && halted === undefined))
+      await consensus.transferLeadership();
+    await sleep(runtime, RETRY_MS, this.#ended);
+    return 0;
+  }
+
+  #propose(message: Control | Uint8Array, machine: NodeMachine): Promise<Applied> {
+    const { proposals, state } = this.#parts;
+    const { number } = machine.fsm.setup.hosted.release;
+    const { lineage } = machine.fsm.store;
+    const isEncoded = message instanceof Uint8Array;
+    const release = (): number => {
+      if (state.isRestoring || machine.retired.aborted || machine.fsm.store.lineage !== lineage)
+        throw refused('the state was replaced');
+      // Digests have no time.
+      if (isEncoded || message.kind !== 'check') this.#checkClock();
+      return number;
+    };
+    const payload = isEncoded ? message : toJson(message);
+    return proposals.propose({ payload, release, send: (entry) => this.#append(entry, true) }, this.#ended);
+  }
+
+  #checkClock(): void {
+    if (this.#members.compareClocks(this.#parts.settings.clockSkewMax) === 'agreed') return;
+    throw refused('no majority of the members confirms the clock of the leader');
+  }
+}
+
+export function restoreUnknown(cause: unknown): MemoirError {
+  const message = `the backup may have been restored: ${messageOf(cause)}. If so, node.store.lineage has changed`;
+  return new MemoirError('OutcomeUnknown', message, { cause });
+}
+
+function skewError(skewMax: number): MemoirError {
+  const problem = `the clock of this node differs from those of the majority by more than ${skewMax} ms`;
+  return new MemoirError('LogRefused', `${problem}, so it steps down as the leader. Set its clock`, {
+    reason: 'ClockSkewed',
+  });
+}
