@@ -140,3 +140,37 @@ func (n *node) firstToAnswer(members []member) *member {
 	}
 	return nil
 }
+
+// watchMachine hands over the leadership while Node does not answer, as in an endless loop. Otherwise, this process
+// would keep sending heartbeats for a leader that takes no commands.
+func (n *node) watchMachine() {
+	patience := 5 * n.options.election()
+	if patience < silenceMin {
+		patience = silenceMin
+	}
+	for ; ; time.Sleep(n.options.election()) {
+		// In a goroutine, since even sending waits if the pipe is full.
+		answered := make(chan struct{})
+		go func() {
+			n.machine.link.ask(nil, kindPing)
+			close(answered)
+		}()
+		for wait := patience; !isClosedWithin(answered, wait); wait = n.options.election() {
+			if n.raft.State() == raft.Leader {
+				n.logger.Error("the state machine does not answer, so this node steps down", "error", n.transferLeadership())
+			}
+		}
+	}
+}
+
+// Longer than a garbage collection, or than building an index.
+const silenceMin = 5 * time.Second
+
+func isClosedWithin(channel chan struct{}, wait time.Duration) bool {
+	select {
+	case <-channel:
+		return true
+	case <-time.After(wait):
+		return false
+	}
+}

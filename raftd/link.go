@@ -19,6 +19,7 @@ const (
 	kindRelease  = 4
 	kindRespond  = 5
 	kindLeader   = 6
+	kindPing     = 7
 	// In both directions.
 	kindRead = 8
 	// From Node to raftd.

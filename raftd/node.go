@@ -78,6 +78,7 @@ func startNode(text []byte, m *machine) (n *node, err error) {
 	n.network.takesRaft.Store(!isNew)
 	go n.network.serve(n.answerPeer)
 	go n.announceLeaders()
+	go n.watchMachine()
 	go n.snapshotRegularly()
 	go n.becomeVoter()
 	return n, nil

@@ -26,11 +26,12 @@ type storage struct {
 	*logFile
 	*raft.FileSnapshotStore
 	snapshotsDir string
+	logger       hclog.Logger
 	raft         atomic.Pointer[raft.Raft]
 }
 
 func openStorage(o options, logger hclog.Logger) (s *storage, err error) {
-	s = &storage{snapshotsDir: filepath.Join(o.Dir, "snapshots")}
+	s = &storage{snapshotsDir: filepath.Join(o.Dir, "snapshots"), logger: logger}
 	if err = os.MkdirAll(o.Dir, 0o700); err != nil {
 		return nil, failure{invalid, err}
 	}
@@ -68,6 +69,24 @@ func (s *storage) GetLog(index uint64, entry *raft.Log) error {
 	return err
 }
 
+// StoreLogs ends the process if it fails, so that the node halts. A follower would only log the error, and fall behind.
+func (s *storage) StoreLogs(entries []*raft.Log) error {
+	if err := s.logFile.StoreLogs(entries); err != nil {
+		s.logger.Error("cannot write to the log", "error", err)
+		os.Exit(1)
+	}
+	return nil
+}
+
+// DeleteRange keeps the entry, or the marker, at the index of the newest snapshot. After Raft has installed one, it
+// would delete that if enough entries of an old term follow (compactLogs in snapshot.go).
+func (s *storage) DeleteRange(first, last uint64) error {
+	if last > 0 && last == s.snapshotIndex() {
+		last--
+	}
+	return s.logFile.DeleteRange(first, last)
+}
+
 func isMarker(entry *raft.Log) bool {
 	return entry.Type == raft.LogNoop && string(entry.Data) == marker
 }
@@ -81,7 +100,7 @@ func (s *storage) deleteBefore(index uint64) error {
 	if err != nil || first == 0 || first >= index {
 		return err
 	}
-	return s.DeleteRange(first, index-1)
+	return s.logFile.DeleteRange(first, index-1)
 }
 
 // deleteUpTo deletes entries that the newest snapshot covers, and the snapshots before the last of them.

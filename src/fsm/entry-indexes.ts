@@ -1,4 +1,4 @@
-import { binarySearch, MemoirError, type Tables } from '../core/facade.js';
+import { binarySearch, isCopiedLog, MemoirError, type Tables } from '../core/facade.js';
 import type { MachineSetup, Store } from '../store/facade.js';
 
 /** The most gaps that are remembered, of those in the history. The oldest ones are needed first. */
@@ -10,14 +10,14 @@ const GAPS_MAX = 2 ** 16;
  */
 export class EntryIndexes {
   readonly #store: Store<Tables>;
-  readonly #setup: Pick<MachineSetup, 'batchInSnapshot'>;
+  readonly #setup: MachineSetup;
   readonly #applied: () => number;
   /** The indexes that a gap follows, by offset, ascending. Without its batch, nothing else tells such an index. */
   readonly #gaps = new Map<number, number>();
   /** The state before the oldest batch, as it was last looked up. */
   #oldest: { readonly offset: number; readonly index: number } | undefined;
 
-  constructor(store: Store<Tables>, setup: Pick<MachineSetup, 'batchInSnapshot'>, applied: () => number) {
+  constructor(store: Store<Tables>, setup: MachineSetup, applied: () => number) {
     this.#store = store;
     this.#setup = setup;
     this.#applied = applied;
@@ -58,7 +58,10 @@ export class EntryIndexes {
     // Each batch has an index of its own, so the search need not read older ones from the disk.
     const first = Math.max(floor, head + 1 - (this.#applied() - index));
     const offset = binarySearch(first, head + 1, (at) => this.indexOf(at) > index) - 1;
-    return offset >= floor || index >= this.indexOf(offset) ? offset : undefined;
+    if (offset >= floor) return offset;
+    // The gap after a restored backup has the indexes of the history that was discarded.
+    const oldest = this.indexOf(offset);
+    return index === oldest || (index > oldest && !isCopiedLog(this.#store.lineage)) ? offset : undefined;
   }
 
   indexOf(offset: number): number {
@@ -72,7 +75,8 @@ export class EntryIndexes {
   /** If nothing tells the index of the state before the oldest batch, the last index of the gap names it. */
   #indexBefore(floor: number): number {
     if (floor === 1) return 0;
-    const known = this.#gaps.get(floor - 1);
+    const { deletedOffset, deletedBefore } = this.#setup.hosted;
+    const known = this.#gaps.get(floor - 1) ?? (deletedOffset === floor - 1 ? deletedBefore : undefined);
     if (known !== undefined) return known;
     const stored = this.#setup.batchInSnapshot(floor - 1);
     return stored === undefined ? this.indexOf(floor) - 1 : indexIn(stored);

@@ -38,6 +38,7 @@ export function planMachine(options: AnyFsmOptions, hosting: Hosting | undefined
     proposeOutbox: hosting && (async (entry) => hosting.propose(OUTBOX, entry)),
     warnsOfDrops: hosting === undefined && options.drop === undefined,
     isHosted: hosting !== undefined,
+    isActive,
     attach: (given) => void (attached = given),
   };
   const storeOptions = {
@@ -87,13 +88,16 @@ const REFUSED: Readonly<Record<string, string>> = {
     'option upgrades: keep the old tables until a command has moved their rows, at the same entry on every node',
 };
 
+/** Those of them that a node has. */
+const OF_NODES = ['effects', 'environment'];
+
 function checkOptions(options: AnyFsmOptions, isHosted: boolean): void {
   const { commands, onInvalid = 'halt', idWindow } = options;
   const invalid = (problem: string): MemoirError => new MemoirError('DefinitionInvalid', problem);
   if (typeof commands !== 'object' || (commands as unknown) === null || Object.keys(commands).length === 0)
     throw invalid('commands must be an object with at least one command');
   if (!['halt', 'skip'].includes(onInvalid)) throw invalid(`onInvalid must be 'halt' or 'skip', got ${onInvalid}`);
-  const refused = Object.keys(REFUSED).find((name) => name in options && !(isHosted && name === 'effects'));
+  const refused = Object.keys(REFUSED).find((name) => name in options && !(isHosted && OF_NODES.includes(name)));
   if (refused !== undefined) throw invalid(`a state machine has no ${REFUSED[refused]}`);
   if (typeof idWindow === 'number' && idWindow < 1)
     throw invalid(`idWindow must be 1 or more, got ${idWindow}: a snapshot stores its index as the last id`);

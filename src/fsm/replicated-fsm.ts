@@ -203,6 +203,11 @@ export class ReplicatedFsm {
     return this.#applier.indexes.offsetOf(index);
   }
 
+  /** Undefined if the index is not applied, or its state is gone. */
+  findOffset(index: number): number | undefined {
+    return index <= this.appliedIndex ? this.#applier.indexes.find(index) : undefined;
+  }
+
   indexOf(offset: number): number {
     return this.#applier.indexes.indexOf(offset);
   }
@@ -242,8 +247,7 @@ export class ReplicatedFsm {
     try {
       // An index that was applied before a restore to an earlier one names a state that is gone, not one to wait for.
       if (since > Math.max(this.appliedIndex, this.#replaced)) await this.#waitUntil(timeout.signal, since, signal);
-      const offset = since <= this.appliedIndex ? this.#applier.indexes.find(since) : undefined;
-      const blocking = { query, since: offset, indexOf: (at: number) => this.indexOf(at) };
+      const blocking = { query, since: this.findOffset(since), indexOf: (at: number) => this.indexOf(at) };
       return await watch(this.#store, blocking, { timeout: timeout.signal, signal });
     } finally {
       cancel();

@@ -15,6 +15,8 @@ export interface NodeFolder {
   open(lineage?: string): Promise<NodeLog>;
   /** The newest snapshot with a valid checksum. Changes nothing, and works for any folder. */
   newestSnapshot(): Promise<Uint8Array | undefined>;
+  /** Makes the next update of a backup replace it, as after an erasure, unless a higher number was recorded. */
+  recordDeletions(number: number): Promise<void>;
 }
 
 export type NodePlan = LogPlan & { readonly [NODE_FOLDER]?: NodeFolder };

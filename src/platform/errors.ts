@@ -105,6 +105,7 @@ export interface ErrorFields {
     | 'ReleaseTooOld'
     | 'NoLeader'
     | 'NodeHalted'
+    | 'NodeStale'
     | 'NodeDiverged'
     | 'ReleaseInactive'
     | 'ReleaseDiffers'

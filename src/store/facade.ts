@@ -49,7 +49,7 @@ export { isInHistory } from '../features/subscriptions/copy-validity.js';
 export type { StoreEffects } from '../features/effects/control-types.js';
 export type { Keep } from '../log/retention-options.js';
 export { releaseSequences, type ActiveRelease, type Digests } from '../features/state-machines/active-release.js';
-export { DELETED_BEFORE, type HostedState } from '../features/state-machines/hosted-state.js';
+export { DELETED_BEFORE, DELETED_OFFSET, type HostedState } from '../features/state-machines/hosted-state.js';
 export { summarizeSnapshot } from '../features/state-machines/snapshot-summary.js';
 export { asChunks } from '../codecs/bytes/byte-arrays.js';
 export type { NodeLog } from '../log/node-log.js';

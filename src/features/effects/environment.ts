@@ -21,7 +21,9 @@ export interface EnvironmentSettings {
 }
 
 type Sequences = ReadonlyMap<string, number>;
-type Needed = Pick<StoreParts, 'transactions' | 'metadata' | 'log'> & { readonly settings: EnvironmentSettings };
+type Needed = Pick<StoreParts, 'transactions' | 'metadata' | 'log'> & {
+  readonly settings: EnvironmentSettings & { readonly machine?: unknown };
+};
 
 /** @throws `DefinitionInvalid` */
 export function environmentSettings({ environment }: { readonly environment?: unknown }): EnvironmentSettings {
@@ -30,9 +32,9 @@ export function environmentSettings({ environment }: { readonly environment?: un
   throw invalid('environment', `must be a name such as 'production', got ${show(environment)}`);
 }
 
-/** A log without a name gets that of the program with the next batch. */
-export function addEnvironment({ transactions, settings: { environment } }: Needed): void {
-  if (environment === undefined) return;
+/** A log without a name gets that of the program with the next batch; that of a node gets it from the leader. */
+export function addEnvironment({ transactions, settings: { environment, machine } }: Needed): void {
+  if (environment === undefined || machine !== undefined) return;
   transactions.hooks.add('stamp', (tx) => {
     if (!isNamed(tx.storedSequences)) record(tx, environment);
   });
@@ -52,10 +54,7 @@ export async function confirmEnvironment(parts: Needed, writer: Pick<StoreWriter
   const { environment } = settings;
   if (!isForeign(environment, metadata.sequences)) return;
   const replace = (tx: OpenTransaction): readonly [] => {
-    // Another call may have come first, and effects may have been resumed since.
-    if (!isForeign(environment, tx.storedSequences)) return [];
     record(tx, environment);
-    tx.recordSequence(CHANGED, tx.offset);
     return [];
   };
   await writer.commit(() => transactions.append(replace, { environment: environment ?? null }));
@@ -75,7 +74,7 @@ export function environmentMismatch(environment: string | undefined, sequences: 
   const own = environment === undefined ? 'none' : show(environment);
   return (
     `the log belongs to the environment ${recorded}, and this process names ${own}. If it runs there, pass ` +
-    `environment: ${recorded}. If the log is a copy, or the name has changed, call store.confirmEnvironment()`
+    `environment: ${recorded}. If the log is a copy, or the name has changed, call confirmEnvironment()`
   );
 }
 
@@ -93,11 +92,22 @@ export function recordsEnvironment(sequences: Readonly<Record<string, number>> |
   return sequences?.[SINCE] !== undefined;
 }
 
-function isNamed(sequences: Sequences): boolean {
+export function isNamed(sequences: Sequences): boolean {
   return (sequences.get(SINCE) ?? 0) > 0;
 }
 
+/** What the batch at an offset records to give the log a name. Nothing if it has that one: effects may be resumed. */
+export function sequencesToName(environment: string | undefined, sequences: Sequences, offset: number) {
+  const isChange = isForeign(environment, sequences);
+  if (!isChange && (environment === undefined || isNamed(sequences))) return {};
+  return {
+    [SINCE]: environment === undefined ? 0 : offset,
+    ...(environment !== undefined && { [NAME_PREFIX + environment]: offset }),
+    ...(isChange && { [CHANGED]: offset }),
+  } as Readonly<Record<string, number>>;
+}
+
 function record(tx: OpenTransaction, environment: string | undefined): void {
-  tx.recordSequence(SINCE, environment === undefined ? 0 : tx.offset);
-  if (environment !== undefined) tx.recordSequence(NAME_PREFIX + environment, tx.offset);
+  for (const [name, value] of Object.entries(sequencesToName(environment, tx.storedSequences, tx.offset)))
+    tx.recordSequence(name, value);
 }

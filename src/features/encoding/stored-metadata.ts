@@ -226,6 +226,14 @@ export class StoredMetadata extends StoreMetadata {
     this.hash?.forgetPast();
   }
 
+  /** Keeps the rows and events of the newest batch out of snapshots. Returns false if it has none. */
+  emptyNewest(): boolean {
+    const { newest } = this;
+    if (newest === undefined || newest.changes.length + newest.events.length === 0) return false;
+    this.newest = { ...newest, changes: [], events: NO_EVENTS };
+    return true;
+  }
+
   /** The current content, in constant time. It stays as it is while this changes. */
   capture(): MetadataContent {
     this.#unknownCaptured = true;

@@ -2,6 +2,7 @@ import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import type { AnyBatch, Meta } from '../../log/batch.js';
 import { SETTING_PREFIX } from '../../log/format/snapshot-layout.js';
 import { dependencySequence } from '../../txn/metadata/reserved-sequences.js';
+import { isNamed, sequencesToName } from '../effects/environment.js';
 import type { ExpiryParts } from '../expiry/expiry-feature.js';
 import type { EventParts } from '../events/events-feature.js';
 import { checkReferencesInSlices } from '../references/check-stored-references.js';
@@ -20,6 +21,9 @@ export type HostedParts = EventParts & ExpiryParts & { readonly settings: Digest
 /** The sequence with the index before which all nodes delete their history. */
 export const DELETED_BEFORE = `${SETTING_PREFIX}deleted-before`;
 
+/** The sequence with the offset of the state at that index; −1 if the proposing node did not know it. */
+export const DELETED_OFFSET = `${SETTING_PREFIX}deleted-offset`;
+
 /** What a node reads and writes in the store of its machine, beside commands. */
 export class HostedState {
   readonly #parts: HostedParts;
@@ -37,6 +41,19 @@ export class HostedState {
 
   get deletedBefore(): number {
     return this.#parts.metadata.settings.get(DELETED_BEFORE) ?? 0;
+  }
+
+  get deletedOffset(): number {
+    return this.#parts.metadata.settings.get(DELETED_OFFSET) ?? -1;
+  }
+
+  get hasEnvironment(): boolean {
+    return isNamed(this.#parts.metadata.sequences);
+  }
+
+  /** What the next batch records to make this the environment of the log. */
+  environmentSequences(name: string | undefined): Readonly<Record<string, number>> {
+    return sequencesToName(name, this.#parts.metadata.sequences, this.#parts.log.head + 1);
   }
 
   /** When the next row expires, in ms since 1970; Infinity if none does. */
@@ -69,6 +86,11 @@ export class HostedState {
       ([name, since]) => since === log.head && name.startsWith(dependencySequence('', 'since')),
     );
     return Object.fromEntries(built.map(([name]) => [name, log.head + 1]));
+  }
+
+  /** A snapshot has the newest batch for its index. Its old rows are no part of the state, and need not convert. */
+  emptyNewestBatch(): void {
+    this.#parts.metadata.emptyNewest();
   }
 
   /** Appends a batch without rows. No row expires in it, so it is the same under all definitions. */

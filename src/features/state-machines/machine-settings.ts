@@ -22,6 +22,8 @@ export interface MachineSettings extends OutboxProposer {
   readonly warnsOfDrops?: boolean;
   /** True if a node runs it, which may keep the history from before a rebuild of a projection. */
   readonly isHosted?: boolean;
+  /** True if a node runs it, and a release is active. */
+  readonly isActive?: boolean;
   readonly attach: (setup: MachineSetup) => void;
 }
 

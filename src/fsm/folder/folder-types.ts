@@ -15,8 +15,11 @@ export interface FolderMachine {
   backlog(): Promise<void> | undefined;
   /** Resolves when the batches up to now are synced. */
   flush(): Promise<void>;
-  /** Deletes the batches and snapshots before an offset from memory and from the files. Can be repeated. */
-  deleteHistory(before: number): Promise<void>;
+  /**
+   * Deletes the batches and snapshots before an offset from memory and from the files. Can be repeated.
+   * @param index identifies the deletion, for backups. Default: the offset
+   */
+  deleteHistory(before: number, index?: number): Promise<void>;
   /** Syncs the batches, and releases the folder. */
   close(): Promise<void>;
 }

@@ -51,6 +51,7 @@ export async function applyActivation(
 async function convert(machines: NodeMachines, release: NodeRelease): Promise<LoadedMachine> {
   const loss = machines.current.fsm.setup.effects?.lossIn(release.encoder.setup.effects);
   if (loss !== undefined) throw new MemoirError('SchemaIncompatible', loss);
+  machines.current.fsm.setup.hosted.emptyNewestBatch();
   const next = await machines.convert(release);
   try {
     await next.fsm.setup.hosted.checkReferences();

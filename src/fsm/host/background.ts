@@ -15,6 +15,7 @@ export interface BackgroundParts {
   readonly releases: Releases;
   readonly state: NodeState;
   readonly runtime: Runtime;
+  readonly isStale: () => boolean;
 }
 
 /** The pause after a failed compaction, in ms. */
@@ -28,6 +29,7 @@ export class Background {
   readonly #compacting: Promise<void>;
   /** The index up to which the consensus library has deleted its entries. */
   #compacted = 0;
+  #staleReportAt: number | undefined;
 
   constructor(parts: BackgroundParts) {
     this.#parts = parts;
@@ -51,6 +53,7 @@ export class Background {
     while (!this.#stopped.aborted) {
       // The next report repeats one that fails or hangs.
       this.#report().catch(() => undefined);
+      this.#reportIfStale();
       // The leader may learn of its election after the others.
       await this.#reportDue.next(this.#stopped, state.hasReported ? REPORT_MS : REPORT_MS / 10);
     }
@@ -70,12 +73,30 @@ export class Background {
       ...(state.halted && { halted: state.halted.message }),
       ...(divergedAt !== undefined && { divergedAt }),
     };
-    const { members, index } = await client.ask(report);
-    // A new leader has yet to list them.
-    if (members.length > 0) state.members = members;
-    state.hasReported = members.length > 0 && (index !== undefined || state.startIndex < Infinity);
-    if (index !== undefined) state.startIndex = Math.min(state.startIndex, index);
+    const sentAt = runtime.elapsed();
+    const { members, index, notReady } = await client.ask(report);
+    if (members.length === 0) return;
+    const { freshness } = state;
+    const counts = freshness.hasStarted || notReady === undefined;
+    state.members = members;
+    state.leaderNotReady = notReady;
+    state.hasReported = counts;
+    if (counts && members.some(({ id }) => id === consensus.id)) freshness.onLeaderIndex(index, sentAt);
+    if (machines.current.isActive) freshness.onApplied(machines.current.fsm.appliedIndex);
     state.changed.notify();
+  }
+
+  /** Once for each outage, and not at once: a process that has paused is stale only until its next report. */
+  #reportIfStale(): void {
+    const { state, runtime, isStale } = this.#parts;
+    const now = runtime.elapsed();
+    if (!isStale()) this.#staleReportAt = undefined;
+    else this.#staleReportAt ??= now + 2 * REPORT_MS;
+    if (now < (this.#staleReportAt ?? Infinity)) return;
+    this.#staleReportAt = Infinity;
+    const problem = state.leader === undefined ? 'it knows of no leader' : `it does not keep up with ${state.leader}`;
+    const message = `the state of this node is out of date, because ${problem}. It may be cut off, or was removed`;
+    state.report(new MemoirError('LogRefused', message, { reason: 'NodeStale' }));
   }
 
   async #keepCompacting(): Promise<void> {
@@ -97,9 +118,12 @@ export class Background {
   async #compact(): Promise<void> {
     const { consensus, machines, state } = this.#parts;
     const machine = machines.current;
-    const { deletedBefore } = machine.fsm.setup.hosted;
+    const { fsm } = machine;
+    const { deletedBefore } = fsm.setup.hosted;
     const isDeleting = deletedBefore > state.deletedBefore;
-    if (isDeleting) await machine.deleteHistory(firstOffsetAfter(machine.fsm, deletedBefore));
+    // Without that state, the files can still have more than the store reads.
+    const oldest = (): number => fsm.findOffset(deletedBefore) ?? fsm.store.retainedFrom - 1;
+    if (isDeleting) await machine.deleteHistory(oldest() + 1, deletedBefore);
     // A snapshot has the newest batch with its old rows, so the one at that index goes, too.
     const upTo = Math.max(state.obsolete, deletedBefore > 0 ? deletedBefore + 1 : 0);
     const { wantsSnapshot } = state;
@@ -110,15 +134,5 @@ export class Background {
     if (!isDeleting || machine !== machines.current) return;
     state.deletedBefore = deletedBefore;
     this.reportNow();
-  }
-}
-
-function firstOffsetAfter(fsm: NodeMachines['current']['fsm'], index: number): number {
-  try {
-    return fsm.offsetOf(index) + 1;
-  } catch (error) {
-    // The files can have more than the store reads.
-    if (error instanceof MemoirError && error.code === 'OffsetCompacted') return fsm.store.retainedFrom;
-    throw error;
   }
 }

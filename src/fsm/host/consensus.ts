@@ -44,8 +44,8 @@ export interface Consensus {
    * Appends an entry, if this node is the leader.
    * @param isOrdered true for entries that must get their indexes in the order of their calls, as those of timers
    * @returns the index, once the entry is committed
-   * @throws (rejects) an error with the `code` `LogRefused` if the entry is certainly not in the log; after any other
-   *   error, it may still be committed
+   * @throws (rejects) an error with the `code` `LogRefused` if the entry is certainly not in the log, or
+   *   `BatchTooLarge` if it never can be; after any other error, it may still be committed
    */
   propose(data: Uint8Array, isOrdered?: boolean): Promise<number>;
   /**

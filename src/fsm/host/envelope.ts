@@ -43,8 +43,9 @@ export interface Check {
 export type Control =
   | Activate
   | Check
+  | { readonly kind: 'environment'; readonly name: string | null }
   | { readonly kind: 'expire'; readonly at: number }
-  | { readonly kind: 'delete-history'; readonly before: number };
+  | { readonly kind: 'delete-history'; readonly before: number; readonly offset: number };
 
 export function encodeEnvelope({ release, term, id, payload }: Envelope): Uint8Array {
   const bytes = new Uint8Array(PAYLOAD_AT + payload.length);

@@ -21,6 +21,7 @@ export interface HostSettings extends Pick<NodeMachinesParts, 'folder'> {
   readonly newest: ReleaseOptions;
   readonly previous: ReleaseOptions | undefined;
   readonly leader: LeaderSettings;
+  readonly staleAfterMs: number;
   readonly runtime: Runtime;
   readonly onError: (error: unknown) => void;
 }
@@ -80,7 +81,15 @@ export class Host {
     }
     const { consensus } = this;
     this.client = new LeaderClient({ consensus, state, runtime, leader: () => this.leader });
-    this.#background = new Background({ consensus, client: this.client, machines, releases, state, runtime });
+    this.#background = new Background({
+      consensus,
+      client: this.client,
+      machines,
+      releases,
+      state,
+      runtime,
+      isStale: () => this.#isStale(),
+    });
     this.#onLeader(state.leader);
   }
 
@@ -122,9 +131,9 @@ export class Host {
   });
 
   status(): NodeStatus {
-    const { halted, leader, members, isClosed, digests } = this.state;
+    const { halted, leader, members, isClosed, digests, freshness } = this.state;
     const { fsm } = this.machines.current;
-    const running = this.hasStarted() ? 'running' : 'starting';
+    const running = !freshness.hasStarted ? 'starting' : this.#isStale() ? 'stale' : 'running';
     return {
       id: this.consensus.id,
       state: isClosed ? 'closed' : halted === undefined ? running : 'halted',
@@ -137,17 +146,17 @@ export class Host {
     };
   }
 
-  /** Whether the node has caught up with a leader once. */
-  hasStarted(): boolean {
-    const { fsm, isActive } = this.machines.current;
-    if (isActive && fsm.appliedIndex >= this.state.startIndex) this.state.startIndex = 0;
-    return this.state.startIndex === 0;
+  #isStale(): boolean {
+    const { freshness, isReplacing, halted } = this.state;
+    return (
+      freshness.hasStarted && !isReplacing && halted === undefined && freshness.ageMs > this.#settings.staleAfterMs
+    );
   }
 
   /** Whether a release that is not active here may be so in a moment. */
   expects({ number }: GivenRelease): boolean {
     const { members } = this.state;
-    if (!this.hasStarted()) return true;
+    if (!this.state.freshness.hasStarted) return true;
     if (number < this.machines.current.release.number || this.#settings.leader.activation === 'manual') return false;
     return members.every(({ releases }) => releases?.includes(number));
   }
@@ -161,7 +170,11 @@ export class Host {
     const { state, machines, client } = this;
     if (this.#isDraining) throw new MemoirError('StoreClosed', 'the node is closed');
     // A node that lags would learn only much later that the term or the release has changed.
-    if (!this.hasStarted() || state.isReplacing) await this.catchUp(deadline, 'the command was not run');
+    const isSettled = state.freshness.hasStarted && !state.isReplacing;
+    if (!isSettled && !(await state.until(() => state.freshness.hasStarted, deadline))) {
+      const why = state.leader === undefined ? 'this node knows of no leader' : state.leaderNotReady;
+      throw noLeader('the command was not run', why);
+    }
     const release = (): number => {
       const { number } = suited();
       const active = machines.current.release.number;
@@ -184,7 +197,9 @@ export class Host {
       await state.until(isSameLog, patience);
       await state.until(() => !isSameLog() || machines.current.fsm.appliedIndex >= index, deadline);
       if (state.isReplacing || !isSameLog() || machines.current.fsm.appliedIndex < index) continue;
-      state.startIndex = 0;
+      const wasStarting = !state.freshness.hasStarted;
+      state.freshness.confirm();
+      if (wasStarting) state.changed.notify();
       return;
     }
     throw noLeader(what, undefined);

@@ -1,5 +1,5 @@
 import { MemoirError, SerialQueue } from '../../core/facade.js';
-import { DELETED_BEFORE, summarizeSnapshot } from '../../store/facade.js';
+import { DELETED_BEFORE, DELETED_OFFSET, summarizeSnapshot } from '../../store/facade.js';
 import { GROUP_MAX, readAll } from '../replicated-fsm.js';
 import type { Answer, Entry, FsmSnapshot } from '../types.js';
 import { applyActivation, notActivated } from './activation.js';
@@ -57,6 +57,7 @@ export class LogApplier {
         } catch (error) {
           await this.#onFailure(error);
         }
+        if (machines.current.isActive) state.freshness.onApplied(machines.current.fsm.appliedIndex);
         state.changed.notify();
         const backlog = machines.current.backlog();
         if (backlog !== undefined) await backlog;
@@ -121,9 +122,13 @@ export class LogApplier {
         return this.#compare(id, control);
       case 'expire':
         return accept(fsm.record(meta, control.at));
+      case 'environment':
+        return accept(fsm.record(meta, 0, fsm.setup.hosted.environmentSequences(control.name ?? undefined)));
       case 'delete-history': {
-        const before = Math.max(fsm.setup.hosted.deletedBefore, Math.min(control.before, index - 1));
-        return accept(fsm.record(meta, 0, { [DELETED_BEFORE]: before }));
+        const { before, offset } = control;
+        // After a restore, the index may not be applied.
+        const isNew = before > fsm.setup.hosted.deletedBefore && before <= fsm.appliedIndex;
+        return accept(fsm.record(meta, 0, isNew ? { [DELETED_BEFORE]: before, [DELETED_OFFSET]: offset } : {}));
       }
       default:
         throw new MemoirError('EntryInvalid', `entry ${index} needs a newer version of memoir`, { offset: index });
@@ -168,6 +173,8 @@ export class LogApplier {
     state.isReplacing = true;
     const result = await work();
     state.isReplacing = false;
+    // No node applies entries during an activation, and a snapshot is what the leader has.
+    if (state.freshness.hasStarted) state.freshness.confirm();
     return result;
   }
 

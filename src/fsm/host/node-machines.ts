@@ -128,7 +128,7 @@ export class NodeMachines implements Machines {
       fsm: machine.fsm,
       backlog: () => machine.backlog(),
       flush: () => machine.flush(),
-      deleteHistory: (before) => machine.deleteHistory(before),
+      deleteHistory: (before, index) => machine.deleteHistory(before, index),
       close: () => machine.close(),
     };
   }

@@ -1,4 +1,5 @@
 import { MemoirError, messageOf, type Abort } from '../../core/facade.js';
+import { Freshness } from './freshness.js';
 import type { MemberStatus } from './node-types.js';
 import { OutcomeDigests } from './outcome-digests.js';
 import { Wakeup, type Runtime } from './runtime.js';
@@ -7,6 +8,7 @@ import { Wakeup, type Runtime } from './runtime.js';
 export class NodeState {
   /** Notified when entries were applied, and when anything else here has changed. */
   readonly changed: Wakeup;
+  readonly freshness: Freshness;
   readonly digests = new OutcomeDigests();
   readonly #onError: (error: unknown) => void;
   /** The id of the leader; undefined if none is known. */
@@ -17,8 +19,8 @@ export class NodeState {
   members: readonly MemberStatus[] = [];
   /** Whether the present leader has answered a report. */
   hasReported = false;
-  /** The node is starting until it has applied this index, which the leader had at first; 0 afterwards. */
-  startIndex = Infinity;
+  /** Why the leader takes no commands, as it has last said. */
+  leaderNotReady: string | undefined;
   /** True after an activation, until the consensus library has taken a snapshot. */
   wantsSnapshot = false;
   /** True while the state is converted or replaced. The applied index says nothing about it then. */
@@ -34,6 +36,7 @@ export class NodeState {
 
   constructor(runtime: Runtime, onError: (error: unknown) => void) {
     this.changed = new Wakeup(runtime);
+    this.freshness = new Freshness(runtime);
     this.#onError = onError;
   }
 

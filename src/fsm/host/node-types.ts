@@ -6,7 +6,7 @@ import type { Fsm, WaitOptions } from '../types.js';
 import type { Consensus, ConsensusPlan, Member } from './consensus.js';
 
 /** The options of a state machine that each node chooses for itself, for all releases. */
-export const LOCAL_OPTIONS = ['keep', 'history', 'mode', 'onError', 'checkPurity', 'lineage'] as const;
+export const LOCAL_OPTIONS = ['keep', 'history', 'mode', 'onError', 'checkPurity', 'lineage', 'environment'] as const;
 
 type LocalOption = (typeof LOCAL_OPTIONS)[number];
 
@@ -35,7 +35,7 @@ export interface AnyRelease {
 export interface NodeOptions<
   K extends Consensus = Consensus,
   R extends AnyRelease | undefined = undefined,
-> extends Pick<FsmOptions<Tables, Commands<Tables>>, Exclude<LocalOption, 'lineage'>> {
+> extends Pick<FsmOptions<Tables, Commands<Tables>>, Exclude<LocalOption, 'lineage' | 'environment'>> {
   /** The node of the consensus library: `hashicorpRaft({ … })` from `memoir/raft`, or an adapter of yours. */
   readonly consensus: ConsensusPlan<K>;
   /** The release that the cluster runs until all members have this one. */
@@ -51,13 +51,20 @@ export interface NodeOptions<
   readonly retain?: Keep;
   /** For a cluster that ran `createFsm` with a `lineage`: the same value. Default: the cluster chooses one. */
   readonly lineage?: string;
+  /** Where the cluster runs, such as `production`. In a copy that is opened under another name, effects wait. */
+  readonly environment?: string;
   /** A leader steps down if its clock differs from those of the majority by more than this, in ms. Default: 10,000. */
   readonly clockSkewMax?: number;
+  /** How far the node may be behind the leader before it counts as `stale`, in ms. Default: 10,000. */
+  readonly staleAfterMs?: number;
 }
 
 /** Options of the calls of a node that need the leader. */
 export interface RequestOptions extends WaitOptions {
-  /** How long to wait for a leader and for its answer, in ms. Default: 10,000. */
+  /**
+   * How long to wait for a leader and for its answer, in ms. Default: 10,000; for `activate`, `deleteHistory` and
+   * `restore`, 60,000.
+   */
   readonly timeoutMs?: number;
 }
 
@@ -88,8 +95,11 @@ export interface MemberStatus extends Member {
 /** The state of a node, as plain data. */
 export interface NodeStatus {
   readonly id: string;
-  /** `starting`: it has not heard from a leader yet. `halted`: it applies no entries, for the reason in `halted`. */
-  readonly state: 'starting' | 'running' | 'halted' | 'closed';
+  /**
+   * `starting`: it has not caught up with a leader yet. `stale`: it has not for `staleAfterMs`. `halted`: it applies no
+   * entries, for the reason in `halted`.
+   */
+  readonly state: 'starting' | 'running' | 'stale' | 'halted' | 'closed';
   readonly halted?: string;
   /** The id of the leader; undefined if the node knows of none. */
   readonly leader: string | undefined;
@@ -161,8 +171,8 @@ export interface ClusterNode<
   waitForRelease(options?: WaitOptions): Promise<void>;
   /**
    * Activates the release of this node, and resolves when it is active here.
-   * @throws (rejects) `LogRefused` if a member lacks the release or is unreachable; `SchemaIncompatible` if the state
-   *   cannot be converted. The cluster then goes on with the previous release.
+   * @throws (rejects) `LogRefused` if after 5 s a member lacks the release, or is down; `SchemaIncompatible` if the
+   *   state cannot be converted. The previous release then stays active. `OutcomeUnknown` if the time is up.
    */
   activate(options?: RequestOptions): Promise<void>;
   /**
@@ -178,6 +188,8 @@ export interface ClusterNode<
    *   `OutcomeUnknown` if the leader changes meanwhile
    */
   restore(backup: Uint8Array | AsyncIterable<Uint8Array> | LogPlan, options?: RequestOptions): Promise<void>;
+  /** Says that the cluster belongs to the `environment` of this node. Effects then wait for `effects.resume`. */
+  confirmEnvironment(options?: RequestOptions): Promise<void>;
   /** Hands over the leadership, if this node has it, and stops the node. It stays a member. */
   close(): Promise<void>;
 }

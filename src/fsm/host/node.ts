@@ -115,34 +115,51 @@ export class Node {
   async waitForRelease({ signal }: WaitOptions = {}): Promise<void> {
     const { state, releases } = this.#host;
     const { number } = releases.newest;
-    if (await state.until(() => this.#host.hasStarted() && this.#fsm.setup.hosted.release.number === number, signal))
+    if (await state.until(() => state.freshness.hasStarted && this.#fsm.setup.hosted.release.number === number, signal))
       return;
     throw new MemoirError('WaitAborted', `the wait for release ${number} was aborted`);
   }
 
   async watch<A>(query: (view: View) => A, options: WatchOptions): Promise<Watched<A>> {
+    checkOptions('watch', options, ['since', 'timeoutMs', 'signal']);
     const { state, machines, runtime } = this.#host;
+    const { since, signal } = options;
     const start = runtime.elapsed();
-    for (let { timeoutMs } = options; ; timeoutMs = Math.max(0, options.timeoutMs - (runtime.elapsed() - start))) {
-      await state.until(() => true, options.signal);
+    const isGone = await this.#isUnknownIndex(options);
+    for (;;) {
+      await state.until(() => true, signal);
       const { fsm, retired } = machines.current;
+      // The past is read under the present release, so it does not tell what the caller saw before the activation.
+      const isOver = isGone || since < fsm.setup.hosted.release.since;
+      const leftMs = options.timeoutMs > 0 ? Math.max(0, options.timeoutMs - (runtime.elapsed() - start)) : undefined;
       try {
-        const watched = await fsm.watch(query, { ...options, timeoutMs });
+        const watched = await fsm.watch(query, { ...options, timeoutMs: isOver ? 0 : (leftMs ?? options.timeoutMs) });
         // The state of a halted node stands still, which is no answer.
         state.checkRunning();
         return watched;
       } catch (error) {
-        if (!retired.aborted || options.signal?.aborted === true) throw error;
+        if (!retired.aborted || signal?.aborted === true) throw error;
       }
     }
+  }
+
+  /** True for an index that not even the leader has, such as one that a restore has discarded. */
+  async #isUnknownIndex({ since, ...options }: WatchOptions): Promise<boolean> {
+    if (!(since > this.appliedIndex && options.timeoutMs > 0)) return false;
+    using deadline = new Deadline(this.#host.runtime, options);
+    // Without a leader, the node waits for the index.
+    const [caughtUp] = await Promise.allSettled([this.#host.catchUp(deadline)]);
+    return caughtUp.status === 'fulfilled' && since > this.appliedIndex;
   }
 
   activate(options: RequestOptions = {}): Promise<void> {
     const { client, releases } = this.#host;
     const { number } = releases.newest;
     return this.#request({ timeoutMs: SLOW_MS, ...options }, async (deadline) => {
-      await client.askUntil({ kind: 'activate', release: number }, deadline, `release ${number} was not activated`);
-      await this.#host.catchUp(deadline);
+      const what = `release ${number} was not activated`;
+      await client.askUntil({ kind: 'activate', release: number }, deadline, what, options.timeoutMs ?? MEMBERS_MS);
+      if (await this.#host.state.until(() => this.#fsm.setup.hosted.release.number >= number, deadline)) return;
+      throw new MemoirError('WaitAborted', `release ${number} is active, but this node has yet to convert its state`);
     });
   }
 
@@ -152,7 +169,8 @@ export class Node {
       await this.#host.catchUp(deadline);
       if (!Number.isSafeInteger(before) || before < 0 || before > this.appliedIndex)
         throw new MemoirError('OffsetInvalid', `the index must be from 0 to ${this.appliedIndex}, got ${before}`);
-      await this.#host.propose(toJson({ kind: 'delete-history', before }), deadline, () => machines.current.release);
+      const control = { kind: 'delete-history', before, offset: this.#fsm.findOffset(before) ?? -1 } as const;
+      await this.#host.propose(toJson(control), deadline, () => machines.current.release);
       const left = () => state.members.filter(({ deletedBefore = 0 }) => deletedBefore < before).map(({ id }) => id);
       const isDone = () => state.deletedBefore >= before && state.members.length > 0 && left().length === 0;
       if (await state.until(isDone, deadline)) return;
@@ -163,6 +181,14 @@ export class Node {
 
   restore(backup: Uint8Array | AsyncIterable<Uint8Array> | LogPlan, options: RequestOptions = {}): Promise<void> {
     return this.#request({ timeoutMs: SLOW_MS, ...options }, (deadline) => restoreBackup(this.#host, backup, deadline));
+  }
+
+  confirmEnvironment(options: RequestOptions = {}): Promise<void> {
+    const { machines, releases } = this.#host;
+    const control = { kind: 'environment', name: releases.environment ?? null } as const;
+    return this.#request(options, async (deadline) => {
+      await this.#host.propose(toJson(control), deadline, () => machines.current.release);
+    });
   }
 
   close(): Promise<void> {
@@ -182,6 +208,9 @@ export class Node {
 
 /** The default time limit of calls that read or write the whole state, in ms. */
 const SLOW_MS = 60_000;
+
+/** How long `activate` waits by default for members that are starting, in ms. */
+const MEMBERS_MS = 5000;
 
 function committed(answer: Answer<unknown>): Committed<unknown> {
   if (answer.status === 'accepted') return { value: answer.value, index: answer.index, offset: answer.offset };

@@ -56,7 +56,15 @@ export async function openNode<
 
 type AnyOptions = NodeOptions<Consensus, AnyRelease> & AnyRelease & { readonly [RUNTIME]?: Runtime };
 
-const NODE_OPTIONS: readonly string[] = ['consensus', 'previous', 'activation', 'log', 'retain', 'clockSkewMax'];
+const NODE_OPTIONS: readonly string[] = [
+  'consensus',
+  'previous',
+  'activation',
+  'log',
+  'retain',
+  'clockSkewMax',
+  'staleAfterMs',
+];
 
 /** A node needs the defaults of these. */
 const FIXED_OPTIONS = ['onInvalid', 'contiguous', 'stateHash'];
@@ -64,13 +72,22 @@ const FIXED_OPTIONS = ['onInvalid', 'contiguous', 'stateHash'];
 function settingsOf(options: AnyOptions): HostSettings {
   if (typeof options !== 'object' || (options as unknown) === null)
     throw invalid('options', 'an object such as { tables, commands, consensus }', options);
-  const { consensus, previous, log, retain, activation = 'automatic', clockSkewMax = 10_000 } = options;
+  const {
+    consensus,
+    previous,
+    log,
+    retain,
+    activation = 'automatic',
+    clockSkewMax = 10_000,
+    staleAfterMs = 10_000,
+  } = options;
   if (typeof (consensus as Partial<typeof consensus> | undefined)?.start !== 'function')
     throw invalid('consensus', 'hashicorpRaft({ … }) from memoir/raft, or another ConsensusPlan', consensus);
   if (previous !== undefined && (typeof previous !== 'object' || (previous as unknown) === null))
     throw invalid('previous', 'an object such as { release, tables, commands }', previous);
   if (!['automatic', 'manual'].includes(activation)) throw invalid('activation', "'automatic' or 'manual'", activation);
-  if (typeof clockSkewMax !== 'number' || !(clockSkewMax > 0)) throw invalid('clockSkewMax', 'above 0', clockSkewMax);
+  for (const [name, ms] of Object.entries<unknown>({ clockSkewMax, staleAfterMs }))
+    if (typeof ms !== 'number' || !(ms > 0)) throw invalid(name, 'a number of ms above 0', ms);
   if (log === undefined && retain !== undefined) throw invalid('retain', 'left out without `log`: use `keep`', retain);
   const local = Object.fromEntries(Object.entries(options).filter(([name]) => isLocal(name)));
   return {
@@ -79,6 +96,7 @@ function settingsOf(options: AnyOptions): HostSettings {
     previous: previous && releaseOptions(previous, local),
     folder: log && { log, ...(retain !== undefined && { retain }) },
     leader: { activation, clockSkewMax, hasLineage: options.lineage !== undefined },
+    staleAfterMs,
     runtime: options[RUNTIME] ?? REAL_RUNTIME,
     onError: options.onError ?? platform.onError,
   };

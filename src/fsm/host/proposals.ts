@@ -64,6 +64,7 @@ export class Proposals {
       }
       if (attempt.kind === 'void') continue;
       refusal = attempt.error;
+      if (!isRefusal(refusal)) throw refusal;
       await sleep(this.#runtime, waitMs, deadline);
       waitMs = Math.min(2 * waitMs, RETRY_MS_MAX);
     } while (!deadline.aborted);
@@ -83,7 +84,9 @@ export class Proposals {
       const stopListening = onAbort(deadline, () => end({ kind: 'unknown', why: 'no answer has come in time' }));
       this.#pending.set(id, { term, end });
       // After any other failure, the log tells the outcome.
-      send(entry).catch((error: unknown) => isRefusal(error) && end({ kind: 'refused', error }));
+      send(entry).catch(
+        (error: unknown) => (isRefusal(error) || codeOf(error) === 'BatchTooLarge') && end({ kind: 'refused', error }),
+      );
     });
   }
 
@@ -114,7 +117,11 @@ export class Proposals {
 }
 
 export function isRefusal(error: unknown): boolean {
-  return (error as { readonly code?: unknown } | undefined)?.code === 'LogRefused';
+  return codeOf(error) === 'LogRefused';
+}
+
+function codeOf(error: unknown): unknown {
+  return (error as { readonly code?: unknown } | undefined)?.code;
 }
 
 export function noLeader(what: string, cause: unknown): MemoirError {

@@ -59,6 +59,10 @@ export class Releases {
     throw new MemoirError('SchemaIncompatible', message, { reasons: names.map((name) => `drops ${name}`) });
   }
 
+  get environment(): string | undefined {
+    return (this.newest.options as { readonly environment?: string }).environment;
+  }
+
   /** The codecs with which snapshots may have been written. */
   get codecs(): readonly ByteCodec[] {
     return [json, ...this.all.flatMap(({ options }) => options.codec ?? [])];

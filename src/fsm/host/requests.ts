@@ -4,9 +4,8 @@ import { MemoirError, messageOf, type Abort, type ErrorCode, type ErrorFields } 
 import type { Consensus } from './consensus.js';
 import { decodeEnvelope, fromJson, toJson } from './envelope.js';
 import type { Leader } from './leader/leader.js';
-import type { Report } from './leader/members.js';
+import type { Acknowledgement, Report } from './leader/members.js';
 import type { NodeState } from './node-state.js';
-import type { MemberStatus } from './node-types.js';
 import { isRefusal, noLeader, refused } from './proposals.js';
 import { sleep, type Runtime } from './runtime.js';
 
@@ -18,7 +17,7 @@ export interface LogPosition {
 
 /** The requests other than entries, and their results. */
 interface Exchanges {
-  readonly report: [Report, { readonly members: readonly MemberStatus[]; readonly index: number | undefined }];
+  readonly report: [Report, Acknowledgement];
   readonly read: [{ readonly kind: 'read' }, LogPosition];
   readonly activate: [{ readonly kind: 'activate'; readonly release: number }, undefined];
 }
@@ -89,11 +88,19 @@ export class LeaderClient {
    * Repeats a request until a leader answers it. A request that hangs is given up when the leader changes.
    *
    * @param what has not happened if the time is up
-   * @throws (rejects) `LogRefused`; an error of the leader that repeating does not mend
+   * @param retryMs for how long a refused request is repeated
+   * @throws (rejects) `LogRefused`, `OutcomeUnknown`; an error of the leader that repeating does not mend
    */
-  async askUntil<R extends Request>(request: R, deadline: Abort, what: string): Promise<ResultOf<R>> {
+  async askUntil<R extends Request>(
+    request: R,
+    deadline: Abort,
+    what: string,
+    retryMs = Infinity,
+  ): Promise<ResultOf<R>> {
     const { state, runtime } = this.#parts;
+    const end = runtime.elapsed() + retryMs;
     let failure: unknown = refused('the leader has not answered in time');
+    let mayHaveArrived = false;
     while (!deadline.aborted) {
       const { leader } = state;
       const outcomes: PromiseSettledResult<ResultOf<R>>[] = [];
@@ -103,12 +110,16 @@ export class LeaderClient {
       await state.until(() => outcomes.length > 0 || state.leader !== leader, deadline);
       const [outcome] = outcomes;
       if (outcome?.status === 'fulfilled') return outcome.value;
+      mayHaveArrived ||= !isRefusal(outcome?.reason);
       if (outcome === undefined) continue;
       failure = outcome.reason;
       if (failure instanceof MemoirError && failure.code === 'SchemaIncompatible') throw failure;
+      if (runtime.elapsed() > end) break;
       await sleep(runtime, RETRY_MS, deadline);
     }
-    throw noLeader(what, failure);
+    if (!mayHaveArrived || request.kind !== 'activate') throw noLeader(what, failure);
+    const message = `release ${request.release} may have been activated, or may still be: ${messageOf(failure)}`;
+    throw new MemoirError('OutcomeUnknown', `${message}. Check node.status().release before you go back`);
   }
 
   async #exchange(request: Uint8Array): Promise<unknown> {

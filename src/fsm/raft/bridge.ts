@@ -58,6 +58,8 @@ export class Bridge {
         return listener.respond(data);
       case Kind.leader:
         return listener.onLeader(data.toString() || undefined);
+      case Kind.ping:
+        return undefined;
     }
   }
 

@@ -7,6 +7,7 @@ export const Kind = {
   release: 4,
   respond: 5,
   leader: 6,
+  ping: 7,
   read: 8,
   start: 16,
   propose: 17,

@@ -12,7 +12,8 @@ const BYTES_MAX = 64 << 20;
 const CLOSE_MS_MAX = 10_000;
 
 /**
- * Consensus by hashicorp/raft, which runs in a child process, raftd. Build that with `npx memoir-raftd build`.
+ * Consensus by hashicorp/raft, which runs in a child process, raftd.
+ * Build that with `npx --no-install memoir-raftd build`.
  *
  * @returns the plan, for the option `consensus` of `openNode`
  * @throws `OptionInvalid`
@@ -144,5 +145,5 @@ class RaftNode implements RaftConsensus {
 function checkSize({ length }: Uint8Array): void {
   if (length <= BYTES_MAX) return;
   const message = `an entry or a request can have ${BYTES_MAX} bytes, got ${length}`;
-  throw new MemoirError('LogRefused', message, { limit: BYTES_MAX, actual: length });
+  throw new MemoirError('BatchTooLarge', message, { limit: BYTES_MAX, actual: length });
 }

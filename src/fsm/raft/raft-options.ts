@@ -29,7 +29,7 @@ export interface RaftOptions {
   readonly tls?: RaftTls;
   /** Allows an `address` beyond loopback without `tls`. Whoever can connect to it can then write to the log. */
   readonly insecure?: boolean;
-  /** The path of raftd. Default: where `npx memoir-raftd build` puts it. */
+  /** The path of raftd. Default: where `npx --no-install memoir-raftd build` puts it. */
   readonly binary?: string;
   /** Entries between snapshots. Default: 8192. */
   readonly snapshotEvery?: number;

@@ -28,7 +28,7 @@ export async function spawnRaftd(binary: string | undefined, onLog: (line: strin
 }
 
 async function checkedBinary(given: string | undefined): Promise<string> {
-  const advice = `build it with "npx memoir-raftd build${given === undefined ? '' : ` --out ${given}`}"`;
+  const advice = `build it with "npx --no-install memoir-raftd build${given === undefined ? '' : ` --out ${given}`}"`;
   let binary: string;
   let protocol: string;
   try {

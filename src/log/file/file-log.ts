@@ -14,6 +14,7 @@ import { countingDisk } from './host/counting-disk.js';
 import type { Host } from './host/host.js';
 import { nodeHost } from './host/node-host.js';
 import { summarizeLog, type LogSummary } from './log-summary.js';
+import { recordDeletions } from './node/node-mark.js';
 import { newestIntactSnapshot } from './node/recover-node-folder.js';
 import { repairFileLog, type LogRepair, type RepairOptions } from './repair/repair.js';
 import { verifyLiveLog, type LogReport } from './repair/verify.js';
@@ -159,6 +160,7 @@ export function fileLog(options: FileLogOptions): FileLogPlan {
   const settings = settingsOf(options, codecs);
   const nodeFolder: NodeFolder = {
     open: (lineage) => openFileLog({ ...settings, policy: 'always', blockingWrites: false, node: { lineage } }),
+    recordDeletions: (number) => recordDeletions(settings.host.disk, dir, number),
     newestSnapshot: async () => (await newestIntactSnapshot(settings))?.bytes,
   };
   const plan: FileLogPlan & NodePlan = {

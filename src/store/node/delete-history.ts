@@ -1,5 +1,4 @@
-import { NO_EVENTS } from '../../log/format/batch-coder.js';
-import type { NodeLog } from '../../log/node-log.js';
+import type { NodeFolder, NodeLog } from '../../log/node-log.js';
 import { inFutureError } from '../../log/position.js';
 import type { FullParts } from '../full-parts.js';
 import type { DurableWriter } from '../writers/durable-writer.js';
@@ -7,6 +6,7 @@ import type { WriteBehind } from './write-behind.js';
 
 interface DeletionParts {
   readonly parts: FullParts;
+  readonly folder: NodeFolder;
   readonly log: NodeLog;
   readonly queue: WriteBehind;
   readonly writer: DurableWriter;
@@ -15,21 +15,30 @@ interface DeletionParts {
 /**
  * Deletes the batches and snapshots before an offset, whoever has yet to read them. The state just before it is then
  * reached backwards, from a later snapshot.
+ *
+ * @param index identifies the deletion: it grows with each one
  */
-export async function deleteHistory({ parts, log, queue, writer }: DeletionParts, before: number): Promise<void> {
+export async function deleteHistory(
+  { parts, folder, log, queue, writer }: DeletionParts,
+  before: number,
+  index: number,
+): Promise<void> {
   parts.streams.checkOpen();
   if (before > parts.log.head + 1) throw inFutureError(parts.log, before);
   if (before <= 1) return;
   await writer.alone(async (saveSnapshot) => {
     await queue.flush();
     try {
+      // A backup that is updated meanwhile must accept the gap, and be replaced again afterwards.
+      await folder.recordDeletions(2 * index - 1);
       const [newest = -1] = await log.shelf.list();
       const needed = Math.min(before, parts.log.head);
-      const isChanged = before > needed && emptyNewestBatch(parts);
+      const isChanged = before > needed && parts.metadata.emptyNewest();
       if (isChanged || newest < needed) await saveSnapshot();
       if (before > parts.retained.retainedFrom) dropFromMemory(parts, before);
       await log.shelf.deleteBefore(needed);
       await queue.runExclusive(() => log.deleteBefore(before));
+      await folder.recordDeletions(2 * index);
       parts.retained.archive?.forget();
     } catch (error) {
       // Memory and files may differ in what they have deleted. The next start finds out.
@@ -37,14 +46,6 @@ export async function deleteHistory({ parts, log, queue, writer }: DeletionParts
       throw error;
     }
   });
-}
-
-/** Each snapshot has the newest batch, for its index. Returns false if it has no values. */
-function emptyNewestBatch({ metadata }: FullParts): boolean {
-  const { newest } = metadata;
-  if (newest === undefined || newest.changes.length + newest.events.length === 0) return false;
-  metadata.newest = { ...newest, changes: [], events: NO_EVENTS };
-  return true;
 }
 
 function dropFromMemory({ log, retention, reconstruction }: FullParts, before: number): void {

@@ -35,7 +35,7 @@ type Options = StoreOptions<Tables, Events>;
 export interface NodeStore {
   readonly store: SyncStore<Tables, Events>;
   readonly queue: Pick<WriteBehind, 'backlog' | 'flush' | 'checkWritable'>;
-  readonly deleteHistory: (before: number) => Promise<void>;
+  readonly deleteHistory: (before: number, index?: number) => Promise<void>;
 }
 
 /** @throws `DefinitionInvalid` unless it is a `fileLog` */
@@ -90,7 +90,12 @@ async function recover(settings: FullSettings, log: NodeLog, plan: LogPlan): Pro
   consumers.start();
   const store = durableStore(parts, new SyncWriter(parts, queue, writer), consumers) as NodeStore['store'];
   settings.machine!.attach(new MachineSetup(parts));
-  return { store, queue, deleteHistory: (before) => deleteHistory({ parts, log, queue, writer }, before) };
+  return {
+    store,
+    queue,
+    deleteHistory: (before, index = before) =>
+      deleteHistory({ parts, folder: nodeFolderOf(plan), log, queue, writer }, before, index),
+  };
 }
 
 /** A rebuild would append a batch that other nodes lack. */

@@ -14,7 +14,12 @@ export interface Definitions {
 }
 
 function releaseOf(release: number, { tables, commands }: Definitions) {
-  return { release, tables: { ...tables, ...sessionTables() }, commands: commands as Commands<Tables> };
+  return {
+    release,
+    tables: { ...tables, ...sessionTables() },
+    commands: commands as Commands<Tables>,
+    drop: 'all' as const,
+  };
 }
 
 /** The only node of a cluster in which the first release is active. It has the second, if there is one. */

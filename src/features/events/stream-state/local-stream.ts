@@ -62,3 +62,19 @@ export class LocalStream implements AnyStream {
     return this.#halt(problem, ADVICE, error);
   }
 }
+
+/** A stream that is not state, in a command of a node. Its history is deleted in the course of things, as by a join. */
+export function unreadableStream({ name, head }: AnyStream): AnyStream {
+  const refuse = (): never => {
+    const advice = 'Add its prefix to `streamsAsState`';
+    throw new Error(`a command cannot read the stream ${show(name)}, whose events not all nodes have. ${advice}`);
+  };
+  return {
+    name,
+    head,
+    get floor() {
+      return refuse();
+    },
+    read: refuse,
+  };
+}

@@ -7,7 +7,7 @@ import { streamsSequence } from '../../../txn/metadata/reserved-sequences.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';
 import { changeOf } from '../../../txn/writes/row-change.js';
 import { truncationsOf } from '../transaction-events.js';
-import { LocalStream, type HaltCommand } from './local-stream.js';
+import { LocalStream, unreadableStream, type HaltCommand } from './local-stream.js';
 import { StateStream, type AnyStream } from './state-stream.js';
 import type { StreamReader } from './stream-reader.js';
 import { optionMissingError, streamRow, type EventRow, type ReadRow } from './stream-tables.js';
@@ -20,7 +20,7 @@ export interface StreamStateSettings {
   readonly events: EventDefinitions;
   readonly skippedEvents: SkippedEvents;
   /** Undefined unless the store is that of a state machine. */
-  readonly machine: { readonly halt: HaltCommand } | undefined;
+  readonly machine: { readonly halt: HaltCommand; readonly isActive?: boolean } | undefined;
 }
 
 /** Knows which streams are part of the state, opens them, and stores their events. */
@@ -67,7 +67,10 @@ export class StreamState implements StreamReader {
   openIn(logged: AnyStream, rows: ReadRow, own: readonly AnyStreamEvent[], truncated: () => number): AnyStream {
     const { name, head } = logged;
     const { events, skippedEvents, machine } = this.#settings;
-    if (!this.includes(name)) return machine === undefined ? logged : new LocalStream(logged, machine.halt);
+    if (!this.includes(name)) {
+      if (machine === undefined) return logged;
+      return machine.isActive === true ? unreadableStream(logged) : new LocalStream(logged, machine.halt);
+    }
     const older = machine === undefined ? logged : undefined;
     return new StateStream({ name, head, events, skippedEvents, rows, older, own, truncated });
   }

@@ -1,7 +1,6 @@
-import { Cancellation, MemoirError, messageOf } from '../../../core/facade.js';
+import { Cancellation, MemoirError, messageOf, SerialQueue } from '../../../core/facade.js';
 import { decodeEnvelope, stamp, toJson, type Control } from '../envelope.js';
 import type { NodeMachine } from '../node-machines.js';
-import type { MemberStatus } from '../node-types.js';
 import { divergedError } from '../outcome-digests.js';
 import { isRefusal, refused, type Applied } from '../proposals.js';
 import { sleep } from '../runtime.js';
@@ -9,7 +8,7 @@ import { Activator } from './activator.js';
 import { CHECK_MS, Checks } from './checks.js';
 import { DueEntries } from './due-entries.js';
 import type { LeaderParts } from './leader-parts.js';
-import { Members, REPORT_MS, type Report } from './members.js';
+import { Members, REPORT_MS, type Acknowledgement, type Report } from './members.js';
 
 /** The pause after a failure, and after an attempt to step down, in ms. */
 const RETRY_MS = 500;
@@ -29,6 +28,8 @@ export class Leader {
   readonly #dueEntries: DueEntries;
   readonly #ended = new Cancellation();
   readonly #appending = new Set<Promise<unknown>>();
+  readonly #barriers = new SerialQueue();
+  #nextBarrier: Promise<void> | undefined;
   /** The machine whose settings are in the log. Until then, the leader takes no commands. */
   #ready: NodeMachine | undefined;
   /** By the monotonic clock, as the next. */
@@ -95,22 +96,31 @@ export class Leader {
 
   /** Resolves with where the state is that has all committed entries. */
   async readIndex(): Promise<{ readonly lineage: string; readonly index: number }> {
-    const { consensus, machines, state } = this.#parts;
-    await consensus.readBarrier();
+    const { machines, state } = this.#parts;
+    await this.#sharedBarrier();
     state.checkRunning();
     const { fsm, isActive } = machines.current;
     if (!isActive || state.isReplacing) throw refused(this.#whyNotReady());
     return { lineage: fsm.store.lineage, index: fsm.appliedIndex };
   }
 
-  /** Returns what the member learns: the others, and how far the leader is, if it is ready. */
-  onReport(report: Report): { readonly members: readonly MemberStatus[]; readonly index: number | undefined } {
-    const { state, consensus } = this.#parts;
+  /** The reads that arrive during a barrier share the next one. */
+  #sharedBarrier(): Promise<void> {
+    this.#nextBarrier ??= this.#barriers.run(() => {
+      this.#nextBarrier = undefined;
+      return this.#parts.consensus.readBarrier();
+    });
+    return this.#nextBarrier;
+  }
+
+  onReport(report: Report): Acknowledgement {
+    const { state, consensus, machines } = this.#parts;
     const before = this.#members.add(report);
     if (report.divergedAt !== undefined && before?.divergedAt === undefined && report.id !== consensus.id)
       state.report(divergedError(`the node ${report.id}`, report.divergedAt));
     if (before === undefined) state.changed.notify();
-    return { members: this.#members.statuses(), index: this.#ready?.fsm.appliedIndex };
+    const notReady = this.#ready === undefined && { notReady: this.#whyNotReady() };
+    return { members: this.#members.statuses(), index: machines.current.fsm.appliedIndex, ...notReady };
   }
 
   /** Implements `node.activate`. @throws (rejects) `LogRefused`, `SchemaIncompatible` */
@@ -153,12 +163,18 @@ export class Leader {
     if (await this.#activator.activateIfDue()) return 0;
     const machine = machines.current;
     if (!machine.isActive || clocks !== 'agreed') return REPORT_MS;
-    if (this.#ready !== machine) {
-      for (const payload of machine.fsm.setupEntries({ at: runtime.clock() })) await this.#propose(payload, machine);
-      this.#setReady(machine);
-    }
+    if (this.#ready !== machine) await this.#prepare(machine);
     const dueMs = await this.#dueEntries.propose(machine);
     return state.digests.hasFullCheck ? 0 : Math.min(dueMs, CHECK_MS);
+  }
+
+  async #prepare(machine: NodeMachine): Promise<void> {
+    const { releases, runtime } = this.#parts;
+    const { fsm } = machine;
+    if (releases.environment !== undefined && !fsm.setup.hosted.hasEnvironment)
+      await this.#propose({ kind: 'environment', name: releases.environment }, machine);
+    for (const payload of fsm.setupEntries({ at: runtime.clock() })) await this.#propose(payload, machine);
+    this.#setReady(machine);
   }
 
   #setReady(machine: NodeMachine | undefined): void {

@@ -19,6 +19,16 @@ export interface Report extends Pick<MemberStatus, 'id' | 'halted' | 'divergedAt
   readonly digests: readonly string[];
 }
 
+/** What the leader answers to a report. */
+export interface Acknowledgement {
+  /** Empty if it has yet to list them. */
+  readonly members: readonly MemberStatus[];
+  /** Its applied index. */
+  readonly index: number;
+  /** Why it takes no commands. */
+  readonly notReady?: string;
+}
+
 /** The reports that a leader has got in its term. */
 export class Members {
   readonly #id: string;

@@ -27,7 +27,7 @@ export async function checkSource(source: FrozenLog, backup: FoundBackup): Promi
     throw refusal('the source is another log, or was restored, repaired or emptied');
   if (head > record.head) throw refusal('a program has written to it');
   if (log.head < head) throw refusal(`it has the batches up to ${head}, but the source ends with ${log.head}`);
-  if (log.floor > head + 1)
+  if (log.floor > head + 1 && (source.deletions ?? 0) <= record.erasure)
     throw refusal(`the source has removed the batches ${head + 1} to ${log.floor - 1}`, 'OffsetCompacted');
   if (origin.erasure < record.erasure || !(await hasLastEntry(source, backup)))
     throw refusal(`the source does not continue its batch ${head}`);

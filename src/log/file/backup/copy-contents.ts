@@ -15,14 +15,16 @@ export interface FrozenLog {
   readonly positions: readonly ConsumerPosition[];
   /** True if consumers continue from their positions in the copy. Otherwise, these become invalid. */
   readonly movesConsumers?: boolean;
+  /** In the folder of a node: grows with each deletion of history, which a backup treats as an erasure. */
+  readonly deletions?: number;
   /** If the log is a backup itself. */
   readonly record?: BackupRecord | undefined;
 }
 
 /** A backup stands for its source: its own lineage changes with each erasure there. */
-export function originOf({ log, record }: FrozenLog): BackupRecord {
+export function originOf({ log, record, deletions = 0 }: FrozenLog): BackupRecord {
   const { lineage, erasure } = record ?? log;
-  return { lineage, erasure, head: log.head };
+  return { lineage, erasure: erasure + deletions, head: log.head };
 }
 
 /** The part of a log that a copy writes to. */

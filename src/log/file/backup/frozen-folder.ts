@@ -6,6 +6,7 @@ import { indexName, segmentsIn, SHUTDOWN_MARKER } from '../files/file-names.js';
 import { filePositionStore } from '../files/file-position-store.js';
 import { hasCode, type Disk, type DiskFile } from '../host/disk.js';
 import type { Host } from '../host/host.js';
+import { readDeletions } from '../node/node-mark.js';
 import { logFilesOf } from '../recovery/log-reset.js';
 import { readShutdownMarker } from '../recovery/shutdown-marker.js';
 import { missingBatches, missingFiles } from './backup-manifest.js';
@@ -33,6 +34,7 @@ export async function withFrozenFolder<A>(
     const dir = await contentsFolder(disk, root);
     // Before the entries, so that no consumer is ahead of them.
     const positions = await filePositionStore(disk, dir).load();
+    const deletions = await readDeletions(disk, dir);
     const files = new PinnedFiles(disk, dir);
     try {
       if ((await files.openAll(first)) && dir === (await contentsFolder(disk, root))) {
@@ -46,7 +48,7 @@ export async function withFrozenFolder<A>(
         const [newest = 0] = await log.shelf.list();
         if (newest > log.head)
           throw new MemoirError('Damaged', `${path} has lost the entries ${log.head + 1} to ${newest}`, { file: path });
-        return { value: await use({ log, positions, record }) };
+        return { value: await use({ log, positions, record, deletions }) };
       }
     } catch (error) {
       throw await causeOfDamage(host, dir, error);

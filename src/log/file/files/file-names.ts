@@ -20,7 +20,7 @@ export const REMOVED = 'removed';
 export const SHUTDOWN_MARKER = 'clean';
 /** The file with the positions of named consumers. */
 export const CONSUMERS = 'consumers';
-/** An empty file that marks the folder of a node. */
+/** A file that marks the folder of a node. */
 export const NODE_MARK = 'memoir-node';
 /** The file that says of which log a folder is a backup. */
 export const BACKUP_RECORD = 'backup-of';

@@ -1,5 +1,5 @@
 import { MemoirError } from '../../../platform/errors.js';
-import { writeAtomically } from '../files/atomic-write.js';
+import { readIfExists, writeAtomically } from '../files/atomic-write.js';
 import { BACKUP_RECORD, NODE_MARK, segmentsIn, snapshotsIn } from '../files/file-names.js';
 import { listIfExists, type Disk } from '../host/disk.js';
 
@@ -22,4 +22,14 @@ export async function refuseNodeFolder(disk: Disk, dir: string): Promise<void> {
     `${dir} is the folder of a node, and a change would make it differ from the rest of its cluster. Send a command ` +
     'to the cluster, open the folder with `readOnly: true`, or restore a backup of it elsewhere and change that';
   throw new MemoirError('LogRefused', message, { reason: 'NodeFolder', file: dir });
+}
+
+/** The number in the mark, which grows with each deletion of history; 0 for other folders. */
+export async function readDeletions(disk: Disk, dir: string): Promise<number> {
+  return Number(new TextDecoder().decode(await readIfExists(disk, `${dir}/${NODE_MARK}`)));
+}
+
+export async function recordDeletions(disk: Disk, dir: string, number: number): Promise<void> {
+  if (number <= (await readDeletions(disk, dir))) return;
+  await writeAtomically(disk, dir, NODE_MARK, [new TextEncoder().encode(String(number))]);
 }

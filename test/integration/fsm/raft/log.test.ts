@@ -20,6 +20,14 @@ beforeAll(buildRaftd, 120_000);
 
 const numbers = (count: number) => Array.from({ length: count }, (_, i) => String(i));
 
+it('a leader whose state machine does not answer steps down', async () => {
+  const nodes = await (await raftNodes()).three();
+  const [{ listener, raft }] = nodes;
+  const before = listener.leaders.length;
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 7000);
+  await until(() => expect(listener.leaders.slice(before).some((id) => id !== undefined && id !== raft.id)).toBe(true));
+});
+
 describe('entries', () => {
   it('get their indexes in the order of the calls, and reach every node', async () => {
     const nodes = await (await raftNodes()).three();
@@ -39,7 +47,7 @@ describe('entries', () => {
     const [leader, follower] = await (await raftNodes()).three();
     await expect(propose(follower, 'x')).rejects.toMatchObject({ code: 'LogRefused' });
     await expect(follower.raft.readBarrier()).rejects.toMatchObject({ code: 'LogRefused' });
-    await expect(leader.raft.propose(new Uint8Array(2 ** 26 + 1))).rejects.toMatchObject({ code: 'LogRefused' });
+    await expect(leader.raft.propose(new Uint8Array(2 ** 26 + 1))).rejects.toMatchObject({ code: 'BatchTooLarge' });
     await leader.raft.close();
     await expect(propose(leader, 'x')).rejects.toMatchObject({ code: 'LogRefused' });
     expect(leader.listener.failures).toEqual([]);

@@ -171,9 +171,9 @@ describe('the process', () => {
   it('names the command that builds a missing or outdated raftd', async () => {
     const nodes = await raftNodes();
     const binary = join(nodes.folder, 'raftd');
-    await expect(nodes.start('a', { binary })).rejects.toThrow(/cannot run.*npx memoir-raftd build/);
+    await expect(nodes.start('a', { binary })).rejects.toThrow(/cannot run.*npx --no-install memoir-raftd build/);
     writeFileSync(binary, '#!/bin/sh\necho memoir-raftd 0', { mode: 0o755 });
-    await expect(nodes.start('a', { binary })).rejects.toThrow(/protocol.*npx memoir-raftd build/);
+    await expect(nodes.start('a', { binary })).rejects.toThrow(/protocol.*npx --no-install memoir-raftd build/);
   });
 
   it.each<[object, string]>([

@@ -87,6 +87,19 @@ describe.each([false, true])('a release (folders: %s)', (hasFolders) => {
     expect((await hashesOf(...nodes)).size).toBe(1);
   });
 
+  it('is not held up by a row that was corrected last, and ends the waits of `watch`', async () => {
+    const step = (job: { name: string }) => (job.name === 'bad' ? expect.unreachable() : { ...job, urgent: true });
+    const next = { ...upgrading, migrate: { jobs: { 2: step } }, activation: 'manual' };
+    const { restart } = await halfUpgraded(next, 'bad');
+    const n3 = await restart(2);
+    await expect(n3.activate()).rejects.toMatchObject({ code: 'SchemaIncompatible' });
+    const { index: since } = await n3.previous!.run('remove', 'b');
+    const watch = () => n3.watch((db) => db.jobs.get('a')!.urgent, { since, timeoutMs: Infinity });
+    const waiting = watch();
+    await n3.activate();
+    expect([(await waiting).value, (await watch()).value]).toEqual([true, true]);
+  });
+
   it('waits for `activate` if that is asked for, and loses no command that runs meanwhile', async () => {
     const { nodes, restart } = await halfUpgraded({ ...upgrading, activation: 'manual' });
     const n3 = await restart(2);
@@ -180,6 +193,26 @@ it('opens a folder with a new projection, if the activation is the first batch w
   const third = await open('n1', { ...v2, release: 3, projections: [copies], previous: v2 });
   await third.activate();
   expect(third.store.now()).toHaveProperty('copies.size', 1);
+});
+
+it('does not say that a release was not activated while it may be', async () => {
+  const { open, cluster } = testCluster();
+  const first = await open('n1');
+  await first.waitForRelease();
+  await first.close();
+  let held = Promise.resolve();
+  const node = await open(
+    'n1',
+    { ...upgrading, activation: 'manual' },
+    {
+      start: (listener) =>
+        cluster.member('n1').start({ ...listener, apply: (entries) => held.then(() => listener.apply(entries)) }),
+    },
+  );
+  await node.run('count', null);
+  held = new Promise((resolve) => setTimeout(resolve, 1500));
+  await expect(node.activate({ timeoutMs: 600 })).rejects.toMatchObject({ code: 'OutcomeUnknown' });
+  await node.waitForRelease();
 });
 
 it('converts again after a crash between the batch of an activation and its snapshot', async () => {

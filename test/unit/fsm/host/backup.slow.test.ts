@@ -96,18 +96,33 @@ it('does not say that the history is deleted before it knows the members', async
   await expect(n3.deleteHistory(index, { timeoutMs: 1500 })).rejects.toThrow('not yet deleted');
 });
 
+it('knows the index of the oldest state after a deletion and a restart, also before a gap', async () => {
+  const { open, cluster } = testCluster({ hasFolders: true });
+  const node = await open('n1');
+  const { index, offset } = await node.run('add', job('a'));
+  cluster.elect('n1');
+  await node.deleteHistory(index);
+  await node.close();
+  const again = await open('n1');
+  expect([again.offsetOf(index), again.indexOf(offset)]).toEqual([offset, index]);
+});
+
 describe.each([false, true])('restore (folders: %s)', (hasFolders) => {
   it('gives all nodes a new lineage, so that positions in the lost history are refused', async () => {
     const { openThree, open } = testCluster({ hasFolders });
     const [n1, n2, n3] = await openThree();
     await n1.run('add', job('a'));
     const backup = await n1.store.snapshot().toBytes();
-    const { offset } = await n3.run('add', job('lost'));
+    const { offset, index: since } = await n3.run('add', job('lost'));
     const from = { lineage: n1.store.lineage, offset: offset + 1 };
     await n3.close();
     await expect(n2.restore(backup)).rejects.toThrow('only on the leader, which is n1');
     await n1.restore(backup);
+    const watchLost = () => n2.watch((db) => db.jobs.has('lost'), { since, timeoutMs: Infinity });
+    expect((await n2.read(() => {}).then(watchLost)).value).toBe(false);
     for (const id of ['b', 'c']) await n2.run('add', job(id));
+    expect((await watchLost()).value).toBe(false);
+    expect(() => n2.offsetOf(since)).toThrow('compacted');
     for (const node of [n1, n2, await open('n3')]) {
       expect(await idsOf(node)).toEqual(['a', 'b', 'c']);
       expect(() => node.store.changes({ from })).toThrow(expect.objectContaining({ code: 'LineageChanged' }));
@@ -170,4 +185,25 @@ it('restores a moment of a backup after an upgrade, with the release of that mom
     await restored.waitForRelease();
     expect([await idsOf(restored), [...restored.store.now().tokens.scan()]]).toEqual([['a'], tokens]);
   }
+});
+
+it.each(['lacks', 'has'])('a deletion replaces a backup that %s the last deleted batch', async (kind) => {
+  const { open, root } = testCluster({ hasFolders: true });
+  const update = () => fileLog({ dir: join(root, 'n1') }).updateBackup(join(root, 'backup'));
+  let node = await open('n1');
+  const restart = async () => {
+    await node.close();
+    const result = await update();
+    node = await open('n1');
+    return result;
+  };
+  await node.run('add', job('secret'));
+  await restart();
+  const { index, offset } = await node.run('remove', 'secret');
+  if (kind === 'has') await restart();
+  await node.deleteHistory(index);
+  expect(await update()).toMatchObject({ isReplaced: true, floor: offset + 1 });
+  await restart();
+  await node.deleteHistory(index);
+  expect(await restart()).toMatchObject({ isReplaced: false });
 });

@@ -84,6 +84,19 @@ describe('commands', () => {
     expect((await node.run('count', null)).value).toBe(1n);
   });
 
+  it('read only those streams that are state, from their first use on', async () => {
+    const events = { Paid: z.object({ cents: z.number() }) };
+    const pay = commandOn(v1.tables, events)(z.string(), (tx, stream) => {
+      const before = [...tx.stream(stream).read()].length;
+      tx.emit('Paid', { cents: 1 }, { stream });
+      return before;
+    });
+    const node = await testCluster().open('n1', { ...v1, events, streamsAsState: ['account-'], commands: { pay } });
+    await expect(node.run('pay', 'other-1')).rejects.toThrow('Add its prefix to `streamsAsState`');
+    await node.deleteHistory((await node.run('pay', 'account-1')).index);
+    expect((await node.run('pay', 'account-1')).value).toBe(1);
+  });
+
   it('are seen by a read on a node that lags', async () => {
     const { cluster, open } = testCluster();
     let held = Promise.resolve();
@@ -137,6 +150,27 @@ describe('the leader', () => {
     expect(handled).toEqual(['n2']);
   });
 
+  it('runs no effects under another environment than the recorded one, until that is confirmed', async () => {
+    const { open, errors } = testCluster({ hasFolders: true });
+    const handled: string[] = [];
+    const openIn = (environment: string) => {
+      const on = { Overdue: () => void handled.push(environment) };
+      return open('n1', { tables, events, commands, environment, effects: [effects({ name: 'mails', events, on })] });
+    };
+    const original = await openIn('production');
+    await original.run('lock', 1e6);
+    await original.close();
+    const clone = await openIn('staging');
+    await clone.run('start', 'web');
+    await expect.poll(() => clone.effects.due().length).toBe(1);
+    await expect(clone.effects.idle()).rejects.toThrow('belongs to the environment "production"');
+    expect([handled, errors[0]?.reason]).toEqual([[], 'EnvironmentDiffers']);
+    await clone.confirmEnvironment();
+    await clone.effects.resume('mails', { from: 'earliest' });
+    await clone.effects.idle();
+    expect(handled).toEqual(['staging']);
+  });
+
   it('records its limits before it takes a command', async () => {
     const { open } = testCluster();
     await open('n1', { ...v1, limits: { rows: 1 } });
@@ -175,6 +209,44 @@ describe('the leader', () => {
     expect([(await running).value, (await n2.run('count', null)).value, cluster.leader]).toEqual([2n, 3n, 'n2']);
     await expect(n1.run('count', null)).rejects.toMatchObject({ code: 'StoreClosed' });
   });
+});
+
+it.each(['was removed', 'gets no entries', 'has no leader'])(
+  'a node that %s is stale, and says so once',
+  async (why) => {
+    const { cluster, open, errors } = testCluster();
+    let held = Promise.resolve();
+    let release = (): void => {};
+    const options = { ...v1, staleAfterMs: 600 };
+    const n1 = await open('n1');
+    const n2 = await open('n2', options, {
+      start: (listener) =>
+        cluster.member('n2').start({ ...listener, apply: (entries) => held.then(() => listener.apply(entries)) }),
+    });
+    await n2.waitForRelease();
+    if (why === 'was removed') cluster.remove('n2');
+    else if (why === 'has no leader') cluster.elect(undefined);
+    else {
+      held = new Promise((resolve) => (release = resolve));
+      await n1.run('count', null);
+    }
+    await expect.poll(() => errors).toMatchObject([{ node: 'n2', reason: 'NodeStale' }]);
+    expect(n2.status().state).toBe('stale');
+    release();
+    cluster.elect('n1');
+    await expect.poll(() => n2.status().state).toBe(why === 'was removed' ? 'stale' : 'running');
+    expect(errors).toHaveLength(1);
+  },
+);
+
+it('commands that wait for the start, and reads, cost few barriers', async () => {
+  const { cluster, open } = testCluster();
+  let barriers = 0;
+  const plan = altered(cluster.member('n1'), (real) => ({ readBarrier: () => (barriers++, real.readBarrier()) }));
+  const node = await open('n1', v1, plan);
+  await Promise.all(Array.from({ length: 100 }, () => node.run('count', null)));
+  await Promise.all(Array.from({ length: 100 }, () => node.read(() => 1)));
+  expect(barriers).toBeLessThan(5);
 });
 
 describe('a node that differs', () => {

@@ -198,7 +198,7 @@ describe('the options of a node', () => {
       { access: { jobs: { read: always } }, relations },
     ],
   ])('need the previous rules for %s', async (_, before, after, given) => {
-    const node = await upgradedNode(before, { ...after, drop: 'all' } as typeof after);
+    const node = await upgradedNode(before, after);
     expect(() => servedNode(node, given)).toThrow(/previous.* access|previous\.access/);
     expect(() => servedNode(node, { ...given, previous: { access: open, relations: {} } })).not.toThrow();
   });
