@@ -8,6 +8,9 @@ import { OUTBOX, outboxCommand } from './outbox-command.js';
 import { ReplicatedFsm } from './replicated-fsm.js';
 import { SETUP_COMMANDS, setupCommands } from './setup.js';
 
+/** The key of the number of a node's release, among its options. */
+export const RELEASE = Symbol('memoir.release');
+
 /** What a machine has if a node runs it. */
 export interface Hosting {
   /** Whether a release is active. Until then, the machine must answer as one without a node does. */
@@ -24,7 +27,10 @@ export interface MachinePlan {
 }
 
 /** @throws `DefinitionInvalid` */
-export function planMachine(options: AnyFsmOptions, hosting: Hosting | undefined): MachinePlan {
+export function planMachine(
+  options: AnyFsmOptions & { readonly [RELEASE]?: number },
+  hosting: Hosting | undefined,
+): MachinePlan {
   checkOptions(options, hosting !== undefined);
   const { commands, effects, onInvalid = 'halt', contiguous = false, stateHash = true, ...rest } = options;
   const isActive = hosting?.isActive === true;
@@ -38,6 +44,7 @@ export function planMachine(options: AnyFsmOptions, hosting: Hosting | undefined
     proposeOutbox: hosting && (async (entry) => hosting.propose(OUTBOX, entry)),
     warnsOfDrops: hosting === undefined && options.drop === undefined,
     isHosted: hosting !== undefined,
+    release: isActive ? options[RELEASE] : undefined,
     attach: (given) => void (attached = given),
   };
   const storeOptions = {

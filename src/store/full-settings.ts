@@ -124,8 +124,9 @@ export function resolveStoreOptions(options: StoreOptions<Tables, Events>, isRea
   const schema = currentSchema(defined);
   const codecs = customCodecsOf(schema, defined.derivedTables);
   const writer = { constraints: constraintsOf(defined), upgrades: upgrades.map(({ name }) => name), codecs };
-  const own = { ...schema, handlers, writer, hasUpgrades: upgrades.length > 0 };
-  const releases = defined.machine === undefined ? new Releases(own) : undefined;
+  const number = defined.machine?.release;
+  const own = { ...schema, handlers, writer, number, hasUpgrades: upgrades.length > 0 };
+  const releases = defined.machine === undefined || number !== undefined ? new Releases(own) : undefined;
   return {
     ...core,
     ...defined,

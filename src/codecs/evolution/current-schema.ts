@@ -47,7 +47,7 @@ export interface CurrentSchema {
   readonly drop?: Drop | undefined;
   /** Undefined if stored values that the definitions lack are not to be kept. */
   readonly unknownFields?: TablesWithUnknownFields | undefined;
-  /** Undefined if data are converted without a history, as in a state machine. */
+  /** Undefined if data are converted without a history, as in a bare state machine. */
   readonly releases?: Releases | undefined;
   /** If set, stored rows of all other tables are left out. */
   readonly loadedTables?: ReadonlySet<string> | undefined;

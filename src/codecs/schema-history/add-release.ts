@@ -1,3 +1,4 @@
+import { MemoirError } from '../../platform/errors.js';
 import { schemaText, type RowSchema, type StoreSchema } from '../schema/store-schema.js';
 import { digestOf, schemaDigest } from './digests.js';
 import { dropNames } from './drop-names.js';
@@ -25,25 +26,48 @@ const historyTexts = new WeakMap<SchemaHistory, string>();
  * @throws `SchemaIncompatible` if a later release has merged two names that this one defines
  */
 export function addRelease(before: SchemaHistory, definitions: Definitions, isIncomplete = false): RecordedRelease {
-  const { tables, events = [], drop, handlers, isInferred, prefersOwnNames } = definitions;
-  const options = [[...tables, ...events].map(optionsOf), drop, handlers, isInferred, prefersOwnNames, isIncomplete];
+  const { tables, events = [], drop, handlers, number, isInferred, prefersOwnNames } = definitions;
+  const flags = [isInferred, prefersOwnNames, isIncomplete];
+  const options = [[...tables, ...events].map(optionsOf), drop, handlers, number, flags];
   const history = getOrInsert(historyTexts, before, () => JSON.stringify(before));
   return results.get([history, schemaText(definitions), JSON.stringify(options)].join('\n'), () => {
-    const result = withRelease(before, definitions, isIncomplete);
+    const result = activated(before, definitions) ?? withRelease(before, definitions, isIncomplete);
     freezePlain(result);
     return result;
   });
 }
 
+/**
+ * The release of a node as it was recorded at its activation, so that nodes keep the same history whatever aliases,
+ * defaults and `drop` they are restarted with.
+ */
+function activated(history: SchemaHistory, definitions: Definitions): RecordedRelease | undefined {
+  const { number } = definitions;
+  if (number === undefined) return undefined;
+  const release = history.releases.findLastIndex((one) => one.number !== undefined);
+  const { number: newest = 0, schema, ids = {} } = history.releases[release] ?? {};
+  if (newest > number) throw laterRelease(newest, number);
+  if (newest < number || schema !== schemaDigest(definitions)) return undefined;
+  return { history, ids, release, firstWithSchema: release };
+}
+
+function laterRelease(newest: number, own: number): MemoirError {
+  const message =
+    `the data know release ${newest}, so release ${own} cannot go on with them. Deploy a program with that release, ` +
+    'or restore an earlier moment without `laterReleases`';
+  return new MemoirError('SchemaIncompatible', message, { reason: 'ReleaseDiffers' });
+}
+
 function withRelease(before: SchemaHistory, definitions: Definitions, isIncomplete: boolean): RecordedRelease {
   const { schema, options } = releaseDigests(definitions);
+  const { drop = [], number } = definitions;
   const isSame = (one: Release): boolean => one.schema === schema && one.options === options;
-  const known = before.releases.findLast(isSame);
-  const { drop = [] } = definitions;
+  const earlier = number === undefined ? before.releases : [];
+  const known = earlier.findLast(isSame);
   // A release that returns to an old schema, and drops what came after it, means the newest use of each name.
-  const recorded = known ?? (drop.length > 0 ? undefined : before.releases.findLast((one) => one.schema === schema));
+  const recorded = known ?? (drop.length > 0 ? undefined : earlier.findLast((one) => one.schema === schema));
   const copy = JSON.parse(JSON.stringify(before)) as SchemaHistory;
-  const recorder = new ReleaseRecorder(copy, definitions, recorded, before.releases.findIndex(isSame));
+  const recorder = new ReleaseRecorder(copy, definitions, recorded, earlier.findIndex(isSame));
   const { ids, handlers } = recorder.record();
   const isUnchanged = known !== undefined && JSON.stringify(ids) === JSON.stringify(known.ids ?? {});
   const history = isUnchanged ? before : recorder.history;
@@ -51,6 +75,7 @@ function withRelease(before: SchemaHistory, definitions: Definitions, isIncomple
     history.releases.push({
       schema,
       ...(options !== undefined && { options }),
+      ...(number !== undefined && { number }),
       ...(definitions.isInferred === true && { isInferred: true }),
       ...(Object.keys(ids).length > 0 && { ids }),
       ...(handlers.length > 0 && { handlers }),
@@ -61,6 +86,7 @@ function withRelease(before: SchemaHistory, definitions: Definitions, isIncomple
   if (!isUnchanged && last?.isInferred === true && last.schema === schema && Object.keys(ids).length === 0)
     history.needsIds = before.needsIds;
   if (known === undefined) dropNames(drop, { history, defined: recorder.defined, isIncomplete });
+  if (number !== undefined) return activated(history, definitions)!;
   const firstWithSchema = history.releases.findIndex((one) => one.schema === schema);
   return { history, ids, firstWithSchema, release: history.releases.findIndex(isSame) };
 }

@@ -39,7 +39,10 @@ function recordCodec(): { readonly is: (data: unknown) => boolean } {
   const roots = t.array(t.intersection([Identity, t.type({ definitions, versions: t.array(Version) })]));
   const handlers = t.array(t.tuple([t.string, t.string]));
   const releases = t.array(
-    object({ schema: t.string }, { options: t.string, isInferred: t.boolean, ids: SchemaIds, handlers }),
+    object(
+      { schema: t.string },
+      { options: t.string, number: t.number, isInferred: t.boolean, ids: SchemaIds, handlers },
+    ),
   );
   return t.type({
     releases,

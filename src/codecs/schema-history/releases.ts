@@ -3,7 +3,7 @@ import type { StoreSchema } from '../schema/store-schema.js';
 import { addRelease, addUpgradingRelease, inferHistory, type RecordedRelease } from './add-release.js';
 import { rootIdentityOf } from './placed-definition.js';
 import type { Definitions } from './release-recorder.js';
-import { logHistoryApplies } from './restored-history.js';
+import { isWrittenBy, logHistoryApplies } from './restored-history.js';
 import {
   allIdentities,
   emptyHistory,
@@ -97,6 +97,8 @@ export class Releases {
 
   /** Begins with the history of a snapshot that replaces other data, or with that of their log if it still applies. */
   startInPlaceOf(present: Releases, snapshot: StoreSchema): void {
+    // All nodes must get the same history, so it depends on the snapshot alone. It begins with the first activation.
+    if (this.own.number !== undefined) return this.start(isWrittenBy(this.own, snapshot) ? [] : [snapshot]);
     this.start([snapshot]);
     const ofLog = present.#place();
     if (logHistoryApplies({ ofLog, stored: this.#found.history, own: this.#place(), record: snapshot.record }))
@@ -156,7 +158,7 @@ export class Releases {
     if (schema !== undefined && schema.tables.length > (this.#widest?.tables.length ?? 0)) this.#widest = schema;
     const record = this.#place(schema, this.#isOpen || this.own.hasUpgrades !== true);
     const [first, second] = record.history.releases;
-    return second === undefined && first!.options === undefined ? undefined : record;
+    return second === undefined && first!.options === undefined && first!.number === undefined ? undefined : record;
   }
 
   /** True if an event type was first recorded after this release. */

@@ -1,4 +1,6 @@
+import type { RowSchema, StoreSchema } from '../schema/store-schema.js';
 import type { RecordedRelease } from './add-release.js';
+import { definitionDigest } from './digests.js';
 import { allIdentities, precedes, type SchemaHistory, type SchemaRecord } from './schema-history.js';
 
 /** A snapshot that is about to replace the data of a log. */
@@ -22,6 +24,14 @@ export function logHistoryApplies(restoring: Restoring): boolean {
   const { releases } = ofLog.history;
   const hasRenames = releases.length > 1 && allIdentities(ofLog.history).some(({ ids }) => ids.length > 1);
   return hasRenames || releases.some(({ schema }) => schema === stored.releases[0]!.schema);
+}
+
+/** True if a snapshot has no history, and only tables and event types that a release defines in the same way. */
+export function isWrittenBy(own: StoreSchema, snapshot: StoreSchema): boolean {
+  const textsOf = ({ tables, events = [] }: StoreSchema): readonly string[] =>
+    [...tables, ...events].map((one: RowSchema) => `${one.name} ${definitionDigest(one)}`);
+  const defined = new Set(textsOf(own));
+  return snapshot.record === undefined && textsOf(snapshot).every((text) => defined.has(text));
 }
 
 /** A release that restores its own snapshot wants back what later ones have dropped. */

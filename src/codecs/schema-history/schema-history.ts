@@ -22,6 +22,8 @@ export interface Release {
   readonly schema: string;
   /** A digest of its aliases, defaults, `drop` and effects; absent if it has none, or if they are not known. */
   readonly options?: string;
+  /** Its number in a cluster, if a node has activated it. */
+  readonly number?: number;
   /** True if it is known only from the schema of a file. */
   readonly isInferred?: boolean;
   readonly ids?: SchemaIds;

@@ -43,7 +43,7 @@ export interface EncodingSettings extends StoreDefinitions {
   readonly migrate: unknown;
   readonly drop: Drop;
   readonly unknownFields: TablesWithUnknownFields;
-  /** Undefined for a state machine, which records no history. */
+  /** Undefined for a state machine without an active release, which records no history. */
   readonly releases: Releases | undefined;
   readonly skippedEvents: SkippedEvents;
   /** Sees each batch that is read from a stored log. */

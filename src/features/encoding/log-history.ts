@@ -76,7 +76,7 @@ async function schemasAfter(log: ReadableLog, offset: number) {
 }
 
 /** That of the newest snapshot with an intact header. Recovery reports the others. */
-async function snapshotSchema({ shelf, head }: ReadableLog) {
+export async function snapshotSchema({ shelf, head }: ReadableLog) {
   for (const offset of await shelf.list()) {
     if (offset > head) continue;
     try {

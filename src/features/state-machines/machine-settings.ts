@@ -22,6 +22,8 @@ export interface MachineSettings extends OutboxProposer {
   readonly warnsOfDrops?: boolean;
   /** True if a node runs it, which may keep the history from before a rebuild of a projection. */
   readonly isHosted?: boolean;
+  /** The number of the active release of its node. Only then it keeps a history of its schema. */
+  readonly release?: number | undefined;
   readonly attach: (setup: MachineSetup) => void;
 }
 

@@ -2,7 +2,7 @@ import { json, MemoirError, sha256, show, toHex, type ByteCodec } from '../../co
 import type { ActiveRelease, Digests } from '../../store/facade.js';
 import { buildFsm } from '../create-fsm.js';
 import type { AnyFsmOptions } from '../fsm-options.js';
-import type { Hosting } from '../plan-machine.js';
+import { RELEASE, type Hosting } from '../plan-machine.js';
 import type { ReplicatedFsm } from '../replicated-fsm.js';
 import { toJson } from './envelope.js';
 import type { GivenRelease } from './node-internals.js';
@@ -91,11 +91,12 @@ export class Releases {
 
 export type ReleaseOptions = AnyFsmOptions & { readonly release?: number };
 
-function checkRelease({ release: number = 1, ...options }: ReleaseOptions, hosting: Hosting): NodeRelease {
+function checkRelease({ release: number = 1, ...rest }: ReleaseOptions, hosting: Hosting): NodeRelease {
   if (!Number.isInteger(number) || number < 1 || number > NUMBER_MAX) {
     const message = `release must be a whole number from 1 to ${NUMBER_MAX}, got ${show(number)}`;
     throw new MemoirError('DefinitionInvalid', message, { path: 'release' });
   }
+  const options = { ...rest, [RELEASE]: number };
   const encoder = buildFsm(options, hosting);
   const given = { tables: options.tables, commands: options.commands as GivenRelease['commands'] };
   const digests = encoder.setup.hosted.digests(given);

@@ -77,9 +77,11 @@ function inheritedOptions({ options, linker, machine }: FullSettings, hasDefinit
 }
 
 /** What would halt a state machine only fails a transaction of its fork. */
-function detachedMachine({ lineage }: MachineSettings): MachineSettings {
+function detachedMachine({ lineage, release }: MachineSettings): MachineSettings {
   return {
     lineage,
+    // A fork with definitions of its own converts the state as the next release would.
+    release: release === undefined ? undefined : release + 1,
     attach: () => undefined,
     halt: (problem, advice, cause) =>
       new MemoirError('EntryInvalid', `the transaction ${problem}. ${advice}`, { reason: 'NodeLocal', cause }),

@@ -3,6 +3,7 @@ import type { Tables } from '../../codecs/definitions/table-types.js';
 import { json } from '../../codecs/json/json-codec.js';
 import { NamedConsumers } from '../../features/consumers/named-consumers.js';
 import { ProjectionRebuilder } from '../../features/derived-tables/projection-rebuilder.js';
+import { loadHistory, recordRelease, snapshotSchema } from '../../features/encoding/log-history.js';
 import { StoredMetadata } from '../../features/encoding/stored-metadata.js';
 import { dropSnapshotsAfterHead } from '../../features/snapshots/newest-snapshot.js';
 import { readState } from '../../features/snapshots/read-state.js';
@@ -72,11 +73,15 @@ async function recover(settings: FullSettings, log: NodeLog, plan: LogPlan): Pro
   };
   const consumers = await NamedConsumers.load(positions, log);
   const schedule = new SnapshotSchedule(plan.snapshotEvery);
+  // The newest snapshot has the history that all nodes share. That of the segments can be a release behind, or ahead.
+  const snapshot = await snapshotSchema(log);
+  settings.releases?.start(snapshot === undefined ? [] : [snapshot.schema]);
   const { parts, archive } = await recoverStore({
     settings,
     durableLog: log,
     consumers,
     schedule,
+    isHistoryLoaded: true,
     retainsAll: () => retentionOf(settings, metadata, { log, plan }) === 'all',
     allMetadata: [metadata],
     createCommitter: (init) => (queue = new WriteBehind(init, log)),
@@ -86,6 +91,8 @@ async function recover(settings: FullSettings, log: NodeLog, plan: LogPlan): Pro
   const writer = new DurableWriter({ parts, archive, queue, durableLog: log, schedule, plan });
   refuseStaleProjections(parts, writer);
   await writer.markLog();
+  // For readers and backups, which look for the history in the newest segment.
+  if (settings.releases !== undefined) await recordRelease(log, parts.written().schema);
   writer.start();
   consumers.start();
   const store = durableStore(parts, new SyncWriter(parts, queue, writer), consumers) as NodeStore['store'];
@@ -110,6 +117,7 @@ export async function snapshotOfNodeFolder(options: Options, plan: LogPlan): Pro
   const log = await plan.follow!();
   try {
     if (log.lineage === '') throw invalidDefinition('log', 'has no data: give the folder of a backup');
+    await loadHistory(settings.releases, log);
     const state = await readState({ settings, engine: new Engine(settings.definitions, settings.filterRows) }, log);
     const parts = memoryPartsWith(settings, log.lineage, state.engine, state);
     return await takeSnapshot(parts, 'the state of a backup').toBytes();

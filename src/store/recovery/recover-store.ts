@@ -66,6 +66,8 @@ export interface RecoverOptions {
   readonly retainsAll?: () => boolean;
   /** False to read only what the present state needs. */
   readonly hasHistory?: boolean;
+  /** True if `settings.releases` has been started. */
+  readonly isHistoryLoaded?: boolean;
   /** True to warn of folds that were changed without their version. */
   readonly checksFolds?: boolean;
   /** True for a reader of only the system tables, which fits the log of any program. */
@@ -118,7 +120,7 @@ function needsDecoded({ keep, projections }: FullSettings): boolean {
 export async function recoverStore(options: RecoverOptions): Promise<Recovery> {
   const { settings, durableLog, allMetadata, createCommitter, consumers, schedule } = options;
   const [metadata, pending = metadata] = allMetadata;
-  await loadHistory(settings.releases, durableLog);
+  if (options.isHistoryLoaded !== true) await loadHistory(settings.releases, durableLog);
   const today = currentSchema(settings);
   const schemas = new StoredSchemas(today);
   const gaps = new ProjectionGaps(settings.projections);

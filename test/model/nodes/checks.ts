@@ -68,8 +68,11 @@ async function checkPast(node: AppNode, model: Model, journal: readonly Line[]):
     const past = journal.slice(0, position + 1);
     const counts = model.countsAfter(past);
     const found = await readAt(store, call.offset, (db: View) => {
-      const units = node.status().release > 1 ? [...db.counters.scan()].filter(({ unit }) => unit !== 'piece') : [];
-      return [db.journal.size, countsIn(db), units];
+      const unconverted = [
+        ...[...db.counters.scan()].filter(({ unit }) => unit !== 'piece'),
+        ...[...db.leases.scan()].filter((lease) => 'holder' in lease),
+      ];
+      return [db.journal.size, countsIn(db), node.status().release > 1 ? unconverted : []];
     });
     expect(found, `the past of ${node.consensus.id} at index ${call.index}`).toEqual([past.length, counts, []]);
   }

@@ -11,20 +11,25 @@ export type Line = z.infer<typeof Line>;
 
 const Counter = z.object({ key: z.string(), n: z.number() });
 const User = z.object({ id: z.string(), email: z.string() });
+const Lease = z.object({ id: z.string(), until: z.number() });
+const leasesOf = <L extends typeof Lease>(Row: L) => table(Row as typeof Lease, { primaryKey: 'id', expires: 'until' });
 const events = { Rang: z.object({ id: z.string(), dueAt: z.number() }) };
 
 const tables1 = {
   journal: table(Line, { primaryKey: 'position' }),
   counters: table(Counter, { primaryKey: 'key' }),
   users: table(User, { primaryKey: 'id' }),
-  leases: table(z.object({ id: z.string(), until: z.number() }), { primaryKey: 'id', expires: 'until' }),
+  leases: leasesOf(Lease.extend({ holder: z.string() })),
 };
 
 const tables2 = {
   ...tables1,
   counters: table(Counter.extend({ unit: z.string() }), { primaryKey: 'key' }),
   users: table(User, { primaryKey: 'id', indexes: { byEmail: { on: ['email'], unique: true } } }),
+  leases: leasesOf(Lease),
 };
+
+const tables3 = { ...tables2, leases: leasesOf(Lease.extend({ holder: z.number().optional() })) };
 
 const sums = projection({
   name: 'sums',
@@ -52,7 +57,7 @@ export interface Program {
 }
 
 function commandsOf(release: number, { wrongId }: Program) {
-  const command = commandOn(release === 1 ? tables1 : tables2, events);
+  const command = commandOn([tables1, tables2, tables3][release - 1]!, events);
   // Avro writes the position of a value, so the old release would take `many` for `few`.
   const amount = z.enum(release < 3 ? ['few', 'some'] : ['many', 'few', 'some']);
   const Timed = z.object({ id: z.string(), ms: z.number() });
@@ -67,7 +72,10 @@ function commandsOf(release: number, { wrongId }: Program) {
       tx.journal.insert({ position: tx.journal.size, id, at });
       schedule(tx, 'Rang', { id, dueAt: at + ms }, { at: at + ms });
     }),
-    lease: command(Timed, (tx, { id, ms }, { at }) => void tx.leases.put({ id, until: at + ms })),
+    lease: command(
+      Timed,
+      (tx, { id, ms }, { at }) => void tx.leases.put({ id, until: at + ms, ...(release === 1 && { holder: id }) }),
+    ),
     register: command(User, (tx, user) => void tx.users.put(user)),
     unregister: command(z.string(), (tx, id) => void tx.users.delete(id)),
   };
@@ -81,7 +89,10 @@ type Untyped = Omit<ClusterNode<Tables, Record<never, never>, typeof events>, 'r
 export type AppNode = Untyped & { readonly previous: Pick<Untyped, 'run' | 'read'> | undefined };
 export type View = ReturnType<AppNode['store']['now']>;
 
-/** The second migrates rows and has a new unique index; the third has a changed input and a projection. */
+/**
+ * The second migrates rows, drops a field and has a new unique index. The third has a changed input and a projection,
+ * and uses the name of that field again.
+ */
 export function definitionsOf(release: number, program: Program): object {
   const effect = effects({
     name: 'bell',
@@ -94,7 +105,8 @@ export function definitionsOf(release: number, program: Program): object {
     events,
     commands: commandsOf(release, program),
     effects: [effect],
-    ...(release === 1 ? { tables: tables1 } : { tables: tables2, migrate }),
+    ...(release === 1 ? { tables: tables1 } : { tables: release === 2 ? tables2 : tables3, migrate }),
+    ...(release === 2 && { drop: ['leases.holder'] }),
     ...(release === 3 && { projections: [sums] }),
     ...((release === 3 || program.hasAvro) && { codec: avro }),
   };

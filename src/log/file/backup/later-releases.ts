@@ -35,6 +35,24 @@ export async function schemaToKeep(
   throw new MemoirError('OptionInvalid', message, { offset });
 }
 
+/** True if a node has written the log. Its states name their release, and it can go on only with that one. */
+export async function isLogOfNode(log: ReadableLog): Promise<boolean> {
+  const newest = await log.newestSchema?.();
+  const releases = newest && schemaInNotes(newest.notes).record?.history.releases;
+  return releases?.at(-1)?.number !== undefined;
+}
+
+/** Those of the snapshots that know no release after an offset. */
+export async function snapshotsUpTo(log: ReadableLog, offset: number, snapshots: readonly number[]): Promise<number[]> {
+  const numberIn = ({ record }: StoreSchema): number => record?.history.releases.at(-1)?.number ?? 0;
+  const known: number[] = [];
+  for (const one of snapshots) {
+    const { schema } = readSnapshotHeader(await readIntactSnapshot(log, one), [avro, json]);
+    if (numberIn(schema) <= numberIn(await schemaAt(log, offset))) known.push(one);
+  }
+  return known;
+}
+
 /** True if a snapshot knows a release after an offset that has a `drop` or a migration step for rows. */
 export async function hasLostValues(log: ReadableLog, offset: number, snapshot: Uint8Array): Promise<boolean> {
   const history = readSnapshotHeader(snapshot, [avro, json]).schema.record?.history;

@@ -4,7 +4,7 @@ import { offsetAtTime, sequencesOf } from '../../format/stored-entries.js';
 import { inFutureError } from '../../position.js';
 import type { FrozenLog } from './copy-contents.js';
 import { earlierSnapshot } from './earlier-snapshot.js';
-import { hasLostValues, schemaToKeep } from './later-releases.js';
+import { hasLostValues, isLogOfNode, schemaToKeep, snapshotsUpTo } from './later-releases.js';
 import { missingStateError, usableSnapshots } from './verify-contents.js';
 
 /** The past of a log, as if nothing had followed. */
@@ -27,11 +27,15 @@ export async function logUntil(
   const oldest = floor === 1 ? 0 : usable[0];
   if (oldest === undefined) throw missingStateError(log);
   const head = await offsetOfMoment(log, at);
-  const kept = await schemaToKeep(log, head, laterReleases);
-  const earlier = head < oldest ? await stateBefore(log, oldest, head, laterReleases) : undefined;
+  const isOfNode = await isLogOfNode(log);
+  const choice = laterReleases ?? (isOfNode ? 'forget' : undefined);
+  const kept = await schemaToKeep(log, head, choice);
+  const earlier = head < oldest ? await stateBefore(log, oldest, head, choice) : undefined;
   // A later release may have saved the snapshot at the head, and built those at older offsets.
-  const end = laterReleases === 'forget' ? oldest : head;
-  const snapshots = earlier ? [head] : usable.filter((offset) => offset < end || offset === oldest).reverse();
+  const before = usable.filter((offset) => offset > oldest && offset < head);
+  // An activation builds projections without a batch, so a node's state cannot do without the snapshots since.
+  const newer = choice !== 'forget' ? before : isOfNode ? await snapshotsUpTo(log, head, before) : [];
+  const snapshots = earlier ? [head] : usable.filter((offset) => offset === oldest || newer.includes(offset)).reverse();
   return {
     log: {
       lineage,
