@@ -45,10 +45,11 @@ export async function isLogOfNode(log: ReadableLog): Promise<boolean> {
 /** Those of the snapshots that know no release after an offset. */
 export async function snapshotsUpTo(log: ReadableLog, offset: number, snapshots: readonly number[]): Promise<number[]> {
   const numberIn = ({ record }: StoreSchema): number => record?.history.releases.at(-1)?.number ?? 0;
+  const newest = numberIn(await schemaAt(log, offset));
   const known: number[] = [];
   for (const one of snapshots) {
     const { schema } = readSnapshotHeader(await readIntactSnapshot(log, one), [avro, json]);
-    if (numberIn(schema) <= numberIn(await schemaAt(log, offset))) known.push(one);
+    if (numberIn(schema) <= newest) known.push(one);
   }
   return known;
 }

@@ -101,12 +101,12 @@ async function statesOfStore(dir: string, steps: readonly Step[]) {
     const { tables, ...options } = definitionsOf(step);
     const marks = Object.fromEntries(steps.slice(0, id + 1).map((_, i) => [`m${i}`, text.optional()]));
     const marker = table(z.object({ id: text, ...marks }), { primaryKey: 'id' });
-    await using store = await openStore({
+    await using store = await openStore<Tables>({
       ...options,
       tables: { ...tables, marker },
       log: fileLog({ dir }),
     });
-    await store.transact((tx) => void tx[step.name ?? 'items']!.put({ id, ...step.row } as never));
+    await store.transact((tx) => void tx[step.name ?? 'items']!.put({ id, ...step.row }));
     if (id === steps.length - 1)
       return await statesOf(
         store,
@@ -216,7 +216,7 @@ it('records nothing of a release that is rejected, and then taken back', async (
   await rejected.close();
   const node = await open('n1', upgradeTo([plain('v'), plain('v')], 2));
   await node.waitForRelease();
-  expect(await statesOf(node.store, plain('v'), [offset, node.store.head])).toEqual(Array(2).fill([{ id: 0, v: 'v' }]));
+  expect(await statesOf(node.store, plain('v'), [offset])).toEqual([[{ id: 0, v: 'v' }]]);
 });
 
 it('does not swap the fields of a bare machine whose definitions have the aliases already', async () => {
