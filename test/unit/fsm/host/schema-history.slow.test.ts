@@ -1,6 +1,7 @@
 import { cpSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
+import { firstValueFrom, takeWhile, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 
@@ -94,6 +95,16 @@ async function statesOf(store: unknown, { name = 'items' }: Step, offsets: reado
   return states;
 }
 
+/** The rows that the batches of a store have written. The newest batch must have one. */
+async function writesOf(store: unknown) {
+  const readable = store as ReadableStore<Tables>;
+  const all = readable.changes({ from: 1 }).pipe(
+    takeWhile(({ offset }) => offset < readable.head, true),
+    toArray(),
+  );
+  return (await firstValueFrom(all)).flatMap(({ changes }) => changes.map(({ after }) => after));
+}
+
 /** The state after each release's write, as the last release of an ordinary store shows it. */
 async function statesOfStore(dir: string, steps: readonly Step[]) {
   for (const [id, step] of steps.entries()) {
@@ -142,6 +153,8 @@ describe.each(Object.entries(LIVES))('if %s', (_, steps) => {
     const { nodes, offsets, root, dir, open, errors } = await liveThrough(steps);
     const expected = await statesOfStore(join(root, 'store'), steps);
     expect(await statesOf(nodes[0].store, last, offsets)).toEqual(expected);
+    // Each release has written a row of its own, so the present has all that were not dropped.
+    expect(await writesOf(nodes[0].store)).toEqual(expected.at(-1));
     await nodes[0].close();
     const alone = { ...releaseOf(steps, steps.length), drop: 'all' };
     const again = await open('n1', alone);
