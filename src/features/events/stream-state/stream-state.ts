@@ -20,7 +20,7 @@ export interface StreamStateSettings {
   readonly events: EventDefinitions;
   readonly skippedEvents: SkippedEvents;
   /** Undefined unless the store is that of a state machine. */
-  readonly machine: { readonly halt: HaltCommand; readonly isActive?: boolean } | undefined;
+  readonly machine: { readonly halt: HaltCommand; readonly release?: number | undefined } | undefined;
 }
 
 /** Knows which streams are part of the state, opens them, and stores their events. */
@@ -69,7 +69,7 @@ export class StreamState implements StreamReader {
     const { events, skippedEvents, machine } = this.#settings;
     if (!this.includes(name)) {
       if (machine === undefined) return logged;
-      return machine.isActive === true ? unreadableStream(logged) : new LocalStream(logged, machine.halt);
+      return machine.release === undefined ? new LocalStream(logged, machine.halt) : unreadableStream(logged);
     }
     const older = machine === undefined ? logged : undefined;
     return new StateStream({ name, head, events, skippedEvents, rows, older, own, truncated });
