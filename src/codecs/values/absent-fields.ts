@@ -7,11 +7,24 @@ type Fill = (value: unknown) => unknown;
 
 /** The codec's `is`, except that fields that may be undefined may also be absent, as they are in normal form. */
 export function acceptsNormalized(codec: Codec): (value: unknown) => boolean {
-  const fill = fillerOf(codec);
-  return fill === undefined ? codec.is : (value) => codec.is(fill(value));
+  const omissible = [...(fieldsOf(codec)?.known ?? [])].filter(([, field]) => allowsUndefined(field.codec));
+  const absent: Record<string, undefined> = Object.fromEntries(omissible.map(([name]) => [name, undefined]));
+  let nested: { readonly fill: Fill | undefined } | undefined;
+  return (value) => {
+    if (codec.is(omissible.length > 0 && isPlainObject(value) ? { ...absent, ...value } : value)) return true;
+    if (typeof value !== 'object' || value === null) return false;
+    // Not before the first value: a look into a recursive codec that is being defined would change its shape.
+    nested ??= { fill: hasNestedFiller(codec) ? fillerOf(codec) : undefined };
+    return nested.fill !== undefined && codec.is(nested.fill(value));
+  };
 }
 
-/** Undefined if the codec has no such field. Recursive codecs are not entered, since they may not be complete yet. */
+function hasNestedFiller(codec: Codec): boolean {
+  const fields = fieldsOf(codec);
+  return fields === undefined || [...fields.known.values()].some((field) => fillerOf(field.codec, true) !== undefined);
+}
+
+/** Undefined if the codec has no such field. Recursive codecs are not entered. */
 function fillerOf(codec: Codec, isNested = false): Fill | undefined {
   const tag = tagged(codec);
   if (isNested && tag?._tag === 'RecursiveType') return undefined;

@@ -171,7 +171,10 @@ export class Node {
         throw new MemoirError('OffsetInvalid', `the index must be from 0 to ${this.appliedIndex}, got ${before}`);
       const control = { kind: 'delete-history', before, offset: this.#fsm.findOffset(before) ?? -1 } as const;
       await this.#host.propose(toJson(control), deadline, () => machines.current.release);
-      const left = () => state.members.filter(({ deletedBefore = 0 }) => deletedBefore < before).map(({ id }) => id);
+      // The leader's list may lack a member that has just joined.
+      const ids = (await this.consensus.members()).map(({ id }) => id);
+      const hasDeleted = (id: string) => (state.members.find((one) => one.id === id)?.deletedBefore ?? 0) >= before;
+      const left = () => ids.filter((id) => !hasDeleted(id));
       const isDone = () => state.deletedBefore >= before && state.members.length > 0 && left().length === 0;
       if (await state.until(isDone, deadline)) return;
       const message = `the history is not yet deleted on ${left().join(', ') || 'all members'}, which will do so later`;

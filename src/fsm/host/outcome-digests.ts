@@ -83,9 +83,14 @@ function mix(hash: number, word: number): number {
 
 /** Hashes the plain data in any value. The order of an object's fields does not count. */
 function hashOf(value: unknown, depth = 0): number {
-  if (value === undefined || typeof value === 'function' || typeof value === 'symbol' || depth > DEPTH_MAX) return 0;
+  if (value === undefined || depth > DEPTH_MAX) return 0;
   let hash = 1;
-  if (typeof value !== 'object' || value === null) {
+  if (
+    typeof value === 'string' ||
+    typeof value === 'number' ||
+    typeof value === 'boolean' ||
+    typeof value === 'bigint'
+  ) {
     const text = String(value);
     for (let i = 0; i < text.length; i++) hash = mix(hash, text.charCodeAt(i));
   } else if (Array.isArray(value)) {
