@@ -5,6 +5,8 @@ import { isPlainObject } from './plain-data.js';
 /** Copies a value, with `undefined` in the absent fields that allow it. */
 type Fill = (value: unknown) => unknown;
 
+type Seen = Map<Codec, Fill | undefined>;
+
 /** The codec's `is`, except that fields that may be undefined may also be absent, as they are in normal form. */
 export function acceptsNormalized(codec: Codec): (value: unknown) => boolean {
   const omissible = [...(fieldsOf(codec)?.known ?? [])].filter(([, field]) => allowsUndefined(field.codec));
@@ -14,32 +16,42 @@ export function acceptsNormalized(codec: Codec): (value: unknown) => boolean {
     if (codec.is(omissible.length > 0 && isPlainObject(value) ? { ...absent, ...value } : value)) return true;
     if (typeof value !== 'object' || value === null) return false;
     // Not before the first value: a look into a recursive codec that is being defined would change its shape.
-    nested ??= { fill: hasNestedFiller(codec) ? fillerOf(codec) : undefined };
+    nested ??= { fill: nestedFiller(codec) };
     return nested.fill !== undefined && codec.is(nested.fill(value));
   };
 }
 
-function hasNestedFiller(codec: Codec): boolean {
+/** Undefined unless a field below the top level can be absent. */
+function nestedFiller(codec: Codec): Fill | undefined {
+  const seen: Seen = new Map([[codec, undefined]]);
   const fields = fieldsOf(codec);
-  return fields === undefined || [...fields.known.values()].some((field) => fillerOf(field.codec, true) !== undefined);
+  if (fields === undefined) return compile(codec, seen);
+  const isNested = [...fields.known.values()].some((field) => fillerOf(field.codec, seen) !== undefined);
+  return isNested ? objectFiller(fields, seen) : undefined;
 }
 
-/** Undefined if the codec has no such field. Recursive codecs are not entered. */
-function fillerOf(codec: Codec, isNested = false): Fill | undefined {
+/** Undefined if the codec has no such field. A recursion is not followed. */
+function fillerOf(codec: Codec, seen: Seen): Fill | undefined {
+  if (seen.has(codec) || tagged(codec)?._tag === 'RecursiveType') return seen.get(codec);
+  seen.set(codec, undefined);
+  seen.set(codec, compile(codec, seen));
+  return seen.get(codec);
+}
+
+function compile(codec: Codec, seen: Seen): Fill | undefined {
   const tag = tagged(codec);
-  if (isNested && tag?._tag === 'RecursiveType') return undefined;
   const fields = fieldsOf(codec);
-  if (fields !== undefined) return objectFiller(fields);
+  if (fields !== undefined) return objectFiller(fields, seen);
   switch (tag?._tag) {
     case 'ReadonlyType':
-      return fillerOf(tag.type, true);
+      return fillerOf(tag.type, seen);
     case 'ArrayType':
     case 'ReadonlyArrayType': {
-      const fill = fillerOf(tag.type, true);
+      const fill = fillerOf(tag.type, seen);
       return fill && ((value) => (Array.isArray(value) ? value.map(fill) : value));
     }
     case 'UnionType': {
-      const members = tag.types.map((member) => ({ member, fill: fillerOf(member, true) })).filter(({ fill }) => fill);
+      const members = tag.types.map((member) => ({ member, fill: fillerOf(member, seen) })).filter(({ fill }) => fill);
       if (members.length === 0) return undefined;
       return (value) => members.map(({ fill }) => fill!(value)).find((one, i) => members[i]!.member.is(one)) ?? value;
     }
@@ -48,8 +60,8 @@ function fillerOf(codec: Codec, isNested = false): Fill | undefined {
   }
 }
 
-function objectFiller({ known }: Fields): Fill | undefined {
-  const all = Array.from(known, ([name, { codec }]) => ({ name, codec, fill: fillerOf(codec, true) }));
+function objectFiller({ known }: Fields, seen: Seen): Fill | undefined {
+  const all = Array.from(known, ([name, { codec }]) => ({ name, codec, fill: fillerOf(codec, seen) }));
   const omissible = all.filter(({ codec }) => allowsUndefined(codec));
   const nested = all.filter(({ fill }) => fill !== undefined);
   if (omissible.length === 0 && nested.length === 0) return undefined;

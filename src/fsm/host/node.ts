@@ -175,9 +175,8 @@ export class Node {
       const ids = (await this.consensus.members()).map(({ id }) => id);
       const hasDeleted = (id: string) => (state.members.find((one) => one.id === id)?.deletedBefore ?? 0) >= before;
       const left = () => ids.filter((id) => !hasDeleted(id));
-      const isDone = () => state.deletedBefore >= before && state.members.length > 0 && left().length === 0;
-      if (await state.until(isDone, deadline)) return;
-      const message = `the history is not yet deleted on ${left().join(', ') || 'all members'}, which will do so later`;
+      if (await state.until(() => left().length === 0, deadline)) return;
+      const message = `the history is not yet deleted on ${left().join(', ')}, which will do so later`;
       throw new MemoirError('WaitAborted', message);
     });
   }
