@@ -1,0 +1,46 @@
+import { cpSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { expect, it } from 'vitest';
+
+import type { ConsensusListener } from '../../../src/entries/fsm.js';
+import { fileLog } from '../../../src/entries/log-file.js';
+import { localCluster } from '../../../src/tools/testing/local-cluster.js';
+import { second } from '../../golden/node.js';
+import { testCluster } from '../../support/state-machines/nodes.js';
+
+const GOLDEN = join(import.meta.dirname, '../../golden');
+const { hash, oldest, entries } = JSON.parse(readFileSync(join(GOLDEN, 'node-entries.json'), 'utf8')) as {
+  hash: string;
+  oldest: number;
+  entries: { index: number; term: number; data: string }[];
+};
+
+/** A node that gets only what the test gives it. */
+async function follower(options: object = {}) {
+  const { open, errors } = testCluster();
+  const cluster = localCluster();
+  let listener!: ConsensusListener;
+  const ignore = () => Promise.resolve();
+  const start = (given: ConsensusListener) => {
+    listener = given;
+    return cluster.member('a').start({ ...given, apply: ignore, restore: ignore, onLeader: () => {} });
+  };
+  return { node: await open('a', { ...second, environment: 'golden', ...options }, { start }), listener, errors };
+}
+
+it('the entries of a node give the same state and the same digests', async () => {
+  const { node, listener, errors } = await follower();
+  await listener.apply(entries.map((entry) => ({ ...entry, data: Buffer.from(entry.data, 'base64') })));
+  expect(node.status()).toMatchObject({ release: 2 });
+  expect([node.stateHash(), node.status().divergedAt, errors]).toEqual([hash, undefined, []]);
+});
+
+it('the folder of a node opens with its history', async () => {
+  const dir = join(testCluster().root, 'node');
+  cpSync(join(GOLDEN, 'node'), dir, { recursive: true });
+  const { node, errors } = await follower({ log: fileLog({ dir }) });
+  expect([node.stateHash(), errors]).toEqual([hash, []]);
+  const past = node.store.asOf(node.offsetOf(oldest)) as unknown as { tasks: { scan(): Iterable<object> } };
+  expect([...past.tasks.scan()]).toMatchObject([{ id: 'a', name: 'job a' }]);
+});
