@@ -1,4 +1,4 @@
-/** The releases of `node-entries.json` and of the folder `node`. With a folder as its argument, it writes both there. */
+/** The releases of `node-entries.json` and of the folder `node`. It writes both to a folder that it is given. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 

@@ -83,8 +83,8 @@ export class MachineEffects {
     if (lost.length === 0) return undefined;
     const counts = lost.map(({ name, due, parked }) => `${name} (${due} due, ${parked} parked)`).sort();
     return (
-      `the release lacks effects that still have deliveries: ${counts.join(', ')}. Wait until these are made, or ` +
-      'discard them with node.effects.skip'
+      `the release lacks effects that still have deliveries: ${counts.join(', ')}. Discard parked ones with ` +
+      'node.effects.skip. If there are always due ones, give the previous release handlers that do nothing'
     );
   }
 }

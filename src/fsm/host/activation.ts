@@ -8,6 +8,9 @@ import type { NodeRelease, Releases } from './releases.js';
 /** The name of an activation in the `meta` of its batch. */
 const COMMAND = 'memoir.activate';
 
+/** The code of an activation that is rejected only because of deliveries. Nothing is converted, and it is repeated. */
+export const DELIVERIES_LEFT = 'Conflict';
+
 /** Errors with these codes may occur on one node only. */
 const LOCAL_CODES: readonly string[] = ['Defect', 'Damaged', 'StackFull', 'HistoryFull', 'StoreClosed'];
 
@@ -50,7 +53,7 @@ export async function applyActivation(
 /** @throws (rejects) if the state does not fit the release */
 async function convert(machines: NodeMachines, release: NodeRelease): Promise<LoadedMachine> {
   const loss = machines.current.fsm.setup.effects?.lossIn(release.encoder.setup.effects);
-  if (loss !== undefined) throw new MemoirError('SchemaIncompatible', loss);
+  if (loss !== undefined) throw new MemoirError(DELIVERIES_LEFT, loss);
   machines.current.fsm.setup.hosted.emptyNewestBatch();
   const next = await machines.convert(release);
   try {

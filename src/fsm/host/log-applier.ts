@@ -2,7 +2,7 @@ import { MemoirError, SerialQueue } from '../../core/facade.js';
 import { DELETED_BEFORE, DELETED_OFFSET, summarizeSnapshot } from '../../store/facade.js';
 import { GROUP_MAX, readAll } from '../replicated-fsm.js';
 import type { Answer, Entry, FsmSnapshot } from '../types.js';
-import { applyActivation, notActivated } from './activation.js';
+import { applyActivation, DELIVERIES_LEFT, notActivated } from './activation.js';
 import {
   decodeEnvelope,
   fromJson,
@@ -151,8 +151,10 @@ export class LogApplier {
 
   async #activate(entry: Entry, { id, message }: Activation): Promise<void> {
     const answer = await this.#replacing(() => applyActivation(this.#parts, entry, message));
-    if (answer.status === 'rejected') this.#parts.state.report(notActivated(message.release, answer));
-    else this.#parts.state.wantsSnapshot ||= answer.status === 'accepted' && answer.offset > 1;
+    const { state } = this.#parts;
+    if (answer.status === 'accepted') state.wantsSnapshot ||= answer.offset > 1;
+    if (answer.status === 'rejected' && answer.code !== DELIVERIES_LEFT)
+      state.report(notActivated(message.release, answer));
     this.#answer(id, answer);
   }
 

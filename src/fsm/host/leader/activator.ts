@@ -1,8 +1,12 @@
+import { MemoirError } from '../../../core/facade.js';
 import type { Answer } from '../../types.js';
-import { notActivated } from '../activation.js';
+import { DELIVERIES_LEFT, notActivated } from '../activation.js';
 import { refused } from '../proposals.js';
 import type { NodeRelease } from '../releases.js';
 import type { TaskParts } from './leader-parts.js';
+
+/** How long an activation waits for deliveries before that is reported, in ms. */
+const DELIVERIES_MS = 10_000;
 
 /** Decides when the leader proposes to activate a release. */
 export class Activator {
@@ -12,6 +16,7 @@ export class Activator {
   readonly #stopCommands: () => void;
   /** Each attempt pauses the cluster, so one that has failed is repeated only on request. */
   #hasFailed = false;
+  #reportAt: number | undefined;
 
   constructor(parts: TaskParts, stopCommands: () => void) {
     this.#parts = parts;
@@ -30,7 +35,7 @@ export class Activator {
       const known = members.obstacles(release);
       const obstacles = known.length > 0 ? known : await this.#obstaclesTo(release);
       this.obstacles = isActive ? [] : obstacles;
-      if (obstacles.length > 0) return false;
+      if (obstacles.length > 0 || this.#waitsForDeliveries(release)) return false;
     }
     if (members.compareClocks(settings.clockSkewMax) !== 'agreed') return false;
     await this.#propose(release);
@@ -45,8 +50,28 @@ export class Activator {
     if (release === undefined) throw refused(`the leader lacks release ${number}`);
     const obstacles = await this.#obstaclesTo(release);
     if (obstacles.length > 0) throw refused(obstacles.join(', and '));
+    const loss = this.#lostDeliveries(release);
+    if (loss !== undefined) throw refused(loss);
     const answer = await this.#propose(release);
-    if (answer.status === 'rejected') throw notActivated(number, answer);
+    if (answer.status !== 'rejected') return;
+    throw answer.code === DELIVERIES_LEFT ? refused(answer.message) : notActivated(number, answer);
+  }
+
+  #lostDeliveries({ encoder }: NodeRelease): string | undefined {
+    return this.#parts.machines.current.fsm.setup.effects?.lossIn(encoder.setup.effects);
+  }
+
+  /** Reports a wait that lasts, once. */
+  #waitsForDeliveries(release: NodeRelease): boolean {
+    const { runtime, state } = this.#parts;
+    const loss = this.#lostDeliveries(release);
+    if (loss === undefined) return false;
+    this.#reportAt ??= runtime.elapsed() + DELIVERIES_MS;
+    if (runtime.elapsed() < this.#reportAt) return true;
+    this.#reportAt = Infinity;
+    const message = `release ${release.number} is not activated yet: ${loss}`;
+    state.report(new MemoirError('SchemaIncompatible', message, { reason: 'ReleaseInactive' }));
+    return true;
   }
 
   /** A node may have joined since the members were listed. */
@@ -67,7 +92,7 @@ export class Activator {
     this.#stopCommands();
     const message = { kind: 'activate', at: runtime.clock(), release: number, digests, lineage } as const;
     const answer = (await propose(message, machine))!;
-    this.#hasFailed = answer.status === 'rejected';
+    this.#hasFailed = answer.status === 'rejected' && answer.code !== DELIVERIES_LEFT;
     return answer;
   }
 }

@@ -11,6 +11,7 @@ import type { GivenRelease, NodeInternals, RunningMachine } from '../../../fsm/h
 import { Policy } from '../access/policy.js';
 import { Authenticator } from '../authenticator.js';
 import { unknownOutcome } from '../commands/machine-executor.js';
+import { resultFilters } from '../commands/result-filter.js';
 import { closedError, ProblemError } from '../http/problems.js';
 import { invalidOption } from '../limits.js';
 import type { AnyServeOptions, Propose } from '../options.js';
@@ -43,12 +44,13 @@ export function nodeRouting(node: NodeInternals, parts: ReadParts, options: AnyN
       throw invalidOption('previous', `${problem}: ${messageOf(error)}`);
     }
   }
+  const ofNewest = previous === undefined ? parts : withPreviousFilter(parts, previous, ofPrevious!);
   let served: RunningMachine | undefined;
   const current = (): MachineRouting => {
     const machine = machines.current;
     if (machine === served || machine.retired.aborted) return routing;
     const isNewest = machine.release.number === newest.number;
-    routing = routingOf(node, machine, isNewest ? parts : { ...parts, next }, isNewest ? options : ofPrevious!);
+    routing = routingOf(node, machine, isNewest ? ofNewest : { ...parts, next }, isNewest ? options : ofPrevious!);
     served = machine;
     return routing;
   };
@@ -57,6 +59,16 @@ export function nodeRouting(node: NodeInternals, parts: ReadParts, options: AnyN
     router: { match: (target) => current().router.match(target), notFound: () => current().router.notFound() },
     readAs: async (user, query) => await current().readAs(user, query),
   };
+}
+
+/** A machine stores whole outcomes, and a command can be repeated after a release has renamed a hidden field. */
+function withPreviousFilter(
+  parts: ReadParts,
+  { encoder: { store } }: GivenRelease,
+  options: AnyServeOptions,
+): ReadParts {
+  const filters = options.hideInResults && resultFilters(new Policy(store, options), options, parts.warn);
+  return filters ? { ...parts, previousFilter: (command, user) => filters(command, user, store) } : parts;
 }
 
 function checkCommands(release: GivenRelease, { commands = {} }: AnyServeOptions): void {

@@ -65,6 +65,7 @@ export function commandsRoute(served: object, parts: ReadParts, options: AnyServ
     // The entries of a state machine are its commands.
     recorders: ENCODE_CALL in served ? undefined : recordersOf(all, options, parts),
     filters: resultFilters(policy, options, warn),
+    previousFilter: parts.previousFilter,
     trace: options.trace,
     onError,
     warn,

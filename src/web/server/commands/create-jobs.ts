@@ -7,6 +7,7 @@ import { digestOf, fromWire } from '../../protocol/wire-values.js';
 import { definitionsDiffer, releaseInactive } from '../http/problems.js';
 import type { Limits } from '../limits.js';
 import type { AnyServeOptions, CommandRetention } from '../options.js';
+import type { ReadParts } from '../reads/read-parts.js';
 import type { ServedStore } from '../resources/store-states.js';
 import type { CommandRequest } from './command-request.js';
 import type { Job } from './executor.js';
@@ -29,6 +30,7 @@ export interface JobSettings {
   readonly retention: CommandRetention;
   readonly recorders: ReadonlyMap<string, CommandRecorder> | undefined;
   readonly filters: ResultFilters | undefined;
+  readonly previousFilter: ReadParts['previousFilter'];
   readonly trace: AnyServeOptions['trace'];
   readonly onError: (error: unknown) => void;
   readonly warn: Warn;
@@ -78,8 +80,9 @@ export function* createJobs(
     const record = settings.recorders?.get(command.name)?.record(idOfCall(call), user, input);
     if (record !== undefined) warnOfSecrets(command, record.input, settings.warn);
     const filter = settings.filters?.(command.name, user, store);
+    const previousFilter = settings.previousFilter?.(command.name, user);
     const older = version < command.version ? { version, input: sent } : undefined;
-    jobs.push({ command, input, older, inputBytes: bytes, call, record, filter, request });
+    jobs.push({ command, input, older, inputBytes: bytes, call, record, filter, previousFilter, request });
     yield;
   }
   return jobs;

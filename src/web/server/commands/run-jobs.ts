@@ -99,8 +99,10 @@ function withoutPredecessor(job: Job): Job {
 }
 
 /** An outcome was stored unfiltered if a state machine has run the command, or a server without `hideInResults`. */
-function outcomeOf({ result, position, isFiltered }: Executed, { filter }: Job): CommandOutcome {
+function outcomeOf({ result, position, isFiltered }: Executed, job: Job): CommandOutcome {
   const { kind, value, refusal } = result;
+  const previous = kind === 'repeated' ? job.previousFilter : undefined;
+  const filter = previous === undefined ? job.filter : (data: unknown) => previous(job.filter?.(data) ?? data);
   const outcome: CommandOutcome =
     refusal === undefined
       ? { status: 'accepted', position, value: filter === undefined || isFiltered ? value : filter(value) }

@@ -1,3 +1,4 @@
+import type { User } from '../../../features/sessions/caller.js';
 import type { Position } from '../../../core/facade.js';
 import type { Policy } from '../access/policy.js';
 import type { AnyServeOptions } from '../options.js';
@@ -12,6 +13,8 @@ export interface ReadParts extends ServerParts {
   readonly canLag: boolean;
   /** What a node serves once its newest release is active; undefined if it is, and for anything but a node. */
   readonly next?: { readonly policy: Policy; readonly commands: AnyServeOptions['commands'] };
+  /** Removes from the result of a command what the previous release of a node hides, if results are filtered. */
+  readonly previousFilter?: (command: string, user: User) => (value: unknown) => unknown;
 }
 
 export function positionOf({ lineage, offset }: Position): Position {

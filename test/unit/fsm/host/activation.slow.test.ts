@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 
 import { commandOn } from '../../../../src/entries/commands.js';
-import { projection, table } from '../../../../src/entries/index.js';
+import { effects, projection, table } from '../../../../src/entries/index.js';
 import { avro } from '../../../../src/codecs/avro/avro-codec.js';
 import { nodeHost } from '../../../../src/log/file/host/node-host.js';
 import { fileLog } from '../../../../src/log/file/file-log.js';
@@ -230,4 +230,26 @@ it('converts again after a crash between the batch of an activation and its snap
   const node = await open('n1', upgrading);
   expect([node.status().release, node.store.now().jobs.get('a')!.urgent]).toEqual([2, false]);
   expect(node.store.asOf(node.offsetOf(index) - 1).jobs.size).toBe(0);
+});
+
+it('waits with a release that lacks an effect until its deliveries are made', async () => {
+  const { open, errors } = testCluster();
+  const events = { Added: Job };
+  const commands = { add: commandOn(v1.tables, events)(Job, (tx, job) => void tx.emit('Added', job)) };
+  let finish!: () => void;
+  const sent = new Promise<void>((resolve) => (finish = resolve));
+  const previous = {
+    ...v1,
+    events,
+    commands,
+    effects: [effects({ name: 'mails', events, on: { Added: () => sent } })],
+  };
+  const old = await open('n1', previous);
+  await old.run('add', { id: 'a', name: 'web' });
+  await old.close();
+  const node = await open('n1', { ...previous, release: 2, effects: [], previous });
+  await expect(node.activate({ timeoutMs: 600 })).rejects.toThrow('mails (1 due, 0 parked)');
+  finish();
+  await node.waitForRelease();
+  expect(errors).toEqual([]);
 });

@@ -233,3 +233,28 @@ it('lets the inspector and the metrics read the store of a node, also after an a
   await node.activate();
   expect(measured.text()).toContain('notes');
 });
+
+it('hides in a repeated outcome what the previous release has hidden', async () => {
+  const make = { make: command(z.string(), (tx, id) => tx.jobs.put({ id, secret: 'old' })) };
+  const renamed = {
+    jobs: table(z.object({ id: z.string(), price: z.string() }), {
+      primaryKey: 'id',
+      fields: { price: { aliases: ['secret'] } },
+    }),
+  };
+  const node = await upgradedNode({ tables: { jobs }, commands: make }, { tables: renamed, commands: make });
+  const { handler } = servedNode(node, {
+    commands: make,
+    hideInResults: true,
+    access: { jobs: { read: true, hide: ['price'] } },
+    previous: { access: { jobs: access.jobs } },
+  });
+  const send = async () => {
+    const headers = { authorization: 'Bearer ada', 'content-type': 'application/json' };
+    const body = JSON.stringify({ id: 'c1', name: 'make', input: 'a' });
+    return (await handler(new Request('http://bank.test/commands', { method: 'POST', headers, body }))).text();
+  };
+  expect(await send()).toContain('{"id":"a"}');
+  await node.activate();
+  expect(await send()).toContain('{"id":"a"}');
+});
