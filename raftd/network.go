@@ -4,11 +4,14 @@ import (
 	"bufio"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
+	"io"
 	"net"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 )
 
@@ -23,11 +26,13 @@ const (
 // network is the one port of a node. It is Raft's StreamLayer, and carries the other requests between nodes.
 type network struct {
 	net.Listener
-	options   options
-	tls       *tls.Config // nil for plain text
-	takesRaft atomic.Bool
-	forRaft   chan net.Conn
-	peers     sync.Map // *peer by address
+	options    options
+	logger     hclog.Logger
+	reportedIn atomic.Int64 // the minute of the last failed handshake
+	tls        *tls.Config  // nil for plain text
+	takesRaft  atomic.Bool
+	forRaft    chan net.Conn
+	peers      sync.Map // *peer by address
 }
 
 // peer has the connection that all requests to one node share.
@@ -39,12 +44,15 @@ type peer struct {
 // unreachable says that nothing has accepted a connection.
 type unreachable struct{ error }
 
-func listen(o options) (w *network, err error) {
-	w = &network{options: o, forRaft: make(chan net.Conn)}
+func listen(o options, logger hclog.Logger) (w *network, err error) {
+	w = &network{options: o, logger: logger, forRaft: make(chan net.Conn)}
 	if o.TLS != nil {
 		certificate, err := tls.X509KeyPair([]byte(o.TLS.Cert), []byte(o.TLS.Key))
 		if err != nil {
 			return nil, fail(invalid, "tls.cert and tls.key must be a pair in PEM: %v", err)
+		}
+		if err := checkCertificate(certificate, o.Advertise); err != nil {
+			return nil, err
 		}
 		authorities := x509.NewCertPool()
 		if !authorities.AppendCertsFromPEM([]byte(o.TLS.CA)) {
@@ -59,6 +67,26 @@ func listen(o options) (w *network, err error) {
 		return nil, fail(invalid, "%v", err)
 	}
 	return w, nil
+}
+
+// checkCertificate refuses a certificate that every other node would refuse.
+func checkCertificate(certificate tls.Certificate, address string) error {
+	leaf, err := x509.ParseCertificate(certificate.Certificate[0])
+	if err != nil {
+		return failure{invalid, err}
+	}
+	host, _, _ := net.SplitHostPort(address)
+	if err := leaf.VerifyHostname(host); err != nil {
+		return fail(invalid, "tls.cert must name the host of %s: %v", address, err)
+	}
+	has := map[x509.ExtKeyUsage]bool{}
+	for _, usage := range leaf.ExtKeyUsage {
+		has[usage] = true
+	}
+	if len(has) == 0 || has[x509.ExtKeyUsageAny] || (has[x509.ExtKeyUsageServerAuth] && has[x509.ExtKeyUsageClientAuth]) {
+		return nil
+	}
+	return fail(invalid, "tls.cert must be a certificate for servers and clients: give it serverAuth and clientAuth")
 }
 
 func (w *network) serve(answer func(kind byte, data []byte) ([]byte, error)) {
@@ -95,8 +123,21 @@ func (w *network) route(conn net.Conn, answer func(kind byte, data []byte) ([]by
 	case err == nil && w.takesRaft.Load():
 		w.forRaft <- peekedConn{conn, in}
 		return
+	case err != nil && err != io.EOF && w.tls != nil:
+		w.reportHandshake(conn, err)
 	}
 	conn.Close()
+}
+
+// reportHandshake logs at most once a minute. In TLS 1.3, the client may not learn why it was refused.
+func (w *network) reportHandshake(conn net.Conn, err error) {
+	var ofSocket *net.OpError
+	if errors.As(err, &ofSocket) && ofSocket.Op == "read" {
+		return // a health check, or a timeout
+	}
+	if minute := time.Now().Unix() / 60; w.reportedIn.Swap(minute) != minute {
+		w.logger.Error("a connection was refused", "from", conn.RemoteAddr(), "error", err)
+	}
 }
 
 func (w *network) Accept() (net.Conn, error) { return <-w.forRaft, nil }

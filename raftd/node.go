@@ -56,7 +56,7 @@ func startNode(text []byte, m *machine) (n *node, err error) {
 	if n.storage, err = openStorage(o, n.logger); err != nil {
 		return nil, err
 	}
-	if n.network, err = listen(o); err != nil {
+	if n.network, err = listen(o, n.logger); err != nil {
 		return nil, err
 	}
 	isNew, err := n.storage.isNew()

@@ -1,4 +1,5 @@
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
+import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import type { AnyBatch, Meta } from '../../log/batch.js';
 import { SETTING_PREFIX } from '../../log/format/snapshot-layout.js';
 import { dependencySequence } from '../../txn/metadata/reserved-sequences.js';
@@ -6,6 +7,8 @@ import { isNamed, sequencesToName } from '../effects/environment.js';
 import type { ExpiryParts } from '../expiry/expiry-feature.js';
 import type { EventParts } from '../events/events-feature.js';
 import { checkReferencesInSlices } from '../references/check-stored-references.js';
+import type { ReleaseWarning } from '../schema-changes/name-warnings.js';
+import { releaseWarnings } from '../schema-changes/release-warnings.js';
 import {
   activeReleaseIn,
   digestsOf,
@@ -74,9 +77,16 @@ export class HostedState {
     return digestsOf(definitions, this.#parts.settings);
   }
 
-  /** The tables and fields of this machine that the one of another release would drop. */
-  droppedIn(next: HostedState): readonly DroppedPart[] {
-    return droppedParts(next.#parts.settings, currentSchema(this.#parts.settings));
+  /** What the machine of another release would drop of this one, and what it may have renamed without an alias. */
+  compareWith(next: HostedState): { dropped: readonly DroppedPart[]; likelyRenames: readonly ReleaseWarning[] } {
+    const { settings } = next.#parts;
+    const written = currentSchema(this.#parts.settings);
+    const mapping = SchemaMapping.of(written, currentSchema(settings));
+    const warnings = releaseWarnings(mapping, { stored: settings.releases!.found.history, upgraded: [] });
+    return {
+      dropped: droppedParts(settings, written),
+      likelyRenames: warnings.filter(({ reason, level }) => reason === 'LikelyRename' && level !== 'hint'),
+    };
   }
 
   /** The sequences which say that the projections that a conversion has just built are valid from the next batch on. */

@@ -1,8 +1,8 @@
-import { Cancellation, MemoirError } from '../../core/facade.js';
+import { Cancellation, MemoirError, SerialQueue } from '../../core/facade.js';
 import type { Consensus } from './consensus.js';
 import { REPORT_MS, type Report } from './leader/members.js';
 import type { NodeMachines } from './node-machines.js';
-import type { NodeState } from './node-state.js';
+import { REPLACE, type NodeState } from './node-state.js';
 import { isRefusal } from './proposals.js';
 import type { Releases } from './releases.js';
 import type { LeaderClient } from './requests.js';
@@ -16,6 +16,7 @@ export interface BackgroundParts {
   readonly state: NodeState;
   readonly runtime: Runtime;
   readonly isStale: () => boolean;
+  readonly staleAfterMs: number;
 }
 
 /** The pause after a failed compaction, in ms. */
@@ -26,10 +27,13 @@ export class Background {
   readonly #parts: BackgroundParts;
   readonly #stopped = new Cancellation();
   readonly #reportDue: Wakeup;
+  readonly #compactions = new SerialQueue();
   readonly #compacting: Promise<void>;
   /** The index up to which the consensus library has deleted its entries. */
   #compacted = 0;
   #staleReportAt: number | undefined;
+  /** Since when the leader has had another lineage than the state of this node, by the monotonic clock. */
+  #foreignSince = Infinity;
 
   constructor(parts: BackgroundParts) {
     this.#parts = parts;
@@ -40,6 +44,13 @@ export class Background {
 
   reportNow(): void {
     this.#reportDue.notify();
+  }
+
+  /** Takes the snapshot that an activation has asked for, if that is still to do. */
+  async finishSnapshot(): Promise<void> {
+    const { state } = this.#parts;
+    if (!state.wantsSnapshot || state.halted !== undefined) return;
+    await this.#compactions.run(() => this.#compact()).catch((error: unknown) => state.report(error));
   }
 
   /** Resolves when no work is running. */
@@ -74,28 +85,32 @@ export class Background {
       ...(divergedAt !== undefined && { divergedAt }),
     };
     const sentAt = runtime.elapsed();
-    const { members, index, notReady } = await client.ask(report);
+    const { members, lineage, index, notReady } = await client.ask(report);
     if (members.length === 0) return;
     const { freshness } = state;
     const counts = freshness.hasStarted || notReady === undefined;
     state.members = members;
     state.leaderNotReady = notReady;
     state.hasReported = counts;
-    if (counts && members.some(({ id }) => id === consensus.id)) freshness.onLeaderIndex(index, sentAt);
+    // A leader that is not ready may have yet to apply the entry that gives the cluster its lineage.
+    const isForeign =
+      machines.current.isActive && notReady === undefined && lineage !== machines.current.fsm.store.lineage;
+    this.#foreignSince = isForeign ? Math.min(this.#foreignSince, sentAt) : Infinity;
+    if (counts && !isForeign && members.some(({ id }) => id === consensus.id)) freshness.onLeaderIndex(index, sentAt);
     if (machines.current.isActive) freshness.onApplied(machines.current.fsm.appliedIndex);
     state.changed.notify();
   }
 
   /** Once for each outage, and not at once: a process that has paused is stale only until its next report. */
   #reportIfStale(): void {
-    const { state, runtime, isStale } = this.#parts;
+    const { state, runtime, isStale, staleAfterMs } = this.#parts;
     const now = runtime.elapsed();
-    if (!isStale()) this.#staleReportAt = undefined;
+    const isForeign = now - this.#foreignSince > staleAfterMs;
+    if (!isStale() && !isForeign) this.#staleReportAt = undefined;
     else this.#staleReportAt ??= now + 2 * REPORT_MS;
     if (now < (this.#staleReportAt ?? Infinity)) return;
     this.#staleReportAt = Infinity;
-    const problem = state.leader === undefined ? 'it knows of no leader' : `it does not keep up with ${state.leader}`;
-    const message = `the state of this node is out of date, because ${problem}. It may be cut off, or was removed`;
+    const message = `the state of this node is out of date, because ${whyStale(state.leader, this.#foreignSince < now)}`;
     state.report(new MemoirError('LogRefused', message, { reason: 'NodeStale' }));
   }
 
@@ -104,7 +119,7 @@ export class Background {
     while (!this.#stopped.aborted) {
       const machine = this.#parts.machines.current;
       try {
-        if (!state.isReplacing && state.halted === undefined) await this.#compact();
+        if (!state.isReplacing && state.halted === undefined) await this.#compactions.run(() => this.#compact());
         await sleep(runtime, REPORT_MS / 2, this.#stopped);
       } catch (error) {
         // After a start, the folder can be ahead of what the consensus library has delivered.
@@ -135,4 +150,10 @@ export class Background {
     state.deletedBefore = deletedBefore;
     this.reportNow();
   }
+}
+
+function whyStale(leader: string | undefined, hasOtherLineage: boolean): string {
+  if (leader === undefined) return 'it knows of no leader. It may be cut off, or was removed';
+  if (!hasOtherLineage) return `it does not keep up with ${leader}. It may be cut off, or was removed`;
+  return `${leader} has another lineage. Unless a snapshot is on its way, a restore was interrupted, or the folder is of another cluster. ${REPLACE}`;
 }

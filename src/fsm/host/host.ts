@@ -2,6 +2,7 @@ import { detached, MemoirError, type Abort } from '../../core/facade.js';
 import type { Hosting } from '../plan-machine.js';
 import type { Answer } from '../types.js';
 import { Background } from './background.js';
+import { checkConversion } from './check-conversion.js';
 import type { Consensus, ConsensusListener, ConsensusPlan } from './consensus.js';
 import { Leader } from './leader/leader.js';
 import type { LeaderSettings } from './leader/leader-parts.js';
@@ -66,7 +67,7 @@ export class Host {
   async #start(): Promise<void> {
     const { state, runtime, releases } = this;
     const { folder, plan } = this.#settings;
-    await releases.checkConversion();
+    await checkConversion(releases, this.hosting(true));
     const machines = await NodeMachines.open({ releases, folder, hosting: this.hosting });
     this.machines = machines;
     this.#applier = new LogApplier({ machines, releases, proposals: this.#proposals, state, runtime });
@@ -89,6 +90,7 @@ export class Host {
       state,
       runtime,
       isStale: () => this.#isStale(),
+      staleAfterMs: this.#settings.staleAfterMs,
     });
     this.#onLeader(state.leader);
   }
@@ -224,6 +226,8 @@ export class Host {
     }
     this.leader?.end();
     this.leader = undefined;
+    // Without the snapshot of an activation, the next program would need the release before it.
+    await this.#background!.finishSnapshot();
     state.isClosed = true;
     this.#proposals.giveUp('the node was closed');
     state.changed.notify();

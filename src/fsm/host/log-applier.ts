@@ -13,7 +13,7 @@ import {
   type Envelope,
 } from './envelope.js';
 import type { NodeMachines } from './node-machines.js';
-import type { NodeState } from './node-state.js';
+import { REPLACE, type NodeState } from './node-state.js';
 import { divergedError } from './outcome-digests.js';
 import type { Proposals } from './proposals.js';
 import type { Releases } from './releases.js';
@@ -236,12 +236,10 @@ export class LogApplier {
   }
 }
 
-const REPLACE = 'Delete the folders of the node and of its consensus library, and let it join again';
-
 function foreignFolder({ index }: Entry): MemoirError {
-  const problem = `entry ${index} shows that the folder of this node belongs to another cluster, or to an earlier one`;
-  const advice = 'Move the folder away. To start a cluster from its data, pass it to node.restore() of the new leader';
-  return new MemoirError('LineageChanged', `${problem}. ${advice}`, { offset: index });
+  const problem = `entry ${index} shows that the state of this node is of another cluster, or of an interrupted restore`;
+  const advice = 'To start a cluster from the data of a folder, pass it to node.restore() of the new leader';
+  return new MemoirError('LineageChanged', `${problem}. ${REPLACE}. ${advice}`, { offset: index });
 }
 
 function historyBegins(index: number, head: number): MemoirError {

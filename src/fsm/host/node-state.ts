@@ -4,6 +4,9 @@ import type { MemberStatus } from './node-types.js';
 import { OutcomeDigests } from './outcome-digests.js';
 import { Wakeup, type Runtime } from './runtime.js';
 
+/** The advice for a node whose state cannot be repaired. */
+export const REPLACE = 'Move the folders of the node and of its consensus library away, and let it join again';
+
 /** What the parts of a node tell each other. */
 export class NodeState {
   /** Notified when entries were applied, and when anything else here has changed. */

@@ -25,38 +25,15 @@ export class Releases {
   readonly previous: NodeRelease | undefined;
   /** Oldest first. */
   readonly all: readonly NodeRelease[];
-  readonly #hosting: Hosting;
 
   /** @throws `DefinitionInvalid` */
   constructor(newest: ReleaseOptions, previous: ReleaseOptions | undefined, hosting: Hosting) {
-    this.#hosting = hosting;
     this.newest = checkRelease(newest, hosting);
     this.previous = previous && checkRelease(previous, hosting);
     this.all = this.previous === undefined ? [this.newest] : [this.previous, this.newest];
     if (this.previous === undefined || this.previous.number < this.newest.number) return;
     const message = `release must be higher than that of previous, ${this.previous.number}, got ${this.newest.number}`;
     throw new MemoirError('DefinitionInvalid', message, { path: 'release' });
-  }
-
-  /** Finds at the start what would keep any state from being converted. @throws (rejects) `SchemaIncompatible` */
-  async checkConversion(): Promise<void> {
-    if (this.previous === undefined) return;
-    const { drop = [] } = this.newest.options;
-    using next = buildFsm({ ...this.newest.options, drop: 'all' }, this.#hosting);
-    const { codec = json } = this.previous.options;
-    await next.restoreAs(this.previous.encoder.snapshot().persist(), { codec });
-    const { tables, encoder } = this.previous;
-    const dropped = encoder.setup.hosted.droppedIn(next.setup.hosted).filter(({ table }) => table in tables);
-    if (drop === 'all') return;
-    // The table of a field may have been renamed.
-    const names = dropped
-      .filter(({ table, path }) => !drop.some((name) => name === table || name.endsWith(`.${path}`)))
-      .map(({ table, path }) => (path === undefined ? table : `${table}.${path}`));
-    if (names.length === 0) return;
-    const message =
-      `release ${this.newest.number} would delete the data of ${names.join(', ')} on all nodes. If that is a rename, ` +
-      `give the former name in \`aliases\`. Otherwise, pass drop: ${JSON.stringify([...drop, ...names])}`;
-    throw new MemoirError('SchemaIncompatible', message, { reasons: names.map((name) => `drops ${name}`) });
   }
 
   get environment(): string | undefined {

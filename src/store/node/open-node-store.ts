@@ -82,6 +82,7 @@ async function recover(settings: FullSettings, log: NodeLog, plan: LogPlan): Pro
     consumers,
     schedule,
     isHistoryLoaded: true,
+    checksFolds: true,
     retainsAll: () => retentionOf(settings, metadata, { log, plan }) === 'all',
     allMetadata: [metadata],
     createCommitter: (init) => (queue = new WriteBehind(init, log)),

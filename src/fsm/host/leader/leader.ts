@@ -120,7 +120,8 @@ export class Leader {
       state.report(divergedError(`the node ${report.id}`, report.divergedAt));
     if (before === undefined) state.changed.notify();
     const notReady = this.#ready === undefined && { notReady: this.#whyNotReady() };
-    return { members: this.#members.statuses(), index: machines.current.fsm.appliedIndex, ...notReady };
+    const { store, appliedIndex } = machines.current.fsm;
+    return { members: this.#members.statuses(), lineage: store.lineage, index: appliedIndex, ...notReady };
   }
 
   /** Implements `node.activate`. @throws (rejects) `LogRefused`, `SchemaIncompatible` */

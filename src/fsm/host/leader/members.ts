@@ -23,6 +23,7 @@ export interface Report extends Pick<MemberStatus, 'id' | 'halted' | 'divergedAt
 export interface Acknowledgement {
   /** Empty if it has yet to list them. */
   readonly members: readonly MemberStatus[];
+  readonly lineage: string;
   /** Its applied index. */
   readonly index: number;
   /** Why it takes no commands. */

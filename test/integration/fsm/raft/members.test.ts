@@ -129,11 +129,11 @@ describe('leadership', () => {
 });
 
 describe('TLS', () => {
-  /** Makes a certificate that is its own authority. */
   it('carries entries and requests, and admits only nodes with a certificate of the cluster', async () => {
     const nodes = await raftNodes();
     const tls = certificate(nodes.folder, 'cluster');
-    const [leader, follower] = await nodes.three({ tls });
+    const lines: string[] = [];
+    const [leader, follower] = await nodes.three({ tls, onLog: (line) => lines.push(line) });
     await propose(leader, 'secret');
     await until(() => expect(follower.listener.texts).toEqual(['secret']));
     expect(await ask(follower, 'x')).toBe(`${leader.raft.id}:x`);
@@ -145,6 +145,12 @@ describe('TLS', () => {
       expect((await stranger.raft.status()).members).toEqual([]);
       await stranger.raft.close();
     }
+    expect(lines.join()).toContain('a connection was refused');
+    for (const [extensions, problem] of [
+      ['subjectAltName=DNS:a.internal', 'must name the host'],
+      ['subjectAltName=IP:127.0.0.1 -addext extendedKeyUsage=serverAuth', 'for servers and clients'],
+    ])
+      await expect(nodes.start('d', { tls: certificate(nodes.folder, 'wrong', extensions) })).rejects.toThrow(problem);
     await expect(nodes.start('d', { tls: { ...tls, key: foreign.key } })).rejects.toThrow('must be a pair');
     await untilVoters([await nodes.start('d', { join: [nodes.addresses.a], tls })], ['a', 'b', 'c', 'd']);
   });

@@ -150,10 +150,26 @@ describe('the definitions of the active release', () => {
       commands: v1.commands,
       previous: v2,
     };
-    await expect(open('n1', next)).rejects.toThrow('would delete the data of jobs.name, jobs.urgent, tokens');
+    await expect(open('n1', next)).rejects.toThrow('would lose the data of jobs.name, jobs.urgent, tokens');
     await expect(open('n1', { ...next, drop: ['jobs.name', 'tokens'] })).rejects.toThrow('data of jobs.urgent on');
     await (await open('n1', { ...next, drop: ['jobs.name', 'jobs.urgent', 'tokens'] })).run('count', null);
     await expect(open('n2', { ...v1, previous: v2 })).rejects.toThrow('release must be higher');
+  });
+
+  it('must name each thing that they lose, also of events', async () => {
+    const { open } = testCluster();
+    const rows = (field: string) =>
+      table(z.object({ id: z.string(), [field]: z.string().optional() }), { primaryKey: 'id' });
+    const release = (number: number, field: string) => ({
+      release: number,
+      tables: { ...v1.tables, a: rows(field), b: rows(field) },
+      events: { Paid: z.object({ [field]: z.number().optional() }) },
+      commands: v1.commands,
+    });
+    const next = { ...release(2, 'remark'), previous: release(1, 'note') };
+    await expect(open('n1', { ...next, drop: 'all' })).rejects.toThrow('data of a.note, b.note, Paid.note on');
+    await expect(open('n1', { ...next, drop: ['a.note'] })).rejects.toThrow('data of b.note, Paid.note on');
+    await (await open('n1', { ...next, drop: ['a.note', 'b.note', 'Paid.note'] })).run('count', null);
   });
 
   it('have digests that no version of memoir may change', async () => {
@@ -252,4 +268,41 @@ it('waits with a release that lacks an effect until its deliveries are made', as
   finish();
   await node.waitForRelease();
   expect(errors).toEqual([]);
+});
+
+it('needs only the active release as the previous one, also if a node closes right after the activation', async () => {
+  const { open } = testCluster();
+  for (const release of [1, 2, 3, 4]) {
+    const node = await open('n1', {
+      ...v1,
+      release,
+      ...(release > 1 && { previous: { ...v1, release: release - 1 } }),
+    });
+    await node.waitForRelease();
+    expect((await node.run('count', null)).value).toBe(BigInt(release));
+    await node.close();
+  }
+});
+
+it('warns of a fold that a release has changed without its version', async () => {
+  const { open, errors } = testCluster({ hasFolders: true });
+  const tables = { names: table(Job, { primaryKey: 'id' }) };
+  const withSuffix = (suffix: string) => ({
+    ...v1,
+    projections: [
+      projection({
+        name: 'names',
+        version: 1,
+        from: 'rows',
+        sources: v1.tables,
+        tables,
+        on: { changes: { jobs: (tx, { after }) => void tx.names.put({ ...after, name: after.name + suffix }) } },
+      }),
+    ],
+  });
+  const first = await open('n1', withSuffix('.'));
+  await first.run('add', { id: 'a', name: 'web' });
+  await first.close();
+  await (await open('n1', { ...withSuffix('!'), release: 2, previous: withSuffix('.') })).waitForRelease();
+  expect(errors.map(({ reason }) => reason)).toEqual(['FoldChanged']);
 });

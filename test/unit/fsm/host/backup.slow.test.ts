@@ -48,7 +48,7 @@ describe('a node with a folder', () => {
     const other = localCluster();
     if (role === 'follows') await open('n2', v1, other.member('n2'));
     const node = await open('n1', v1, other.member('n1'));
-    await expect.poll(() => node.status().halted).toContain('belongs to another cluster');
+    await expect.poll(() => node.status().halted).toContain('is of another cluster');
   });
 
   it('deletes its history when any node says so, also if it is down at that time', async () => {
@@ -185,6 +185,37 @@ it('restores a moment of a backup after an upgrade, with the release of that mom
     await restored.waitForRelease();
     expect([await idsOf(restored), [...restored.store.now().tokens.scan()]]).toEqual([['a'], tokens]);
   }
+});
+
+it('refuses a moment of an earlier release whose snapshots are deleted', async () => {
+  const { open, root } = testCluster({ hasFolders: true });
+  const first = await open('n1');
+  const early = await first.run('add', job('a'));
+  const { offset } = await first.run('add', job('b'));
+  await first.run('add', job('c'));
+  const node = await first.close().then(() => open('n1', { ...v1, release: 2, previous: v1 }));
+  await node.waitForRelease();
+  await node.deleteHistory(early.index);
+  await node.close();
+  await fileLog({ dir: join(root, 'n1') }).updateBackup(join(root, 'backup'));
+  const restored = fileLog({ dir: join(root, 'moment') }).restore(join(root, 'backup'), { at: offset });
+  await expect(restored).rejects.toThrow('a release was activated in between');
+});
+
+it('says so if a restore has reached only this node', async () => {
+  const { cluster, open, errors } = testCluster();
+  const other = await open('other', v1, localCluster().member('other'));
+  for (const id of ['a', 'b', 'c']) await other.run('add', job(id));
+  const leader = await open('n1');
+  await leader.run('count', null);
+  const start: ConsensusPlan['start'] = async (listener) => {
+    await listener.restore(await other.store.snapshot().toBytes());
+    // Raft refuses the entries that do not follow its snapshot.
+    return cluster.member('n2').start({ ...listener, apply: () => Promise.resolve() });
+  };
+  const node = await open('n2', { ...v1, staleAfterMs: 100 }, { start });
+  await expect.poll(() => errors[0]?.message, { timeout: 5000 }).toContain('n1 has another lineage');
+  expect(node.status().state).toBe('starting');
 });
 
 it.each(['lacks', 'has'])('a deletion replaces a backup that %s the last deleted batch', async (kind) => {
