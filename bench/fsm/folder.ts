@@ -27,7 +27,7 @@ export async function nodeWithFolder(): Promise<WithFolder> {
   const cluster = localCluster();
   let listener: ConsensusListener;
   const consensus = { start: (given: ConsensusListener) => cluster.member('n1').start((listener = given)) };
-  const node = await openNode({ ...definitions, log: fileLog({ dir }), consensus });
+  const node = await openNode({ ...definitions, log: fileLog({ dir }), consensus, staleAfterMs: 3_600_000 });
   await node.waitForRelease();
   cluster.elect(undefined);
   const { fsm, flush } = (node as unknown as Internals)[Symbol.for('memoir.node')]!.machines.current;

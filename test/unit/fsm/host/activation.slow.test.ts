@@ -159,7 +159,7 @@ describe('the definitions of the active release', () => {
   it('must name each thing that they lose, also of events', async () => {
     const { open } = testCluster();
     const rows = (field: string) =>
-      table(z.object({ id: z.string(), [field]: z.string().optional() }), { primaryKey: 'id' });
+      table(Job.extend({ [field]: z.string().optional() }) as never as typeof Job, { primaryKey: 'id' });
     const release = (number: number, field: string) => ({
       release: number,
       tables: { ...v1.tables, a: rows(field), b: rows(field) },
@@ -296,7 +296,7 @@ it('warns of a fold that a release has changed without its version', async () =>
         from: 'rows',
         sources: v1.tables,
         tables,
-        on: { changes: { jobs: (tx, { after }) => void tx.names.put({ ...after, name: after.name + suffix }) } },
+        on: { changes: { jobs: (tx, { after }) => void tx.names.put({ ...after!, name: after!.name + suffix }) } },
       }),
     ],
   });
