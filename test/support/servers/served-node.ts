@@ -11,14 +11,15 @@ import { authenticate, poster } from './served-bank.js';
 export interface Definitions {
   readonly tables: Tables;
   readonly commands: object;
+  readonly drop?: readonly string[];
 }
 
-function releaseOf(release: number, { tables, commands }: Definitions) {
+function releaseOf(release: number, { tables, commands, drop }: Definitions) {
   return {
     release,
     tables: { ...tables, ...sessionTables() },
     commands: commands as Commands<Tables>,
-    drop: 'all' as const,
+    ...(drop && { drop }),
   };
 }
 

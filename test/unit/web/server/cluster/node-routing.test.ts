@@ -185,9 +185,14 @@ describe('the options of a node', () => {
   const open = { jobs: { read: true } };
 
   it.each([
-    ['a dropped field', v1, withJobs(Job.omit({ secret: true })), { access: open }],
-    ['a dropped inner field', nested(Job), nested(Job.omit({ secret: true })), { access: open }],
-    ['a renamed table', v1, withJobs(Job, 'tasks'), { access: { tasks: { read: true } } }],
+    ['a dropped field', v1, { ...withJobs(Job.omit({ secret: true })), drop: ['jobs.secret'] }, { access: open }],
+    [
+      'a dropped inner field',
+      nested(Job),
+      { ...nested(Job.omit({ secret: true })), drop: ['jobs.steps.secret'] },
+      { access: open },
+    ],
+    ['a renamed table', v1, { ...withJobs(Job, 'tasks'), drop: ['jobs'] }, { access: { tasks: { read: true } } }],
     ['a rule on a new field', v1, wider, { access: { jobs: { read: { team: 'a' } } } }],
     ['a function that may read a new field', v1, wider, { access: { jobs: { read: always } } }],
     ['a function that may hide one', v1, wider, { access: { jobs: { read: true, hide: () => [] } } }],
