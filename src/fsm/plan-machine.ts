@@ -97,13 +97,17 @@ const REFUSED: Readonly<Record<string, string>> = {
 /** Those of them that a node has. */
 const OF_NODES = ['effects', 'environment'];
 
+export function isRefusedOption(name: string, isHosted: boolean): boolean {
+  return Object.hasOwn(REFUSED, name) && !(isHosted && OF_NODES.includes(name));
+}
+
 function checkOptions(options: AnyFsmOptions, isHosted: boolean): void {
   const { commands, onInvalid = 'halt', idWindow } = options;
   const invalid = (problem: string): MemoirError => new MemoirError('DefinitionInvalid', problem);
   if (typeof commands !== 'object' || (commands as unknown) === null || Object.keys(commands).length === 0)
     throw invalid('commands must be an object with at least one command');
   if (!['halt', 'skip'].includes(onInvalid)) throw invalid(`onInvalid must be 'halt' or 'skip', got ${onInvalid}`);
-  const refused = Object.keys(REFUSED).find((name) => name in options && !(isHosted && OF_NODES.includes(name)));
+  const refused = Object.keys(REFUSED).find((name) => name in options && isRefusedOption(name, isHosted));
   if (refused !== undefined) throw invalid(`a state machine has no ${REFUSED[refused]}`);
   if (typeof idWindow === 'number' && idWindow < 1)
     throw invalid(`idWindow must be 1 or more, got ${idWindow}: a snapshot stores its index as the last id`);

@@ -45,11 +45,14 @@ export const METHODS = [
   'streamAsync',
 ];
 
+/** The positions of named consumers belong to the folder of a node, and are not replicated. */
+const OF_FOLDER = ['consumers', 'removeConsumer'];
+
 /** What a command can use of the store on any node. */
 const OF_STATE: ReadonlySet<string> = new Set(['now', 'read', 'lastBatch']);
 
 /** What differs even between nodes that have the whole history. */
-const OF_NODE: ReadonlySet<string> = new Set(['holders', 'stats', 'batchOf']);
+const OF_NODE: ReadonlySet<string> = new Set(['holders', 'stats', 'batchOf', ...OF_FOLDER]);
 
 const ADVICE = 'A command must read through `tx`';
 
@@ -69,7 +72,8 @@ export function readOnlyStore(store: Store<Tables>, guard: CommandGuard): Readab
       checkUse(name);
       return read(...args);
     };
-  const reads = Object.fromEntries(METHODS.map((name) => [name, checked(name, methods[name]!.bind(store))]));
+  const names = [...METHODS, ...OF_FOLDER.filter((name) => name in store)];
+  const reads = Object.fromEntries(names.map((name) => [name, checked(name, methods[name]!.bind(store))]));
   const internals: { [Key in keyof MachineInternals]: { value: MachineInternals[Key] } } = {
     [HISTOGRAMS]: { value: () => internalsOf(store)[HISTOGRAMS]!() },
     [PAST]: { value: checked('readAt', () => internalsOf(store)[PAST]!()) as MachineInternals[typeof PAST] },

@@ -24,6 +24,8 @@ export { projectionsIn } from '../txn/metadata/reserved-sequences.js';
 export { createStore } from './create-store.js';
 export { readAt, timeline, workOnPast } from './past-functions.js';
 export { openStore } from './open-store.js';
+export { STORE_OPTIONS } from './full-settings.js';
+export type { NamedConsumerMethods } from '../features/consumers/consumer-types.js';
 export type { FollowingOptions, FollowingStore } from './types/following-store.js';
 export type { OpenOptions, Sampling, StoreOptions, SyncOptions } from './types/options.js';
 export type { CheckableStore, ProjectedStore, ReadableStore } from './types/readable-store.js';

@@ -80,7 +80,7 @@ export interface FullSettings
   readonly codecCheck: CodecCheck;
 }
 
-const OPTIONS = [
+export const STORE_OPTIONS = [
   ...CORE_OPTIONS,
   'events',
   'streamsAsState',
@@ -111,7 +111,7 @@ const OPTIONS = [
  * @throws `DefinitionInvalid`
  */
 export function resolveStoreOptions(options: StoreOptions<Tables, Events>, isReadOnly = false): FullSettings {
-  checkOptionNames(options, OPTIONS);
+  checkOptionNames(options, STORE_OPTIONS);
   const core = coreSettings(options);
   const { snapshot, stateHash = false } = options;
   if (typeof stateHash !== 'boolean') throw invalid('stateHash', `must be true or false, got ${show(stateHash)}`);

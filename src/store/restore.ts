@@ -175,7 +175,8 @@ async function updateProjections(
   parts: FullParts,
   options: RestoreOptions,
 ): Promise<void> {
-  const { projector, settings } = parts;
+  const { projector } = parts;
+  const settings = settingsFor(loaded, parts);
   if (loaded.head === 0) return;
   const definitions = projector?.definitionsAt(parts.log.head) ?? [];
   const today = schemaOfLoaded(loaded, parts);
@@ -188,13 +189,21 @@ async function updateProjections(
   for await (const _ of inSlices(rebuildOutdated(loaded, definitions, settings), sliceMsOf(options), platform));
 }
 
+/** A node records the dependencies of projections by the history of the state, as its folder does when it opens. */
+function settingsFor({ releases }: LoadedState, { settings }: FullParts): FullParts['settings'] {
+  return releases?.own.number === undefined ? settings : { ...settings, releases };
+}
+
 /** Compares with the projections at the head of the log, because a restore discards pending batches. */
 function checkProjectionVersions({ head, sequences }: LoadedState, { projector, log }: FullParts): void {
   if (head > 0) refuseOutdated(projector?.definitionsAt(log.head) ?? [], sequences);
 }
 
 /** Refuses a state that was loaded before a projection was rebuilt with the same version and other options. */
-function checkProjectionOptions({ head, sequences }: LoadedState, { projector, log, settings }: FullParts): void {
+function checkProjectionOptions(loaded: LoadedState, parts: FullParts): void {
+  const { head, sequences } = loaded;
+  const { projector, log } = parts;
+  const settings = settingsFor(loaded, parts);
   if (head === 0 || settings.isReadOnly) return;
   for (const definition of projector?.definitionsAt(log.head) ?? []) {
     if (new DependencyRecord(definition, settings).changeSince(sequences) === undefined) continue;

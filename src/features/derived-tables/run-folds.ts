@@ -80,12 +80,19 @@ export function runnable(
 ): Runnable {
   const Context = FoldContext.of(definition, onRead);
   const names = [...definition.tables.keys(), ...definition.sources.keys()];
+  // A node gets the history of its schema with each snapshot, and the record depends on it.
+  const history = settings.releases?.own.number === undefined ? undefined : settings.releases;
+  const newRecord = () => ({ record: new DependencyRecord(definition, settings), version: history?.version });
+  let known = newRecord();
   return {
     definition,
     Context: settings.development ? withProtectedTables(Context, names) : Context,
     label: `a fold of ${definition.name}`,
     versionSequence: versionSequence(definition.name),
-    record: new DependencyRecord(definition, settings),
+    get record() {
+      if (known.version !== history?.version) known = newRecord();
+      return known.record;
+    },
     indexesRead: new Set(),
   };
 }

@@ -1,4 +1,3 @@
-import { MemoirError } from '../../core/facade.js';
 import { releaseSequences } from '../../store/facade.js';
 import type { Answer, Entry } from '../types.js';
 import type { Activate } from './envelope.js';
@@ -8,14 +7,8 @@ import type { NodeRelease, Releases } from './releases.js';
 /** The name of an activation in the `meta` of its batch. */
 const COMMAND = 'memoir.activate';
 
-/** The code of an activation that is rejected only because of deliveries. Nothing is converted, and it is repeated. */
-export const DELIVERIES_LEFT = 'Conflict';
-
-/** Errors with these codes may occur on one node only. */
-const LOCAL_CODES: readonly string[] = ['Defect', 'Damaged', 'StackFull', 'HistoryFull', 'StoreClosed'];
-
 /**
- * Applies the entry that activates a release. If the state cannot be converted, it is rejected, on all nodes alike.
+ * Applies the entry that activates a release. The leader has found that the state can be converted.
  *
  * @throws (rejects) if this node cannot do what the others do, and must halt
  */
@@ -29,31 +22,21 @@ export async function applyActivation(
   if (head === 0 || own !== lineage)
     await machines.replace(await machines.convert(release, { isActive: false, lineage }), 'drop history');
   const { fsm } = machines.current;
-  const meta = { command: COMMAND, index, term };
-  let next: LoadedMachine;
-  try {
-    next = await convert(machines, release);
-  } catch (error) {
-    if (!(error instanceof MemoirError) || LOCAL_CODES.includes(error.code)) throw error;
-    const { code, message } = error;
-    const offset = fsm.record({ ...meta, outcome: 'rejected', code }, at, {});
-    return { status: 'rejected', index, offset, code, message };
-  }
+  const next = await convertState(machines, release);
   const sequences = {
     ...releaseSequences(fsm.setup.hosted.release, { number, since: head === 0 ? 0 : index, digests }),
     // A folder gets the batch without their tables, and then the converted state.
     ...next.fsm.setup.hosted.builtSequences(),
   };
   // The old machine gets the batch, too: for its subscribers, and for the folder.
-  for (const machine of [fsm, next.fsm]) machine.record({ ...meta, outcome: 'accepted' }, at, sequences);
+  for (const machine of [fsm, next.fsm])
+    machine.record({ command: COMMAND, index, term, outcome: 'accepted' }, at, sequences);
   await machines.replace(next, 'keep history');
   return { status: 'accepted', index, offset: head + 1, value: undefined };
 }
 
 /** @throws (rejects) if the state does not fit the release */
-async function convert(machines: NodeMachines, release: NodeRelease): Promise<LoadedMachine> {
-  const loss = machines.current.fsm.setup.effects?.lossIn(release.encoder.setup.effects);
-  if (loss !== undefined) throw new MemoirError(DELIVERIES_LEFT, loss);
+export async function convertState(machines: NodeMachines, release: NodeRelease): Promise<LoadedMachine> {
   machines.current.fsm.setup.hosted.emptyNewestBatch();
   const next = await machines.convert(release);
   try {
@@ -63,11 +46,4 @@ async function convert(machines: NodeMachines, release: NodeRelease): Promise<Lo
     next.fsm.close();
     throw error;
   }
-}
-
-export function notActivated(release: number, { message }: { readonly message: string }): MemoirError {
-  const advice =
-    'The cluster goes on with its active release: correct the rows and call node.activate(), or the release';
-  const problem = `release ${release} was not activated, because the state cannot be converted: ${message}`;
-  return new MemoirError('SchemaIncompatible', `${problem}. ${advice}`, { reason: 'ReleaseInactive' });
 }

@@ -24,8 +24,19 @@ export async function restoreBackup(host: Host, backup: Backup, deadline: Abort)
   const { fsm } = await machines.load({ release, isActive: active.number > 0 }, bytes, lineage);
   const { appliedIndex } = fsm;
   const snapshot = await bytesOf(fsm).finally(() => fsm.close());
+  const replaced = machines.current.fsm.setup.hosted.release;
   await leaderOf(host).restore(snapshot.bytes, appliedIndex);
+  // A new cluster has activated its release without data.
+  if (replaced.since > 0 && active.number < replaced.number && host.settings.leader.activation === 'automatic')
+    state.report(activatesAgain(active.number, replaced.number));
   await host.catchUp(deadline).catch((error: unknown) => Promise.reject(restoreUnknown(error)));
+}
+
+function activatesAgain(restored: number, newest: number): MemoirError {
+  const message =
+    `the backup has release ${restored}, and the leader activates release ${newest} again. To go back, deploy this ` +
+    `program with activation: 'manual', restore the backup again, and then deploy the previous program`;
+  return new MemoirError('SchemaIncompatible', message, { reason: 'ReleaseDiffers', isWarning: true });
 }
 
 function leaderOf({ leader, state }: Host): Leader {

@@ -25,6 +25,8 @@ export interface Activate {
   readonly at: number;
   readonly release: number;
   readonly digests: Readonly<Record<string, number>>;
+  /** The offset of the state that the leader has converted on trial. For another one, the entry has no effect. */
+  readonly offset: number;
   /** That of the cluster from now on. Only the first activation changes it. */
   readonly lineage: string;
 }

@@ -10,6 +10,7 @@ import { LogApplier } from './log-applier.js';
 import type { GivenRelease } from './node-internals.js';
 import { NodeMachines, type NodeMachinesParts } from './node-machines.js';
 import { NodeState } from './node-state.js';
+import { nodeStore } from './node-store.js';
 import type { NodeStatus } from './node-types.js';
 import { noLeader, Proposals } from './proposals.js';
 import { Releases, type ReleaseOptions } from './releases.js';
@@ -39,11 +40,12 @@ export class Host {
   readonly state: NodeState;
   readonly releases: Releases;
   machines!: NodeMachines;
+  store!: ReturnType<typeof nodeStore>;
   consensus!: Consensus;
   client!: LeaderClient;
   /** Undefined unless this node leads. */
   leader: Leader | undefined;
-  readonly #settings: HostSettings;
+  readonly settings: HostSettings;
   readonly #proposals: Proposals;
   #applier!: LogApplier;
   #background: Background | undefined;
@@ -51,7 +53,7 @@ export class Host {
   #isDraining = false;
 
   private constructor(settings: HostSettings) {
-    this.#settings = settings;
+    this.settings = settings;
     this.runtime = settings.runtime;
     this.state = new NodeState(this.runtime, settings.onError);
     this.#proposals = new Proposals(this.state, this.runtime);
@@ -66,10 +68,12 @@ export class Host {
 
   async #start(): Promise<void> {
     const { state, runtime, releases } = this;
-    const { folder, plan } = this.#settings;
+    const { folder, plan } = this.settings;
     await checkConversion(releases, this.hosting(true));
     const machines = await NodeMachines.open({ releases, folder, hosting: this.hosting });
     this.machines = machines;
+    // Once entries arrive, the machine can be closed at any time.
+    this.store = nodeStore(machines);
     this.#applier = new LogApplier({ machines, releases, proposals: this.#proposals, state, runtime });
     try {
       this.consensus = await plan.start(this.#listener());
@@ -90,7 +94,7 @@ export class Host {
       state,
       runtime,
       isStale: () => this.#isStale(),
-      staleAfterMs: this.#settings.staleAfterMs,
+      staleAfterMs: this.settings.staleAfterMs,
     });
     this.#onLeader(state.leader);
   }
@@ -118,7 +122,7 @@ export class Host {
     if (this.#background === undefined || state.isClosed) return;
     this.leader?.end();
     const parts = { consensus, machines, releases, runtime, state, proposals: this.#proposals };
-    this.leader = id === consensus.id ? new Leader({ ...parts, settings: this.#settings.leader }) : undefined;
+    this.leader = id === consensus.id ? new Leader({ ...parts, settings: this.settings.leader }) : undefined;
     this.#background.reportNow();
     state.changed.notify();
   }
@@ -150,16 +154,14 @@ export class Host {
 
   #isStale(): boolean {
     const { freshness, isReplacing, halted } = this.state;
-    return (
-      freshness.hasStarted && !isReplacing && halted === undefined && freshness.ageMs > this.#settings.staleAfterMs
-    );
+    return freshness.hasStarted && !isReplacing && halted === undefined && freshness.ageMs > this.settings.staleAfterMs;
   }
 
   /** Whether a release that is not active here may be so in a moment. */
   expects({ number }: GivenRelease): boolean {
     const { members } = this.state;
     if (!this.state.freshness.hasStarted) return true;
-    if (number < this.machines.current.release.number || this.#settings.leader.activation === 'manual') return false;
+    if (number < this.machines.current.release.number || this.settings.leader.activation === 'manual') return false;
     return members.every(({ releases }) => releases?.includes(number));
   }
 

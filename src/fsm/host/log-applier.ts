@@ -2,7 +2,7 @@ import { MemoirError, SerialQueue } from '../../core/facade.js';
 import { DELETED_BEFORE, DELETED_OFFSET, summarizeSnapshot } from '../../store/facade.js';
 import { GROUP_MAX, readAll } from '../replicated-fsm.js';
 import type { Answer, Entry, FsmSnapshot } from '../types.js';
-import { applyActivation, DELIVERIES_LEFT, notActivated } from './activation.js';
+import { applyActivation } from './activation.js';
 import {
   decodeEnvelope,
   fromJson,
@@ -150,11 +150,11 @@ export class LogApplier {
   }
 
   async #activate(entry: Entry, { id, message }: Activation): Promise<void> {
+    const { state, machines, proposals } = this.#parts;
+    const { head } = machines.current.fsm.store;
+    if (message.offset !== head) return proposals.onApplied(id, undefined);
     const answer = await this.#replacing(() => applyActivation(this.#parts, entry, message));
-    const { state } = this.#parts;
-    if (answer.status === 'accepted') state.wantsSnapshot ||= answer.offset > 1;
-    if (answer.status === 'rejected' && answer.code !== DELIVERIES_LEFT)
-      state.report(notActivated(message.release, answer));
+    state.wantsSnapshot ||= head > 0;
     this.#answer(id, answer);
   }
 

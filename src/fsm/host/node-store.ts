@@ -1,5 +1,5 @@
-import type { Tables } from '../../core/facade.js';
-import type { Projection, ReadableStore } from '../../store/facade.js';
+import { MemoirError, type Tables } from '../../core/facade.js';
+import type { NamedConsumerMethods, Projection, ReadableStore } from '../../store/facade.js';
 import { resumingStore } from './resuming/resuming-store.js';
 import { resumingProjection } from './resuming/projection.js';
 import { StoreSwitch, type Generation } from './resuming/store-switch.js';
@@ -15,7 +15,15 @@ export function nodeStore(machines: Machines): ReadableStore<Tables> {
     next: (machine) => stores.replace(generationOf(machine)),
     complete: () => stores.end(),
   });
+  const named = (): Partial<NamedConsumerMethods> => stores.current.store as Partial<NamedConsumerMethods>;
   return resumingStore(stores, {
+    consumers: () => named().consumers?.() ?? [],
+    async removeConsumer(name: string): Promise<void> {
+      await stores.settled();
+      const { removeConsumer } = named();
+      if (removeConsumer === undefined) throw new MemoirError('OptionInvalid', 'only a node with `log` has consumers');
+      await removeConsumer(name);
+    },
     project: (projection: Projection, options?: object) => resumingProjection(stores, projection, options),
   });
 }

@@ -1,6 +1,14 @@
 import type { AnswerOf, Commands, InputOf } from '../../commands/command-types.js';
 import type { EventSchemas, LogPlan, NoEvents, Tables } from '../../core/facade.js';
-import type { Keep, Projection, ReadableStore, StoreEffects, StoreOptions, TablesOf } from '../../store/facade.js';
+import type {
+  Keep,
+  NamedConsumerMethods,
+  Projection,
+  ReadableStore,
+  StoreEffects,
+  StoreOptions,
+  TablesOf,
+} from '../../store/facade.js';
 import type { FsmOptions } from '../fsm-options.js';
 import type { Fsm, WaitOptions } from '../types.js';
 import type { Consensus, ConsensusPlan, Member } from './consensus.js';
@@ -115,7 +123,7 @@ export interface NodeStatus {
 /** Runs the commands of one release, and reads its tables. */
 export interface ReleaseMethods<S extends Tables, C extends Commands<S, E>, E extends EventSchemas = NoEvents> {
   /** The read-only store. It can be behind the leader's. Its subscriptions continue when a release is activated. */
-  readonly store: Fsm<S, C, E>['store'];
+  readonly store: Fsm<S, C, E>['store'] & NamedConsumerMethods;
   /**
    * Runs a command on all nodes, once, and resolves when this node has applied it. If the leader changes meanwhile, the
    * node finds out whether the command was committed, and proposes it again if it was not.

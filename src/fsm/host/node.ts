@@ -9,7 +9,6 @@ import { toJson } from './envelope.js';
 import type { Host } from './host.js';
 import { nodeEffects } from './node-effects.js';
 import { NODE, type NodeInternals } from './node-internals.js';
-import { nodeStore } from './node-store.js';
 import type { Committed, NodeStatus, RequestOptions } from './node-types.js';
 import type { NodeRelease } from './releases.js';
 import { Deadline } from './runtime.js';
@@ -26,7 +25,7 @@ export class Node {
     const { machines, releases } = host;
     const { newest, previous } = releases;
     this.#host = host;
-    this.store = nodeStore(machines);
+    this.store = host.store;
     this.effects = nodeEffects(host);
     this.#previous = previous && {
       store: this.store,
@@ -105,14 +104,18 @@ export class Node {
     });
   }
 
-  async waitFor(index: number, { signal }: WaitOptions = {}): Promise<void> {
+  async waitFor(index: number, options: WaitOptions = {}): Promise<void> {
+    checkOptions('waitFor', options, ['signal']);
+    const { signal } = options;
     if (!Number.isSafeInteger(index) || index < 0)
       throw new MemoirError('OffsetInvalid', `an index must be a whole number from 0, got ${index}`);
     if (await this.#host.state.until(() => this.appliedIndex >= index, signal)) return;
     throw new MemoirError('WaitAborted', `the wait for index ${index} was aborted`);
   }
 
-  async waitForRelease({ signal }: WaitOptions = {}): Promise<void> {
+  async waitForRelease(options: WaitOptions = {}): Promise<void> {
+    checkOptions('waitForRelease', options, ['signal']);
+    const { signal } = options;
     const { state, releases } = this.#host;
     const { number } = releases.newest;
     if (await state.until(() => state.freshness.hasStarted && this.#fsm.setup.hosted.release.number === number, signal))

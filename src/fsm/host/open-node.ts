@@ -8,7 +8,8 @@ import {
   type NoEvents,
   type Tables,
 } from '../../core/facade.js';
-import type { Projection, TablesOf } from '../../store/facade.js';
+import { STORE_OPTIONS, type Projection, type TablesOf } from '../../store/facade.js';
+import { isRefusedOption } from '../plan-machine.js';
 import type { Consensus } from './consensus.js';
 import { Host, type HostSettings } from './host.js';
 import { Node } from './node.js';
@@ -111,7 +112,15 @@ function releaseOptions(given: AnyRelease, local: object): ReleaseOptions {
   const own = Object.entries(given).filter(([name]) => !NODE_OPTIONS.includes(name) && !isLocal(name));
   const fixed = own.find(([name]) => FIXED_OPTIONS.includes(name));
   if (fixed !== undefined) throw invalid(fixed[0], 'left out for a node', fixed[1]);
+  const unknown = own.find(([name]) => !['release', 'commands', ...STORE_OPTIONS].includes(name))?.[0];
+  if (unknown !== undefined) throw unknownOption(unknown);
   return { ...Object.fromEntries(own), ...local } as unknown as ReleaseOptions;
+}
+
+function unknownOption(path: string): MemoirError {
+  const ofStore = STORE_OPTIONS.filter((name) => !FIXED_OPTIONS.includes(name) && !isRefusedOption(name, true));
+  const known = [...NODE_OPTIONS, 'release', 'commands', ...ofStore].join(', ');
+  return new MemoirError('DefinitionInvalid', `${path}: unknown option: use ${known}`, { path });
 }
 
 function invalid(path: string, wanted: string, got: unknown): MemoirError {

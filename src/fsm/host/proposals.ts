@@ -59,7 +59,7 @@ export class Proposals {
       const attempt = await this.#attempt(proposal, deadline);
       if (attempt.kind === 'applied') return attempt.answer;
       if (attempt.kind === 'unknown') {
-        const message = `the command may have run, or may still: ${attempt.why}. Read the state before you repeat it`;
+        const message = `the command may have run, or may still: ${attempt.why}. Repeat it only if its handler recognizes a repetition`;
         throw new MemoirError('OutcomeUnknown', message);
       }
       if (attempt.kind === 'void') continue;

@@ -67,7 +67,9 @@ async function recover(settings: FullSettings, log: NodeLog, plan: LogPlan): Pro
   let queue!: WriteBehind;
   const metadata = new StoredMetadata(settings.idWindow, settings.stateHash);
   const positions: PositionStore = {
-    load: () => log.positions!.load(),
+    // A consumer that began before the first activation has read nothing, so it goes on in the cluster's lineage.
+    load: async () =>
+      (await log.positions!.load()).map((one) => (one.offset === 0 ? { ...one, lineage: log.lineage } : one)),
     // After a crash, a position must not be ahead of the log.
     save: (all) => queue.flush().then(() => log.positions!.save(all)),
   };

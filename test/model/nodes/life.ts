@@ -60,8 +60,10 @@ async function upgrade(world: World, release: number, { hasDuplicates }: { hasDu
   }
   for (const name of [...others, first]) await deploy(world, name, [release - 1, release]);
   if (hasDuplicates) {
-    await world.until('a rejected activation', () => world.reported.some(({ reason }) => reason === 'ReleaseInactive'));
+    await world.until('a failed trial', () => world.reported.some(({ reason }) => reason === 'ReleaseInactive'));
     expect(world.nodes.filter((node) => node.status().release === release)).toEqual([]);
+    await deploy(world, first, [release - 1]);
+    await deploy(world, first, [release - 1, release]);
     await world.insist('a deleted user', (node) => node.run('unregister', 'bob'));
     await world.insist('an activation', (node) => node.activate());
   }

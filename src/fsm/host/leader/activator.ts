@@ -1,29 +1,36 @@
-import { MemoirError } from '../../../core/facade.js';
-import type { Answer } from '../../types.js';
-import { DELIVERIES_LEFT, notActivated } from '../activation.js';
+import { MemoirError, messageOf } from '../../../core/facade.js';
+import { convertState } from '../activation.js';
 import { refused } from '../proposals.js';
 import type { NodeRelease } from '../releases.js';
+import { Deadline } from '../runtime.js';
 import type { TaskParts } from './leader-parts.js';
+import { REPORT_MS } from './members.js';
 
 /** How long an activation waits for deliveries before that is reported, in ms. */
 const DELIVERIES_MS = 10_000;
 
-/** Decides when the leader proposes to activate a release. */
+/**
+ * Decides when the leader proposes to activate a release. It first converts the state on trial: an entry that failed
+ * would stay in the log, and halt the nodes that have gone back to the previous program.
+ */
 export class Activator {
   /** Why no release is active yet. */
   obstacles: readonly string[] = [];
+  /** True from the trial to the entry. The leader must append nothing else meanwhile. */
+  isRunning = false;
   readonly #parts: TaskParts;
-  readonly #stopCommands: () => void;
+  readonly #stopCommands: () => Promise<void>;
   /** Each attempt pauses the cluster, so one that has failed is repeated only on request. */
   #hasFailed = false;
   #reportAt: number | undefined;
 
-  constructor(parts: TaskParts, stopCommands: () => void) {
+  /** @param stopCommands resolves when the leader has applied the entries that it has taken */
+  constructor(parts: TaskParts, stopCommands: () => Promise<void>) {
     this.#parts = parts;
     this.#stopCommands = stopCommands;
   }
 
-  /** Returns true if it has proposed an activation. */
+  /** Returns true if it has proposed an activation. @throws (rejects) `LogRefused`, `SchemaIncompatible` */
   async activateIfDue(): Promise<boolean> {
     const { releases, machines, members, settings } = this.#parts;
     const { fsm, release: running, isActive } = machines.current;
@@ -33,12 +40,13 @@ export class Activator {
     if (this.#hasFailed || (isActive && (release === running || settings.activation === 'manual'))) return false;
     if (!isEmpty) {
       const known = members.obstacles(release);
+      if (known.length === 0 && this.#waitsForDeliveries(release)) return false;
       const obstacles = known.length > 0 ? known : await this.#obstaclesTo(release);
       this.obstacles = isActive ? [] : obstacles;
-      if (obstacles.length > 0 || this.#waitsForDeliveries(release)) return false;
+      if (obstacles.length > 0) return false;
     }
     if (members.compareClocks(settings.clockSkewMax) !== 'agreed') return false;
-    await this.#propose(release);
+    await this.#run(release);
     return true;
   }
 
@@ -48,13 +56,13 @@ export class Activator {
     if (machines.current.release.number >= number) return;
     const release = releases.all.find((one) => one.number === number);
     if (release === undefined) throw refused(`the leader lacks release ${number}`);
-    const obstacles = await this.#obstaclesTo(release);
-    if (obstacles.length > 0) throw refused(obstacles.join(', and '));
-    const loss = this.#lostDeliveries(release);
-    if (loss !== undefined) throw refused(loss);
-    const answer = await this.#propose(release);
-    if (answer.status !== 'rejected') return;
-    throw answer.code === DELIVERIES_LEFT ? refused(answer.message) : notActivated(number, answer);
+    this.#refuseIfAny(release, await this.#obstaclesTo(release));
+    await this.#run(release);
+  }
+
+  #refuseIfAny(release: NodeRelease, obstacles: readonly string[]): void {
+    const all = [...obstacles, this.#lostDeliveries(release) ?? []].flat();
+    if (all.length > 0) throw refused(all.join(', and '));
   }
 
   #lostDeliveries({ encoder }: NodeRelease): string | undefined {
@@ -74,25 +82,58 @@ export class Activator {
     return true;
   }
 
-  /** A node may have joined since the members were listed. */
+  /** Waits for new reports: a member may have joined, or have stopped in order to go back. */
   async #obstaclesTo(release: NodeRelease): Promise<readonly string[]> {
-    const { members, consensus } = this.#parts;
+    const { members, consensus, runtime, state } = this.#parts;
+    const since = runtime.elapsed();
     members.list = await consensus.members();
-    return members.obstacles(release);
+    using deadline = new Deadline(runtime, { timeoutMs: 3 * REPORT_MS });
+    await state.until(() => members.haveReported(since), deadline);
+    return members.obstacles(release, since);
   }
 
-  async #propose({ number, digests }: NodeRelease): Promise<Answer<unknown>> {
-    const { machines, runtime, settings, propose } = this.#parts;
+  async #run(release: NodeRelease): Promise<void> {
+    const { machines, members, runtime, settings, state, propose } = this.#parts;
     const machine = machines.current;
-    // Another call may have activated it meanwhile.
-    if (machine.fsm.setup.hosted.release.number >= number) throw refused('the release is being activated');
-    const { store } = machine.fsm;
-    // A new cluster must not have the lineage of an earlier one, whose positions would then seem valid.
-    const lineage = machine.isActive || (settings.hasLineage && store.head > 0) ? store.lineage : runtime.randomId();
-    this.#stopCommands();
-    const message = { kind: 'activate', at: runtime.clock(), release: number, digests, lineage } as const;
-    const answer = (await propose(message, machine))!;
-    this.#hasFailed = answer.status === 'rejected' && answer.code !== DELIVERIES_LEFT;
-    return answer;
+    const { number, digests } = release;
+    // Another call may have begun meanwhile.
+    if (this.isRunning || machine.fsm.setup.hosted.release.number >= number)
+      throw refused('the release is being activated');
+    this.isRunning = true;
+    try {
+      await this.#stopCommands();
+      const { head: offset, lineage: own } = machine.fsm.store;
+      if (offset > 0) {
+        this.#refuseIfAny(release, []);
+        await this.#convertOnTrial(release);
+        this.#refuseIfAny(release, members.obstacles(release));
+      }
+      // A new cluster must not have the lineage of an earlier one, whose positions would then seem valid.
+      const lineage = machine.isActive || (settings.hasLineage && offset > 0) ? own : runtime.randomId();
+      const message = { kind: 'activate', at: runtime.clock(), release: number, digests, offset, lineage } as const;
+      if ((await propose(message, machine)) === undefined) throw refused('the state has changed meanwhile');
+    } finally {
+      this.isRunning = false;
+      state.changed.notify();
+    }
   }
+
+  async #convertOnTrial(release: NodeRelease): Promise<void> {
+    const { machines } = this.#parts;
+    const { retired } = machines.current;
+    try {
+      (await convertState(machines, release)).fsm.close();
+    } catch (cause) {
+      if (retired.aborted) throw refused('the state was replaced');
+      this.#hasFailed = true;
+      throw notActivated(release.number, cause);
+    }
+  }
+}
+
+function notActivated(release: number, cause: unknown): MemoirError {
+  const advice =
+    'The cluster goes on with its active release: correct the rows and call node.activate(), or the release';
+  const problem = `release ${release} was not activated, because the state cannot be converted: ${messageOf(cause)}`;
+  return new MemoirError('SchemaIncompatible', `${problem}. ${advice}`, { reason: 'ReleaseInactive', cause });
 }

@@ -41,7 +41,7 @@ export class Leader {
     this.#parts = parts;
     this.#members = new Members(parts.consensus.id, parts.runtime);
     const tasks = { ...parts, members: this.#members, propose: this.#propose.bind(this) };
-    this.#activator = new Activator(tasks, () => this.#setReady(undefined));
+    this.#activator = new Activator(tasks, () => this.#stopCommands().then(() => parts.consensus.readBarrier()));
     this.#checks = new Checks(tasks);
     this.#dueEntries = new DueEntries(tasks);
     void this.#run();
@@ -70,8 +70,7 @@ export class Leader {
     if (state.isRestoring) throw refused('another restore is running');
     state.isRestoring = true;
     try {
-      this.#setReady(undefined);
-      await Promise.allSettled(this.#appending);
+      await this.#stopCommands();
       await consensus.restore(snapshot, index).catch((error: unknown) => {
         throw isRefusal(error) ? error : restoreUnknown(error);
       });
@@ -80,6 +79,11 @@ export class Leader {
       state.isRestoring = false;
       state.changed.notify();
     }
+  }
+
+  async #stopCommands(): Promise<void> {
+    this.#setReady(undefined);
+    await Promise.allSettled(this.#appending);
   }
 
   async #append(entry: Uint8Array, isOrdered: boolean): Promise<void> {
@@ -118,7 +122,7 @@ export class Leader {
     const before = this.#members.add(report);
     if (report.divergedAt !== undefined && before?.divergedAt === undefined && report.id !== consensus.id)
       state.report(divergedError(`the node ${report.id}`, report.divergedAt));
-    if (before === undefined) state.changed.notify();
+    state.changed.notify();
     const notReady = this.#ready === undefined && { notReady: this.#whyNotReady() };
     const { store, appliedIndex } = machines.current.fsm;
     return { members: this.#members.statuses(), lineage: store.lineage, index: appliedIndex, ...notReady };
@@ -156,7 +160,7 @@ export class Leader {
       this.#listedAt = runtime.elapsed();
     }
     if (state.halted !== undefined) return this.#stepDown();
-    if (state.isReplacing || state.isRestoring) return REPORT_MS;
+    if (state.isReplacing || state.isRestoring || this.#activator.isRunning) return REPORT_MS;
     if (machines.current.isActive) await this.#checks.proposeIfDue(machines.current);
     const clocks = this.#members.compareClocks(settings.clockSkewMax);
     this.#skewedSince = clocks === 'skewed' ? Math.min(this.#skewedSince, runtime.elapsed()) : Infinity;
@@ -180,7 +184,8 @@ export class Leader {
 
   #setReady(machine: NodeMachine | undefined): void {
     this.#ready?.fsm.setup.effects?.setActive(false);
-    this.#ready = this.#ended.aborted || this.#parts.state.isRestoring ? undefined : machine;
+    const isPaused = this.#parts.state.isRestoring || this.#activator.isRunning;
+    this.#ready = this.#ended.aborted || isPaused ? undefined : machine;
     this.#ready?.fsm.setup.effects?.setActive(true);
   }
 

@@ -59,10 +59,22 @@ export class Members {
     });
   }
 
-  /** Says which members keep a release from being activated, and why. */
-  obstacles({ number: release, digest }: NodeRelease): readonly string[] {
+  haveReported(since: number): boolean {
+    return this.list.every(({ id }) => this.#hasReported(id, since));
+  }
+
+  #hasReported(id: string, since: number): boolean {
+    return (this.#reports.get(id)?.receivedAt ?? -Infinity) >= since;
+  }
+
+  /**
+   * Says which members keep a release from being activated, and why.
+   *
+   * @param since older reports do not count
+   */
+  obstacles({ number: release, digest }: NodeRelease, since = -Infinity): readonly string[] {
     return this.statuses().flatMap(({ id, isReachable, halted, releases = [] }) => {
-      if (!isReachable) return `${id} has not reported to the leader`;
+      if (!isReachable || !this.#hasReported(id, since)) return `${id} has not reported to the leader`;
       if (halted !== undefined) return `${id} has halted`;
       if (!releases.includes(release)) return `${id} lacks release ${release}`;
       const isSame = this.#reports.get(id)!.report.digests[releases.indexOf(release)] === digest;

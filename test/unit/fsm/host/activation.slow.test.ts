@@ -1,10 +1,13 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 
 import { commandOn } from '../../../../src/entries/commands.js';
+import { count, groupBy } from '../../../../src/entries/folds.js';
+import type { ConsensusPlan } from '../../../../src/entries/fsm.js';
 import { effects, projection, table } from '../../../../src/entries/index.js';
 import { avro } from '../../../../src/codecs/avro/avro-codec.js';
 import { nodeHost } from '../../../../src/log/file/host/node-host.js';
@@ -75,16 +78,35 @@ describe.each([false, true])('a release (folders: %s)', (hasFolders) => {
     await expect(restart(1, v1)).rejects.toMatchObject({ code: 'SchemaIncompatible', reason: 'ReleaseDiffers' });
   });
 
-  it('is rejected on all nodes if the rows do not fit, and can be activated when they do', async () => {
+  it('is refused if the rows do not fit, and can be activated when they do', async () => {
     const { nodes, restart, errors } = await halfUpgraded(upgrading, 'web');
     const n3 = await restart(2);
-    await expect.poll(() => errors.length).toBe(3);
+    await expect.poll(() => errors.length).toBe(1);
     expect(errors[0]!.message).toMatch(/release 2 was not activated.*two rows of jobs/);
     await expect(n3.activate()).rejects.toMatchObject({ code: 'SchemaIncompatible' });
     await n3.previous!.run('remove', 'a');
     await n3.activate();
     expect([n3.status().release, await idsOf(n3)]).toEqual([2, ['b']]);
     expect((await hashesOf(...nodes)).size).toBe(1);
+  });
+
+  it('that was refused leaves nothing in the log that would halt the previous program', async () => {
+    const { nodes, restart, errors, open } = await halfUpgraded(upgrading, 'web');
+    await restart(2);
+    await expect.poll(() => errors.length).toBe(1);
+    for (const i of [0, 1, 2] as const) await restart(i, v1);
+    expect((await hashesOf(...nodes, await open('n4', v1))).size).toBe(1);
+  });
+
+  it('is not activated while a member has stopped, whatever it has last reported', async () => {
+    const { nodes, restart } = await halfUpgraded({ ...upgrading, activation: 'manual' });
+    const n3 = await restart(2);
+    await expect.poll(() => n3.status().members.filter(({ releases }) => releases?.includes(2)).length).toBe(3);
+    const stopped = nodes.find((node) => node.status().leader !== node.consensus.id)!;
+    await stopped.close();
+    const other = nodes.find((node) => node !== stopped)!;
+    await expect(other.activate({ timeoutMs: 2500 })).rejects.toThrow('has not reported');
+    expect(other.status().release).toBe(1);
   });
 
   it('is not held up by a row that was corrected last, and ends the waits of `watch`', async () => {
@@ -108,7 +130,7 @@ describe.each([false, true])('a release (folders: %s)', (hasFolders) => {
     expect(n3.status().release).toBe(1);
     const counting = nodes.map(async (node) => {
       const values: unknown[] = [];
-      do values.push((await node.run('count', null)).value);
+      do values.push((await setImmediate().then(() => node.run('count', null))).value);
       while (node.previous !== undefined);
       return values;
     });
@@ -153,6 +175,7 @@ describe('the definitions of the active release', () => {
     await expect(open('n1', next)).rejects.toThrow('would lose the data of jobs.name, jobs.urgent, tokens');
     await expect(open('n1', { ...next, drop: ['jobs.name', 'tokens'] })).rejects.toThrow('data of jobs.urgent on');
     await (await open('n1', { ...next, drop: ['jobs.name', 'jobs.urgent', 'tokens'] })).run('count', null);
+    await expect(open('n2', { ...v1, activaton: 'manual' })).rejects.toThrow(/use consensus, previous, activation/);
     await expect(open('n2', { ...v1, previous: v2 })).rejects.toThrow('release must be higher');
   });
 
@@ -305,4 +328,49 @@ it('warns of a fold that a release has changed without its version', async () =>
   await first.close();
   await (await open('n1', { ...withSuffix('!'), release: 2, previous: withSuffix('.') })).waitForRelease();
   expect(errors.map(({ reason }) => reason)).toEqual(['FoldChanged']);
+});
+
+it('keeps the nodes with and without a folder alike if the source of a projection uses a name again', async () => {
+  const { open, root, errors } = testCluster();
+  const releaseWith = (release: number, shape: object, fields = {}) => {
+    const tables = { jobs: table(Job.extend(shape as never) as never as typeof Job, { primaryKey: 'id', fields }) };
+    const add = commandOn(tables)(z.string(), (tx, id) => void tx.jobs.insert({ id, name: 'web' }));
+    const projections = [groupBy({ name: 'counts', of: tables, by: 'name', measures: { n: count() } })];
+    return { release, tables, commands: { add }, projections };
+  };
+  const field = z.number().optional();
+  const releases = [
+    releaseWith(1, { a: field }),
+    releaseWith(2, { b: field }, { b: { aliases: ['a'] } }),
+    releaseWith(3, { a: field, b: field }),
+  ];
+  const log = fileLog({ dir: join(root, 'n1') });
+  for (const [i, release] of releases.entries()) {
+    const options = { ...release, previous: releases[i - 1] };
+    const nodes = [await open('n1', { ...options, log }), await open('n2', options)];
+    for (const node of nodes) await node.waitForRelease().then(() => node.run('add', `${i} ${node.consensus.id}`));
+    expect([(await hashesOf(...nodes)).size, errors]).toEqual([1, []]);
+    for (const node of nodes.toReversed()) await node.close();
+  }
+});
+
+it('opens while the entries that it gets first replace its machine', async () => {
+  const { open, cluster, root } = testCluster();
+  await (await open('n1')).run('count', null);
+  let onSnapshot!: () => void;
+  const saving = new Promise<void>((resolve) => (onSnapshot = resolve));
+  const { disk } = nodeHost();
+  const rename = (from: string, to: string) => {
+    if (/snap/.test(to)) onSnapshot();
+    return disk.rename(from, to);
+  };
+  const log = fileLog({ dir: join(root, 'n2'), host: { disk: Object.assign(Object.create(disk), { rename }) } });
+  const start: ConsensusPlan['start'] = async (listener) => {
+    const apply: typeof listener.apply = (entries) => Promise.resolve(void listener.apply(entries));
+    const consensus = await cluster.member('n2').start({ ...listener, apply });
+    await saving;
+    return consensus;
+  };
+  const node = await open('n2', { ...v1, log }, { start });
+  expect((await node.run('count', null)).value).toBe(2n);
 });

@@ -202,6 +202,34 @@ it('refuses a moment of an earlier release whose snapshots are deleted', async (
   await expect(restored).rejects.toThrow('a release was activated in between');
 });
 
+it('warns that it activates the newest release again after the restore of an older backup', async () => {
+  const { open, errors } = testCluster();
+  const first = await open('n1');
+  await first.run('add', job('a'));
+  const backup = await first.store.snapshot().toBytes();
+  const node = await first.close().then(() => open('n1', { ...v2, previous: v1 }));
+  await node.waitForRelease();
+  await node.restore(backup);
+  expect(errors.map(({ message }) => message)).toEqual([expect.stringContaining('activates release 2 again')]);
+});
+
+it('keeps a named follower from the first start on, and removes it after a restore', async () => {
+  const { open, cluster } = testCluster({ hasFolders: true });
+  cluster.elect(undefined);
+  const node = await open('n1');
+  const follow = () => node.store.follow({ name: 'mailer', hold: true, from: 1, tables: ['jobs'] } as never);
+  const follower = follow();
+  const first = follower.next();
+  cluster.elect('n1');
+  const { offset } = await node.run('add', job('a'));
+  expect((await first).value).toMatchObject({ offset });
+  await follower.return();
+  await node.restore(await node.store.snapshot().toBytes());
+  expect(follow).toThrow('removeConsumer');
+  await node.store.removeConsumer('mailer');
+  expect(node.store.consumers()).toEqual([]);
+});
+
 it('says so if a restore has reached only this node', async () => {
   const { cluster, open, errors } = testCluster();
   const other = await open('other', v1, localCluster().member('other'));
