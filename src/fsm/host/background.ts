@@ -110,7 +110,8 @@ export class Background {
     else this.#staleReportAt ??= now + 2 * REPORT_MS;
     if (now < (this.#staleReportAt ?? Infinity)) return;
     this.#staleReportAt = Infinity;
-    const message = `the state of this node is out of date, because ${whyStale(state.leader, this.#foreignSince < now)}`;
+    const why = whyStale(state.leader, this.#foreignSince < now);
+    const message = `the state of this node is out of date, because ${why}`;
     state.report(new MemoirError('LogRefused', message, { reason: 'NodeStale' }));
   }
 
@@ -155,5 +156,6 @@ export class Background {
 function whyStale(leader: string | undefined, hasOtherLineage: boolean): string {
   if (leader === undefined) return 'it knows of no leader. It may be cut off, or was removed';
   if (!hasOtherLineage) return `it does not keep up with ${leader}. It may be cut off, or was removed`;
-  return `${leader} has another lineage. Unless a snapshot is on its way, a restore was interrupted, or the folder is of another cluster. ${REPLACE}`;
+  const causes = 'Unless a snapshot is on its way, a restore was interrupted, or the folder is of another cluster';
+  return `${leader} has another lineage. ${causes}. ${REPLACE}`;
 }

@@ -237,7 +237,7 @@ export class LogApplier {
 }
 
 function foreignFolder({ index }: Entry): MemoirError {
-  const problem = `entry ${index} shows that the state of this node is of another cluster, or of an interrupted restore`;
+  const problem = `entry ${index} shows that this node's state is of another cluster, or of an interrupted restore`;
   const advice = 'To start a cluster from the data of a folder, pass it to node.restore() of the new leader';
   return new MemoirError('LineageChanged', `${problem}. ${REPLACE}. ${advice}`, { offset: index });
 }

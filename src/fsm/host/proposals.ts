@@ -59,8 +59,8 @@ export class Proposals {
       const attempt = await this.#attempt(proposal, deadline);
       if (attempt.kind === 'applied') return attempt.answer;
       if (attempt.kind === 'unknown') {
-        const message = `the command may have run, or may still: ${attempt.why}. Repeat it only if its handler recognizes a repetition`;
-        throw new MemoirError('OutcomeUnknown', message);
+        const advice = 'Repeat it only if its handler recognizes a repetition';
+        throw new MemoirError('OutcomeUnknown', `the command may have run, or may still: ${attempt.why}. ${advice}`);
       }
       if (attempt.kind === 'void') continue;
       refusal = attempt.error;

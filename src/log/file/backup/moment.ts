@@ -32,8 +32,8 @@ export async function logUntil(
   const kept = await schemaToKeep(log, head, choice);
   if (isOfNode && head < oldest && (await snapshotsUpTo(log, head, [oldest])).length === 0) {
     const message =
-      `offset ${head} is before the oldest snapshot, and a release was activated in between: the offsets ${oldest} to ` +
-      `${log.head} can be restored. Use an older backup, or copy rows from \`readAt\` of the node`;
+      `offset ${head} is before the oldest snapshot, and a release was activated in between: the offsets ` +
+      `${oldest} to ${log.head} can be restored. Use an older backup, or copy rows from \`readAt\` of the node`;
     throw new MemoirError('OffsetCompacted', message, { requested: head, floor, head: log.head });
   }
   const earlier = head < oldest ? await stateBefore(log, oldest, head, choice) : undefined;
