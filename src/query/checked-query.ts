@@ -75,6 +75,8 @@ export interface Link extends Source {
 export interface OrderTerm {
   readonly path: Path;
   readonly descending: boolean;
+  /** Set for a value of related rows. `path` is then only its name. */
+  readonly column?: Column;
 }
 
 /** A value of a row, or of the row that links to single rows lead to. Null if there is no such row or value. */
@@ -82,6 +84,8 @@ export interface Column {
   /** Where a link finds several rows, the first in its order counts. */
   readonly via: readonly (Link & { readonly order?: readonly OrderTerm[] })[];
   readonly path: Path;
+  /** True for the number of rows that the last link finds. `path` is then empty. */
+  readonly isCount?: boolean;
 }
 
 export type MeasureKind = 'count' | 'countDistinct' | 'sum' | 'average' | 'min' | 'max';
@@ -94,13 +98,17 @@ export interface Grouping {
   readonly having: Condition;
 }
 
-/** A query, or the part of one that reads related rows. With `group`, `order`, `after` and `limit` apply to groups. */
+/** A query, or the part of one that reads related rows. With `group`, the order and the page are of groups. */
 export interface Selection extends Source {
   readonly group?: Grouping | undefined;
   /** A total order: it includes the primary key, or the keys of the groups. */
   readonly order: readonly OrderTerm[];
-  /** The result begins after these values of `order`. */
+  /** The rows are read after these values of `order`. */
   readonly after?: readonly Value[] | undefined;
+  /** The number of rows that are then skipped. */
+  readonly offset?: number | undefined;
+  /** True for the option `before`: `order` is the reverse of the query's, and the result reverses the rows again. */
+  readonly isBackward?: boolean | undefined;
   /** Infinity if there is none. */
   readonly limit: number;
   /** The fields of the result; undefined for all. */

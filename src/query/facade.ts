@@ -15,6 +15,7 @@ export { each, retried, Suspended, type RunMeter } from './engine/pausing.js';
 export { compileRead, compileSteps, compileTest, withoutPauses } from './engine/read.js';
 export { Run } from './engine/run.js';
 export { compileRows } from './engine/selection.js';
+export { isRelatedOrder } from './engine/sort-key.js';
 export { compileKey, compileOrder, compilePath, idBytes, idOfAll, typeOf } from './engine/values.js';
 export { LiveResult } from './incremental/live-result.js';
 export { Router, type Watcher } from './incremental/router.js';

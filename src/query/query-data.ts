@@ -27,6 +27,8 @@ export interface SelectionData {
   /** One field in each item, because JSON does not promise to keep the order of properties. */
   readonly orderBy?: readonly Readonly<Record<string, 'asc' | 'desc'>>[];
   readonly after?: ValueData;
+  readonly before?: ValueData;
+  readonly offset?: ValueData;
   readonly limit?: ValueData;
 }
 

@@ -168,8 +168,8 @@ function limitsOf(given: QueryLimits): Required<QueryLimits> {
 }
 
 /**
- * Creates a named placeholder for a value in a condition, for `limit` or for `after`. A query with placeholders is a
- * `QueryTemplate`: call it with their values to get a query.
+ * Creates a named placeholder for a value in a condition, a cursor, `offset` or `limit`. A query with placeholders is
+ * a `QueryTemplate`: call it with their values to get a query.
  *
  * @example
  * ```ts

@@ -1,22 +1,27 @@
 import { sharedWeakMap } from '../platform/runtime/copies.js';
 import { runStepsNow, type Steps } from '../platform/async/steps.js';
+import type { Row } from '../codecs/definitions/index-definition.js';
 import { freezePlain } from '../codecs/values/plain-data.js';
 import { plainToJson } from '../codecs/values/plain-json.js';
 import type { Selection } from './checked-query.js';
 import { explain } from './engine/explain.js';
+import { retried } from './engine/pausing.js';
 import { Run } from './engine/run.js';
 import { compileResults, compileRows } from './engine/selection.js';
-import { cursorAfter, readCursor } from './language/cursor.js';
+import { compileSortKey } from './engine/sort-key.js';
+import { cursorAfter, readCursor, turned } from './language/cursor.js';
 import { invalidQuery } from './language/errors.js';
 import { liveMembers } from './incremental/live-maintainer.js';
 import { resultObserver } from './incremental/observers.js';
 import type { QueryData } from './query-data.js';
 
-/** One page of the result of a query. The last page has no `next`. */
+/** One page of the result of a query. The first page has no `previous`, and the last no `next`. */
 export interface QueryPage<A> {
   readonly rows: A;
   /** The cursor of the next page. Pass it to `page`, or as the option `after` of a query with the same order. */
   readonly next?: string;
+  /** The cursor of the previous page. Pass it to `page`, or as the option `before`. */
+  readonly previous?: string;
 }
 
 /** A query: call it with a view or a transaction `V` to get its result. It can also be serialized as JSON. */
@@ -31,12 +36,14 @@ export interface Query<A = unknown, V = object> {
   /** Returns the query plan as text, including any indexes that are missing. It reads no rows. */
   explain(view: V): string;
   /**
-   * Returns up to `limit` rows, and the cursor of the next page.
-   * @param after the `next` of the previous page; omit it for the first page
+   * Returns up to `limit` rows, and the cursors of the next and the previous page.
+   * @param cursor the `next` or `previous` of a page; it replaces the query's `after`, `before` and `offset`
    * @throws `TokenInvalid` for an invalid cursor; `OptionInvalid` unless the query has a `limit` of at least 1
    */
-  page(view: V, after?: string): QueryPage<A>;
+  page(view: V, cursor?: string): QueryPage<A>;
 }
+
+type ReadPage = (run: Run, isPage?: boolean, start?: Selection['after']) => Steps<QueryPage<unknown>>;
 
 const selections = sharedWeakMap<object, Selection>('selections');
 
@@ -60,10 +67,16 @@ export function dataMembers(checked: unknown): Pick<Query, 'data' | 'key' | 'toJ
 export function createQuery(selection: Selection, data: unknown): Query {
   const read = compileQuery(selection);
   const query = (view: object): unknown => runStepsNow(read(new Run(view))).rows;
-  function page(view: object, after?: string): QueryPage<unknown> {
+  let readOn: ReadPage | undefined;
+  let readBack: ReadPage | undefined;
+  function page(view: object, cursor?: string): QueryPage<unknown> {
     if (!hasPages(selection)) throw invalidQuery(`${selection.table}.limit`, 'pages need a limit from 1');
-    const start = after === undefined ? selection.after : readCursor(selection.order, after);
-    return runStepsNow(read(new Run(view), true, start));
+    if (cursor === undefined) return runStepsNow(read(new Run(view), true));
+    const { after, isTurned } = readCursor(selection, cursor);
+    const readPage = isTurned
+      ? (readBack ??= compileQuery({ ...selection, ...turned(selection), offset: 0 }))
+      : (readOn ??= compileQuery({ ...selection, offset: 0 }));
+    return runStepsNow(readPage(new Run(view), true, after));
   }
   selections.set(query, selection);
   return Object.assign(query, dataMembers(data), liveMembers({ selection, observe: resultObserver }), {
@@ -77,20 +90,34 @@ function hasPages({ one, limit }: Selection): boolean {
 }
 
 /**
- * Compiles a query to steps, which pause if the meter of their run says so. With `isPage`, they return the cursor of
- * the next page too, if the query has pages.
+ * Compiles a query to steps, which pause if the meter of their run says so. With `isPage`, they return the cursors of
+ * the neighbouring pages too, if the query has pages.
  */
-export function compileQuery(
-  selection: Selection,
-): (run: Run, isPage?: boolean, start?: Selection['after']) => Steps<QueryPage<unknown>> {
-  const { order, limit, one } = selection;
+export function compileQuery(selection: Selection): ReadPage {
+  const { order, limit, one, offset = 0, isBackward } = selection;
   const find = compileRows(selection);
   const resultsOf = compileResults(selection);
-  return function* (run, isPage = false, start = selection.after) {
-    // One more row tells whether there is a next page.
-    const found = yield* find(run, [], start, isPage && hasPages(selection) ? limit + 1 : limit);
+  const sortKeyOf = compileSortKey(order);
+
+  function* readPage(run: Run, start: Selection['after']): Steps<QueryPage<unknown>> {
+    // One more row tells whether a page lies ahead. Behind lies the row of the cursor, so no read has to look for one.
+    const found = yield* find(run, [], start, limit + 1);
     const hasMore = found.length > limit;
-    const rows = yield* resultsOf(hasMore ? found.slice(0, limit) : found, run);
-    return hasMore ? { rows, next: cursorAfter(order, found[limit - 1]) } : { rows: one ? rows[0] : rows };
+    const hasSkipped = found.length > 0 && (start !== undefined || offset > 0);
+    const rows = isBackward ? found.slice(-limit) : found.slice(0, limit);
+    const cursorAt = (row: Row, isTurned: boolean): Steps<string> =>
+      retried(() => cursorAfter(isTurned ? turned(selection) : selection, sortKeyOf(row, run)));
+    const [hasPrevious, hasNext] = isBackward ? [hasMore, hasSkipped] : [hasSkipped, hasMore];
+    return {
+      rows: yield* resultsOf(rows, run),
+      ...(hasNext && { next: yield* cursorAt(rows.at(-1)!, isBackward === true) }),
+      ...(hasPrevious && { previous: yield* cursorAt(rows[0]!, isBackward !== true) }),
+    };
+  }
+
+  return function* (run, isPage = false, start = selection.after) {
+    if (isPage && hasPages(selection)) return yield* readPage(run, start);
+    const rows = yield* resultsOf(yield* find(run, [], start, limit), run);
+    return { rows: one ? rows[0] : rows };
   };
 }

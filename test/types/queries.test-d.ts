@@ -100,6 +100,30 @@ describe('parameters', () => {
   });
 });
 
+describe('lists', () => {
+  it('name the fields and counts of related rows', () => {
+    const found = query('comments', {
+      where: { 'issue.assignee.team': param('team'), $or: [{ 'issue.points': { gt: param('least') } }] },
+      orderBy: [{ 'issue.reporter.name': 'asc' }, { 'issue.comments.$count': 'desc' }],
+      offset: param('offset'),
+      before: param('before'),
+    });
+    expectTypeOf(found).parameter(0).toEqualTypeOf<{
+      readonly team: string | null;
+      readonly least: number;
+      readonly offset: number;
+      readonly before?: string | undefined;
+    }>();
+    query('users', { with: { issuesByAssignee: { orderBy: { 'comments.$count': 'desc' }, offset: 1 } } });
+    // @ts-expect-error a name is a string
+    query('issues', { where: { 'assignee.name': 1 } });
+    // @ts-expect-error a list has no fields
+    query('issues', { orderBy: { 'comments.text': 'asc' } });
+    // @ts-expect-error a count is only for the order
+    query('issues', { where: { 'comments.$count': 1 } });
+  });
+});
+
 describe('conditions', () => {
   it('reach into objects, maps and arrays', () => {
     query('issues', {

@@ -1,5 +1,5 @@
 import { show } from '../../platform/errors.js';
-import type { Grouping, OrderTerm, Selection } from '../checked-query.js';
+import type { Column, Grouping, OrderTerm, Selection } from '../checked-query.js';
 import { linksOf } from './condition.js';
 import { isSingleLookup, sortedTermsOf } from './index-scan.js';
 import { missingIndex } from './missing-index.js';
@@ -8,22 +8,31 @@ import { planRead } from './planner.js';
 import { existenceRead } from './read.js';
 import { readerOf } from './run.js';
 import { readOf } from './selection.js';
+import { isRelatedOrder } from './sort-key.js';
 
 /** The plan of a selection, a step in each line. The steps of related rows are indented. */
 export function explain(view: object, selection: Selection, label = ''): readonly string[] {
-  const { group, limit, one } = selection;
+  const { group, order, offset = 0, limit, one } = selection;
   const steps = group === undefined ? [] : explainGrouping(view, group);
+  if (isRelatedOrder(order)) steps.push(...explainRelatedOrder(view, order));
+  if (offset > 0) steps.push(`offset ${offset}`);
   if (limit !== Infinity && !one) steps.push(`limit ${limit}`);
   for (const included of selection.with) steps.push(...explain(view, included, `with ${included.name}: `));
   return [...explainRead(view, readOf(selection), label), ...steps.map(indent)];
 }
 
 function explainGrouping(view: object, { keys, measures }: Grouping): string[] {
-  const steps: string[] = [];
-  for (const { name, column } of [...keys, ...measures])
-    for (const link of column?.via ?? []) steps.push(...explainRead(view, existenceRead(link), `${name}: `));
+  const steps = [...keys, ...measures].flatMap(({ name, column }) => explainColumn(view, name, column));
   if (keys.length > 0) steps.push(`group by ${keys.map(({ name }) => name).join(', ')}`);
   return steps;
+}
+
+function explainRelatedOrder(view: object, order: readonly OrderTerm[]): readonly string[] {
+  return [...order.flatMap(({ path, column }) => explainColumn(view, path[0]!, column)), explainSort(order)];
+}
+
+function explainColumn(view: object, name: string, column: Column | undefined): readonly string[] {
+  return column?.via.flatMap((link) => explainRead(view, existenceRead(link), `${name}: `)) ?? [];
 }
 
 function explainRead(view: object, read: Read, label: string): readonly string[] {
@@ -34,14 +43,15 @@ function explainRead(view: object, read: Read, label: string): readonly string[]
   const tested = linksOf(where).filter((link) => plan.kind !== 'join' || plan.link !== link);
   const steps = tested.flatMap((link) => explainRead(view, existenceRead(link), 'test '));
   const needsSort = sortedTermsOf(plan) < order.length && !isSingleLookup(plan);
-  if (needsSort) steps.push(`sort by ${order.map(explainTerm).join(', ')}`);
+  if (needsSort) steps.push(explainSort(order));
   const missing = missingIndex(read, plan, readerOf(view, table).statistics);
   if (missing !== undefined) steps.push(`missing index on ${table}: ${missing}`);
   return [`${label}${table}: ${heading}`, ...details, ...steps.map(indent)];
 }
 
-function explainTerm({ path, descending }: OrderTerm): string {
-  return path.join('.') + (descending ? ' desc' : '');
+function explainSort(order: readonly OrderTerm[]): string {
+  const terms = order.map(({ path, descending }) => path.join('.') + (descending ? ' desc' : ''));
+  return `sort by ${terms.join(', ')}`;
 }
 
 function explainPlan(view: object, read: Read, plan: Plan): readonly string[] {

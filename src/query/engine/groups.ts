@@ -2,7 +2,7 @@ import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { Key } from '../../codecs/keys/key.js';
 import type { Steps } from '../../platform/async/steps.js';
 import { addTo, sumOrAverage, type Sum } from '../../projections/views/exact-sum.js';
-import type { Column, Grouping, MeasureKind } from '../checked-query.js';
+import type { Column, Grouping, Link, MeasureKind } from '../checked-query.js';
 import { retried } from './pausing.js';
 import { compileSteps, type ReadRows } from './read.js';
 import { compileLink, ENTRY_BYTES, type Run } from './run.js';
@@ -112,8 +112,9 @@ export function compileColumn(column: Column | undefined): ColumnReader {
   if (column === undefined) return () => true;
   const [link, ...via] = column.via;
   if (link !== undefined) {
+    if (column.isCount && via.length === 0) return compileCount(link);
     const find = compileSteps({ ...link, limit: 1 });
-    const readRest = compileColumn({ via, path: column.path });
+    const readRest = compileColumn({ ...column, via });
     return compileLink(link, function* (run, key) {
       const [row] = yield* find(run, key);
       return yield* retried(() => readRest(row, run));
@@ -121,6 +122,13 @@ export function compileColumn(column: Column | undefined): ColumnReader {
   }
   const read = compilePath(column.path);
   return (row) => withoutNegativeZero(read(row) ?? null);
+}
+
+function compileCount(link: Link): ColumnReader {
+  const find = compileSteps(link);
+  return compileLink(link, function* (run, key) {
+    return (yield* find(run, key)).length;
+  });
 }
 
 export interface Group {

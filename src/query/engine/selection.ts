@@ -10,18 +10,32 @@ import { each } from './pausing.js';
 import type { Read } from './plan-types.js';
 import { compileSteps, type ReadRows } from './read.js';
 import { compileLink, ENTRY_BYTES, type Run } from './run.js';
+import { compileRelatedSort, isRelatedOrder } from './sort-key.js';
 import { compileAfter, compileOrder } from './values.js';
 
-/** What a selection reads of its table. Groups need all rows, in any order. */
+/** What a selection reads of its table. Groups and a related order need all rows, in any order. */
 export function readOf(selection: Selection): Read {
-  const { table, where, key, group } = selection;
-  return group === undefined ? selection : { table, where, key };
+  const { table, where, key, group, order, offset = 0, limit } = selection;
+  if (group !== undefined || isRelatedOrder(order)) return { table, where, key };
+  return offset === 0 ? selection : { table, where, key, order, limit: offset + limit };
 }
 
 /** Compiles the rows or groups of a selection, in order, before `select` and `with`. */
 export function compileRows(selection: Selection): ReadRows {
+  const { offset = 0, isBackward } = selection;
+  const find = compileFirstRows(selection);
+  if (offset === 0 && !isBackward) return find;
+  return function* (run, key, after, limit = selection.limit) {
+    const rows = (yield* find(run, key, after, offset + limit)).slice(offset);
+    return isBackward ? rows.reverse() : rows;
+  };
+}
+
+/** Compiles the rows or groups of a selection as they are read: with the skipped ones, and not reversed. */
+export function compileFirstRows(selection: Selection): ReadRows {
   const { group, order } = selection;
   const find = compileSteps(readOf(selection));
+  if (isRelatedOrder(order)) return compileRelatedSort(find, order, selection.limit);
   if (group === undefined) return find;
   const aggregation = new Aggregation(group);
   const having = compileCondition(group.having);

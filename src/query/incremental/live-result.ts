@@ -90,7 +90,8 @@ export class LiveResult {
     const { identity, compare } = this.#root;
     const keyOf = ({ row }: Item) =>
       protect(identity.length === 1 ? row[identity[0]!] : identity.map((name) => row[name]));
-    return changesBetween(old, this.items, compare, keyOf);
+    const compareShown: typeof compare = this.selection.isBackward ? (a, b) => compare(b, a) : compare;
+    return changesBetween(old, this.items, compareShown, keyOf);
   }
 
   #takeItems(): void {

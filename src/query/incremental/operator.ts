@@ -12,7 +12,7 @@
 //
 // After `open` and `update`, the caller can rely on this:
 // - The items of a window are the first rows or groups of the selection for its key, in order and without gaps. There
-//   are at least `limit` of them, unless the selection has fewer.
+//   are at least `end` of them, unless the selection has fewer.
 // - Each item that `shown` returns has its value. Values are never mutated: a change replaces the item, and a new value
 //   that equals that of the replaced item is the same object.
 // - `update` returns every window whose shown items have changed, and possibly others.
@@ -41,7 +41,7 @@ export interface Window {
   readonly id: unknown;
   /** Undefined for the window of all keys that match nothing, such as null. */
   readonly key: readonly KeyPart[] | undefined;
-  /** In order. Those past the limit are spares, which move up when others leave. */
+  /** In the order of reading, with the skipped ones. Those past the limit are spares, which move up when others leave. */
   items: Item[];
   /** The items whose values contain this result. */
   readonly owners: Set<Item>;
@@ -57,7 +57,8 @@ const WINDOW_BYTES = 1200;
 /** Keeps the windows of one selection of a query up to date. */
 export abstract class Operator<W extends Window = Window> {
   readonly compare: Comparator<Item>;
-  readonly limit: number;
+  /** The number of items up to the last one that is shown. */
+  protected readonly end: number;
   protected readonly tracker: Tracker;
   /** Whether a row or a group comes after the cursor. */
   protected readonly isOnPage: (row: Row) => boolean;
@@ -73,11 +74,11 @@ export abstract class Operator<W extends Window = Window> {
     columns: readonly Column[],
     view: object,
   ) {
-    const { key, order, after, where } = selection;
+    const { key, order, after, offset = 0, limit, where } = selection;
     const compare = compileOrder(order);
     const isAfter = compileAfter(order);
     this.compare = (a, b) => compare(a.row, b.row);
-    this.limit = selection.limit;
+    this.end = offset + limit;
     this.tracker = new Tracker(context, selection, columns, view);
     this.isOnPage = (row) => after === undefined || isAfter(row, after);
     this.#keyOf = compileKey(key);
@@ -129,7 +130,8 @@ export abstract class Operator<W extends Window = Window> {
 
   /** The items that are part of the result. */
   shown({ items }: Window): Item[] {
-    return items.slice(0, this.limit);
+    const shown = items.slice(this.selection.offset, this.end);
+    return this.selection.isBackward ? shown.reverse() : shown;
   }
 
   /** The result that consists of these values. */

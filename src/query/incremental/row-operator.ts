@@ -5,9 +5,10 @@ import { protect } from '../../codecs/values/protect.js';
 import type { Steps } from '../../platform/async/steps.js';
 import type { Selection } from '../checked-query.js';
 import { each } from '../engine/pausing.js';
-import { compileSteps, type ReadRows } from '../engine/read.js';
+import type { ReadRows } from '../engine/read.js';
 import type { Run } from '../engine/run.js';
-import { project, projectedBytes } from '../engine/selection.js';
+import { compileFirstRows, project, projectedBytes } from '../engine/selection.js';
+import { compileSortKey, sortKeyBytes } from '../engine/sort-key.js';
 import { compileKey, compilePath, idBytes } from '../engine/values.js';
 import { GroupOperator } from './group-operator.js';
 import { Operator, type Item, type Window } from './operator.js';
@@ -21,6 +22,8 @@ interface RowWindow extends Window {
 }
 
 interface RowItem extends Item {
+  /** The same as `row`, unless the order is related. */
+  readonly stored: Row;
   readonly window: RowWindow;
   /** A window for each relation. Like `value`, it is undefined until the item is first shown. */
   related: readonly Window[] | undefined;
@@ -37,7 +40,7 @@ interface Edit {
   readonly added: RowItem[];
 }
 
-/** A window keeps twice its limit, and at least this many rows more, so that few removals have to read the table. */
+/** A window keeps as many spare rows as its limit, and at least this many, so that few removals read the table. */
 const SPARE_MIN = 4;
 
 /** The memory of an item without its value, in bytes. */
@@ -58,19 +61,22 @@ class RowOperator extends Operator<RowWindow> {
   readonly #find: ReadRows;
   /** Of all items that it has made. Their average stands for those that it holds. */
   readonly #made = { items: 0, bytes: 0 };
+  readonly #sortKeyOf: (row: Row, run: Run) => Row;
   readonly #orderValues: readonly ((row: Row) => unknown)[];
   /** The items of all windows, by id. */
   readonly #items = new Map<unknown, RowItem>();
 
   constructor(context: QueryContext, selection: Selection, view: object) {
-    super(context, selection, [], view);
+    const columns = selection.order.flatMap(({ column }) => column ?? []);
+    super(context, selection, columns, view);
     this.identity = this.tracker.primaryKey;
-    this.#capacity = this.limit + Math.max(this.limit, SPARE_MIN);
+    this.#capacity = this.end + Math.max(selection.limit, SPARE_MIN);
     this.#relations = selection.with.map((included) => ({
       operator: operatorFor(context, included, view),
       keyOf: compileKey(included.from),
     }));
-    this.#find = compileSteps({ ...selection, limit: this.#capacity });
+    this.#find = compileFirstRows({ ...selection, offset: 0, limit: this.#capacity });
+    this.#sortKeyOf = compileSortKey(selection.order);
     this.#orderValues = selection.order.map(({ path }) => compilePath(path));
   }
 
@@ -112,7 +118,7 @@ class RowOperator extends Operator<RowWindow> {
     for (const window of yield* operator.update(step)) {
       if (meter.isDue()) yield;
       if (refreshResult(operator, window))
-        yield* each(meter, window.owners, ({ id, row }) => this.tracker.touch(id, row));
+        yield* each(meter, window.owners as Set<RowItem>, ({ id, stored }) => this.tracker.touch(id, stored));
     }
   }
 
@@ -125,13 +131,15 @@ class RowOperator extends Operator<RowWindow> {
     run: Run,
   ): void {
     const window = this.windowOf(row, run);
+    const sortKey = window && this.#sortKeyOf(row!, run);
     const old = this.#items.get(id);
     if (old !== undefined) {
       editOf(edits, old.window).removed.push(old);
       replaced.set(id, old);
       this.#items.delete(id);
     }
-    if (window !== undefined && this.isOnPage(row!)) editOf(edits, window).added.push(this.#itemOf(window, row!, run));
+    if (window !== undefined && this.isOnPage(sortKey!))
+      editOf(edits, window).added.push(this.#itemOf(window, row!, sortKey!, run));
   }
 
   /** Applies an edit to a window, and adds the items for which there is no more room to its `removed`. */
@@ -148,9 +156,10 @@ class RowOperator extends Operator<RowWindow> {
     });
     window.items = yield* insertSorted(meter, kept, inserted, this.compare);
     if (window.items.length > this.#capacity) yield* this.#evictSurplus(window, removed, run);
-    if (!window.isComplete && window.items.length < this.limit) yield* this.#refill(window, run);
-    // Without a limit, all other items are shown already, and there may be many.
-    yield* this.#computeValues(this.limit === Infinity ? inserted : this.shown(window), run, replaced);
+    if (!window.isComplete && window.items.length < this.end) yield* this.#refill(window, run);
+    // Without a limit and an offset, all other items are shown already, and there may be many.
+    const showsAll = this.end === Infinity && !this.selection.offset;
+    yield* this.#computeValues(showsAll ? inserted : this.shown(window), run, replaced);
   }
 
   #evictSurplus(window: RowWindow, evicted: Item[], run: Run): Steps<void> {
@@ -169,19 +178,21 @@ class RowOperator extends Operator<RowWindow> {
     const rows = yield* this.#find(run, window.key, after, room);
     window.isComplete = rows.length < room;
     yield* each(run.meter, rows, (row) => {
-      const item = this.#itemOf(window, row, run);
+      const item = this.#itemOf(window, row, this.#sortKeyOf(row, run), run);
       window.items.push(item);
       this.#items.set(item.id, item);
     });
   }
 
-  #itemOf(window: RowWindow, row: Row, run: Run): RowItem {
+  #itemOf(window: RowWindow, row: Row, sortKey: Row, run: Run): RowItem {
     const id = this.tracker.idOf(row);
-    const bytes = ITEM_BYTES + projectedBytes(this.selection, row) + (this.identity.length > 1 ? idBytes(id) : 0);
+    const keyBytes =
+      (this.identity.length > 1 ? idBytes(id) : 0) + (sortKey === row ? 0 : sortKeyBytes(this.selection.order));
+    const bytes = ITEM_BYTES + projectedBytes(this.selection, row) + keyBytes;
     run.meter.allocate(bytes);
     this.#made.items++;
     this.#made.bytes += bytes;
-    return { id, row, value: undefined, window, related: undefined };
+    return { id, row: sortKey, stored: row, value: undefined, window, related: undefined };
   }
 
   /** Computes the values that items lack. One that equals the value of the replaced item keeps its identity. */
@@ -192,7 +203,7 @@ class RowOperator extends Operator<RowWindow> {
       if (run.meter.isDue()) yield;
       item.related = this.#relations.length === 0 ? NO_WINDOWS : yield* this.#openRelated(item, run);
       const results = item.related.map(({ result }) => result);
-      const row = this.context.development ? protect(item.row) : item.row;
+      const row = this.context.development ? protect(item.stored) : item.stored;
       const value = project(this.selection, row, results);
       const oldValue = replaced?.get(item.id)?.value;
       if (equalPlain(oldValue, value)) item.value = oldValue;
@@ -200,10 +211,10 @@ class RowOperator extends Operator<RowWindow> {
     }
   }
 
-  *#openRelated(owner: Item, run: Run): Steps<Window[]> {
+  *#openRelated(owner: RowItem, run: Run): Steps<Window[]> {
     const windows: Window[] = [];
     for (const { operator, keyOf } of this.#relations) {
-      const window = yield* operator.open(keyOf(owner.row), run);
+      const window = yield* operator.open(keyOf(owner.stored), run);
       const isNew = window.owners.size === 0;
       if (isNew) refreshResult(operator, window);
       window.owners.add(owner);

@@ -78,9 +78,10 @@ export class Tracker {
     const routable = local.filter((part) => routesOf(part).length <= PARENT_ROUTES_MAX);
     const parent: Parent = { table, local, reachable: [...routable, ...reachable] };
     const links = linksOf(where).map((link) => trackLink(context, parent, link, [], view));
-    for (const { via, path } of columns) {
-      const [link, ...rest] = via;
-      if (link !== undefined) links.push(trackLink(context, parent, link, [{ via: rest, path }], view));
+    for (const column of columns) {
+      const [link, ...via] = column.via;
+      const inner = column.isCount && via.length === 0 ? [] : [{ ...column, via }];
+      if (link !== undefined) links.push(trackLink(context, parent, link, inner, view));
     }
     this.#links = links;
   }

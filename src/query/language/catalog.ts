@@ -186,6 +186,28 @@ export function findField(scope: Scope, name: string, stepsLeft = STEPS_MAX): Fi
   return { path: [first, ...inner.path], scope: inner.scope };
 }
 
+/** The most relations that a name may follow. */
+const RELATIONS_MAX = 8;
+
+/** A name without the relations at its start. */
+export interface Followed {
+  readonly relations: readonly Relation[];
+  /** Of the table that they lead to. */
+  readonly scope: Scope;
+  readonly rest: unknown;
+}
+
+/** Follows the relations to single rows at the start of a name such as `assignee.team`. A field is found first. */
+export function followRelations(scope: Scope, name: unknown, relations: readonly Relation[] = []): Followed {
+  if (typeof name === 'string' && name.includes('.') && relations.length < RELATIONS_MAX) {
+    const [first, ...rest] = name.split('.');
+    const relation = scope.relations?.get(first!);
+    if (relation?.one && findField(scope, name) === undefined)
+      return followRelations(relation.target, rest.join('.'), [...relations, relation]);
+  }
+  return { relations, scope, rest: name };
+}
+
 /** The scope of one property of a value. Undefined if none of its shapes has the property. */
 function propertyOf({ shapes, named }: Scope, name: string): Scope | undefined {
   const hasDot = name.includes('.');

@@ -2,15 +2,19 @@ import { showOutline } from '../../platform/errors.js';
 import { isPlainObject } from '../../codecs/values/plain-data.js';
 import { ALWAYS, type Condition, type Link, type Value } from '../checked-query.js';
 import { isInequality } from '../engine/comparisons.js';
+import { compileCondition } from '../engine/condition.js';
 import { typeOf } from '../engine/values.js';
 import {
   elementsOf,
   fieldOf,
+  followRelations,
   hasFields,
   lookUp,
+  scopeOf,
   typesFor,
   unknownName,
   type Field,
+  type Followed,
   type Relation,
   type Scope,
 } from './catalog.js';
@@ -88,8 +92,11 @@ function checkRow(scope: Scope, data: unknown, at: string, inherited: Inherited)
         return all(checkRelated(scope, operand, operandAt, inherited.onParam));
       case '$hasNo':
         return all(checkRelated(scope, operand, operandAt, inherited.onParam).map(not));
-      default:
-        return checkField(fieldOf(scope, unescaped(name, operandAt), operandAt), operand, operandAt, inherited);
+      default: {
+        const followed = followRelations(scope, unescaped(name, operandAt));
+        if (followed.relations.length > 0) return checkRelatedField(followed, operand, operandAt, inherited);
+        return checkField(fieldOf(scope, followed.rest, operandAt), operand, operandAt, inherited);
+      }
     }
   });
   return all(conditions);
@@ -109,6 +116,38 @@ function checkRelated(scope: Scope, data: unknown, at: string, onParam: OnParam)
     const where = given === true ? ALWAYS : checkWhere(relation.target, given, relationAt, onParam);
     return { kind: 'has', link: linkOf(relation, where) };
   });
+}
+
+/**
+ * Translates the condition on a field such as `assignee.team` to a `has`. If it holds without a related row, as `ne`
+ * does, it becomes "has no related row that fails it".
+ */
+function checkRelatedField(followed: Followed, data: unknown, at: string, inherited: Inherited): Condition {
+  const { relations } = followed;
+  // A `has` looks at all rows that a relation finds, not only at the first.
+  if (!relations.every(({ target, key }) => target.primaryKey.every((field) => key.includes(field))))
+    throw invalidQuery(at, 'follows a relation that does not join on a primary key: use $has');
+  const { path, scope } = fieldOf(followed.scope, followed.rest, at);
+  const nullable = scopeOf([...scope.shapes, { kind: 'null' }], scope.named);
+  const condition = missingAsNull(checkField({ path, scope: nullable }, data, at, inherited));
+  const has = (where: Condition): Condition =>
+    relations.reduceRight<Condition>((inner, relation) => ({ kind: 'has', link: linkOf(relation, inner) }), where);
+  const holdsWithoutRow = compileCondition(condition)(undefined);
+  return holdsWithoutRow ? not(has(condition.kind === 'not' ? condition.of : not(condition))) : has(condition);
+}
+
+/** Lets null match a missing value too, as in the key of a group. */
+function missingAsNull(condition: Condition): Condition {
+  switch (condition.kind) {
+    case 'and':
+      return all(condition.of.map(missingAsNull));
+    case 'not':
+      return not(missingAsNull(condition.of));
+    case 'in':
+      return condition.values.includes(null) ? { ...condition, values: [...condition.values, undefined] } : condition;
+    default:
+      return condition;
+  }
 }
 
 /** Checks the condition on one field: a value, or an object of operators. */

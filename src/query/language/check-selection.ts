@@ -10,9 +10,10 @@ import {
   type OrderTerm,
   type Selection,
 } from '../checked-query.js';
-import { fieldOf, findField, lookUp, typesOf, unknownName, type Scope, type TableScope } from './catalog.js';
-import { checkWhere, isParam, linkOf, type OnParam } from './check-condition.js';
-import { readCursor } from './cursor.js';
+import { fieldOf, findField, followRelations, lookUp, typesOf, unknownName } from './catalog.js';
+import type { Relation, Scope, TableScope } from './catalog.js';
+import { checkWhere, linkOf, type OnParam } from './check-condition.js';
+import { checkPaging } from './check-paging.js';
 import { invalidQuery } from './errors.js';
 import { entriesOf, mapList, type Property } from './to-data.js';
 
@@ -20,16 +21,16 @@ type Options = Record<string, unknown>;
 
 /** The options that each form of a selection can have, in the order in which an error lists them. */
 const OPTIONS = {
-  rows: ['where', 'select', 'with', 'groupBy', 'measures', 'orderBy', 'after', 'limit'],
+  rows: ['where', 'select', 'with', 'groupBy', 'measures', 'orderBy', 'after', 'before', 'offset', 'limit'],
   oneRow: ['where', 'select', 'with'],
-  groups: ['where', 'groupBy', 'measures', 'having', 'orderBy', 'after', 'limit'],
+  groups: ['where', 'groupBy', 'measures', 'having', 'orderBy', 'after', 'before', 'offset', 'limit'],
   totals: ['where', 'groupBy', 'measures'],
 };
 
 const MEASURES: readonly string[] = ['count', 'countDistinct', 'sum', 'average', 'min', 'max'] satisfies MeasureKind[];
 
-/** The most relations that a column may follow. */
-const LINKS_MAX = 8;
+/** After the name of a relation, in `orderBy`: the number of its rows. */
+const COUNT = '.$count';
 
 /**
  * Checks the options of a query or of related rows. It rewrites `orderBy` and `groupBy` in `data` to their data form.
@@ -50,15 +51,13 @@ export function checkSelection(
   const grouped = form === 'groups' || form === 'totals' ? checkGrouping(table, options, at, onParam) : undefined;
   const unique = grouped?.group.keys.map(({ name }) => name) ?? table.primaryKey;
   const order = checkOrder(grouped?.scope ?? table, unique, options, `${at}.orderBy`);
-  const limit = one ? 1 : checkLimit(options['limit'], `${at}.limit`, onParam);
+  const paging = one ? { order, limit: 1 } : checkPaging(order, options, at, onParam);
   return {
     table: table.name,
     where: checkWhere(table, where, `${at}.where`, onParam),
     key: [],
     group: grouped?.group,
-    order,
-    after: checkAfter(order, options['after'], `${at}.after`, onParam),
-    limit,
+    ...paging,
     select: checkSelect(table, options['select'], `${at}.select`),
     with: checkWith(table, options['with'] ?? {}, `${at}.with`, onParam),
     one,
@@ -77,17 +76,6 @@ function checkForm(data: unknown, at: string, isOne: boolean): keyof typeof OPTI
 function formOf({ groupBy, measures }: Options): keyof typeof OPTIONS {
   if (groupBy !== undefined) return 'groups';
   return measures === undefined ? 'rows' : 'totals';
-}
-
-function checkLimit(limit: unknown, at: string, onParam: OnParam): number {
-  if (limit === undefined || isParam(limit, at, onParam)) return Infinity;
-  if (typeof limit === 'number' && Number.isSafeInteger(limit) && limit >= 0) return limit;
-  throw invalidQuery(at, `must be a whole number from 0, got ${show(limit)}`);
-}
-
-function checkAfter(order: readonly OrderTerm[], cursor: unknown, at: string, onParam: OnParam): Selection['after'] {
-  if (cursor === undefined || isParam(cursor, at, onParam)) return undefined;
-  return readCursor(order, cursor);
 }
 
 function checkWith(table: TableScope, data: unknown, at: string, onParam: OnParam): Included[] {
@@ -124,9 +112,8 @@ function checkOrder(scope: Scope, unique: readonly string[], options: Options, a
       throw invalidQuery(path, `must be 'asc' or 'desc', got ${show(direction)}`);
     if (terms.has(name)) throw invalidQuery(path, 'is named twice');
     descending = direction === 'desc';
-    const field = fieldOf(scope, name, path);
-    assertSingle(field.scope, path);
-    terms.set(name, { path: field.path, descending });
+    const column = findCount(scope, name) ?? checkColumn(scope, name, path).column;
+    terms.set(name, column.via.length === 0 ? { path: column.path, descending } : { path: [name], descending, column });
   }
   for (const name of unique) if (!terms.has(name)) terms.set(name, { path: [name], descending });
   return [...terms.values()];
@@ -204,21 +191,23 @@ function checkMeasure(table: TableScope, data: unknown, at: string): CheckedMeas
 }
 
 /** Resolves a field of the row, or else one such as `assignee.team` of a related row. */
-function checkColumn(
-  table: TableScope,
-  name: unknown,
-  at: string,
-  via: Column['via'] = [],
-): { readonly column: Column; readonly scope: Scope } {
-  if (typeof name === 'string' && findField(table, name) === undefined && via.length < LINKS_MAX) {
-    const [first, ...rest] = name.split('.');
-    const relation = table.relations.get(first!);
-    if (relation?.one && rest.length > 0) {
-      const order = relation.target.primaryKey.map((field) => ({ path: [field], descending: false }));
-      return checkColumn(relation.target, rest.join('.'), at, [...via, { ...linkOf(relation, ALWAYS), order }]);
-    }
-  }
-  const { path, scope } = fieldOf(table, name, at);
+function checkColumn(table: Scope, name: unknown, at: string): { readonly column: Column; readonly scope: Scope } {
+  const followed = followRelations(table, name);
+  const { path, scope } = fieldOf(followed.scope, followed.rest, at);
   assertSingle(scope, at);
-  return { column: { via, path }, scope };
+  return { column: { via: followed.relations.map(linkToFirst), path }, scope };
+}
+
+/** Resolves a name such as `comments.$count`. Undefined for any other name. */
+function findCount(table: Scope, name: string): Column | undefined {
+  if (!name.endsWith(COUNT)) return undefined;
+  const { relations, scope, rest } = followRelations(table, name);
+  const counted = scope.relations?.get((rest as string).slice(0, -COUNT.length));
+  if (counted === undefined || findField(scope, rest as string) !== undefined) return undefined;
+  return { via: [...relations.map(linkToFirst), linkOf(counted, ALWAYS)], path: [], isCount: true };
+}
+
+function linkToFirst(relation: Relation): Column['via'][number] {
+  const order = relation.target.primaryKey.map((field) => ({ path: [field], descending: false }));
+  return { ...linkOf(relation, ALWAYS), order };
 }

@@ -1,42 +1,62 @@
 import { MemoirError, show } from '../../platform/errors.js';
 import { fromBase64Url, toBase64Url } from '../../codecs/bytes/base64url.js';
 import { plainFromJson, plainToJson } from '../../codecs/values/plain-json.js';
-import type { OrderTerm, Value } from '../checked-query.js';
+import type { OrderTerm, Selection, Value } from '../checked-query.js';
 import { compilePath } from '../engine/values.js';
 
 // A cursor is a JSON list in base64url: the order as text, then for each term `[value]`, or `[]` for a missing value.
+// In the cursor of a previous page, the text begins with `<`.
 
-function orderText(order: readonly OrderTerm[]): string {
-  return order.map(({ path, descending }) => (descending ? '-' : '+') + path.join('.')).join('');
+/** The order in which rows are read, and whether the result has them in reverse. */
+type Direction = Pick<Selection, 'order' | 'isBackward'>;
+
+/** The same order of the result, read from the other end. */
+export function turned({ order, isBackward }: Direction): Direction {
+  return { order: order.map((term) => ({ ...term, descending: !term.descending })), isBackward: !isBackward };
 }
 
-/** The position after a row. */
-export function cursorAfter(order: readonly OrderTerm[], row: unknown): string {
-  const values = order.map(({ path }) => compilePath(path)(row));
-  return cursorAt(order, values);
+function textOf({ order, isBackward }: Direction): string {
+  const termText = ({ path, descending }: OrderTerm): string => (descending ? '-' : '+') + path.join('.');
+  return (isBackward ? '<' : '') + order.map(termText).join('');
+}
+
+/** The position after a row, in the direction of reading. */
+export function cursorAfter(direction: Direction, sortKey: unknown): string {
+  const values = direction.order.map(({ path }) => compilePath(path)(sortKey));
+  return cursorAt(direction, values);
 }
 
 /** The same position, for an order whose fields have other names. */
-export function renameCursor(cursor: string, from: readonly OrderTerm[], to: readonly OrderTerm[]): string {
-  return cursorAt(to, readCursor(from, cursor));
+export function renameCursor(cursor: string, from: Direction, to: Direction): string {
+  const { isTurned, after } = readCursor(from, cursor);
+  return cursorAt(isTurned ? turned(to) : to, after);
 }
 
-function cursorAt(order: readonly OrderTerm[], values: readonly unknown[]): string {
+function cursorAt(direction: Direction, values: readonly unknown[]): string {
   const lists = values.map((value) => (value === undefined ? [] : [value]));
-  return toBase64Url(new TextEncoder().encode(plainToJson([orderText(order), ...lists])));
+  return toBase64Url(new TextEncoder().encode(plainToJson([textOf(direction), ...lists])));
 }
 
-/** The values of the order at a cursor. @throws `TokenInvalid` */
-export function readCursor(order: readonly OrderTerm[], cursor: unknown): readonly Value[] {
+interface Cursor {
+  /** The values of the order. */
+  readonly after: readonly Value[];
+  /** True if it leads in the opposite direction. */
+  readonly isTurned: boolean;
+}
+
+/** @throws `TokenInvalid` */
+export function readCursor(direction: Direction, cursor: unknown): Cursor {
   try {
     const json: unknown = JSON.parse(new TextDecoder().decode(fromBase64Url(cursor as string)));
     const [text, ...lists] = plainFromJson(json) as [unknown, ...Value[][]];
-    if (text === orderText(order) && lists.length === order.length) return lists.map(([value]) => value);
+    const isTurned = text !== textOf(direction);
+    const hasOrder = !isTurned || text === textOf(turned(direction));
+    if (hasOrder && lists.length === direction.order.length) return { after: lists.map(([value]) => value), isTurned };
   } catch {
     // A cursor that cannot be decoded gets the same error as one for another order.
   }
   throw new MemoirError(
     'TokenInvalid',
-    `${show(cursor)} is not a cursor of a query with this order: pass next unchanged`,
+    `${show(cursor)} is not a cursor of a query with this order: pass next or previous unchanged`,
   );
 }

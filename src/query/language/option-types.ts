@@ -3,6 +3,7 @@
 import type { Input } from '../../codecs/definitions/table-types.js';
 import type {
   Columns,
+  Counts,
   Database,
   Entries,
   Entry,
@@ -11,6 +12,7 @@ import type {
   Objects,
   PathTo,
   Related,
+  RelatedColumns,
   RelationsOf,
   RowIn,
   Scalar,
@@ -81,31 +83,47 @@ type FieldConditions<R> = {
   ]?: FieldCondition<FieldValue<E, 'type'>>;
 };
 
-interface Logic<R, Has> {
-  readonly $and?: readonly RowCondition<R, Has>[];
-  readonly $or?: readonly RowCondition<R, Has>[];
-  readonly $not?: RowCondition<R, Has>;
+interface Logic<R, Has, Via = unknown> {
+  readonly $and?: readonly RowCondition<R, Has, Via>[];
+  readonly $or?: readonly RowCondition<R, Has, Via>[];
+  readonly $not?: RowCondition<R, Has, Via>;
   /** Has a related row that meets a condition, or any with `true`. */
   readonly $has?: Has;
   readonly $hasNo?: Has;
 }
 
-type RowCondition<R, Has = never> = FieldConditions<R> & Logic<R, Has>;
+type RowCondition<R, Has = never, Via = unknown> = FieldConditions<R> & Logic<R, Has, Via> & Via;
+
+/** A condition for each field of a single related row, such as `assignee.team`. */
+type RelatedFieldConditions<D extends Database, N> = {
+  readonly [E in RelatedColumns<D, N> as FieldValue<E, 'path'> & string]?: FieldCondition<
+    OrNull<FieldValue<E, 'type'>>
+  >;
+};
 
 type RelatedConditions<D extends Database, N> = {
   readonly [R in RelationsOf<D, N> as FieldValue<R, 'name'> & string]?: true | Condition<D, FieldValue<R, 'target'>>;
 };
 
 /** A condition on the rows of a table. */
-export type Condition<D extends Database, N> = RowCondition<RowIn<D, N>, RelatedConditions<D, N>>;
+export type Condition<D extends Database, N> = RowCondition<
+  RowIn<D, N>,
+  RelatedConditions<D, N>,
+  RelatedFieldConditions<D, N>
+>;
 
-type Directions<R> = { readonly [P in PathTo<Entries<R>, Scalar>]?: 'asc' | 'desc' };
+type Directions<R, Via extends string> = { readonly [P in PathTo<Entries<R>, Scalar> | Via]?: 'asc' | 'desc' };
 
-interface Paging<R> {
+/** @typeParam Via the names of the values of related rows that can be ordered by */
+interface Paging<R, Via extends string = never> {
   /** The primary key, or the keys of the groups, follow in the direction of the last field. */
-  readonly orderBy?: Directions<R> | readonly Directions<R>[] | undefined;
+  readonly orderBy?: Directions<R, Via> | readonly Directions<R, Via>[] | undefined;
   /** The `next` of a page. */
   readonly after?: Given<string | undefined>;
+  /** The `previous` of a page. */
+  readonly before?: Given<string | undefined>;
+  /** The number of rows to skip, from the start or from the cursor. */
+  readonly offset?: Given<number> | undefined;
   readonly limit?: Given<number> | undefined;
 }
 
@@ -117,7 +135,8 @@ interface OneOptions<D extends Database, N, O> {
   readonly with?: With<D, N, FieldValue<O, 'with'>>;
 }
 
-interface RowOptions<D extends Database, N, O> extends OneOptions<D, N, O>, Paging<RowIn<D, N>> {}
+interface RowOptions<D extends Database, N, O>
+  extends OneOptions<D, N, O>, Paging<RowIn<D, N>, PathTo<RelatedColumns<D, N>, Scalar> | Counts<D, N>> {}
 
 type With<D extends Database, N, W> = {
   readonly [R in RelationsOf<D, N> as FieldValue<R, 'name'> & string]?: R extends Related<

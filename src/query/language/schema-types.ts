@@ -132,6 +132,17 @@ export type Columns<D extends Database, N, Above extends string = '', Depth exte
   | Entries<RowIn<D, N>, Above>
   | (Depth['length'] extends 3 ? never : ColumnsVia<D, RelationsOf<D, N>, Above, [...Depth, 0]>);
 
+/** The fields of the rows that up to three relations to one row lead to. */
+export type RelatedColumns<D extends Database, N> = ColumnsVia<D, RelationsOf<D, N>, '', [0]>;
+
+/** The names for the numbers of related rows: those of the row, and those of a single related row. */
+export type Counts<D extends Database, N, R = RelationsOf<D, N>> =
+  R extends Related<infer K extends string, infer Target, infer Count>
+    ? `${K}.${Count extends 'many' ? '' : `${ManyName<RelationsOf<D, Target>>}.`}$count`
+    : never;
+
+type ManyName<R> = R extends Related<infer K extends string, unknown, 'many'> ? K : never;
+
 type ColumnsVia<D extends Database, R, Above extends string, Depth extends readonly 0[]> =
   R extends Related<infer K extends string, infer Target, infer Count extends 'one' | 'optional'>
     ? OrMissing<Columns<D, Target, `${Above}${K}.`, Depth>, Count extends 'one' ? never : undefined>

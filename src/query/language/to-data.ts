@@ -64,7 +64,7 @@ export function toData(query: unknown, root: string, limits: Required<QueryLimit
 function valueOfParam(params: Fields, name: unknown, path: string): unknown {
   const value = typeof name === 'string' ? getOwn(params, name) : undefined;
   // The first page has no cursor.
-  if (value === undefined && !path.endsWith('.after'))
+  if (value === undefined && !path.endsWith('.after') && !path.endsWith('.before'))
     throw invalidQuery(path, `the parameter ${show(name)} has no value`);
   const items: readonly unknown[] = Array.isArray(value) ? value : [value];
   if (items.every(isSingleValue)) return value;

@@ -111,8 +111,8 @@ export interface Client<S extends Tables, C> extends Disposable {
   /** Returns the result of a query on the rows that the client already holds, without starting to sync the query. */
   peek<A>(query: Query<A, View<S>>): Synced<A>;
   /**
-   * Asks the server for a page of a query with a `limit`: its `rows`, and the cursor `next` if more rows follow. To get
-   * those, pass the cursor as the option `after` of the query.
+   * Asks the server for a page of a query with a `limit`: its `rows`, and the cursors `next` and `previous`. To get
+   * those pages, pass `next` as the option `after` of the query, or `previous` as `before`.
    */
   query<A>(query: Query<A, View<S>>, options: ServerQueryOptions & { readonly page: true }): Promise<QueryPage<A>>;
   /**

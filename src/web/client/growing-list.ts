@@ -194,8 +194,11 @@ export class ListPager {
   }
 
   #state(): GrowingList<Rows> {
+    const { value } = this.#result;
+    const { size } = this.#shown;
     return {
-      value: this.#result.value.slice(0, this.#shown.size),
+      // A list that ends at the cursor `before` grows at its start.
+      value: selectionOf(this.#query)!.isBackward ? value.slice(-size) : value.slice(0, size),
       isLoading: this.#result.isLoading,
       hasMore: this.#hasMore,
       isLoadingMore: this.#isLoadingMore,

@@ -58,11 +58,12 @@ function scene(seed: number) {
   const generator = new RandomQueries(random, schema);
   const write = (count: number) => store.transact(randomWrites(random, schema, count));
 
-  /** A query, sometimes from a cursor on. */
+  /** A query, sometimes from a cursor on, or up to one. */
   function drawQuery(): Rows {
     const [from, options] = generator.query();
-    const after = Number(options['limit']) > 0 && random.bool(0.3) && builder(from, options).page(store.now()).next;
-    return builder(from, { ...options, ...(after && { after }) });
+    if (!(Number(options['limit']) > 0 && random.bool(0.4))) return builder(from, options);
+    const { next, previous } = builder(from, { ...options, offset: random.below(6) }).page(store.now());
+    return builder(from, { ...options, ...(random.bool(0.5) ? { after: next } : { before: previous }) });
   }
 
   /** Queries that differ in a value of a related row, which are enough for the router to follow the relation. */

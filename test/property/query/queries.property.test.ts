@@ -75,15 +75,22 @@ describe('a random query', () => {
     fc.assert(property, { numRuns: runs(20) });
   });
 
-  it('has pages that together are its whole result', () => {
+  it('has pages that together are its whole result, and the same ones on the way back', () => {
     const property = fc.property(seeds, (seed) => {
       const { store, cases, same } = scene(seed, 60);
-      for (const { query, expected } of cases.filter(({ options }) => Number(options['limit']) > 0)) {
+      for (const { query, options, expected } of cases.filter(({ options }) => Number(options['limit']) > 0)) {
         let page = query.page(store.now());
-        const rows = [...page.rows];
-        while (page.next !== undefined && rows.length < 1000)
-          rows.push(...(page = query.page(store.now(), page.next)).rows);
-        same(query, store.now(), rows, expected(store.now(), { limit: undefined }));
+        const pages = [page];
+        while (page.next !== undefined && pages.length < 1000) pages.push((page = query.page(store.now(), page.next)));
+        same(
+          query,
+          store.now(),
+          pages.flatMap(({ rows }) => rows),
+          expected(store.now(), { limit: undefined }),
+        );
+        for (const earlier of pages.toReversed().slice(1))
+          same(query, store.now(), (page = query.page(store.now(), page.previous)), earlier);
+        expect('previous' in page).toBe(Number(options['offset']) > 0 && page.rows.length > 0);
       }
     });
     fc.assert(property, { numRuns: runs(30) });

@@ -11,6 +11,7 @@ interface Options {
   readonly measures?: Readonly<Record<string, 'count' | Record<string, string>>>;
   readonly having?: Loose;
   readonly orderBy?: readonly Record<string, string>[];
+  readonly offset?: number;
   readonly limit?: number;
 }
 
@@ -45,11 +46,12 @@ function compare(a: unknown, b: unknown): number {
 const equal = (a: unknown, b: unknown) => compare(a, b) === 0;
 const isValue = (value: unknown): boolean => value !== null && value !== undefined;
 
-function fieldHolds(stored: unknown, asked: unknown, inherited: unknown = false): boolean {
+/** @param absent what a missing value counts as */
+function fieldHolds(stored: unknown, asked: unknown, inherited: unknown = false, absent?: null): boolean {
   const condition = isObject(asked) ? asked : { eq: asked };
   const ignoresCase = condition['ignoreCase'] ?? inherited;
   const fold = (one: unknown) => (ignoresCase === true && typeof one === 'string' ? one.toLowerCase() : one);
-  const value = fold(stored);
+  const value = fold(stored === undefined ? absent : stored);
   const ordered = (to: unknown) =>
     isValue(value) && !Number.isNaN(value) && sortKey(value)[0] === sortKey(to)[0] ? compare(value, fold(to)) : NaN;
   const elements: unknown[] = Array.isArray(value) ? value : [];
@@ -66,8 +68,8 @@ function fieldHolds(stored: unknown, asked: unknown, inherited: unknown = false)
     endsWith: (given) => typeof value === 'string' && value.endsWith(fold(given) as string),
     contains: (given) => typeof value === 'string' && value.includes(fold(given) as string),
     ignoreCase: () => true,
-    missing: (given) => (value === undefined) === given,
-    not: (given) => !fieldHolds(stored, given, ignoresCase),
+    missing: (given) => (stored === undefined) === given,
+    not: (given) => !fieldHolds(stored, given, ignoresCase, absent),
     some: (given) => elements.some((one) => fieldHolds(one, given, ignoresCase)),
     every: (given) => elements.every((one) => fieldHolds(one, given, ignoresCase)),
     none: (given) => !elements.some((one) => fieldHolds(one, given, ignoresCase)),
@@ -91,15 +93,20 @@ function measure(kind: string, all: unknown[]): unknown {
   return sum(values as number[]) / (kind === 'sum' ? 1 : values.length);
 }
 
-function arrange(rows: Loose[], { orderBy = [], limit }: Options, unique: readonly string[]): Loose[] {
+function arrange(
+  rows: Loose[],
+  { orderBy = [], offset, limit }: Options,
+  unique: readonly string[],
+  valueOf: (row: Loose, name: string) => unknown = read,
+): Loose[] {
   const terms: [string, string][] = [orderBy].flat().flatMap((one) => Object.entries<string>(one));
   const last = terms.at(-1)?.[1] ?? 'asc';
   terms.push(...unique.map((name): [string, string] => [name, last]));
   const order = (a: Loose, b: Loose) =>
     terms
-      .map(([name, direction]) => compare(read(a, name), read(b, name)) * (direction === 'asc' ? 1 : -1))
+      .map(([name, direction]) => compare(valueOf(a, name), valueOf(b, name)) * (direction === 'asc' ? 1 : -1))
       .find((one) => one !== 0) ?? 0;
-  return rows.toSorted(order).slice(0, limit);
+  return rows.toSorted(order).slice(offset).slice(0, limit);
 }
 
 /** The result of a query on the rows of a view. */
@@ -134,15 +141,26 @@ export function naiveQuery(schema: SchemaModel, view: object, from: string, quer
       if (name === '$not') return !holds(table, row, given as Loose);
       if (name === '$has') return Object.entries(given as Loose).every(has);
       if (name === '$hasNo') return !Object.entries(given as Loose).some(has);
+      if (isRelated(table, name)) return fieldHolds(follow(table, row, name), given, false, null);
       return fieldHolds(read(row, name.replace(/^\$/, '')), given);
     });
   }
 
-  function column(table: string, row: Loose | undefined, name: string): unknown {
+  function isRelated(table: string, name: string): boolean {
+    return name.includes('.') && Object.hasOwn(schema[table]!.relations, name.split('.')[0]!);
+  }
+
+  function follow(table: string, row: Loose | undefined, name: string): unknown {
+    if (!isRelated(table, name)) return read(row, name);
     const [first, ...rest] = name.split('.');
-    const relation = rest.length > 0 ? schema[table]!.relations[first!] : undefined;
-    if (relation !== undefined) return column(relation.table, row && related(row, relation)[0], rest.join('.'));
-    return read(row, name) === 0 ? 0 : (read(row, name) ?? null);
+    const relation = schema[table]!.relations[first!]!;
+    const rows = row === undefined ? [] : related(row, relation);
+    return rest[0] === '$count' ? rows.length : follow(relation.table, rows[0], rest.join('.'));
+  }
+
+  function column(table: string, row: Loose, name: string): unknown {
+    const value = follow(table, row, name);
+    return value === 0 ? 0 : (value ?? null);
   }
 
   function groups(table: string, rows: Loose[], options: Options): unknown {
@@ -181,7 +199,8 @@ export function naiveQuery(schema: SchemaModel, view: object, from: string, quer
   function select(table: string, candidates: Loose[], options: Options): unknown {
     const rows = candidates.filter((row) => holds(table, row, options.where));
     if ('groupBy' in options || 'measures' in options) return groups(table, rows, options);
-    return arrange(rows, options, schema[table]!.primaryKey).map((row) => {
+    const valueOf = (row: Loose, name: string) => (isRelated(table, name) ? column(table, row, name) : read(row, name));
+    return arrange(rows, options, schema[table]!.primaryKey, valueOf).map((row) => {
       const result = Object.fromEntries(Object.entries(row).filter(([name]) => options.select?.includes(name) ?? true));
       for (const [name, inner] of Object.entries(options.with ?? {})) {
         const relation = schema[table]!.relations[name]!;

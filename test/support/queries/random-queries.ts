@@ -27,16 +27,24 @@ export class RandomQueries {
       options['with'] = Object.fromEntries(
         included.map(([name, to]) => [name, random.bool(0.2) || this.#options(to.table, depth - 1, to.one)]),
       );
-    return isOne ? options : { ...options, ...this.#paging(fields) };
+    if (isOne) return options;
+    const related = random.bool(0.3) ? [this.#column(table), this.#column(table), this.#count(table)] : [];
+    return { ...options, ...this.#paging([...fields.slice(0, related.length > 0 ? 3 : undefined), ...related]) };
   }
 
   #paging(fields: readonly FieldModel[]): Loose {
     const { random } = this;
     const direction = () => pick(random, ['asc', 'desc']);
     const usual = direction();
-    const names = new Set(some(random, 3, () => pick(random, fields)).filter(({ isList }) => !isList));
-    const orderBy = [...names].map(({ name }) => ({ [name]: random.bool(0.8) ? usual : direction() }));
-    return { orderBy, ...(random.bool(0.6) && { limit: pick(random, [0, 1, 1, 2, 2, 3, 5]) }) };
+    const names = new Set(
+      some(random, 3, () => pick(random, fields)).flatMap(({ name, isList }) => (isList ? [] : name)),
+    );
+    const orderBy = [...names].map((name) => ({ [name]: random.bool(0.8) ? usual : direction() }));
+    return {
+      orderBy,
+      ...(random.bool(0.2) && { offset: pick(random, [0, 1, 2, 6]) }),
+      ...(random.bool(0.6) && { limit: pick(random, [0, 1, 1, 2, 2, 3, 5]) }),
+    };
   }
 
   #groups(table: string): Loose {
@@ -72,10 +80,28 @@ export class RandomQueries {
     return column.name.split('.').length > 3 ? fields[0]! : { ...column, name: `${name}.${column.name}` };
   }
 
+  #count(table: string): FieldModel {
+    const [name, relation] = pick(this.random, Object.entries(this.schema[table]!.relations));
+    const [inner] = pick(this.random, Object.entries(this.schema[relation.table]!.relations));
+    return { name: relation.one ? `${name}.${inner}.$count` : `${name}.$count`, kind: 'int' };
+  }
+
+  /** A field of the row, or of one that joins on primary keys lead to. */
+  #joinedField(table: string, depth: number): FieldModel {
+    const { fields, relations } = this.schema[table]!;
+    const [name, { table: target, on, one }] = pick(this.random, Object.entries(relations));
+    const isByKey = one && this.schema[target]!.primaryKey.every((field) => Object.values(on).includes(field));
+    if (!isByKey || depth === 0) return pick(this.random, fields);
+    const field = this.#joinedField(target, depth - 1);
+    return { ...field, name: `${name}.${field.name}`, nullable: !field.isList || field.nullable === true };
+  }
+
   #where(fields: readonly FieldModel[], depth: number, table?: string): Loose {
     const { random } = this;
     const where: Loose = {};
-    for (const field of some(random, 2, () => pick(random, fields)))
+    const drawField = () =>
+      table !== undefined && random.bool(0.3) ? this.#joinedField(table, depth) : pick(random, fields);
+    for (const field of some(random, 2, drawField))
       where[escaped(field.name)] = field.isList
         ? { [pick(random, ['some', 'some', 'every', 'none'])]: this.#operators(field) }
         : this.#operators(field);

@@ -15,6 +15,7 @@ interface QueryResponse {
   readonly position?: Position;
   readonly result: unknown;
   readonly next?: string;
+  readonly previous?: string;
   readonly versions?: object;
 }
 
@@ -34,11 +35,11 @@ export class ServerReads {
 
   async page({ data }: Query, { at, signal }: ServerQueryOptions): Promise<QueryPage<unknown>> {
     const body = { query: data, at: toWire(at) };
-    const { result, next, versions } = await (at === undefined
+    const { result, next, previous, versions } = await (at === undefined
       ? this.#readPresent<QueryResponse>('query', body, signal)
       : this.#read<QueryResponse>('query', body, signal));
     if (versions === undefined) this.#definitions.checkResult(data, result);
-    return next === undefined ? { rows: result } : { rows: result, next };
+    return { rows: result, ...(next !== undefined && { next }), ...(previous !== undefined && { previous }) };
   }
 
   history(request: HistoryRequest, signal: AbortSignal): Promise<HistoryResponse> {

@@ -30,7 +30,8 @@ export function checkFields(selection: Selection, hiddenOf: (table: string) => r
     if (column !== undefined) check(column.via.reduce(checkLink, table), column.path.slice(0, 1));
   }
   function checkSelection({ table, key, where, select = [], order, group, with: included }: Selection): void {
-    check(table, [...key, ...select, ...(group === undefined ? order.map(({ path }) => path[0]!) : [])]);
+    check(table, [...key, ...select]);
+    if (group === undefined) for (const { path, column } of order) checkColumn(table, column ?? { via: [], path });
     checkCondition(table, where);
     for (const { column } of [...(group?.keys ?? []), ...(group?.measures ?? [])]) checkColumn(table, column);
     for (const one of included) {

@@ -3,10 +3,10 @@ import type { Column, Condition, Link, Selection, Source } from '../../../query/
 /** Returns the condition under which a query may read rows of a table, given its own. */
 export type Guard = (table: string, where: Condition) => Condition;
 
-/** Guards every read of a table: of the rows, of related rows, for a `has`, and for the columns of groups. */
+/** Guards every read of a table: of the rows, of related rows, for a `has`, and for the columns of groups and orders. */
 export function restrict<S extends Selection>(selection: S, guard: Guard): S {
   const source = <A extends Source>(read: A): A => ({ ...read, where: guard(read.table, condition(read.where)) });
-  const column = ({ via, path }: Column): Column => ({ via: via.map(source), path });
+  const column = (one: Column): Column => ({ ...one, via: one.via.map(source) });
   function condition(where: Condition): Condition {
     switch (where.kind) {
       case 'and':
@@ -23,6 +23,7 @@ export function restrict<S extends Selection>(selection: S, guard: Guard): S {
   const { group } = selection;
   return {
     ...source(selection),
+    order: selection.order.map((term) => (term.column ? { ...term, column: column(term.column) } : term)),
     with: selection.with.map((included) => restrict(included, guard)),
     group: group && {
       keys: group.keys.map((key) => ({ ...key, column: column(key.column) })),

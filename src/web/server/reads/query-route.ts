@@ -40,7 +40,8 @@ export function queryRoute(parts: ReadParts): Route {
       const at = { anyOf: [{ type: 'integer' }, refTo('Position'), time, objectOf({ $date: { type: 'number' } })] };
       const user = { type: ['string', 'number'] };
       const next = { ...TEXT, description: 'If rows follow the limit: the cursor for `after`.' };
-      const result = objectOf({ position: refTo('Position'), result: {}, next, versions: VERSIONS }, [
+      const previous = { ...TEXT, description: 'Unless this is the first page: the cursor for `before`.' };
+      const result = objectOf({ position: refTo('Position'), result: {}, next, previous, versions: VERSIONS }, [
         'position',
         'result',
       ]);
@@ -75,11 +76,15 @@ function* answer(
     charge.resize(0);
     using working = context.charge();
     const read = compileQuery(query.guarded({ ruleOf: past && ((table) => past.ruleOf(table, view.offset)) }));
-    const { rows, next } = yield* read(new Run(view, new QueryMeter(parts, working)), query.selection.limit < Infinity);
+    const { rows, ...cursors } = yield* read(
+      new Run(view, new QueryMeter(parts, working)),
+      query.selection.limit < Infinity,
+    );
     const output = new Output(charge);
     output.write(`{"position":${JSON.stringify(positionOf(view))},"result":`);
     yield* new ResultWriter(parts, output).write(query.resultPart(), rows);
-    if (next !== undefined) output.write(`,"next":${JSON.stringify(query.presentCursor(next))}`);
+    for (const [name, cursor] of Object.entries(cursors))
+      output.write(`,"${name}":${JSON.stringify(query.presentCursor(cursor))}`);
     output.write(client === undefined ? '}' : `,"versions":${JSON.stringify(toWire(client.versions))}}`);
     return outputReply(output);
   }

@@ -45,6 +45,8 @@ export function querySchema(policy: Policy, schemas: Schemas): JsonObject {
     having: OBJECT,
     orderBy: { anyOf: [listOf(OBJECT), OBJECT] },
     after: TEXT,
+    before: TEXT,
+    offset: { type: 'integer', minimum: 0 },
     limit: { type: 'integer', minimum: 0 },
   };
   schemas['Query'] ??= { description: 'A query of memoir/query as data.', ...objectOf(options, ['from']) };

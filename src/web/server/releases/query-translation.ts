@@ -5,6 +5,7 @@ import {
   type Condition,
   type Included,
   type Link,
+  type OrderTerm,
   type Selection,
   type Source,
 } from '../../../query/facade.js';
@@ -40,18 +41,20 @@ export class QueryTranslation {
   }
 
   translateCursor(cursor: string): string {
-    return renameCursor(cursor, this.selection.order, this.#asked.order);
+    return renameCursor(cursor, this.selection, this.#asked);
   }
 
   #translateSelection<S extends Selection>(asked: S): S {
     const table = this.#tables.get(asked.table);
     const { group, order, select } = asked;
     const column = (one: Column): Column => this.#translateColumn(table, one).column;
+    const term = (one: OrderTerm): OrderTerm =>
+      one.column ? { ...one, column: column(one.column) } : { ...one, path: sortable(table, one.path).path };
     return {
       ...this.#translateSource(asked),
       select: select && fieldNames(table, select),
       // The order of groups, and `having`, use the names that the query gives.
-      order: group === undefined ? order.map((term) => ({ ...term, path: sortable(table, term.path).path })) : order,
+      order: group === undefined ? order.map(term) : order,
       group: group && {
         keys: group.keys.map((key) => ({ ...key, column: column(key.column) })),
         measures: group.measures.map((one) => (one.column ? { ...one, column: column(one.column) } : one)),
@@ -94,16 +97,17 @@ export class QueryTranslation {
     }
   }
 
-  #translateColumn(from: TableTranslation, { via, path }: Column) {
+  #translateColumn(from: TableTranslation, column: Column) {
     let table = from;
-    const links = via.map((link) => {
+    const via = column.via.map((link) => {
       const translated = this.#translateLink(table, link);
       table = this.#tables.get(link.table);
       const order = link.order?.map((term) => ({ ...term, path: table.values.follow(term.path).path }));
       return { ...translated, ...(order && { order }) };
     });
-    const found = sortable(table, path);
-    return { column: { via: links, path: found.path }, values: found.values };
+    if (column.isCount) return { column: { ...column, via }, values: table.values };
+    const { path, values } = sortable(table, column.path);
+    return { column: { ...column, via, path }, values };
   }
 
   /** Groups have the client's names already, but can have values that it lacks. */

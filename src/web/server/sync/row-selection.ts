@@ -1,4 +1,4 @@
-import type { Condition, Included, Selection } from '../../../query/facade.js';
+import { isRelatedOrder, type Condition, type Included, type Selection } from '../../../query/facade.js';
 import { HAS_ROWS } from '../../protocol/sync.js';
 import type { Policy } from '../access/policy.js';
 import { linksIn } from '../access/restrict.js';
@@ -7,8 +7,14 @@ import { linksIn } from '../access/restrict.js';
  * True if a client gets the right result from the rows of `rowSelection` and any other visible rows. That is not so if
  * the result depends on rows that are not in it, as with groups, or on the absence of rows.
  */
-export function isServedAsRows({ group, where, with: included }: Selection): boolean {
-  return group === undefined && isPositive(where) && included.every(isServedAsRows);
+export function isServedAsRows(selection: Selection): boolean {
+  const { group, where, with: included } = selection;
+  return group === undefined && isPlainList(selection) && isPositive(where) && included.every(isServedAsRows);
+}
+
+/** True if a list has the first rows from its start or from `after`, in an order of their own fields. */
+function isPlainList({ order, offset = 0, isBackward }: Selection): boolean {
+  return offset === 0 && !isBackward && !isRelatedOrder(order);
 }
 
 function isPositive(where: Condition): boolean {

@@ -137,7 +137,12 @@ describe('access rules', () => {
         for (const [i, query] of queries.entries()) {
           const expected = query(visible.now());
           expect(start.served[i] === 'rows' ? query(local.now()) : mirror.results[i], query.key).toEqual(expected);
-          expect((await ask(query.data)).result, query.key).toEqual(expected);
+          const { result, next, previous } = await ask(query.data);
+          expect(result, query.key).toEqual(expected);
+          if (previous === undefined) continue;
+          expect({ rows: result, next, previous }, query.key).toEqual(query.page(visible.now()));
+          const earlier = await ask({ ...query.data, offset: 0, before: previous });
+          expect(earlier.result, query.key).toEqual(query.page(visible.now(), previous).rows);
         }
         const fresh = await open();
         await fresh.next();

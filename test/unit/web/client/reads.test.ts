@@ -52,7 +52,9 @@ it('returns pages with their cursors', async () => {
   const client = servedDesk().clientOf();
   const first = await client.query(query('tickets', { select: ['id'], limit: 2 }), { page: true });
   const second = await client.query(query('tickets', { select: ['id'], limit: 2, after: first.next }), { page: true });
-  expect([first.rows, second]).toEqual([[{ id: 't1' }, { id: 't2' }], { rows: [{ id: 't3' }] }]);
+  expect([first.rows, second.rows, second.next]).toEqual([[{ id: 't1' }, { id: 't2' }], [{ id: 't3' }], undefined]);
+  const back = query('tickets', { select: ['id'], limit: 2, before: second.previous });
+  expect(await client.query(back, { page: true })).toStrictEqual(first);
 });
 
 it.skipIf('location' in globalThis)('says that a relative url works only in a browser, and tries once', async () => {

@@ -67,6 +67,13 @@ describe('a client of an older release', () => {
     'a condition and an order': query('cards', { where: { $not: { title: 'x' } }, orderBy: { title: 'asc' } }),
     'selected fields': query('cards', { select: ['title'] }),
     'a cursor': query('cards', { orderBy: { title: 'desc' }, limit: 1, after: page.page(reference.now()).next! }),
+    'a cursor to the previous page': query('cards', {
+      orderBy: { title: 'desc' },
+      limit: 1,
+      before: page.page(reference.now(), page.page(reference.now()).next).previous!,
+    }),
+    'a related field': query('cards', { where: { 'author.nick': 'Ada' }, orderBy: { 'author.nick': 'desc' } }),
+    'a related count': query('people', { orderBy: { 'cards.$count': 'asc' }, offset: 1 }),
     'a reference': query('cards', { with: { author: { select: ['nick'] } } }),
     'the opposite relation': query('people', { with: { cards: { where: { title: 'y' } }, cardsByAuthor: true } }),
     'a stated relation': query('cards', { select: ['no'], with: { siblings: { measures: { n: 'count' } } } }),
