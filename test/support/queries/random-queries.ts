@@ -82,8 +82,9 @@ export class RandomQueries {
 
   #count(table: string): FieldModel {
     const [name, relation] = pick(this.random, Object.entries(this.schema[table]!.relations));
-    const [inner] = pick(this.random, Object.entries(this.schema[relation.table]!.relations));
-    return { name: relation.one ? `${name}.${inner}.$count` : `${name}.$count`, kind: 'int' };
+    if (!relation.one) return { name: `${name}.$count`, kind: 'int' };
+    const [inner, { one }] = pick(this.random, Object.entries(this.schema[relation.table]!.relations));
+    return { name: one ? `${name}.id` : `${name}.${inner}.$count`, kind: 'int' };
   }
 
   /** A field of the row, or of one that joins on primary keys lead to. */

@@ -56,6 +56,15 @@ function textOf({ value, isLoading, hasMore, isLoadingMore }: Posts): string {
 }
 
 describe.each(['client', 'store'] as const)('a list that grows on a %s', (kind) => {
+  it('grows at its start if it ends before a cursor', async () => {
+    const served = servedPosts(9);
+    const { previous } = query('posts', { offset: 7, limit: 3 }).page(served.store.now());
+    const list = watch(growingList(served[kind], query('posts', { before: previous, limit: 3 })));
+    await list.shows('567+');
+    list.loadMore();
+    await list.shows('234567+');
+  });
+
   it('adds one page for a burst of calls, and none at the end', async () => {
     const list = watch(growingList(servedPosts(9)[kind], inThrees));
     await list.shows('123+');

@@ -27,8 +27,8 @@ describe('a served list', () => {
   it('counts skipped rows as work', async () => {
     const store = deskStore();
     store.transact((tx) => Array.from({ length: 30 }, (_, i) => tx.tickets.insert(ticket(10 + i))));
-    const { ask } = servedDesk({ limits: { workPerQuery: 20 } }, store).as('ada');
-    expect(await ask({ from: 'tickets', offset: 2, limit: 1 })).toMatchObject({ result: [{ id: 10 }] });
+    const { ask } = servedDesk({ access: { tickets: { read: true } }, limits: { workPerQuery: 20 } }, store).as('ada');
+    expect(await ask({ from: 'tickets', offset: 3, limit: 1 })).toMatchObject({ result: [{ id: 10 }] });
     expect(await ask({ from: 'tickets', offset: 25, limit: 1 })).toMatchObject({ limit: { name: 'workPerQuery' } });
   });
 });

@@ -99,6 +99,12 @@ describe('a client of an older release', () => {
     expect(next).toBe(page.page(reference.now()).next);
   });
 
+  it('gets the previous cursor in its own names', async () => {
+    const second = queries['a cursor'] as Query;
+    const { previous } = await ask(deploy(newer, newerRows).handler, { query: second.data, definitions: described });
+    expect(previous).toBe(second.page(reference.now()).previous!);
+  });
+
   it('follows changes across a deployment, and resumes with only the difference', async () => {
     const { client, traffic, moveTo } = openTab(older, deploy(older, olderRows).handler);
     const seen = watch(client.live(query('cards', { where: { by: 'b' } })));
