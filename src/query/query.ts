@@ -67,7 +67,7 @@ export function dataMembers(checked: unknown): Pick<Query, 'data' | 'key' | 'toJ
 export function createQuery(selection: Selection, data: unknown): Query {
   const read = compileQuery(selection);
   const query = (view: object): unknown => runStepsNow(read(new Run(view))).rows;
-  let readOn: ReadPage | undefined;
+  let readOn = selection.offset ? undefined : read;
   let readBack: ReadPage | undefined;
   function page(view: object, cursor?: string): QueryPage<unknown> {
     if (!hasPages(selection)) throw invalidQuery(`${selection.table}.limit`, 'pages need a limit from 1');

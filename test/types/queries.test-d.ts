@@ -115,6 +115,7 @@ describe('lists', () => {
       readonly before?: string | undefined;
     }>();
     query('users', { with: { issuesByAssignee: { orderBy: { 'comments.$count': 'desc' }, offset: 1 } } });
+    query('comments', { where: { 'issue.labels': { some: 'a' }, 'issue.marks.speed': 1, 'issue.place.city': null } });
     // @ts-expect-error a name is a string
     query('issues', { where: { 'assignee.name': 1 } });
     // @ts-expect-error a list has no fields

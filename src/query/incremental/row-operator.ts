@@ -131,15 +131,15 @@ class RowOperator extends Operator<RowWindow> {
     run: Run,
   ): void {
     const window = this.windowOf(row, run);
-    const sortKey = window && this.#sortKeyOf(row!, run);
+    // This may be suspended, so it comes before any change.
+    const item = window && this.#itemOf(window, row!, run);
     const old = this.#items.get(id);
     if (old !== undefined) {
       editOf(edits, old.window).removed.push(old);
       replaced.set(id, old);
       this.#items.delete(id);
     }
-    if (window !== undefined && this.isOnPage(sortKey!))
-      editOf(edits, window).added.push(this.#itemOf(window, row!, sortKey!, run));
+    if (item !== undefined && this.isOnPage(item.row)) editOf(edits, item.window).added.push(item);
   }
 
   /** Applies an edit to a window, and adds the items for which there is no more room to its `removed`. */
@@ -178,13 +178,14 @@ class RowOperator extends Operator<RowWindow> {
     const rows = yield* this.#find(run, window.key, after, room);
     window.isComplete = rows.length < room;
     yield* each(run.meter, rows, (row) => {
-      const item = this.#itemOf(window, row, this.#sortKeyOf(row, run), run);
+      const item = this.#itemOf(window, row, run);
       window.items.push(item);
       this.#items.set(item.id, item);
     });
   }
 
-  #itemOf(window: RowWindow, row: Row, sortKey: Row, run: Run): RowItem {
+  #itemOf(window: RowWindow, row: Row, run: Run): RowItem {
+    const sortKey = this.#sortKeyOf(row, run);
     const id = this.tracker.idOf(row);
     const keyBytes =
       (this.identity.length > 1 ? idBytes(id) : 0) + (sortKey === row ? 0 : sortKeyBytes(this.selection.order));

@@ -3,7 +3,6 @@
 import type { Input } from '../../codecs/definitions/table-types.js';
 import type {
   Columns,
-  Counts,
   Database,
   Entries,
   Entry,
@@ -12,7 +11,8 @@ import type {
   Objects,
   PathTo,
   Related,
-  RelatedColumns,
+  RelatedName,
+  RelatedValue,
   RelationsOf,
   RowIn,
   Scalar,
@@ -96,9 +96,7 @@ type RowCondition<R, Has = never, Via = unknown> = FieldConditions<R> & Logic<R,
 
 /** A condition for each field of a single related row, such as `assignee.team`. */
 type RelatedFieldConditions<D extends Database, N> = {
-  readonly [E in RelatedColumns<D, N> as FieldValue<E, 'path'> & string]?: FieldCondition<
-    OrNull<FieldValue<E, 'type'>>
-  >;
+  readonly [P in RelatedName<D, N, 'where'>]?: FieldCondition<OrNull<RelatedValue<D, N, P>>>;
 };
 
 type RelatedConditions<D extends Database, N> = {
@@ -136,7 +134,7 @@ interface OneOptions<D extends Database, N, O> {
 }
 
 interface RowOptions<D extends Database, N, O>
-  extends OneOptions<D, N, O>, Paging<RowIn<D, N>, PathTo<RelatedColumns<D, N>, Scalar> | Counts<D, N>> {}
+  extends OneOptions<D, N, O>, Paging<RowIn<D, N>, RelatedName<D, N, 'orderBy'>> {}
 
 type With<D extends Database, N, W> = {
   readonly [R in RelationsOf<D, N> as FieldValue<R, 'name'> & string]?: R extends Related<

@@ -132,18 +132,39 @@ export type Columns<D extends Database, N, Above extends string = '', Depth exte
   | Entries<RowIn<D, N>, Above>
   | (Depth['length'] extends 3 ? never : ColumnsVia<D, RelationsOf<D, N>, Above, [...Depth, 0]>);
 
-/** The fields of the rows that up to three relations to one row lead to. */
-export type RelatedColumns<D extends Database, N> = ColumnsVia<D, RelationsOf<D, N>, '', [0]>;
-
-/** The names for the numbers of related rows: those of the row, and those of a single related row. */
-export type Counts<D extends Database, N, R = RelationsOf<D, N>> =
-  R extends Related<infer K extends string, infer Target, infer Count>
-    ? `${K}.${Count extends 'many' ? '' : `${ManyName<RelationsOf<D, Target>>}.`}$count`
-    : never;
-
-type ManyName<R> = R extends Related<infer K extends string, unknown, 'many'> ? K : never;
-
 type ColumnsVia<D extends Database, R, Above extends string, Depth extends readonly 0[]> =
   R extends Related<infer K extends string, infer Target, infer Count extends 'one' | 'optional'>
     ? OrMissing<Columns<D, Target, `${Above}${K}.`, Depth>, Count extends 'one' ? never : undefined>
+    : never;
+
+// Every query needs the names below, but few use one. So they are plain strings, and `RelatedValue` finds the type of
+// a name only when it is used: with `Columns`, the compiler would do ten times the work.
+
+/** What a name is for: a condition takes any field, and an order takes single values and numbers of related rows. */
+type Use = 'where' | 'orderBy';
+
+/** The names such as `assignee.team`, through up to three relations to one row, and those such as `comments.$count`. */
+export type RelatedName<D extends Database, N, U extends Use, Depth extends readonly 0[] = []> =
+  RelationsOf<D, N> extends infer R
+    ? R extends Related<infer K extends string, infer Target, infer Count>
+      ? `${K}.${Count extends 'many' ? CountName<U> : NameIn<D, Target, U, [...Depth, 0]>}`
+      : never
+    : never;
+
+type CountName<U> = U extends 'orderBy' ? '$count' : never;
+
+type NameIn<D extends Database, N, U extends Use, Depth extends readonly 0[]> =
+  | PathTo<Entries<RowIn<D, N>>, U extends 'orderBy' ? Scalar : unknown>
+  | (Depth['length'] extends 3 ? never : RelatedName<D, N, U, Depth>);
+
+/** The type of the value that a name leads to from a row. It includes `undefined` if a related row may be missing. */
+export type RelatedValue<D extends Database, N, P> = [TypeAt<Entries<RowIn<D, N>>, P>] extends [never]
+  ? P extends `${infer K}.${infer Rest}`
+    ? ValueVia<D, Extract<RelationsOf<D, N>, { readonly name: K }>, Rest>
+    : never
+  : TypeAt<Entries<RowIn<D, N>>, P>;
+
+type ValueVia<D extends Database, R, P> =
+  R extends Related<unknown, infer Target, infer Count>
+    ? RelatedValue<D, Target, P> | (Count extends 'one' ? never : undefined)
     : never;

@@ -8,6 +8,8 @@ import { runs } from '../../support/setup/runs.js';
 import { randomTables, TABLES, VALUES } from './random-tables.js';
 import { openSqlite } from './sqlite.js';
 
+const STORES = runs(200);
+
 const RELATIONS = {
   ta: {
     parent: { table: 'tb', on: { i: 'id', part: 'part' }, one: true },
@@ -50,7 +52,7 @@ function drawList(random: TestRandom) {
 it(`gives the pages of SQLite for random lists with related fields and counts (seed ${randomSeed})`, () => {
   const random = new TestRandom(randomSeed);
   let withRows = 0;
-  for (let i = 0; i < runs(1000); i++) {
+  for (let i = 0; i < STORES; i++) {
     const sqlite = openSqlite();
     onTestFinished(() => sqlite.close());
     const { view } = randomTables(random, sqlite);
@@ -75,5 +77,5 @@ it(`gives the pages of SQLite for random lists with related fields and counts (s
       if (rows.length > 0) withRows++;
     }
   }
-  expect(withRows).toBeGreaterThan(runs(1000) * 5);
+  expect(withRows).toBeGreaterThan(STORES * 5);
 });

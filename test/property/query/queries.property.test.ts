@@ -78,7 +78,7 @@ describe('a random query', () => {
   it('has pages that together are its whole result, and the same ones on the way back', () => {
     const property = fc.property(seeds, (seed) => {
       const { store, cases, same } = scene(seed, 60);
-      for (const { query, options, expected } of cases.filter(({ options }) => Number(options['limit']) > 0)) {
+      for (const { query, options, expected } of cases.filter((one) => Number(one.options['limit']) > 0)) {
         let page = query.page(store.now());
         const pages = [page];
         while (page.next !== undefined && pages.length < 1000) pages.push((page = query.page(store.now(), page.next)));
