@@ -3,7 +3,7 @@ import type { Column, Condition, Link, Selection, Source } from '../../../query/
 /** Returns the condition under which a query may read rows of a table, given its own. */
 export type Guard = (table: string, where: Condition) => Condition;
 
-/** Guards every read of a table: of the rows, of related rows, for a `has`, and for the columns of groups and orders. */
+/** Guards every read of a table: of rows, of related rows, for a `has`, and for a column of a group or an order. */
 export function restrict<S extends Selection>(selection: S, guard: Guard): S {
   const source = <A extends Source>(read: A): A => ({ ...read, where: guard(read.table, condition(read.where)) });
   const column = (one: Column): Column => ({ ...one, via: one.via.map(source) });
