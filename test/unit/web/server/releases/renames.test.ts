@@ -67,6 +67,13 @@ describe('a client of an older release', () => {
     'a condition and an order': query('cards', { where: { $not: { title: 'x' } }, orderBy: { title: 'asc' } }),
     'selected fields': query('cards', { select: ['title'] }),
     'a cursor': query('cards', { orderBy: { title: 'desc' }, limit: 1, after: page.page(reference.now()).next! }),
+    'a cursor to the previous page': query('cards', {
+      orderBy: { title: 'desc' },
+      limit: 1,
+      before: page.page(reference.now(), page.page(reference.now()).next).previous!,
+    }),
+    'a related field': query('cards', { where: { 'author.nick': 'Ada' }, orderBy: { 'author.nick': 'desc' } }),
+    'a related count': query('people', { orderBy: { 'cards.$count': 'asc' }, offset: 1 }),
     'a reference': query('cards', { with: { author: { select: ['nick'] } } }),
     'the opposite relation': query('people', { with: { cards: { where: { title: 'y' } }, cardsByAuthor: true } }),
     'a stated relation': query('cards', { select: ['no'], with: { siblings: { measures: { n: 'count' } } } }),
@@ -90,6 +97,12 @@ describe('a client of an older release', () => {
   it('gets the next cursor in its own names', async () => {
     const { next } = await ask(deploy(newer, newerRows).handler, { query: page.data, definitions: described });
     expect(next).toBe(page.page(reference.now()).next);
+  });
+
+  it('gets the previous cursor in its own names', async () => {
+    const second = queries['a cursor'] as Query;
+    const { previous } = await ask(deploy(newer, newerRows).handler, { query: second.data, definitions: described });
+    expect(previous).toBe(second.page(reference.now()).previous!);
   });
 
   it('follows changes across a deployment, and resumes with only the difference', async () => {
