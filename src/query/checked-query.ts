@@ -57,6 +57,8 @@ export interface CustomCondition {
   readonly kind: 'custom';
   /** @param run the `Run`, if the condition is part of a read */
   test(row: unknown, run?: unknown): boolean;
+  /** Set if the test only watches the rows that are read, so that an index may answer without it. */
+  readonly alwaysHolds?: true;
 }
 
 /** The rows of a table that meet a condition. */
@@ -86,11 +88,27 @@ export interface Column {
 
 export type MeasureKind = 'count' | 'countDistinct' | 'sum' | 'average' | 'min' | 'max';
 
+/** `count` without a column counts rows. */
+export interface Measure {
+  readonly name: string;
+  readonly kind: MeasureKind;
+  readonly column?: Column;
+}
+
+export type Period = 'day' | 'week' | 'month';
+
+export interface GroupKey {
+  readonly name: string;
+  readonly column: Column;
+  /** Groups by the period of the column's time, or by each distinct element of its array, instead of by its value. */
+  readonly by?: Period | 'each';
+}
+
 export interface Grouping {
-  /** Without keys, there is exactly one group, even of no rows. */
-  readonly keys: readonly { readonly name: string; readonly column: Column }[];
-  /** Measures skip nulls. `count` without a column counts rows. */
-  readonly measures: readonly { readonly name: string; readonly kind: MeasureKind; readonly column?: Column }[];
+  /** Without keys, there is exactly one group, even of no rows. At most one key is by `each`. */
+  readonly keys: readonly GroupKey[];
+  /** Measures skip nulls. */
+  readonly measures: readonly Measure[];
   readonly having: Condition;
 }
 

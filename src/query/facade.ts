@@ -3,6 +3,7 @@ export {
   ALWAYS,
   type Column,
   type Condition,
+  type GroupKey,
   type Included,
   type Link,
   type OrderTerm,

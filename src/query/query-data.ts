@@ -13,6 +13,9 @@ export type ValueData =
 /** A condition, or a part of a condition, in `QueryData`. */
 export type ConditionData = ValueData | readonly ConditionData[] | { readonly [name: string]: ConditionData };
 
+/** For each name: a field, or an object such as `{ day: 'createdAt' }`. */
+type GroupKeysData = Readonly<Record<string, string | Readonly<Record<string, string>>>>;
+
 /** The options of a query, or of its related rows in `with`, as plain data. */
 export interface SelectionData {
   readonly where?: ConditionData;
@@ -21,7 +24,7 @@ export interface SelectionData {
   /**
    * The keys to group by. Several named keys are a list with one key per item, because their order sorts the groups.
    */
-  readonly groupBy?: readonly (string | Readonly<Record<string, string>>)[] | Readonly<Record<string, string>>;
+  readonly groupBy?: readonly (string | GroupKeysData)[] | GroupKeysData;
   readonly measures?: Readonly<Record<string, 'count' | Readonly<Record<string, string>>>>;
   readonly having?: ConditionData;
   /** One field in each item, because JSON does not promise to keep the order of properties. */

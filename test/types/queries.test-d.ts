@@ -53,6 +53,27 @@ describe('the result of a query', () => {
     expectTypeOf(totals(db)).toEqualTypeOf<{ readonly all: bigint | null; readonly mean: number | null }>();
   });
 
+  it('has Dates for periods, and the elements of arrays', () => {
+    const days = query('comments', {
+      groupBy: { day: { day: 'issue.modified' }, month: { month: 'text' }, label: { each: 'issue.labels' } },
+      measures: { n: 'count' },
+      having: { day: { gte: new Date(0) }, label: { startsWith: 'a' } },
+      orderBy: { month: 'desc' },
+    });
+    expectTypeOf(days(db)[0]!).toEqualTypeOf<{
+      readonly day: Date;
+      readonly month: Date | null;
+      readonly label: string;
+      readonly n: number;
+    }>();
+    // @ts-expect-error not a time
+    query('issues', { groupBy: { week: { week: 'cents' } } });
+    // @ts-expect-error not an array
+    query('issues', { groupBy: { title: { each: 'title' } } });
+    // @ts-expect-error elements that are objects
+    query('issues', { groupBy: { step: { each: 'steps' } } });
+  });
+
   it('has the keys and measures of groups', () => {
     const teams = query('issues', {
       groupBy: { team: 'assignee.team', status: 'status' },

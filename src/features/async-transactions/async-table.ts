@@ -42,6 +42,10 @@ export class AsyncTable extends UntypedTableReader {
     return this.#written;
   }
 
+  override get countsEntries(): boolean {
+    return this.#own === undefined;
+  }
+
   protected override rowCount(): number {
     const own = this.#own;
     return super.rowCount() + (own === undefined ? 0 : own.table.rowCountAt(Infinity) - own.copied);

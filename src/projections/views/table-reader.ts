@@ -1,6 +1,7 @@
 import { PRIMARY } from '../../codecs/definitions/check-index.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import {
+  commonParts,
   FULL_RANGE,
   prefixInterval,
   toInterval,
@@ -11,6 +12,7 @@ import {
 import { indexError, toKey, type Key } from '../../codecs/keys/key.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import type { Watcher } from '../../codecs/values/modified-copies.js';
+import { countEntries } from '../indexes/count-entries.js';
 import type { TableIndex } from '../indexes/table-index.js';
 import type { TableState } from '../tables/table-state.js';
 import { explain, type Explanation } from './explain.js';
@@ -107,6 +109,11 @@ export class UntypedTableReader {
     return statisticsOf(this.table, this.context);
   }
 
+  /** False if the view has rows that the table's indexes lack, so that `count` must read rows. */
+  get countsEntries(): boolean {
+    return true;
+  }
+
   get size(): number {
     this.context.assertOpen();
     this.context.readSet?.add(this.table.primary);
@@ -157,7 +164,12 @@ export class UntypedTableReader {
   }
 
   count(...args: readonly [unknown?, unknown?]): number {
-    const pass = this.pass(this.planFor(args, {}));
+    const plan = this.planFor(args, {});
+    if (this.countsEntries && hasRowForEachEntry(plan)) {
+      this.context.readSet?.add(plan.index, plan.interval);
+      return countEntries(plan.index, plan.interval, plan.version);
+    }
+    const pass = this.pass(plan);
     let count = 0;
     while (pass.next().done !== true) count++;
     return count;
@@ -307,6 +319,11 @@ export class UntypedTableReader {
       high = prefixInterval([...head, commonPrefix(found, text)]).high;
     }
   }
+}
+
+function hasRowForEachEntry({ index: { plan }, interval, limit, filter }: ScanPlan): boolean {
+  const mayRepeatRows = plan.multi && commonParts(interval).length < plan.width;
+  return !mayRepeatRows && limit === Infinity && filter === undefined;
 }
 
 /** The common prefix of two strings, in whole code points. */

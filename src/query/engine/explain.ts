@@ -1,7 +1,8 @@
 import { show } from '../../platform/errors.js';
 import type { Grouping, OrderTerm, Selection } from '../checked-query.js';
 import { linksOf } from './condition.js';
-import { isSingleLookup, sortedTermsOf } from './index-scan.js';
+import { compilePlanner } from './index-measures.js';
+import { isSingleLookup, sortedTermsOf, type Scan } from './index-scan.js';
 import { missingIndex } from './missing-index.js';
 import type { IndexScan, Plan, Read } from './plan-types.js';
 import { planRead } from './planner.js';
@@ -12,17 +13,32 @@ import { readOf } from './selection.js';
 /** The plan of a selection, a step in each line. The steps of related rows are indented. */
 export function explain(view: object, selection: Selection, label = ''): readonly string[] {
   const { group, limit, one } = selection;
+  const fromIndexes = group && explainIndexMeasures(view, selection, group);
+  if (fromIndexes !== undefined) return [`${label}${selection.table}: from indexes`, ...fromIndexes.map(indent)];
   const steps = group === undefined ? [] : explainGrouping(view, group);
   if (limit !== Infinity && !one) steps.push(`limit ${limit}`);
   for (const included of selection.with) steps.push(...explain(view, included, `with ${included.name}: `));
   return [...explainRead(view, readOf(selection), label), ...steps.map(indent)];
 }
 
+/** Undefined if the measures need the rows. */
+function explainIndexMeasures(view: object, selection: Selection, group: Grouping): string[] | undefined {
+  return compilePlanner(
+    selection,
+    group,
+  )(view)?.map(({ ranges }, i) => {
+    const { name, kind } = group.measures[i]!;
+    if (ranges === undefined) return `${name}: size of the table`;
+    return `${name}: ${kind} in ${explainRanges(selection, ranges.scan)}`;
+  });
+}
+
 function explainGrouping(view: object, { keys, measures }: Grouping): string[] {
   const steps: string[] = [];
   for (const { name, column } of [...keys, ...measures])
     for (const link of column?.via ?? []) steps.push(...explainRead(view, existenceRead(link), `${name}: `));
-  if (keys.length > 0) steps.push(`group by ${keys.map(({ name }) => name).join(', ')}`);
+  const names = keys.map(({ name, by }) => (by === undefined ? name : `${name} (${by})`));
+  if (keys.length > 0) steps.push(`group by ${names.join(', ')}`);
   return steps;
 }
 
@@ -60,18 +76,24 @@ function explainPlan(view: object, read: Read, plan: Plan): readonly string[] {
   }
 }
 
-function explainScan({ key }: Read, { index, prefixes, bounds, isUnique, reverse, rows }: IndexScan): string {
+function explainScan(read: Read, scan: IndexScan): string {
+  const { isUnique, reverse, rows } = scan;
+  let text = `${isUnique ? 'look up' : 'scan'} ${explainRanges(read, scan)}`;
+  if (reverse) text += ' in reverse';
+  const isCounted = !isUnique && read.key.length === 0;
+  return isCounted ? `${text}, ${rows} entries` : text;
+}
+
+function explainRanges({ key }: Read, { index, prefixes, bounds }: Scan): string {
   const [firstPrefix = []] = prefixes;
   const range = [
     ...firstPrefix.map((part) => ('at' in part ? `${key[part.at]} = ?` : show(part.value))),
     ...Object.entries(bounds).map(([kind, value]) => `${kind} ${show(value)}`),
   ];
-  let text = `${isUnique ? 'look up' : 'scan'} ${index}`;
+  let text = index;
   if (range.length > 0) text += ` [${range.join(', ')}]`;
   if (prefixes.length > 1) text += ` and ${prefixes.length - 1} more`;
-  if (reverse) text += ' in reverse';
-  const isCounted = !isUnique && key.length === 0;
-  return isCounted ? `${text}, ${rows} entries` : text;
+  return text;
 }
 
 function indent(line: string): string {

@@ -2,16 +2,20 @@ import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { Key } from '../../codecs/keys/key.js';
 import type { Steps } from '../../platform/async/steps.js';
 import { addTo, sumOrAverage, type Sum } from '../../projections/views/exact-sum.js';
-import type { Column, Grouping, MeasureKind } from '../checked-query.js';
+import type { Column, Grouping, GroupKey, MeasureKind, Source } from '../checked-query.js';
+import { compileIndexMeasures, type ReadMeasures } from './index-measures.js';
 import { retried } from './pausing.js';
+import { periodStart } from './periods.js';
 import { compileSteps, type ReadRows } from './read.js';
 import { compileLink, ENTRY_BYTES, type Run } from './run.js';
-import { compareValues, compilePath, idOf, withoutNegativeZero } from './values.js';
+import { compareValues, compilePath, idOf, idOfAll, withoutNegativeZero } from './values.js';
 
 /** Computes a measure of the values that are added. It skips nulls and missing values. */
 export interface Accumulator {
   /** With the sign −1, removes a value that was added; `min` and `max` cannot do that. */
   add(value: unknown, sign: 1 | -1): void;
+  /** Takes a count, a minimum or a maximum in place of the values that have it. Only while it holds no values. */
+  startFrom(result: unknown): void;
   result(): unknown;
 }
 
@@ -54,6 +58,11 @@ class MeasureAccumulator implements Accumulator {
       case 'countDistinct':
         return this.#countOccurrence(value, sign);
     }
+  }
+
+  startFrom(result: unknown): void {
+    if (this.#kind === 'count') this.#count = result as number;
+    else this.add(result, 1);
   }
 
   result(): unknown {
@@ -123,7 +132,13 @@ export function compileColumn(column: Column | undefined): ColumnReader {
   return (row) => withoutNegativeZero(read(row) ?? null);
 }
 
+function compileGroupKey({ column, by }: GroupKey): ColumnReader {
+  const read = compileColumn(column);
+  return by === undefined || by === 'each' ? read : (row, run) => periodStart(by, read(row, run));
+}
+
 export interface Group {
+  /** A period is the number of its first ms, which is faster to look up than a Date. */
   readonly key: readonly unknown[];
   /** One for each measure. */
   readonly accumulators: readonly Accumulator[];
@@ -133,7 +148,11 @@ export interface Group {
 
 /** A group as a row, with its keys and the results of its measures by name. */
 export function groupRow({ keys, measures }: Grouping, { key, accumulators }: Group): Row {
-  const values = [...key, ...accumulators.map((measure) => measure.result())];
+  const shown = keys.map(({ by }, i) => {
+    const isTime = by !== undefined && by !== 'each' && key[i] !== null;
+    return isTime ? new Date(key[i] as number) : key[i];
+  });
+  const values = [...shown, ...accumulators.map((measure) => measure.result())];
   return Object.fromEntries([...keys, ...measures].map(({ name }, i) => [name, values[i]]));
 }
 
@@ -154,23 +173,43 @@ function lengthOf(value: unknown): number {
 
 /** Assigns rows to groups, and computes the measures of each group. */
 export class Aggregation {
+  readonly readFromIndexes: ReadMeasures;
+  readonly #find: ReadRows;
   readonly #keyReaders: readonly ColumnReader[];
+  /** The position of the key that is an element of an array, or −1. */
+  readonly #elementAt: number;
   readonly #valueReaders: readonly ColumnReader[];
   /** Those of the value readers that follow a link, and those of `countDistinct`. */
   readonly #linkReaders: readonly ColumnReader[];
   readonly #distinctReaders: readonly ColumnReader[];
   readonly #newAccumulators: () => Accumulator[];
 
-  constructor({ keys, measures }: Pick<Grouping, 'keys' | 'measures'>, accumulatorFor = accumulator) {
-    this.#keyReaders = keys.map(({ column }) => compileColumn(column));
+  constructor({ table, where, key }: Source, grouping: Grouping, accumulatorFor = accumulator) {
+    const { keys, measures } = grouping;
+    this.readFromIndexes = compileIndexMeasures({ table, where, key }, grouping);
+    this.#find = compileSteps({ table, where, key });
+    this.#keyReaders = keys.map(compileGroupKey);
+    this.#elementAt = keys.findIndex(({ by }) => by === 'each');
     this.#valueReaders = measures.map(({ column }) => compileColumn(column));
     this.#linkReaders = this.#valueReaders.filter((_, i) => measures[i]!.column?.via[0] !== undefined);
     this.#distinctReaders = this.#valueReaders.filter((_, i) => measures[i]!.kind === 'countDistinct');
     this.#newAccumulators = () => measures.map(({ kind }) => accumulatorFor(kind));
   }
 
-  /** The key of the group that a row belongs to. */
-  keyOf(row: Row, run: Run): readonly unknown[] {
+  /** The keys of the groups that a row belongs to. It follows all links, so that `add` is not suspended afterwards. */
+  keysOf(row: Row, run: Run): readonly (readonly unknown[])[] {
+    for (const read of this.#linkReaders) read(row, run);
+    const key = this.#keyOf(row, run);
+    if (this.#elementAt < 0) return [key];
+    const array = key[this.#elementAt];
+    if (!Array.isArray(array)) return [];
+    run.meter.addWork(array.length);
+    const elements = array.map((element) => withoutNegativeZero(element ?? null));
+    const distinct = new Map(elements.map((element) => [idOf(element), element]));
+    return Array.from(distinct.values(), (element) => key.with(this.#elementAt, element));
+  }
+
+  #keyOf(row: Row, run: Run): readonly unknown[] {
     return this.#keyReaders.map((read) => read(row, run));
   }
 
@@ -204,16 +243,39 @@ export class Aggregation {
     for (let i = 0; i < readers.length; i++) accumulators[i]!.add(readers[i]!(row, run), sign);
   }
 
-  /** Groups the rows that `find` returns for a join key. The groups are in any order, and `having` is not applied. */
-  *read(find: ReadRows, run: Run, joinKey?: Key): Steps<Group[]> {
-    const hasKeys = this.#keyReaders.length > 0;
-    const groups = hasKeys ? [] : [this.emptyGroup([], run)];
+  /** Groups the rows of a join key. The groups are in any order, and `having` is not applied. */
+  read(run: Run, joinKey?: Key): Steps<Group[]> {
+    if (this.#keyReaders.length === 0) return this.#readTotals(run, joinKey);
+    return this.#elementAt < 0 ? this.#readByValues(run, joinKey) : this.#readByElements(run, joinKey);
+  }
+
+  *#readTotals(run: Run, joinKey?: Key): Steps<Group[]> {
+    const group = this.emptyGroup([], run);
+    const results = yield* this.readFromIndexes(run, joinKey);
+    if (results !== undefined) group.accumulators.forEach((measure, i) => measure.startFrom(results[i]));
+    else yield* this.#find(run, joinKey, undefined, Infinity, (row) => this.add(group, row, run, 1));
+    return [group];
+  }
+
+  *#readByValues(run: Run, joinKey?: Key): Steps<Group[]> {
+    const groups: Group[] = [];
     const trie: GroupTrie = new Map();
-    yield* find(run, joinKey, undefined, Infinity, (row) => {
-      const group = hasKeys ? this.#findOrAddGroup(trie, groups, row, run) : groups[0]!;
-      this.add(group, row, run, 1);
+    yield* this.#find(run, joinKey, undefined, Infinity, (row) => {
+      this.add(this.#findOrAddGroup(trie, groups, row, run), row, run, 1);
     });
     return groups;
+  }
+
+  *#readByElements(run: Run, joinKey?: Key): Steps<Group[]> {
+    const groups = new Map<unknown, Group>();
+    yield* this.#find(run, joinKey, undefined, Infinity, (row) => {
+      for (const key of this.keysOf(row, run)) {
+        const id = idOfAll(key);
+        if (!groups.has(id)) groups.set(id, this.emptyGroup(key, run));
+        this.add(groups.get(id)!, row, run, 1);
+      }
+    });
+    return [...groups.values()];
   }
 
   /** Looks up each part of the key by itself, so that a row of a known group needs no list or text for its key. */
@@ -235,7 +297,7 @@ export class Aggregation {
     const id = idOf(readers[last]!(row, run));
     let group = level.get(id) as Group | undefined;
     if (group === undefined) {
-      group = this.emptyGroup(this.keyOf(row, run), run);
+      group = this.emptyGroup(this.#keyOf(row, run), run);
       level.set(id, group);
       groups.push(group);
     }

@@ -57,9 +57,9 @@ function mayBeNull({ kind }: Shape): boolean {
   return kind === 'null' || kind === 'union';
 }
 
-/** The conditions of a read on the fields of an index. Undefined if the index may lack rows that the read needs. */
-export function conditionsFor(index: IndexDefinition, read: Read, table: TableDefinition): ConditionsOn | undefined {
-  if (index.partial) return undefined;
+/** The alternative sets of conditions that can narrow a scan of an index. None if it may lack rows of the read. */
+export function conditionsFor(index: IndexDefinition, read: Read, table: TableDefinition): readonly ConditionsOn[] {
+  if (index.partial) return [];
   switch (index.kind) {
     case 'primaryKey':
     case 'on':
@@ -67,26 +67,27 @@ export function conditionsFor(index: IndexDefinition, read: Read, table: TableDe
     case 'each':
       return conditionsOnElement(index, read);
     default:
-      return undefined;
+      return [];
   }
 }
 
-function conditionsOnFields(index: IndexDefinition, read: Read, table: TableDefinition): ConditionsOn | undefined {
+function conditionsOnFields(index: IndexDefinition, read: Read, table: TableDefinition): ConditionsOn[] {
   const { named, sparse, skipsNull } = index;
   const conditions = keyConditionsOf(conjunctsOf(read.where), skipsNull);
   const conditionsOn: ConditionsOn = (field) => conditions.filter(({ path }) => topLevelField(path) === field);
   const isInEveryMatch = (field: string): boolean =>
-    read.key.includes(field) || conditionsOn(field).length > 0 || isRequired(table, field, skipsNull);
-  if (sparse && !named.every(isInEveryMatch)) return undefined;
-  return conditionsOn;
+    read.key.includes(field) ||
+    field === read.measured ||
+    conditionsOn(field).length > 0 ||
+    isRequired(table, field, skipsNull);
+  return sparse && !named.every(isInEveryMatch) ? [] : [conditionsOn];
 }
 
-/** Different elements may meet two `some` conditions, so only one of those can narrow the range. */
-function conditionsOnElement({ named, skipsNull }: IndexDefinition, read: Read): ConditionsOn | undefined {
-  for (const part of conjunctsOf(read.where)) {
-    if (part.kind !== 'some' || topLevelField(part.path) !== named[0]) continue;
+/** Different elements may meet two `some` conditions, so each is an alternative of its own. */
+function conditionsOnElement({ named, skipsNull }: IndexDefinition, read: Read): ConditionsOn[] {
+  return conjunctsOf(read.where).flatMap((part) => {
+    if (part.kind !== 'some' || topLevelField(part.path) !== named[0]) return [];
     const conditions = elementConditionsOf(part, skipsNull);
-    if (conditions.length > 0) return () => conditions;
-  }
-  return undefined;
+    return conditions.length > 0 ? [() => conditions] : [];
+  });
 }

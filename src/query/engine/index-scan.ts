@@ -19,28 +19,25 @@ const SEEK_COST = 4;
 type Indexes = TableStatistics['indexes'];
 
 /** A scan without its estimates. */
-type Scan = Omit<IndexScan, 'rows' | 'cost'>;
+export type Scan = Omit<IndexScan, 'rows' | 'cost'>;
 
-/** For each index, in the order of the list: its scan, or undefined if it cannot serve the read. */
-type Scans = readonly (Scan | undefined)[];
+/** The scans that can serve a read, each with the position of its index in the list. */
+type Scans = readonly { readonly scan: Scan; readonly position: number }[];
 
 /** The scans for a read depend only on the list of indexes, so they are found once. Estimates change with the rows. */
 const cachedScans = new WeakMap<Read, WeakMap<Indexes, Scans>>();
 
-/** Plans a scan of each index that can serve a read. */
+/** Plans each scan that can serve a read. */
 export function planScans(read: Read, table: TableStatistics): IndexScan[] {
-  const plans: IndexScan[] = [];
-  scansFor(read, table).forEach((scan, i) => {
-    if (scan === undefined) return;
+  return scansFor(read, table).map(({ scan, position }) => {
     const { kind, index, prefixes, bounds, isUnique, reverse, sorted } = scan;
-    const rows = estimateRows(scan, read, table, table.indexes[i]!);
+    const rows = estimateRows(scan, read, table, table.indexes[position]!);
     const cost = rows + SEEK_COST * prefixes.length;
-    plans.push({ kind, index, prefixes, bounds, isUnique, reverse, sorted, rows, cost });
+    return { kind, index, prefixes, bounds, isUnique, reverse, sorted, rows, cost };
   });
-  return plans;
 }
 
-function scansFor(read: Read, { indexes, definition }: TableStatistics): Scans {
+export function scansFor(read: Read, { indexes, definition }: TableStatistics): Scans {
   let byIndexes = cachedScans.get(read);
   if (byIndexes === undefined) {
     byIndexes = new WeakMap();
@@ -48,9 +45,14 @@ function scansFor(read: Read, { indexes, definition }: TableStatistics): Scans {
   }
   let scans = byIndexes.get(indexes);
   if (scans === undefined) {
-    scans = indexes.map(({ plan }) => scanOf(plan, read, definition));
+    scans = indexes.flatMap(({ plan }, position) =>
+      conditionsFor(plan, read, definition).flatMap((conditionsOn) => {
+        const scan = scanOf(plan, conditionsOn, read, definition);
+        return scan === undefined ? [] : { scan, position };
+      }),
+    );
     // Lists that multiply would take far more memory than their query, for as long as that is live.
-    if (scans.every((scan) => (scan?.prefixes.length ?? 0) <= LOOKUP_RANGES_MAX)) byIndexes.set(indexes, scans);
+    if (scans.every(({ scan }) => scan.prefixes.length <= LOOKUP_RANGES_MAX)) byIndexes.set(indexes, scans);
   }
   return scans;
 }
@@ -86,11 +88,14 @@ export function sortedTermsOf(plan: Plan): number {
   return plan.kind === 'scan' ? plan.sorted.length : 0;
 }
 
-/** Undefined if the index may lack rows of the read, or does not begin with its key. */
-function scanOf(index: IndexDefinition, read: Read, table: TableDefinition): Scan | undefined {
+/** Undefined if the index does not begin with the key of the read. */
+function scanOf(
+  index: IndexDefinition,
+  conditionsOn: ConditionsOn,
+  read: Read,
+  table: TableDefinition,
+): Scan | undefined {
   const { name, kind, named, unique } = index;
-  const conditionsOn = conditionsFor(index, read, table);
-  if (conditionsOn === undefined) return undefined;
   if (read.key.length > 0 && !canLookUp(index, read.key)) return undefined;
   const usableOn: ConditionsOn = (field) => conditionsOn(field).filter((condition) => fitsCase(index, condition));
 

@@ -14,6 +14,8 @@ export interface RunMeter {
   isDue(): boolean;
   /** Is told an estimate of the memory that the run takes, in bytes. */
   allocate(bytes: number): void;
+  /** Is told of work besides reading rows, as a number of rows. */
+  addWork(rows: number): void;
   /** Returns the items in order: the same list, or a new one. */
   sort<A>(items: A[], compare: Comparator<A>): Steps<A[]>;
 }
@@ -22,6 +24,7 @@ export interface RunMeter {
 export const UNMETERED: RunMeter = {
   isDue: () => false,
   allocate: () => undefined,
+  addWork: () => undefined,
   // oxlint-disable-next-line require-yield
   *sort(items, compare) {
     return items.sort(compare);

@@ -19,6 +19,8 @@ import type { Link, OrderTerm, Source } from '../checked-query.js';
 export interface Read extends Source {
   readonly order?: readonly OrderTerm[];
   readonly limit?: number;
+  /** A field that is measured: the plan may leave out the rows in which it is null or missing. */
+  readonly measured?: string | undefined;
 }
 
 /** How to find the rows of a read. It may find other rows too. */

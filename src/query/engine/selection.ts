@@ -21,15 +21,14 @@ export function readOf(selection: Selection): Read {
 /** Compiles the rows or groups of a selection, in order, before `select` and `with`. */
 export function compileRows(selection: Selection): ReadRows {
   const { group, order } = selection;
-  const find = compileSteps(readOf(selection));
-  if (group === undefined) return find;
-  const aggregation = new Aggregation(group);
+  if (group === undefined) return compileSteps(readOf(selection));
+  const aggregation = new Aggregation(selection, group);
   const having = compileCondition(group.having);
   const compare = compileOrder(order);
   const isAfter = compileAfter(order);
   return function* (run, key, after, limit = selection.limit) {
     const kept: Row[] = [];
-    yield* each(run.meter, yield* aggregation.read(find, run, key), (found) => {
+    yield* each(run.meter, yield* aggregation.read(run, key), (found) => {
       const row = groupRow(group, found);
       if (having(row) && (after === undefined || isAfter(row, after))) kept.push(row);
     });

@@ -12,7 +12,7 @@ const descending: Comparator = (a, b) => compareValues(b, a);
 
 /**
  * The minimum or maximum of a group whose rows come and go. It keeps the best few values, without gaps and with their
- * exact counts. When all of those have left and the group may have others, it is drained: the caller must refill it.
+ * counts. When all of those have left and the group may have others, it is drained: the caller must refill it.
  */
 export class Extreme implements Accumulator {
   readonly #compare: Comparator;
@@ -27,7 +27,7 @@ export class Extreme implements Accumulator {
     this.#compare = kind === 'min' ? compareValues : descending;
   }
 
-  /** True if the result is unknown until `refill` is called. */
+  /** True if the result is unknown until `refill` or `startFrom` is called. */
   get isDrained(): boolean {
     return !this.#isComplete && this.#values.length === 0;
   }
@@ -49,6 +49,13 @@ export class Extreme implements Accumulator {
       counts.splice(at, 1);
     }
     this.#trim();
+  }
+
+  /** Other rows may have the same value. Counting too few is safe: it only drains the measure sooner. */
+  startFrom(best: unknown): void {
+    this.#isComplete = true;
+    this.add(best, 1);
+    this.#isComplete = best === null;
   }
 
   /** Starts again from the values of all rows, and keeps more of them, so that refills become rarer. */

@@ -7,7 +7,7 @@ import type { Column, Condition, Grouping, MeasureKind, Selection, Value } from 
 import { compileCondition } from '../engine/condition.js';
 import { accumulator, Aggregation, groupRow, type Accumulator, type Group } from '../engine/groups.js';
 import { each } from '../engine/pausing.js';
-import { compileSteps, type ReadRows } from '../engine/read.js';
+import { compileSteps } from '../engine/read.js';
 import type { Run } from '../engine/run.js';
 import { idOfAll } from '../engine/values.js';
 import { Extreme } from './extreme.js';
@@ -16,7 +16,7 @@ import { insertSorted, removeSorted } from './sorted.js';
 import type { Step } from './step.js';
 import type { QueryContext } from './tracker.js';
 
-/** An extra measure after those of the query. It tells when the last row has left a group. */
+/** An extra measure after those of a query with keys. It tells when the last row has left a group. */
 const ROW_COUNT = { name: '', kind: 'count' } as const;
 
 interface LiveGroup extends Group {
@@ -36,20 +36,18 @@ export class GroupOperator extends Operator<GroupWindow> {
   readonly identity: readonly string[];
   readonly #grouping: Grouping;
   readonly #aggregation: Aggregation;
-  readonly #find: ReadRows;
   readonly #having: (row: Row) => boolean;
   /** The memory of the groups of all windows. */
   #groupBytes = 0;
 
   constructor(context: QueryContext, selection: Selection, grouping: Grouping, view: object) {
-    const { table, key, where } = selection;
     const { keys, measures, having } = grouping;
     const columns = [...keys, ...measures].flatMap(({ column }) => column ?? []);
     super(context, selection, columns, view);
     this.identity = keys.map(({ name }) => name);
     this.#grouping = grouping;
-    this.#aggregation = new Aggregation({ keys, measures: [...measures, ROW_COUNT] }, reversibleAccumulator);
-    this.#find = compileSteps({ table, key, where });
+    const counted = keys.length === 0 ? grouping : { ...grouping, measures: [...measures, ROW_COUNT] };
+    this.#aggregation = new Aggregation(selection, counted, reversibleAccumulator);
     this.#having = compileCondition(having);
   }
 
@@ -65,7 +63,7 @@ export class GroupOperator extends Operator<GroupWindow> {
       const window = this.windowOf(row, run);
       if (window === undefined) return;
       const groups = changed.get(window) ?? new Set<LiveGroup>();
-      groups.add(this.#add(window, row!, run, sign));
+      for (const key of this.#aggregation.keysOf(row!, run)) groups.add(this.#add(window, key, row!, run, sign));
       changed.set(window, groups);
     };
     yield* each(step.after.meter, changes.values(), ({ before }) => apply(before, step.before, -1));
@@ -79,7 +77,7 @@ export class GroupOperator extends Operator<GroupWindow> {
 
   protected *read(empty: Window, run: Run): Steps<GroupWindow> {
     const window = Object.assign(empty, { groups: new Map<unknown, LiveGroup>() });
-    const found = yield* this.#aggregation.read(this.#find, run, empty.key);
+    const found = yield* this.#aggregation.read(run, empty.key);
     yield* each(run.meter, found, (group) => addGroup(window, group));
     yield* this.#publish(window, window.groups.values(), run);
     return window;
@@ -89,19 +87,24 @@ export class GroupOperator extends Operator<GroupWindow> {
     return each(run.meter, groups.values(), ({ countedBytes }) => (this.#groupBytes -= countedBytes));
   }
 
-  /** Adds a row to its group, or removes it, and returns the group. */
-  #add(window: GroupWindow, row: Row, run: Run, sign: 1 | -1): LiveGroup {
-    const key = this.#aggregation.keyOf(row, run);
+  /** Adds a row to the group of a key, or removes it, and returns the group. */
+  #add(window: GroupWindow, key: Group['key'], row: Row, run: Run, sign: 1 | -1): LiveGroup {
     const group = window.groups.get(idOfAll(key)) ?? addGroup(window, this.#aggregation.emptyGroup(key, run));
     this.#aggregation.add(group, row, run, sign);
     return group;
   }
 
-  /** Reads the rows of the groups whose minimum or maximum is no longer known, all in one pass. */
+  /** Finds the minima and maxima that are no longer known: in indexes, or else in one pass over their groups. */
   *#refillExtremes(window: GroupWindow, changed: Iterable<LiveGroup>, run: Run): Steps<void> {
     const drained: LiveGroup[] = [];
     yield* each(run.meter, changed, (group) => group.accumulators.some(isDrained) && drained.push(group));
     if (drained.length === 0) return;
+    const results = yield* this.#aggregation.readFromIndexes(run, window.key);
+    if (results !== undefined) {
+      for (const [i, measure] of drained[0]!.accumulators.entries())
+        if (isDrained(measure)) measure.startFrom(results[i]);
+      return;
+    }
     const rowsByGroup = yield* this.#readRowsOf(window, drained, run);
     for (const { id, accumulators } of drained) {
       for (const [i, measure] of accumulators.entries()) {
@@ -120,15 +123,16 @@ export class GroupOperator extends Operator<GroupWindow> {
     run: Run,
   ): Steps<ReadonlyMap<unknown, readonly Row[]>> {
     const { table, where, key } = this.selection;
-    const narrowing = this.#grouping.keys.map(({ column }, i) => {
+    const narrowing = this.#grouping.keys.map(({ column, by }, i) => {
       const values = groups.map((group) => group.key[i]);
       // A column is also null if the value or the related row is missing, which `in` would not find.
-      return values.includes(null) ? ALWAYS : isAmong(column, values);
+      return values.includes(null) || by !== undefined ? ALWAYS : isAmong(column, values);
     });
     const find = compileSteps({ table, key, where: { kind: 'and', of: [where, ...narrowing] } });
     const rowsByGroup = new Map(groups.map(({ id }): [unknown, Row[]] => [id, []]));
-    const add = (row: Row) => void rowsByGroup.get(idOfAll(this.#aggregation.keyOf(row, run)))?.push(row);
-    yield* find(run, window.key, undefined, Infinity, add);
+    yield* find(run, window.key, undefined, Infinity, (row) => {
+      for (const groupKey of this.#aggregation.keysOf(row, run)) rowsByGroup.get(idOfAll(groupKey))?.push(row);
+    });
     return rowsByGroup;
   }
 
@@ -138,9 +142,8 @@ export class GroupOperator extends Operator<GroupWindow> {
     const added: Item[] = [];
     yield* each(meter, changed, (group) => {
       const old = group.item;
-      const rows = group.accumulators.at(-1)!.result() as number;
       // The only group of a query without keys exists without rows, too.
-      const exists = rows > 0 || group.key.length === 0;
+      const exists = group.key.length === 0 || group.accumulators.at(-1)!.result() !== 0;
       this.#groupBytes += (exists ? group.bytes : 0) - group.countedBytes;
       group.countedBytes = group.bytes;
       if (!exists) window.groups.delete(group.id);

@@ -5,12 +5,22 @@ import {
   ALWAYS,
   type Column,
   type Grouping,
+  type GroupKey,
   type Included,
   type MeasureKind,
   type OrderTerm,
   type Selection,
 } from '../checked-query.js';
-import { fieldOf, findField, lookUp, typesOf, unknownName, type Scope, type TableScope } from './catalog.js';
+import {
+  elementsOf,
+  fieldOf,
+  findField,
+  lookUp,
+  typesOf,
+  unknownName,
+  type Scope,
+  type TableScope,
+} from './catalog.js';
 import { checkWhere, isParam, linkOf, type OnParam } from './check-condition.js';
 import { readCursor } from './cursor.js';
 import { invalidQuery } from './errors.js';
@@ -27,6 +37,10 @@ const OPTIONS = {
 };
 
 const MEASURES: readonly string[] = ['count', 'countDistinct', 'sum', 'average', 'min', 'max'] satisfies MeasureKind[];
+
+const GROUPINGS: readonly string[] = ['day', 'week', 'month', 'each'] satisfies GroupKey['by'][];
+
+const TIME_TYPES: readonly string[] = ['date', 'number', 'string', 'plain'];
 
 /** The most relations that a column may follow. */
 const LINKS_MAX = 8;
@@ -168,10 +182,13 @@ function checkGrouping(
     fields.push({ name, shape: { kind: 'union', branches: [...shapes, { kind: 'null' }] }, optional: false });
   };
   const keys = groupKeysOf(options, `${at}.groupBy`).map(([name, source, path]) => {
-    const { column, scope } = checkColumn(table, source, path);
-    declare(name, scope.shapes, path);
-    return { name, column };
+    const { shapes, ...key } = checkGroupKey(table, source, path);
+    declare(name, shapes, path);
+    return { name, ...key };
   });
+  // A row would be in a group for each combination of elements.
+  if (keys.filter(({ by }) => by === 'each').length > 1)
+    throw invalidQuery(`${at}.groupBy`, 'can have only one key with each');
   const measures = entriesOf(given, `${at}.measures`).map(([name, data, path]) => {
     const { shapes, ...measure } = checkMeasure(table, data, path);
     declare(name, shapes, path);
@@ -179,6 +196,37 @@ function checkGrouping(
   });
   const scope: Scope = { shapes: [{ kind: 'record', name: '', fields }], named: table.named };
   return { group: { keys, measures, having: checkWhere(scope, having, `${at}.having`, onParam) }, scope };
+}
+
+interface CheckedGroupKey extends Omit<GroupKey, 'name'> {
+  /** The shapes that the key can have, besides null. */
+  readonly shapes: readonly Shape[];
+}
+
+/** Checks a field, or an object with one property such as `{ day: 'createdAt' }`. */
+function checkGroupKey(table: TableScope, data: unknown, at: string): CheckedGroupKey {
+  if (!isPlainObject(data)) {
+    const { column, scope } = checkColumn(table, data, at);
+    return { column, shapes: scope.shapes };
+  }
+  const [name, field, fieldAt] = onlyPropertyOf(data, 'grouping', GROUPINGS, at);
+  const by = name as NonNullable<GroupKey['by']>;
+  const { column, scope } = findColumn(table, field, fieldAt);
+  if (by === 'each') {
+    const elements = elementsOf(scope);
+    if (elements.shapes.length === 0) throw invalidQuery(fieldAt, 'needs a field with arrays');
+    assertSingle(elements, fieldAt);
+    return { column, by, shapes: elements.shapes };
+  }
+  if (!typesOf(scope).some((type) => TIME_TYPES.includes(type)))
+    throw invalidQuery(fieldAt, 'needs a field with Dates, numbers of ms or ISO 8601 strings');
+  return { column, by, shapes: [{ kind: 'date' }] };
+}
+
+function onlyPropertyOf(data: unknown, what: string, names: readonly string[], at: string): Property {
+  const [only, another] = entriesOf(data, at);
+  if (only === undefined || another !== undefined || !names.includes(only[0])) throw unknownName(what, data, names, at);
+  return only;
 }
 
 interface CheckedMeasure {
@@ -192,10 +240,7 @@ interface CheckedMeasure {
 function checkMeasure(table: TableScope, data: unknown, at: string): CheckedMeasure {
   const number: Shape = { kind: 'number' };
   if (data === 'count') return { kind: 'count', shapes: [number] };
-  const [only, another] = entriesOf(data, at);
-  if (only === undefined || another !== undefined || !MEASURES.includes(only[0]))
-    throw unknownName('measure', data, MEASURES, at);
-  const [name, field, fieldAt] = only;
+  const [name, field, fieldAt] = onlyPropertyOf(data, 'measure', MEASURES, at);
   const kind = name as MeasureKind;
   const { column, scope } = checkColumn(table, field, fieldAt);
   if (kind === 'sum' || kind === 'average') assertNumeric(scope, at);
@@ -203,8 +248,15 @@ function checkMeasure(table: TableScope, data: unknown, at: string): CheckedMeas
   return { kind, column, shapes: hasTypeOfField ? scope.shapes : [number] };
 }
 
+/** Resolves a column that has single values. */
+function checkColumn(table: TableScope, name: unknown, at: string): ReturnType<typeof findColumn> {
+  const found = findColumn(table, name, at);
+  assertSingle(found.scope, at);
+  return found;
+}
+
 /** Resolves a field of the row, or else one such as `assignee.team` of a related row. */
-function checkColumn(
+function findColumn(
   table: TableScope,
   name: unknown,
   at: string,
@@ -215,10 +267,9 @@ function checkColumn(
     const relation = table.relations.get(first!);
     if (relation?.one && rest.length > 0) {
       const order = relation.target.primaryKey.map((field) => ({ path: [field], descending: false }));
-      return checkColumn(relation.target, rest.join('.'), at, [...via, { ...linkOf(relation, ALWAYS), order }]);
+      return findColumn(relation.target, rest.join('.'), at, [...via, { ...linkOf(relation, ALWAYS), order }]);
     }
   }
   const { path, scope } = fieldOf(table, name, at);
-  assertSingle(scope, at);
   return { column: { via, path }, scope };
 }

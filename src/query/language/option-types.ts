@@ -35,9 +35,7 @@ type Ordered<V> = V extends string ? string : V extends number ? number : Exclud
 /** The operand of `contains` and the like; `never` for a field without strings. */
 type Text<V> = [Extract<V, string>] extends [never] ? never : Given<string>;
 /** The operand of `some`, `every` and `none`; `never` for a field without arrays. */
-type Element<T> = unknown extends T
-  ? FieldCondition<unknown>
-  : ElementCondition<T extends readonly (infer E)[] ? E : never>;
+type Element<T> = unknown extends T ? FieldCondition<unknown> : ElementCondition<ElementOf<T>>;
 type ElementCondition<E> = [E] extends [never]
   ? never
   : unknown extends E
@@ -149,9 +147,17 @@ interface TotalOptions<D extends Database, N> {
   >;
 }
 
+/** A field to group by, the period of its time in UTC, or each distinct element of its array. */
+type GroupKey<C, Time = PathTo<C, Date | number | string>> =
+  | PathTo<C, Scalar>
+  | { readonly day: Time }
+  | { readonly week: Time }
+  | { readonly month: Time }
+  | { readonly each: PathTo<C, readonly (Scalar | undefined)[]> };
+
 interface GroupOptions<D extends Database, N, O> extends TotalOptions<D, N>, Paging<GroupRow<Columns<D, N>, O>> {
   /** Fields of the row or of related rows, such as `assignee.team`; in an object, by their names in the result. */
-  readonly groupBy: readonly PathTo<Columns<D, N>, Scalar>[] | Readonly<Record<string, PathTo<Columns<D, N>, Scalar>>>;
+  readonly groupBy: readonly PathTo<Columns<D, N>, Scalar>[] | Readonly<Record<string, GroupKey<Columns<D, N>>>>;
   readonly having?: RowCondition<GroupRow<Columns<D, N>, O>> | undefined;
 }
 
@@ -175,8 +181,19 @@ type GroupRow<C, O, Empty = never> = Flat<
 type GroupKeys<C, G> = G extends readonly string[]
   ? { [P in G[number]]: OrNull<TypeAt<C, P>> }
   : G extends object
-    ? { [K in keyof G]: OrNull<TypeAt<C, G[K]>> }
+    ? { [K in keyof G]: KeyValue<C, G[K]> }
     : unknown;
+
+type KeyValue<C, K> = K extends string
+  ? OrNull<TypeAt<C, K>>
+  : K extends { readonly each: infer P }
+    ? OrNull<ElementOf<TypeAt<C, P>>>
+    : PeriodOf<TypeAt<C, K[keyof K]>>;
+
+type ElementOf<T> = T extends readonly (infer E)[] ? E : never;
+
+/** A number or a string may not be a time. */
+type PeriodOf<T> = [T] extends [Date] ? Date : Date | null;
 
 type Summed<T> = T extends null ? null : T extends bigint ? bigint : number;
 

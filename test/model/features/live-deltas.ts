@@ -42,6 +42,14 @@ export const DECLARED = {
         .filter(({ id }) => !rowsOf(state, 'orders').some(({ session }) => session === id))
         .map(({ id }) => ({ id })),
   },
+  counts: {
+    from: 'people',
+    options: { select: ['id'], with: { bought: { measures: { n: 'count' } } } },
+    expected: (state: State) =>
+      rowsOf(state, 'people').map(({ id }) => {
+        return { id, bought: { n: rowsOf(state, 'orders').filter(({ person }) => person === id).length } };
+      }),
+  },
   groups: {
     from: 'orders',
     options: { groupBy: { city: 'buyer.city' }, measures: { orders: 'count', top: { max: 'price' } } },

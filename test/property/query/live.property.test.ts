@@ -60,7 +60,7 @@ function scene(seed: number) {
 
   /** A query, sometimes from a cursor on. */
   function drawQuery(): Rows {
-    const [from, options] = generator.query();
+    const [from, options] = random.bool(0.25) ? generator.totals() : generator.query();
     const after = Number(options['limit']) > 0 && random.bool(0.3) && builder(from, options).page(store.now()).next;
     return builder(from, { ...options, ...(after && { after }) });
   }

@@ -17,7 +17,7 @@ import { runs } from '../../support/setup/runs.js';
 import { TestRandom } from '../../support/random/test-random.js';
 
 /** A store with random tables, indexes and rows, and queries on it. */
-function scene(seed: number, queries: number) {
+function scene(seed: number, queries: number, form: 'query' | 'totals' = 'query') {
   const random = new TestRandom(seed);
   const schema = randomSchema(random);
   const tables = randomTables(random, schema, seed % 5 === 0 ? 0 : 12);
@@ -27,7 +27,7 @@ function scene(seed: number, queries: number) {
   const builder = queryOn(tables, relationsOf(schema));
   const generator = new RandomQueries(random, schema);
   const cases = Array.from({ length: queries }, () => {
-    const [from, options] = generator.query();
+    const [from, options] = generator[form]();
     const query = builder(from, options as never) as unknown as Query<Loose[]>;
     return {
       query,
@@ -61,6 +61,28 @@ describe('a random query', () => {
       });
     });
     await fc.assert(property, { numRuns: runs(40) });
+  });
+
+  it('gives the same counts and extremes from indexes as nested loops', async () => {
+    const plans: string[] = [];
+    const property = fc.asyncProperty(seeds, async (seed) => {
+      const { store, cases, writes, check } = scene(seed, 60, 'totals');
+      const before = store.now();
+      plans.push(...cases.map(({ query }) => query.explain(before)));
+      check(before);
+      store.transact((tx) => {
+        writes(30)(tx);
+        check(tx);
+        check(before);
+      });
+      await store.transactAsync((tx) => {
+        writes(2)(tx);
+        check(tx);
+      });
+      check(store.asOf(2));
+    });
+    await fc.assert(property, { numRuns: runs(20) });
+    expect(plans.filter((plan) => / in index\d/.test(plan)).length / plans.length).toBeGreaterThan(0.05);
   });
 
   it('is the same after it was sent as JSON', () => {

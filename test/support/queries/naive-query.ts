@@ -7,7 +7,7 @@ interface Options {
   readonly where?: Loose;
   readonly select?: readonly string[];
   readonly with?: Readonly<Record<string, true | Options>>;
-  readonly groupBy?: Readonly<Record<string, string>>;
+  readonly groupBy?: Readonly<Record<string, string | Record<string, string>>>;
   readonly measures?: Readonly<Record<string, 'count' | Record<string, string>>>;
   readonly having?: Loose;
   readonly orderBy?: readonly Record<string, string>[];
@@ -91,6 +91,16 @@ function measure(kind: string, all: unknown[]): unknown {
   return sum(values as number[]) / (kind === 'sum' ? 1 : values.length);
 }
 
+/** The random tables have no strings that are times. */
+function period(kind: string, value: unknown): Date | null {
+  const date = new Date(typeof value === 'number' || value instanceof Date ? value : NaN);
+  if (Number.isNaN(date.getTime())) return null;
+  date.setUTCHours(0, 0, 0, 0);
+  if (kind === 'month') date.setUTCDate(1);
+  if (kind === 'week') while (date.getUTCDay() !== 1) date.setUTCDate(date.getUTCDate() - 1);
+  return date;
+}
+
 function arrange(rows: Loose[], { orderBy = [], limit }: Options, unique: readonly string[]): Loose[] {
   const terms: [string, string][] = [orderBy].flat().flatMap((one) => Object.entries<string>(one));
   const last = terms.at(-1)?.[1] ?? 'asc';
@@ -145,6 +155,14 @@ export function naiveQuery(schema: SchemaModel, view: object, from: string, quer
     return read(row, name) === 0 ? 0 : (read(row, name) ?? null);
   }
 
+  /** The values that a row has for one key of its groups. */
+  function keyValues(table: string, row: Loose, source: string | Record<string, string>): unknown[] {
+    if (typeof source === 'string') return [column(table, row, source)];
+    const [kind, field] = Object.entries(source)[0]!;
+    const value = column(table, row, field);
+    return kind === 'each' ? [...new Set(value as unknown[] | null)] : [period(kind, value)];
+  }
+
   function groups(table: string, rows: Loose[], options: Options): unknown {
     const { groupBy, measures = {} } = options;
     const measured = (members: Loose[]) =>
@@ -162,13 +180,14 @@ export function naiveQuery(schema: SchemaModel, view: object, from: string, quer
     if (groupBy === undefined) return Object.fromEntries(measured(rows));
     const found: { key: [string, unknown][]; members: Loose[] }[] = [];
     for (const row of rows) {
-      const key = Object.entries<string>(groupBy).map(([name, field]): [string, unknown] => [
-        name,
-        column(table, row, field),
-      ]);
-      const group = found.find((one) => one.key.every(([, value], i) => equal(value, key[i]![1])));
-      if (group === undefined) found.push({ key, members: [row] });
-      else group.members.push(row);
+      let keys: [string, unknown][][] = [[]];
+      for (const [name, source] of Object.entries(groupBy))
+        keys = keys.flatMap((key) => keyValues(table, row, source).map((value): typeof key => [...key, [name, value]]));
+      for (const key of keys) {
+        const group = found.find((one) => one.key.every(([, value], i) => equal(value, key[i]![1])));
+        if (group === undefined) found.push({ key, members: [row] });
+        else group.members.push(row);
+      }
     }
     const results = found.map(({ key, members }) => Object.fromEntries([...key, ...measured(members)]));
     return arrange(

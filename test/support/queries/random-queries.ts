@@ -16,6 +16,27 @@ export class RandomQueries {
     return [from, this.#options(from, 2, false)];
   }
 
+  /** Counts and extremes under few conditions, as indexes can give them; sometimes those of related rows. */
+  totals(): [from: string, options: Loose] {
+    const { random } = this;
+    const from = pick(random, Object.keys(this.schema));
+    const [name, to] = pick(random, Object.entries(this.schema[from]!.relations));
+    if (to.one || random.bool(0.7)) return [from, this.#totals(from)];
+    return [from, { select: ['id'], with: { [name]: this.#totals(to.table) } }];
+  }
+
+  #totals(table: string): Loose {
+    const { random } = this;
+    const { fields } = this.schema[table]!;
+    const few = [pick(random, fields), pick(random, fields)];
+    const measure = () => {
+      const { name, isList } = pick(random, few);
+      return isList || random.bool(0.4) ? 'count' : { [pick(random, ['count', 'min', 'max'])]: name };
+    };
+    const where = { $and: [this.#where(few, 0), random.bool(0.2) ? this.#where(few, 0) : {}] };
+    return { where, measures: { first: measure(), ...(random.bool(0.3) && { second: measure() }) } };
+  }
+
   #options(table: string, depth: number, isOne: boolean): Loose {
     const { random } = this;
     const { fields, relations } = this.schema[table]!;
@@ -41,8 +62,12 @@ export class RandomQueries {
 
   #groups(table: string): Loose {
     const { random } = this;
-    const keys = some(random, 2, () => this.#column(table));
-    const fields = keys.map((column, i): FieldModel => ({ name: `key${i}`, kind: column.kind, nullable: true }));
+    const keys = some(random, 2, () => this.#groupKey(table));
+    if (random.bool(0.2)) {
+      const { name, kind } = this.#column(table, true);
+      keys.splice(random.below(3), 0, { source: { each: name }, kind });
+    }
+    const fields = keys.map(({ kind }, i): FieldModel => ({ name: `key${i}`, kind, nullable: true }));
     const measures: Loose = {};
     for (const [i, column] of some(random, 3, () => this.#column(table)).entries()) {
       const kind = pick(random, [
@@ -56,20 +81,23 @@ export class RandomQueries {
       fields.push({ name: `measure${i}`, kind: kind.startsWith('m') ? column.kind : 'int', nullable: true });
     }
     if (keys.length === 0) return { measures };
-    const groupBy = Object.fromEntries(keys.map(({ name }, i) => [`key${i}`, name]));
+    const groupBy = Object.fromEntries(keys.map(({ source }, i) => [`key${i}`, source]));
     return { groupBy, measures, ...this.#paging(fields), ...(random.bool(0.3) && { having: this.#where(fields, 1) }) };
   }
 
-  #column(table: string): FieldModel {
+  #groupKey(table: string): { source: unknown; kind: FieldModel['kind'] } {
+    const { name, kind } = this.#column(table);
+    if (!['time', 'float', 'mixed'].includes(kind) || this.random.bool(0.3)) return { source: name, kind };
+    return { source: { [pick(this.random, ['day', 'week', 'month'])]: name }, kind: 'time' };
+  }
+
+  #column(table: string, isList = false): FieldModel {
     const { fields, relations } = this.schema[table]!;
     const [name, relation] = pick(this.random, Object.entries(relations));
-    if (!relation.one || this.random.bool(0.4))
-      return pick(
-        this.random,
-        fields.filter(({ isList }) => !isList),
-      );
-    const column = this.#column(relation.table);
-    return column.name.split('.').length > 3 ? fields[0]! : { ...column, name: `${name}.${column.name}` };
+    const own = fields.filter((field) => (field.isList ?? false) === isList);
+    if (!relation.one || this.random.bool(0.4)) return pick(this.random, own);
+    const column = this.#column(relation.table, isList);
+    return column.name.split('.').length > 3 ? own[0]! : { ...column, name: `${name}.${column.name}` };
   }
 
   #where(fields: readonly FieldModel[], depth: number, table?: string): Loose {

@@ -14,6 +14,7 @@ function rowsRead(run: (view: typeof db) => unknown): number {
     const reader = db[name] as unknown as Record<'scan' | 'get' | 'find', (...args: unknown[]) => Iterable<unknown>>;
     const table = {
       statistics: Reflect.get(reader, 'statistics'),
+      size: db[name].size,
       get: (key: unknown) => counted(reader.get(key)),
       find: (...args: unknown[]) => counted(reader.find(...args)),
       *scan(...args: unknown[]) {
@@ -46,6 +47,13 @@ describe('the planner', () => {
       'the first field of an order',
       query('issues', { orderBy: { points: 'desc', title: 'asc' }, limit: 5 }),
       ISSUES / 8 + 1,
+    ],
+    [
+      'the rarest element of an array',
+      query('issues', {
+        where: { $and: [{ labels: { some: { startsWith: 'l' } } }, { labels: { some: 'label 7' } }] },
+      }),
+      ISSUES / 50,
     ],
     ['the smaller of two ranges', query('issues', { where: { status: 'open', points: { gte: 0 }, assignee: 4 } }), 20],
     [

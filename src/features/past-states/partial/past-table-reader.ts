@@ -32,6 +32,10 @@ export class PastTableReader extends UntypedTableReader {
     this.#past = past;
   }
 
+  override get countsEntries(): boolean {
+    return false;
+  }
+
   override get(key: unknown): Row | undefined {
     const { context, table } = this;
     context.assertOpen();

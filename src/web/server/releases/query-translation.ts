@@ -3,6 +3,7 @@ import {
   renameCursor,
   type Column,
   type Condition,
+  type GroupKey,
   type Included,
   type Link,
   type Selection,
@@ -46,14 +47,14 @@ export class QueryTranslation {
   #translateSelection<S extends Selection>(asked: S): S {
     const table = this.#tables.get(asked.table);
     const { group, order, select } = asked;
-    const column = (one: Column): Column => this.#translateColumn(table, one).column;
+    const column = (one: Column, by?: GroupKey['by']): Column => this.#translateColumn(table, one, by).column;
     return {
       ...this.#translateSource(asked),
       select: select && fieldNames(table, select),
       // The order of groups, and `having`, use the names that the query gives.
       order: group === undefined ? order.map((term) => ({ ...term, path: sortable(table, term.path).path })) : order,
       group: group && {
-        keys: group.keys.map((key) => ({ ...key, column: column(key.column) })),
+        keys: group.keys.map((key) => ({ ...key, column: column(key.column, key.by) })),
         measures: group.measures.map((one) => (one.column ? { ...one, column: column(one.column) } : one)),
         having: group.having,
       },
@@ -94,7 +95,7 @@ export class QueryTranslation {
     }
   }
 
-  #translateColumn(from: TableTranslation, { via, path }: Column) {
+  #translateColumn(from: TableTranslation, { via, path }: Column, by?: GroupKey['by']) {
     let table = from;
     const links = via.map((link) => {
       const translated = this.#translateLink(table, link);
@@ -102,15 +103,19 @@ export class QueryTranslation {
       const order = link.order?.map((term) => ({ ...term, path: table.values.follow(term.path).path }));
       return { ...translated, ...(order && { order }) };
     });
-    const found = sortable(table, path);
-    return { column: { via: links, path: found.path }, values: found.values };
+    const found = table.values.follow(path);
+    const values = by === 'each' ? found.values.element() : found.values;
+    values.checkTypes();
+    return { column: { via: links, path: found.path }, values };
   }
 
   /** Groups have the client's names already, but can have values that it lacks. */
   #groupChecker({ table, group }: Selection): (row: Row) => Row {
     const extremes = group!.measures.filter(({ kind }) => kind === 'min' || kind === 'max');
-    const checks = [...group!.keys, ...extremes].map(({ name, column }) => {
-      return { name, values: this.#translateColumn(this.#tables.get(table), column!).values };
+    // A period is a Date, whatever type its field has.
+    const keys = group!.keys.filter(({ by }) => by === undefined || by === 'each');
+    const checks = [...keys, ...extremes].map(({ name, column, by }: Partial<GroupKey> & { readonly name: string }) => {
+      return { name, values: this.#translateColumn(this.#tables.get(table), column!, by).values };
     });
     return (row) => {
       for (const { name, values } of checks) if (row[name] !== null) values.translate(row[name]);
@@ -128,7 +133,7 @@ function fieldNames({ values }: TableTranslation, names: readonly string[]): rea
   return names.map((name) => values.follow([name]).path[0]!);
 }
 
-/** Follows a path by which a query orders, groups or measures. */
+/** Follows a path by which a query orders. */
 function sortable({ values }: TableTranslation, path: Path): ReturnType<ValueTranslation['follow']> {
   const found = values.follow(path);
   found.values.checkTypes();

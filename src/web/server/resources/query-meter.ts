@@ -14,9 +14,9 @@ const SORTED_AT_ONCE = 32;
 /** Counts a row towards `workPerQuery`, and always holds. Its run must have a `QueryMeter` to count anything. */
 export const COUNT_ROW: Condition = {
   kind: 'custom',
+  alwaysHolds: true,
   test(_, run) {
-    const { meter } = run as { readonly meter: RunMeter };
-    if (meter instanceof QueryMeter) meter.countRow();
+    (run as { readonly meter: RunMeter }).meter.addWork(1);
     return true;
   },
 };
@@ -58,8 +58,9 @@ export class QueryMeter implements RunMeter {
     this.#uncharged = 0;
   }
 
-  countRow(): void {
-    if (++this.#rows > this.#limits.workPerQuery) throw limitExceeded(this.#limits, 'workPerQuery');
+  addWork(rows: number): void {
+    this.#rows += rows;
+    if (this.#rows > this.#limits.workPerQuery) throw limitExceeded(this.#limits, 'workPerQuery');
   }
 
   /** A merge sort, which is stable like the built-in one. */
