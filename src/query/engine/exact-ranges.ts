@@ -98,5 +98,6 @@ function exactBounds(bounds: Bounds, field: string, conditions: readonly Conditi
 }
 
 function isOn(condition: Condition, field: string): boolean {
+  if (condition.kind === 'not') return isOn(condition.of, field);
   return 'path' in condition && topLevelField(condition.path) === field;
 }
