@@ -65,6 +65,7 @@ const QUERIES = {
   },
   window: declared('window'),
   unused: declared('unused'),
+  counts: declared('counts'),
   groups: declared('groups'),
 } satisfies Record<string, PastQuery>;
 
