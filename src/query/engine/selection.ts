@@ -34,16 +34,17 @@ export function compileRows(selection: Selection): ReadRows {
 /** Compiles the rows or groups of a selection as they are read: with the skipped ones, and not reversed. */
 export function compileFirstRows(selection: Selection): ReadRows {
   const { group, order } = selection;
-  const find = compileSteps(readOf(selection));
-  if (isRelatedOrder(order)) return compileRelatedSort(find, order, selection.limit);
-  if (group === undefined) return find;
-  const aggregation = new Aggregation(group);
+  if (group === undefined) {
+    const find = compileSteps(readOf(selection));
+    return isRelatedOrder(order) ? compileRelatedSort(find, order, selection.limit) : find;
+  }
+  const aggregation = new Aggregation(selection, group);
   const having = compileCondition(group.having);
   const compare = compileOrder(order);
   const isAfter = compileAfter(order);
   return function* (run, key, after, limit = selection.limit) {
     const kept: Row[] = [];
-    yield* each(run.meter, yield* aggregation.read(find, run, key), (found) => {
+    yield* each(run.meter, yield* aggregation.read(run, key), (found) => {
       const row = groupRow(group, found);
       if (having(row) && (after === undefined || isAfter(row, after))) kept.push(row);
     });

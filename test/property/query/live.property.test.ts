@@ -60,7 +60,7 @@ function scene(seed: number) {
 
   /** A query, sometimes from a cursor on, or up to one. */
   function drawQuery(): Rows {
-    const [from, options] = generator.query();
+    const [from, options] = random.bool(0.25) ? generator.totals() : generator.query();
     if (!(Number(options['limit']) > 0 && random.bool(0.4))) return builder(from, options);
     const { next, previous } = builder(from, { ...options, offset: random.below(6) }).page(store.now());
     return builder(from, { ...options, ...(random.bool(0.5) ? { after: next } : { before: previous }) });

@@ -3,6 +3,7 @@ import {
   renameCursor,
   type Column,
   type Condition,
+  type GroupKey,
   type Included,
   type Link,
   type OrderTerm,
@@ -47,7 +48,7 @@ export class QueryTranslation {
   #translateSelection<S extends Selection>(asked: S): S {
     const table = this.#tables.get(asked.table);
     const { group, order, select } = asked;
-    const column = (one: Column): Column => this.#translateColumn(table, one).column;
+    const column = (one: Column, by?: GroupKey['by']): Column => this.#translateColumn(table, one, by).column;
     const term = (one: OrderTerm): OrderTerm =>
       one.column ? { ...one, column: column(one.column) } : { ...one, path: sortable(table, one.path).path };
     return {
@@ -56,7 +57,7 @@ export class QueryTranslation {
       // The order of groups, and `having`, use the names that the query gives.
       order: group === undefined ? order.map(term) : order,
       group: group && {
-        keys: group.keys.map((key) => ({ ...key, column: column(key.column) })),
+        keys: group.keys.map((key) => ({ ...key, column: column(key.column, key.by) })),
         measures: group.measures.map((one) => (one.column ? { ...one, column: column(one.column) } : one)),
         having: group.having,
       },
@@ -97,7 +98,7 @@ export class QueryTranslation {
     }
   }
 
-  #translateColumn(from: TableTranslation, column: Column) {
+  #translateColumn(from: TableTranslation, column: Column, by?: GroupKey['by']) {
     let table = from;
     const via = column.via.map((link) => {
       const translated = this.#translateLink(table, link);
@@ -106,15 +107,19 @@ export class QueryTranslation {
       return { ...translated, ...(order && { order }) };
     });
     if (column.isCount) return { column: { ...column, via }, values: table.values };
-    const { path, values } = sortable(table, column.path);
-    return { column: { ...column, via, path }, values };
+    const found = table.values.follow(column.path);
+    const values = by === 'each' ? found.values.element() : found.values;
+    values.checkTypes();
+    return { column: { ...column, via, path: found.path }, values };
   }
 
   /** Groups have the client's names already, but can have values that it lacks. */
   #groupChecker({ table, group }: Selection): (row: Row) => Row {
     const extremes = group!.measures.filter(({ kind }) => kind === 'min' || kind === 'max');
-    const checks = [...group!.keys, ...extremes].map(({ name, column }) => {
-      return { name, values: this.#translateColumn(this.#tables.get(table), column!).values };
+    // A period is a Date, whatever type its field has.
+    const keys = group!.keys.filter(({ by }) => by === undefined || by === 'each');
+    const checks = [...keys, ...extremes].map(({ name, column, by }: Partial<GroupKey> & { readonly name: string }) => {
+      return { name, values: this.#translateColumn(this.#tables.get(table), column!, by).values };
     });
     return (row) => {
       for (const { name, values } of checks) if (row[name] !== null) values.translate(row[name]);
@@ -132,7 +137,7 @@ function fieldNames({ values }: TableTranslation, names: readonly string[]): rea
   return names.map((name) => values.follow([name]).path[0]!);
 }
 
-/** Follows a path by which a query orders, groups or measures. */
+/** Follows a path by which a query orders. */
 function sortable({ values }: TableTranslation, path: Path): ReturnType<ValueTranslation['follow']> {
   const found = values.follow(path);
   found.values.checkTypes();
