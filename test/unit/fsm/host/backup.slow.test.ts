@@ -223,7 +223,7 @@ it('keeps a named follower from the first start on, and removes it after a resto
   cluster.elect('n1');
   const { offset } = await node.run('add', job('a'));
   expect((await first).value).toMatchObject({ offset });
-  await follower.return();
+  await follower.return!();
   await node.restore(await node.store.snapshot().toBytes());
   expect(follow).toThrow('removeConsumer');
   await node.store.removeConsumer('mailer');
