@@ -5,7 +5,9 @@ import { selectionOf, type Query, type Selection } from '../../query/facade.js';
 import type { Synced } from './client-types.js';
 import { LiveValue } from './live-value.js';
 import type { LocalStore } from './local/local-store.js';
+import { RelatedGroups } from './local/related-groups.js';
 import type { ServerState, Subscribed } from './local/server-state.js';
+import { splitQuery, type SplitQuery } from './local/split-query.js';
 
 interface Entry extends Subscribed {
   users: number;
@@ -13,6 +15,8 @@ interface Entry extends Subscribed {
   timer?: ReturnType<typeof setTimeout> | undefined;
   /** Absent for a query that only the storage has named. */
   live?: LiveResult;
+  /** What the server is asked for instead, until it refuses that. */
+  split?: SplitQuery | undefined;
 }
 
 interface LiveResult {
@@ -56,9 +60,8 @@ export class Subscriptions {
 
   /** In the order of their keys, so that a server sees the same list from equal clients. */
   get all(): readonly Subscribed[] {
-    return Array.from(this.#entries.values(), ({ key, data, live }) => ({ key, data: live?.query.data ?? data })).sort(
-      (a, b) => (a.key < b.key ? -1 : 1),
-    );
+    const byKey = new Map([...this.#entries.values()].flatMap(askedFor).map(({ key, data }) => [key, data]));
+    return Array.from(byKey, ([key, data]) => ({ key, data })).sort((a, b) => (a.key < b.key ? -1 : 1));
   }
 
   /** Undefined for a stored query that needs relations which only the program knows. */
@@ -95,23 +98,27 @@ export class Subscriptions {
     for (const one of stored) if (!this.#entries.has(one.key)) this.#linger(this.#entryFor(one));
   }
 
+  /** A query whose part has failed is asked for as a whole. That may fit the limits, or else has the right error. */
   fail(key: string, error: unknown): void {
-    const entry = this.#entries.get(key);
-    if (entry === undefined) return;
-    this.#remove(entry);
-    entry.live?.results.end((observer) => observer.error(error));
+    for (const entry of this.#entries.values())
+      if (entry.split?.rows.key === key || entry.split?.groups.key === key) this.#join(entry);
+    this.#end(key, error);
   }
 
   /**
-   * Call if the server cannot take all queries at once. Those without subscribers end. If there are none, the newest
-   * ones past a limit on their number fail, or else the largest one. Returns false if there is none to end.
+   * Call if the server cannot take all queries at once. Those without subscribers end. If there are none, split ones
+   * are asked for as a whole. After that, the newest ones past a limit on their number fail, or else the largest one.
+   * Returns false if there is none to end.
    */
   shed(error: unknown, countMax: number | undefined): boolean {
     const entries = [...this.#entries.values()];
     const unused = entries.filter(({ users }) => users === 0);
+    const split = unused.length > 0 ? [] : entries.filter((entry) => entry.split);
+    for (const entry of split) this.#join(entry);
+    if (split.length > 0) return true;
     const largest = entries.toSorted((a, b) => b.key.length - a.key.length).slice(0, 1);
     const excess = countMax === undefined ? largest : entries.slice(countMax);
-    for (const { key } of unused.length > 0 ? unused : excess) this.fail(key, error);
+    for (const { key } of unused.length > 0 ? unused : excess) this.#end(key, error);
     return unused.length + excess.length > 0;
   }
 
@@ -131,7 +138,7 @@ export class Subscriptions {
       const last = live.results.value;
       // An update that was on its way can drop the rows of a query that has just got a new subscriber.
       live.hasLoaded ||= !last.isLoading;
-      const isDropped = live.hasLoaded && !this.#indexes.has(live.query.key);
+      const isDropped = live.hasLoaded && !this.#indexes.has(live.query.key) && !this.#groupsOf(live.query);
       const next = this.#resultOf(live.query, () => (isDropped ? last.value : live.value));
       const value = equalPlain(last.value, next.value) ? last.value : next.value;
       if (value !== last.value || next.isLoading !== last.isLoading) live.results.next({ ...next, value });
@@ -150,11 +157,24 @@ export class Subscriptions {
     const index = this.#indexes.get(query.key) ?? -1;
     const served = this.#state?.served[index];
     if (served === 'result') return { value: this.#state!.results[index], isLoading: false };
-    const selection = served === 'rows' ? this.selectionOf(this.#state!.subscriptions[index]!) : undefined;
-    return selection ? this.#local.resultOf(selection, local()) : { value: local(), isLoading: served !== 'rows' };
+    const groups = this.#groupsOf(query);
+    if (served !== 'rows' && groups === undefined) return { value: local(), isLoading: true };
+    const selection = selectionOf(query)!;
+    return this.#local.resultOf(selection, local(), groups && new RelatedGroups(selection, groups));
+  }
+
+  /** The result of the query for the groups, if the state has both parts of a split query. */
+  #groupsOf(query: Query): unknown {
+    const split = splitQuery(query);
+    if (split === undefined || this.#state === undefined) return undefined;
+    const { served, results } = this.#state;
+    const rows = this.#indexes.get(split.rows.key) ?? -1;
+    const groups = this.#indexes.get(split.groups.key) ?? -1;
+    return served[rows] === 'rows' && served[groups] === 'result' ? results[groups] : undefined;
   }
 
   #read(key: string, data: unknown): Selection | undefined {
+    for (const { split } of this.#entries.values()) if (split?.rows.key === key) return split.rows.selection;
     try {
       return selectionOf(this.#entries.get(key)?.live?.query ?? this.#parts.parse(data));
     } catch {
@@ -165,6 +185,8 @@ export class Subscriptions {
   #start(entry: Entry, query: Query): LiveResult {
     const results = new LiveValue<Synced<unknown>>({ value: undefined, isLoading: true });
     const live: LiveResult = (entry.live = { query, results, value: undefined });
+    entry.split = splitQuery(query);
+    if (entry.split) this.#parts.onChange();
     this.#follow(live);
     if (this.#entries.has(query.key)) results.next(this.#resultOf(query, () => live.value));
     return live;
@@ -174,7 +196,7 @@ export class Subscriptions {
     live.local?.unsubscribe();
     live.local = this.#local.store.live(live.query).subscribe({
       next: (value) => (live.value = value),
-      error: (error: unknown) => this.fail(live.query.key, error),
+      error: (error: unknown) => this.#end(live.query.key, error),
     });
   }
 
@@ -190,12 +212,28 @@ export class Subscriptions {
     entry.timer = setTimeout(() => this.#remove(entry), this.#parts.lingerMs);
   }
 
+  #join(entry: Entry): void {
+    entry.split = undefined;
+    this.#parts.onChange();
+  }
+
+  #end(key: string, error: unknown): void {
+    const entry = this.#entries.get(key);
+    if (entry === undefined) return;
+    this.#remove(entry);
+    entry.live?.results.end((observer) => observer.error(error));
+  }
+
   #remove(entry: Entry): void {
     clearTimeout(entry.timer);
     entry.live?.local?.unsubscribe();
     this.#entries.delete(entry.key);
     this.#parts.onChange();
   }
+}
+
+function askedFor({ key, data, live, split }: Entry): readonly Subscribed[] {
+  return split ? [split.rows, split.groups] : [{ key, data: live?.query.data ?? data }];
 }
 
 /** As with a store, each subscriber may change its list. The rows in it are shared, and read-only. */

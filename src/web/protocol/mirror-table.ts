@@ -1,5 +1,6 @@
 import { ValueError } from '../../codecs/bytes/value-error.js';
 import type { IndexDefinition } from '../../codecs/definitions/index-definition.js';
+import type { OnDelete } from '../../codecs/definitions/reference-types.js';
 import type { Table, Tables } from '../../codecs/definitions/table-types.js';
 import {
   compileAddedIndex,
@@ -15,6 +16,13 @@ import type { OrderTerm } from '../../query/checked-query.js';
 
 export type Row = Readonly<Record<string, unknown>>;
 
+export interface MirrorReference {
+  readonly table: string;
+  readonly to: string;
+  readonly fields: readonly string[];
+  readonly onDelete: OnDelete;
+}
+
 /** A table of a client, which holds rows that the server has checked already. */
 export interface MirrorTable {
   readonly name: string;
@@ -22,7 +30,7 @@ export interface MirrorTable {
   readonly hidden: readonly string[];
   readonly primaryKey: readonly string[];
   /** Its references to the tables that the client has. */
-  readonly references: readonly { readonly to: string; readonly fields: readonly string[] }[];
+  readonly references: readonly MirrorReference[];
   /** The fields that the keys of an index consist of; none if they are computed. */
   readonly fieldsOf: (index: unknown) => readonly string[];
   /** The order of the rows in an index; undefined if its keys are computed. */
@@ -62,9 +70,9 @@ export function mirrorTable(
     name,
     hidden,
     primaryKey,
-    references: definition.references.flatMap(({ to: target = () => given, fields }) => {
+    references: definition.references.flatMap(({ to: target = () => given, fields, onDelete }) => {
       const to = Object.keys(tables).find((other) => tables[other] === target());
-      return to === undefined ? [] : { to, fields };
+      return to === undefined ? [] : { table: name, to, fields, onDelete };
     }),
     fieldsOf,
     orderOf(index, descending = false) {

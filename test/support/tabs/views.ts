@@ -70,6 +70,22 @@ const listsWithCards: View = {
     ) && lists.every(({ id, cards }) => isListOf(cards, (card) => card.listId === id, possible)),
 };
 
+interface CountedList extends ListWithCards {
+  readonly cardsByList: { readonly count: number };
+}
+
+const countedLists: View = {
+  ...listsWithCards,
+  name: 'lists with cards and their count',
+  query: (query) =>
+    query('lists', { with: { cards: { orderBy: { rank: 'asc' } }, cardsByList: { measures: { count: 'count' } } } }),
+  allows: (lists: readonly CountedList[], possible) =>
+    listsWithCards.allows(lists as never, possible) &&
+    lists.every(
+      ({ id, cardsByList }) => cardsByList.count === possible.cards.filter((card) => card.listId === id).length,
+    ),
+};
+
 const listsInUse: View = {
   name: 'lists that have cards',
   query: (query) => query('lists', { where: { $has: { cards: true } } }),
@@ -102,6 +118,7 @@ export const VIEWS: readonly View[] = [
   cardList(undefined, 4),
   cardList('todo', 2),
   listsWithCards,
+  countedLists,
   listsInUse,
   totals,
 ];

@@ -16,12 +16,13 @@ import {
   withoutPauses,
   type Condition,
   type Included,
+  type Link,
   type OrderTerm,
   type Selection,
   type Source,
 } from '../../../query/facade.js';
 import { equalPlain, getOrInsert, plainToJson } from '../../../core/facade.js';
-import type { MirrorTable, Row } from '../../protocol/mirror-table.js';
+import type { MirrorReference, MirrorTable, Row } from '../../protocol/mirror-table.js';
 
 /** Some rows of a table. */
 export interface Range {
@@ -147,6 +148,13 @@ export class Coverage {
   noteInsert(table: string, row: Row): void {
     const key = this.#tables.get(table)!.primaryKey.map((field) => row[field]);
     if (!this.#has(this.server.view, table, key)) this.#inserted.add(idOfAll([table, ...key]));
+  }
+
+  /** The reference that a link from a table follows, if it follows one. */
+  referenceOf(table: string, link: Link): MirrorReference | undefined {
+    const { references } = this.#tables.get(table)!;
+    const target = [link.table, link.from, link.key];
+    return references.find(({ to, fields }) => equalPlain([to, fields, this.#tables.get(to)!.primaryKey], target));
   }
 
   /** @param view has the effects of the commands that have run so far */

@@ -1,5 +1,6 @@
 import {
   createStore,
+  freezePlain,
   getOrInsert,
   type CoreStore,
   type CoreStoreOptions,
@@ -8,11 +9,12 @@ import {
 } from '../../../core/facade.js';
 import { mirrorTable, type MirrorTable, type Row } from '../../protocol/mirror-table.js';
 import type { SyncStart } from '../../protocol/sync.js';
-import { idOfAll, type Selection } from '../../../query/facade.js';
+import { idOfAll, Run, type Selection } from '../../../query/facade.js';
 import type { Synced } from '../client-types.js';
 import { Coverage, tablesOf } from './coverage.js';
 import { runLocally } from './local-transaction.js';
 import { OptimisticResult, type ChangedRow } from './optimistic-result.js';
+import type { RelatedGroups } from './related-groups.js';
 
 /** A row as the server has it. */
 export interface ServerRow {
@@ -55,6 +57,7 @@ interface Overlay {
 export class LocalStore {
   readonly store: CoreStore<Tables>;
   readonly #tables: ReadonlyMap<string, MirrorTable>;
+  readonly #freezes: boolean;
   #overlay: Overlay | undefined;
   #isTrusted = false;
 
@@ -67,6 +70,7 @@ export class LocalStore {
       return mirrorTable(name, options.tables, fields, () => this.#isTrusted);
     });
     this.#tables = new Map(tables.map((one) => [one.name, one]));
+    this.#freezes = options.mode !== 'production';
     this.store = createStore({
       ...options,
       tables: Object.fromEntries(tables.map(({ name, table }) => [name, table])),
@@ -119,12 +123,14 @@ export class LocalStore {
   }
 
   /** What is certain of a synced query's result on the local rows. */
-  resultOf(selection: Selection, value: unknown): Synced<unknown> {
+  resultOf(selection: Selection, local: unknown, groups?: RelatedGroups): Synced<unknown> {
+    const value = groups ? this.store.read((view) => groups.fill(selection, local, new Run(view))) : local;
+    if (groups && this.#freezes) freezePlain(value);
     if (!tablesOf(selection).some((table) => this.#overlay?.changes.has(table))) return { value, isLoading: false };
     const { coverage, changes } = this.#overlay!;
     const changesOf = (table: string): readonly ChangedRow[] =>
       Array.from(changes.get(table)?.values() ?? [], ({ row, after }) => ({ before: row, after }));
-    const result = this.store.read((view) => new OptimisticResult(selection, value, view, coverage, changesOf));
+    const result = this.store.read((view) => new OptimisticResult(selection, value, view, coverage, changesOf, groups));
     return { value: result.value, isLoading: !result.isComplete };
   }
 

@@ -1,7 +1,8 @@
 // On the server's rows, a synced query gives the server's result. With the effects of commands, it may need rows that
 // the client lacks: the one that moves up into a limit, or the related rows of one that enters the result. Rows of
 // other queries would take their place. So a list ends where the client's knowledge ends, and a result that lacks
-// anything else is marked as incomplete.
+// anything else is marked as incomplete. So is one in which commands have left a reference without its row, unless
+// their delete cascades: then the rows that refer to it are left out.
 
 import {
   ALWAYS,
@@ -14,13 +15,15 @@ import {
   idOfAll,
   linksOf,
   Run,
+  type Included,
   type Link,
   type Selection,
   type Source,
 } from '../../../query/facade.js';
 import { equalPlain } from '../../../core/facade.js';
-import type { Row } from '../../protocol/mirror-table.js';
+import type { MirrorReference, Row } from '../../protocol/mirror-table.js';
 import { cached, compiledRows, fieldsIn, hasLinks, type Coverage, type Range } from './coverage.js';
+import type { RelatedGroups } from './related-groups.js';
 
 /** A row that waiting commands have changed: as the server has it, and as it is now. */
 export interface ChangedRow {
@@ -31,7 +34,9 @@ export interface ChangedRow {
 type Key = NonNullable<Parameters<ReturnType<typeof compileRead>>[1]>;
 
 const compiledTest = cached(compileTest);
-const compiledExists = cached(({ table, where, key }: Link) => compileRead({ table, where, key, limit: 1 }));
+const compiledExists = cached(({ table, where, key }: Source) => compileRead({ table, where, key, limit: 1 }));
+const unfiltered = cached(({ table, key }: Source): Source => ({ table, key, where: ALWAYS }));
+const referrers = cached(({ table, fields }: MirrorReference): Source => ({ table, key: fields, where: ALWAYS }));
 
 /** The check of one result. */
 export class OptimisticResult {
@@ -40,6 +45,7 @@ export class OptimisticResult {
   readonly #run: Run;
   readonly #coverage: Coverage;
   readonly #changesOf: (table: string) => readonly ChangedRow[];
+  readonly #groups: RelatedGroups | undefined;
 
   /** @param value the result of the selection on the view, which has the effects of the commands */
   constructor(
@@ -48,22 +54,28 @@ export class OptimisticResult {
     view: object,
     coverage: Coverage,
     changesOf: (table: string) => readonly ChangedRow[],
+    groups: RelatedGroups | undefined,
   ) {
     this.#run = new Run(view);
     this.#coverage = coverage;
     this.#changesOf = changesOf;
+    this.#groups = groups;
     this.value = this.#mayBeUncertain(selection) ? this.#cut(selection, [], value) : value;
   }
 
   /** Looks only at the changed rows, so that most commands cost nothing for the other rows of a long result. */
   #mayBeUncertain(selection: Selection): boolean {
+    if (selection.group !== undefined) return false;
     const rows = this.#movedRows(selection);
     // All parts are looked at, since each can make the result incomplete.
     const isRelatedUncertain = selection.with.map((included) => this.#mayBeUncertain(included)).includes(true);
     const lacksRelated = (row: Row): boolean =>
       selection.with.some((included) => {
         const key = compileKey(included.from)(row);
-        return key !== undefined && (included.with.length > 0 || !this.#holdsAll(rangeOf(included, key)));
+        if (key === undefined) return false;
+        if (included.group !== undefined) return !this.#knowsGroups(included, row, key);
+        const isMissing = included.one && !exists(included, key, this.#run);
+        return isMissing || included.with.length > 0 || !this.#holdsAll(rangeOf(included, key));
       });
     return isRelatedUncertain || (selection.limit < Infinity ? rows.length > 0 : rows.some(lacksRelated));
   }
@@ -79,19 +91,60 @@ export class OptimisticResult {
     const certain = typeof reach === 'object' ? rows.filter((row) => compare(row, reach) <= 0) : rows;
     if (reach === undefined || (one && reach !== 'all' && certain.length === 0)) this.isComplete = false;
     const results = (one ? [value] : value) as readonly Row[];
-    const kept = certain.map((row, i) => this.#cutRelated(selection, row, results[i]!));
+    const kept = certain.flatMap((row, i) => this.#cutRelated(selection, row, results[i]!) ?? []);
     if (one) return kept[0] ?? null;
     return kept.length === results.length && kept.every((result, i) => result === results[i]) ? value : kept;
   }
 
-  #cutRelated({ with: included }: Selection, row: Row, result: Row): Row {
+  /** Undefined if the server will delete the row, together with one that it refers to. */
+  #cutRelated({ table, with: included }: Selection, row: Row, result: Row): Row | undefined {
+    const wasComplete = this.isComplete;
     let kept = result;
     for (const one of included) {
       const key = compileKey(one.from)(row);
-      const related = key === undefined ? result[one.name] : this.#cut(one, key, result[one.name]);
-      if (related !== result[one.name]) kept = { ...kept, [one.name]: related };
+      if (key === undefined) continue;
+      if (one.group !== undefined) {
+        this.isComplete &&= this.#knowsGroups(one, row, key);
+        continue;
+      }
+      const related = this.#cut(one, key, result[one.name]);
+      const isCut = related !== result[one.name];
+      if (related === null && this.#cascades(table, one, key, isCut)) {
+        // What a row lacks does not matter if it is not shown.
+        this.isComplete = wasComplete;
+        return undefined;
+      }
+      if (isCut) kept = { ...kept, [one.name]: related };
     }
     return kept;
+  }
+
+  /**
+   * For a relation that gives null: true if commands have deleted its row, and the server will delete those that refer
+   * to it. If they break the reference in another way, the result is incomplete.
+   */
+  #cascades(table: string, link: Link, key: Key, isLeftOut: boolean): boolean {
+    const reference = this.#coverage.referenceOf(table, link);
+    if (reference === undefined || (!isLeftOut && exists(unfiltered(link), key, this.#run))) return false;
+    const { server } = this.#coverage;
+    if (isLeftOut || exists(unfiltered(link), key, server)) {
+      if (reference.onDelete === 'restrict') this.isComplete = false;
+      return reference.onDelete === 'cascade';
+    }
+    // The server has null, too, for a row that fails a `where`, or that a rule hides from a reference of its own.
+    this.isComplete &&= conjunctsOf(link.where).length > 0 || exists(referrers(reference), key, server);
+    return false;
+  }
+
+  /** True if the server has sent the groups of a row, or if the client holds all that they are made of. */
+  #knowsGroups(included: Included, row: Row, key: Key): boolean {
+    if (this.#groups?.of(included, row) !== undefined) return true;
+    const { where, group } = included;
+    const range = rangeOf(included, key);
+    if (!this.#holdsAll({ ...range, conditions: range.conditions!.filter((one) => !hasLinks(one)) })) return false;
+    const columns = [...group!.keys, ...group!.measures];
+    const readsOtherRows = hasLinks(where) || columns.some(({ column }) => column?.via.length);
+    return !readsOtherRows || !exists(unfiltered(included), key, this.#run);
   }
 
   /** The rows, in both versions, that may have another place in a result than on the server, or other related rows. */
@@ -134,8 +187,8 @@ export class OptimisticResult {
   }
 }
 
-function exists(link: Link, key: Key, run: Run): boolean {
-  return compiledExists(link)(run, key).length > 0;
+function exists(source: Source, key: Key, run: Run): boolean {
+  return compiledExists(source)(run, key).length > 0;
 }
 
 function rangeOf({ table, where, key: fields }: Source, key: Key): Range {

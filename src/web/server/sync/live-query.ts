@@ -1,6 +1,7 @@
 import { each, LiveResult, Run, type Selection } from '../../../query/facade.js';
 import { equalPlain, type Steps } from '../../../core/facade.js';
 import type { Problem } from '../../protocol/problem.js';
+import { isServedAsRows } from '../../protocol/served-form.js';
 import { countReads } from '../access/restrict.js';
 import type { UserQuery } from '../access/user-query.js';
 import { ResultWriter } from '../reads/result-writer.js';
@@ -10,7 +11,7 @@ import { QueryMeter } from '../resources/query-meter.js';
 import type { ServerParts } from '../route.js';
 import type { Inbox } from './inbox.js';
 import type { RowEncoder } from './row-encoder.js';
-import { isServedAsRows, rowSelection } from './row-selection.js';
+import { rowSelection } from './row-selection.js';
 import { checkTextBytes, RowSet, type RowsVersion } from './row-set.js';
 import type { State } from './timeline.js';
 

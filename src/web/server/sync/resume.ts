@@ -1,5 +1,6 @@
 import { MemoirError, type Position, type Steps, type Tables, type View } from '../../../core/facade.js';
 import { compileQuery, Run } from '../../../query/facade.js';
+import { isServedAsRows } from '../../protocol/served-form.js';
 import type { SyncResume } from '../../protocol/sync.js';
 import type { UserQuery } from '../access/user-query.js';
 import { ProblemError } from '../http/problems.js';
@@ -10,7 +11,7 @@ import type { Requester } from '../resources/state-reader.js';
 import type { User } from '../../../features/sessions/caller.js';
 import { checksumOf } from './row-changes.js';
 import type { RowEncoder } from './row-encoder.js';
-import { isServedAsRows, rowSelection } from './row-selection.js';
+import { rowSelection } from './row-selection.js';
 import { RowSet, type RowsVersion } from './row-set.js';
 import type { Tokens } from './tokens.js';
 

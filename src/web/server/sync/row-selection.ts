@@ -1,26 +1,13 @@
-import type { Condition, Included, Selection } from '../../../query/facade.js';
+import { linksOf, type Included, type Selection } from '../../../query/facade.js';
 import { HAS_ROWS } from '../../protocol/sync.js';
 import type { Policy } from '../access/policy.js';
-import { linksIn } from '../access/restrict.js';
-
-/**
- * True if a client gets the right result from the rows of `rowSelection` and any other visible rows. That is not so if
- * the result depends on rows that are not in it, as with groups, or on the absence of rows.
- */
-export function isServedAsRows({ group, where, with: included }: Selection): boolean {
-  return group === undefined && isPositive(where) && included.every(isServedAsRows);
-}
-
-function isPositive(where: Condition): boolean {
-  return linksIn(where).every(({ link, isNegated }) => !isNegated && isPositive(link.where));
-}
 
 /**
  * Selects the rows that a client needs to run a query itself: whole rows, their related rows, and for each `has` the
  * first rows that meet it. Related rows get names that cannot replace a field.
  */
 export function rowSelection<S extends Selection>(selection: S, policy: Policy): S {
-  const witnesses = linksIn(selection.where).map(({ link }): Included => {
+  const witnesses = linksOf(selection.where).map((link): Included => {
     const order = policy.tables.get(link.table)!.primaryKey.map((field) => ({ path: [field], descending: false }));
     return { ...link, name: '', order, limit: HAS_ROWS, one: false, with: [] };
   });

@@ -9,6 +9,7 @@ const queries: readonly Query<unknown, View<typeof deskTables>>[] = [
   query('tickets', { where: { team: 'red' }, with: { comments: { limit: 1 } } }),
   query('tickets', { where: { team: { ne: 'private' } }, orderBy: { votes: 'desc' }, limit: 2 }),
   query('tickets', { where: { team: { ne: 'private' } }, groupBy: ['team'], measures: { votes: { sum: 'votes' } } }),
+  query('tickets', { where: { team: 'red' }, select: ['votes'], with: { comments: { measures: { n: 'count' } } } }),
 ];
 
 const step = fc.record({
@@ -64,7 +65,7 @@ it('any interleaving of commands, batches and reconnects converges, and runs eac
         if (kind === 'disconnect' || kind === 'reconnect') client[kind]();
         if (kind === 'lose') losses = 1;
         if (kind === 'watch')
-          watched.push({ client, query: queries[n % 3]!, seen: watch(client.live(queries[n % 3]!)) });
+          watched.push({ client, query: queries[n % 4]!, seen: watch(client.live(queries[n % 4]!)) });
         if (kind === 'pause') await new Promise((resolve) => setTimeout(resolve));
         for (let turn = 0; turn < turns; turn++) await Promise.resolve();
       }

@@ -18,7 +18,12 @@ const items = table(Item, {
   indexes: { byList: ['list', 'rank'] },
   references: { owner: { fields: ['list'], to: () => lists } },
 });
-const tables = { lists, items };
+/** Commands only delete these with their item, so the server's counts of them stay true. */
+const marks = table(t.strict({ id: t.number, itemId: t.number }), {
+  primaryKey: 'id',
+  references: { item: { fields: ['itemId'], to: () => items, onDelete: 'cascade' } },
+});
+const tables = { lists, items, marks };
 const query = queryOn(tables);
 const command = commandOn(tables).forUser();
 
@@ -26,6 +31,7 @@ const commands = {
   rankList: command(List, (tx, { id, rank }) => void tx.lists.update(id, { rank })),
   addList: command(List, (tx, { id, rank }) => void tx.lists.insert({ id: id + 100, rank })),
   putList: command(List, (tx, list) => void tx.lists.put(list)),
+  removeList: command(List, (tx, { id }) => void tx.lists.delete(id)),
   rankItem: command(Item, (tx, { id, rank }) => void tx.items.update(id, { rank })),
   moveItem: command(Item, (tx, { id, list }) => void tx.items.update(id, { list })),
   removeItem: command(Item, (tx, { id }) => void tx.items.delete(id)),
@@ -41,6 +47,8 @@ const commands = {
 };
 
 const low = { rank: { lt: 2 } } as const;
+const counted = { marks: { measures: { n: 'count' } } } as const;
+const grouped = { marks: { groupBy: ['item.id'], measures: { last: { max: 'id' } } } } as const;
 const queries: Query<readonly unknown[], View<typeof tables>>[] = [
   query('lists'),
   query('lists', { where: low }),
@@ -57,6 +65,11 @@ const queries: Query<readonly unknown[], View<typeof tables>>[] = [
   query('items', { orderBy: { rank: 'desc' }, limit: 3, with: { owner: { with: { items: { limit: 1 } } } } }),
   ...[0, 1].map((list) => query('items', { where: { list }, orderBy: { rank: 'asc' }, limit: 2 })),
   ...[1, 2].map((list) => query('items', { where: { list }, orderBy: { rank: 'desc' }, limit: 3 })),
+  query('items', { where: low, select: ['rank'], with: counted }),
+  query('items', { orderBy: { rank: 'asc' }, limit: 3, with: { ...grouped, owner: true } }),
+  query('lists', { where: low, with: { items: { with: counted } } }),
+  query('marks', { with: { item: true } }),
+  query('marks', { limit: 3, with: { item: { with: { ...counted, owner: true } } } }),
   ...[0, 7, 9].map((id) => query('items', { where: { id } })),
 ];
 
@@ -72,12 +85,14 @@ const [listId, rank] = [fc.nat(3), fc.nat(3)];
 const situation = fc.record({
   ranks: fc.array(rank, { minLength: 4, maxLength: 4 }),
   rows: fc.array(fc.record({ list: listId, rank }), { minLength: 6, maxLength: 12 }),
+  marked: fc.array(fc.nat(5), { maxLength: 8 }),
   synced: fc.subarray(queries, { minLength: 1, maxLength: 4 }),
   calls: fc.array(
     fc.record({
       name: fc.constantFrom(...(Object.keys(commands) as (keyof typeof commands)[])),
       id: fc.nat(9),
-      list: listId,
+      // There is no list 4, unless a command makes it.
+      list: fc.oneof({ arbitrary: listId, weight: 9 }, fc.constant(4)),
       rank,
     }),
     {
@@ -89,14 +104,15 @@ const situation = fc.record({
 it('a result that is not loading is the true one with the commands that ran locally, or the start of it', async () => {
   const seen = { changed: 0, short: 0, loading: 0 };
   await fc.assert(
-    fc.asyncProperty(situation, async ({ ranks, rows, synced, calls }) => {
+    fc.asyncProperty(situation, async ({ ranks, rows, marked, synced, calls }) => {
       const store = createStore({ tables: { ...tables, ...sessionTables() } });
       store.transact((tx) => {
         ranks.forEach((one, id) => tx.lists.insert({ id, rank: one }));
         rows.forEach((row, id) => tx.items.insert({ id, ...row }));
+        marked.forEach((itemId, id) => tx.marks.insert({ id, itemId }));
       });
       const user = { id: 'ada' };
-      const access = { lists: { read: true }, items: { read: true } };
+      const access = { lists: { read: true }, items: { read: true }, marks: { read: true } };
       const handler = serve(store, { commands, access, authenticate: () => ({ user }) });
       const fetch = (url: string, init: RequestInit) => handler(new Request(url, init));
       const client = connect({ url: 'http://desk.test', tables, commands, user, fetch });
@@ -108,7 +124,15 @@ it('a result that is not loading is the true one with the commands that ran loca
         const input = name.endsWith('List') ? { id: list, rank: newRank } : { id, list, rank: newRank };
         client.run(name, input).catch(() => {});
         if (client.status.waiting.at(-1)!.needsServer !== undefined) continue;
-        store.transact((tx) => commands[name].handler(tx, input as never, { user } as never));
+        const loaded = results.map((one) => one.last()).filter(({ isLoading }) => !isLoading);
+        expect(JSON.stringify(loaded)).not.toMatch(/"(owner|item)":null/);
+        try {
+          store.transact((tx) => commands[name].handler(tx, input as never, { user } as never));
+        } catch (error) {
+          // Only the server enforces references, so the client has gone another way.
+          expect(error).toMatchObject({ code: 'ReferenceViolation' });
+          break;
+        }
         for (const [i, one] of synced.entries()) {
           const [{ value, isLoading }, truth] = [results[i]!.last(), store.read(one)];
           if (isLoading) seen.loading++;

@@ -1,0 +1,54 @@
+import { getOrInsert } from '../../../core/facade.js';
+import { compileKey, idOfAll, type Included, type Run, type Selection } from '../../../query/facade.js';
+import type { Row } from '../../protocol/mirror-table.js';
+import { cached, compiledRows } from './coverage.js';
+import { hasGroups } from './split-query.js';
+
+type Key = Parameters<ReturnType<typeof compiledRows>>[1];
+
+const keyOf = cached(({ from }: Included) => compileKey(from));
+
+/** The groups and measures that the server has sent for the rows of a split query. */
+export class RelatedGroups {
+  /** By their part of the query, and by the id of the key that relates them. */
+  readonly #values = new Map<Included, Map<unknown, unknown>>();
+
+  /** @param result that of the query for the groups */
+  constructor(selection: Selection, result: unknown) {
+    this.#collect(selection, result);
+  }
+
+  /** Undefined unless the row has this key in the server's result. */
+  of(included: Included, row: Row): unknown {
+    return this.#values.get(included)?.get(idOfAll(keyOf(included)(row) ?? []));
+  }
+
+  /** Puts them into a result on the local rows, in place of the groups of those few related rows that are held. */
+  fill(selection: Selection, value: unknown, run: Run, key: Key = []): unknown {
+    const results = listOf(selection, value);
+    if (results.length === 0) return value;
+    // A result may lack the fields of the keys.
+    const filled = compiledRows(selection)(run, key, selection.after).map((row, i) => {
+      const result = results[i]!;
+      const related = selection.with.filter(hasGroups).map((one) => {
+        const local = result[one.name];
+        return [one.name, one.group ? (this.of(one, row) ?? local) : this.fill(one, local, run, keyOf(one)(row))];
+      });
+      return { ...result, ...Object.fromEntries(related) } as Row;
+    });
+    return selection.one ? filled[0] : filled;
+  }
+
+  #collect(selection: Selection, value: unknown): void {
+    for (const one of selection.with.filter(hasGroups))
+      for (const row of listOf(selection, value)) {
+        if (one.group === undefined) this.#collect(one, row[one.name]);
+        else getOrInsert(this.#values, one, () => new Map()).set(idOfAll(keyOf(one)(row) ?? []), row[one.name]);
+      }
+  }
+}
+
+function listOf({ one }: Selection, value: unknown): readonly Row[] {
+  if (value === null) return [];
+  return (one ? [value] : value) as readonly Row[];
+}
