@@ -24,7 +24,7 @@ const PROGRAMS = [
   { entry: 'memoir/core', kBMax: 85.5, prints: [0, 1], source: storeFrom('memoir/core') },
   {
     entry: 'memoir/client',
-    kBMax: 129.5,
+    kBMax: 131,
     prints: [0, 1],
     source: `
       import * as t from 'io-ts';

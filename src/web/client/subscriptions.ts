@@ -164,13 +164,13 @@ export class Subscriptions {
   }
 
   /** The result of the query for the groups, if the state has both parts of a split query. */
-  #groupsOf(query: Query): unknown {
+  #groupsOf(query: Query): object | undefined {
     const split = splitQuery(query);
     if (split === undefined || this.#state === undefined) return undefined;
     const { served, results } = this.#state;
     const rows = this.#indexes.get(split.rows.key) ?? -1;
     const groups = this.#indexes.get(split.groups.key) ?? -1;
-    return served[rows] === 'rows' && served[groups] === 'result' ? results[groups] : undefined;
+    return served[rows] === 'rows' && served[groups] === 'result' ? (results[groups] as object) : undefined;
   }
 
   #read(key: string, data: unknown): Selection | undefined {

@@ -130,7 +130,7 @@ it('a result that is not loading is the true one with the commands that ran loca
           store.transact((tx) => commands[name].handler(tx, input as never, { user } as never));
         } catch (error) {
           // Only the server enforces references, so the client has gone another way.
-          expect(error).toMatchObject({ code: 'ReferenceViolation' });
+          expect(error).toMatchObject({ reason: 'ReferenceViolation' });
           break;
         }
         for (const [i, one] of synced.entries()) {
