@@ -6,13 +6,14 @@ import { plainToJson } from '../../../core/facade.js';
 import { selectionOf, type Included, type Query, type QueryData, type Selection } from '../../../query/facade.js';
 import { isServedAsRows } from '../../protocol/served-form.js';
 import { cached } from './coverage.js';
-import type { Subscribed } from './server-state.js';
+
+type Part = Pick<Query, 'key' | 'data'>;
 
 export interface SplitQuery {
   /** The query without its related groups. */
-  readonly rows: Subscribed & { readonly selection: Selection };
+  readonly rows: Part & { readonly selection: Selection };
   /** The related groups, within rows that have only the fields which lead to them. */
-  readonly groups: Subscribed;
+  readonly groups: Part;
 }
 
 type Options = Omit<QueryData, 'from'>;
@@ -23,7 +24,7 @@ export const splitQuery = cached((query: Query): SplitQuery | undefined => {
   if (!hasGroups(whole) || replacesKey(whole)) return undefined;
   const selection = withoutGroups(whole);
   if (!isServedAsRows(selection)) return undefined;
-  const part = (options: Options): Subscribed => {
+  const part = (options: Options): Part => {
     const data = { ...options, from: query.data.from };
     return { key: plainToJson(data), data };
   };
