@@ -3,6 +3,7 @@
  *
  * `npx tsx examples/bank/incident.ts` runs it.
  */
+import type { Int } from 'io-ts';
 import { createStore, recordedCommand, type ViewOf } from 'memoir';
 import { replay } from 'memoir/replay';
 import { serve, sessionTables } from 'memoir/server';
@@ -64,20 +65,10 @@ function summary(db: ViewOf<Bank>): string {
 
 type Visit = readonly [customer: string, command: keyof typeof right, cents: number];
 
-/** Customers send commands to a release that records them. The demo believes the name that they give. */
+/** Runs the commands of customers in a release that records them. */
 async function visit(bank: Bank, commands: typeof right, ...visits: readonly Visit[]): Promise<void> {
-  const handler = serve(bank, {
-    commands,
-    record: true,
-    hideInResults: true,
-    authenticate: ({ headers }) => ({ user: { id: headers.get('from')! } }),
-  });
-  for (const [from, name, input] of visits) {
-    const headers = { from, 'content-type': 'application/json' };
-    const body = JSON.stringify({ id: crypto.randomUUID(), name, input });
-    const response = await handler(new Request('http://localhost/commands', { method: 'POST', headers, body }));
-    if (!response.ok) throw new Error(await response.text());
-  }
+  const handler = serve(bank, { commands, record: true, hideInResults: true, authenticate: () => undefined });
+  for (const [id, name, cents] of visits) await handler.run(name, cents as Int, { user: { id } });
   handler.close();
 }
 

@@ -1,4 +1,5 @@
 import { MemoirError, messageOf, recognizeAcrossCopies } from '../core/facade.js';
+import type { Refusal } from '../features/sessions/outcomes.js';
 
 /**
  * Throw this error in a command handler to reject the command and roll back its writes. The answer of a state machine
@@ -44,6 +45,12 @@ export class Rejection extends Error {
     Error.stackTraceLimit = stackTraceLimit;
     if (options?.userMessage !== undefined) this.userMessage = options.userMessage;
   }
+}
+
+/** What the caller of a command gets when a server has refused it. */
+export function rejectionOfRefusal(command: string, refusal: Refusal): Rejection {
+  const { code, message = `the server has refused the command ${command}: ${code}`, data, userMessage } = refusal;
+  return new Rejection(code, message, data, { userMessage });
 }
 
 export interface RejectionReason {

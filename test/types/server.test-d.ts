@@ -1,6 +1,7 @@
 import * as t from 'io-ts';
 import { commandOn, type EntryInfo } from 'memoir/commands';
-import { serve, type ServerHandler } from 'memoir/server';
+import { serve, type ServedHandler, type ServerHandler, type StoreHandler } from 'memoir/server';
+import type { Stores } from 'memoir/stores';
 import { table, type DurableStore, type Replica, type SharedStore } from 'memoir';
 import { expectTypeOf, it } from 'vitest';
 
@@ -8,6 +9,7 @@ import { authenticate, bankCommands, bankTables, type servedTables } from '../su
 
 declare const durable: DurableStore<typeof servedTables>;
 declare const shared: SharedStore<typeof servedTables>;
+declare const many: Stores<DurableStore<typeof servedTables>>;
 declare const replica: Replica<typeof servedTables>;
 
 it('tells only the handlers of forUser about the user', () => {
@@ -35,6 +37,33 @@ it('types the user in disconnect, and asks only close of a wrapper', () => {
   const wrapper = Object.assign((request: Request) => handler(request), { close: () => handler.close() });
   expectTypeOf(wrapper).toExtend<ServerHandler>();
   expectTypeOf(handler).toExtend<ServerHandler>();
+});
+
+it('infers the name, the input, the user and the result of run', () => {
+  const user = { id: 'ada', team: 7 };
+  const handler = serve(durable, { commands: bankCommands, authenticate: (_request) => ({ user }) });
+  expectTypeOf(handler.run('add', { id: 'a', amount: 1 }, { user })).toEqualTypeOf<Promise<number>>();
+  // @ts-expect-error there is no such command
+  void handler.run('ad', { id: 'a', amount: 1 }, { user });
+  // @ts-expect-error the input lacks a field
+  void handler.run('add', { id: 'a' }, { user });
+  // @ts-expect-error the user lacks a field
+  void handler.run('open', 'a', { user: { id: 'ada' } });
+  const teams = serve(many, { commands: bankCommands, authenticate: () => ({ user }), storeOf: ({ store }) => store });
+  expectTypeOf(teams.run('add', { id: 'a', amount: 1 }, { user, store: 'a' })).toEqualTypeOf<Promise<number>>();
+});
+
+it('asks neither run nor readAs of a StoreHandler, and takes any commands for a ServedHandler', () => {
+  const handler = serve(durable, { commands: bankCommands, authenticate });
+  const wrapper = Object.assign((request: Request) => handler(request), { close() {}, disconnect() {} });
+  expectTypeOf(wrapper).toExtend<StoreHandler>();
+  const kept: [StoreHandler, ServedHandler, ReturnType<typeof serve>] = [handler, handler, handler];
+  expectTypeOf(kept[1]).toHaveProperty('readAs');
+  let replaced = serve(durable, { authenticate });
+  replaced = serve(durable, { commands: bankCommands, authenticate });
+  let other = serve(durable, { commands: { open: bankCommands.open }, authenticate });
+  other = serve(durable, { commands: { add: bankCommands.add }, authenticate });
+  expectTypeOf([replaced, other]).toExtend<ServerHandler[]>();
 });
 
 it('serves every store, with commands on its tables', () => {

@@ -1,12 +1,12 @@
-import { serve, type StoreHandler } from 'memoir/server';
+import { serve, type ServedHandler } from 'memoir/server';
 
 import { commands, guest } from './model';
 import { getStore } from './store';
 
-let handler: StoreHandler | undefined;
+let handler: ServedHandler | undefined;
 
 /** The route and the pages read through this, so the same access rules hold for both. */
-export async function getHandler(): Promise<StoreHandler> {
+export async function getHandler(): Promise<ServedHandler> {
   const store = await getStore();
   if (handler === undefined) {
     handler = serve(store, {

@@ -1,7 +1,7 @@
 import { equalPlain, startTimer } from '../../core/facade.js';
 import type { User } from '../../features/sessions/caller.js';
 import { host } from './host.js';
-import type { Incoming } from './http/exchange.js';
+import type { Incoming, RequestHead } from './http/exchange.js';
 import { closedError, timedOut } from './http/problems.js';
 import { invalidOption } from './limits.js';
 import { checkLogin, loginEnded, type Authenticate, type CheckedLogin } from './login.js';
@@ -46,6 +46,11 @@ export class Authenticator {
     const authenticate = this.#authenticate;
     const found = authenticate(head, source);
     return checkLogin(isPromiseLike(found) ? await this.withinLimit('authenticate', found) : found);
+  }
+
+  /** The login of a user for whom the program itself acts. @param _store the one that it asks for, of many */
+  loginAs(user: User, _head: RequestHead, _store: string | undefined): Promise<CheckedLogin> {
+    return Promise.resolve({ user, expires: Infinity });
   }
 
   /**

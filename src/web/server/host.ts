@@ -21,6 +21,7 @@ export const host = {
   },
   isBun: (): boolean => 'Bun' in globalThis,
   randomBytes: (length: number): Uint8Array => crypto.getRandomValues(new Uint8Array(length)),
+  randomId: (): string => crypto.randomUUID(),
   fetch: (url: URL, init: RequestInit): Promise<Response> => fetch(url, init),
   /** Unlike `fetch`, these can pass on the header Host. Every runtime that can open many stores has them. */
   http: (protocol: string) =>

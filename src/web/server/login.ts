@@ -42,13 +42,16 @@ export function checkLogin(login: Login | undefined | null): CheckedLogin {
     const details = { code: 'TokenInvalid', reason: 'Unauthenticated', detail: 'log in first' } as const;
     throw new ProblemError(401, details, CHALLENGE);
   }
-  const id: unknown = (login as Partial<Login>).user?.id;
-  if (typeof id === 'string' ? id === '' || !id.isWellFormed() : !Number.isFinite(id))
-    throw invalidLogin('{ user } with a string or a number as user.id, or undefined');
+  if (!isUser(login.user)) throw invalidLogin('{ user } with a string or a number as user.id, or undefined');
   const expires = Number(login.expires ?? Infinity);
   if (Number.isNaN(expires)) throw invalidLogin('a Date or milliseconds since 1970 as expires');
   if (expires <= platform.clock()) throw loginExpired();
   return { user: login.user, expires };
+}
+
+export function isUser(user: unknown): boolean {
+  const id: unknown = (user as Partial<User> | undefined)?.id;
+  return typeof id === 'string' ? id !== '' && id.isWellFormed() : Number.isFinite(id);
 }
 
 export function loginExpired(): ProblemError {

@@ -53,6 +53,7 @@ export interface ServeOptions<
   E extends EventSchemas = NoEvents,
   U extends User = User,
   X = unknown,
+  C = Commands<S, E>,
 > extends AccessOptions<S, E, U, X> {
   /** Identifies the user of a request. If it finds no user, the response is 401. */
   readonly authenticate: Authenticate<U>;
@@ -67,7 +68,7 @@ export interface ServeOptions<
    */
   readonly reconnectMs?: number;
   /** The commands that clients can run, by name, defined with `commandOn`. The store must have the `sessionTables`. */
-  readonly commands?: Commands<S, E>;
+  readonly commands?: C;
   /** Only for a state machine: appends a command to its replicated log. Without it, the machine is served read-only. */
   readonly propose?: Propose;
   /** Tells a process that cannot write where to forward commands. Cookies and other headers are forwarded too. */

@@ -1,7 +1,7 @@
+import type { Commands } from '../../commands/command-types.js';
 import { warnOnce, type EventSchemas, type NoEvents, type Tables } from '../../core/facade.js';
 import { NODE, type NodeInternals } from '../../fsm/host/node-internals.js';
 import { HALTED, type ReplicatedFsm } from '../../fsm/replicated-fsm.js';
-import type { Query } from '../../query/facade.js';
 import type { ReadableStore } from '../../store/facade.js';
 import type { User } from '../../features/sessions/caller.js';
 import { HOSTING, type HasHosting } from '../../tenants/hosting.js';
@@ -12,10 +12,11 @@ import { Authenticator } from './authenticator.js';
 import { machineRouting } from './cluster/machine-routing.js';
 import { NODE_OPTION_NAMES, type ServeNodeOptions } from './cluster/node-options.js';
 import { nodeRouting } from './cluster/node-routing.js';
+import { directRun } from './commands/direct-run.js';
 import { ForwardFailures } from './forwarding/forward-failures.js';
 import { OriginalHeads } from './forwarding/original-heads.js';
+import type { ServedHandler } from './handler-types.js';
 import { host } from './host.js';
-import type { RequestHead } from './http/exchange.js';
 import { respondToFetch } from './http/fetch-transport.js';
 import { Origins } from './http/origins.js';
 import { RESPOND, type HasRespond, type Respond } from './http/outgoing.js';
@@ -33,68 +34,9 @@ import { Responder, type Routing } from './responder.js';
 import type { ServerParts } from './route.js';
 import { Router } from './router.js';
 import { createRoutes } from './routes.js';
-import {
-  checkStoresOptions,
-  STORES_OPTION_NAMES,
-  type ServeStoresOptions,
-  type StoreRequest,
-} from './tenants/stores-options.js';
+import { checkStoresOptions, STORES_OPTION_NAMES, type ServeStoresOptions } from './tenants/stores-options.js';
 import { storesRouting } from './tenants/stores-routing.js';
 import { UserLimits } from './user-limits.js';
-
-/** Answers HTTP requests for a store. */
-export interface ServerHandler {
-  /**
-   * Answers a request. The promise never rejects: errors become error responses.
-   * @param source passed on to `authenticate`, for example the request object of your framework
-   */
-  (request: Request, source?: unknown): Promise<Response>;
-  /**
-   * Ends all streams, and answers waiting and later requests with 503. A command that has begun runs to its
-   * end, and finished answers can still be read. The store stays open.
-   */
-  close(): void;
-}
-
-/** The result of `serve`: a `ServerHandler` that can also read as a user, and end the requests of one. */
-export interface StoreHandler<U extends User = User> extends ServerHandler {
-  /**
-   * Runs a query in this process, and returns what a client of the user would get: no hidden rows or fields. The limits
-   * of the server do not apply.
-   *
-   * @param request only for many stores: what `storeOf` gets, such as `{ store: 'acme' }`
-   * @throws (rejects) `OptionInvalid` if the query uses a hidden table or field, or if `storeOf` refuses the user
-   *
-   * @example
-   * ```ts
-   * import type { Query } from 'memoir/query';
-   * import type { StoreHandler } from 'memoir/server';
-   *
-   * export async function exportRoute(handler: StoreHandler, user: { id: string }, query: Query): Promise<Response> {
-   *   return Response.json(await handler.readAs(user, query));
-   * }
-   * ```
-   */
-  readAs<A>(user: U, query: Query<A, never>, request?: Partial<StoreRequest>): Promise<A>;
-  /**
-   * Ends the streams and running requests of a user in this process, with the status 401. Call it after a logout or a
-   * change of rights. Clients then connect again, and `authenticate` decides what they may do.
-   *
-   * @param who the id of a user, or a function that selects requests, for example by the cookie of one session. With
-   *   many stores, an id applies to all of them, and the function also gets the name of the store.
-   * @throws `OptionInvalid` if `who` is neither
-   *
-   * @example
-   * ```ts
-   * import type { StoreHandler } from 'memoir/server';
-   *
-   * export function afterLogout(handler: StoreHandler, token: string) {
-   *   handler.disconnect((_user, { headers }) => headers.get('authorization') === `Bearer ${token}`);
-   * }
-   * ```
-   */
-  disconnect(who: string | number | ((user: U, request: RequestHead, store: string | undefined) => boolean)): void;
-}
 
 /**
  * Makes many stores available over HTTP. `storeOf` chooses the store of each request, which is forwarded if another
@@ -114,10 +56,16 @@ export interface StoreHandler<U extends User = User> extends ServerHandler {
  *   serve(teams, { authenticate, storeOf: (_request, user) => user.team });
  * ```
  */
-export function serve<S extends Tables, E extends EventSchemas = NoEvents, U extends User = User, const X = unknown>(
+export function serve<
+  S extends Tables,
+  E extends EventSchemas = NoEvents,
+  U extends User = User,
+  const X = unknown,
+  C extends Commands<S, E> = Commands<S, E>,
+>(
   stores: Stores<ReadableStore<S, E>>,
-  options: ServeStoresOptions<NoInfer<S>, NoInfer<E>, U, X>,
-): StoreHandler<U>;
+  options: ServeStoresOptions<NoInfer<S>, NoInfer<E>, U, X, C>,
+): ServedHandler<U, C>;
 /**
  * Makes a node of a cluster available over HTTP. Every node takes commands, and the handler serves whichever release is
  * active. A node that is starting or has halted answers 503.
@@ -143,10 +91,11 @@ export function serve<
   U extends User = User,
   const X = unknown,
   P = undefined,
+  C extends Commands<S, E> = Commands<S, E>,
 >(
   node: { readonly store: ReadableStore<S, E>; readonly consensus: object; readonly previous: P | undefined },
-  options: ServeNodeOptions<NoInfer<S>, NoInfer<E>, U, X, NoInfer<P>>,
-): StoreHandler<U>;
+  options: ServeNodeOptions<NoInfer<S>, NoInfer<E>, U, X, NoInfer<P>, C>,
+): ServedHandler<U, C>;
 /**
  * Makes a store available over HTTP. The returned handler works in any runtime or framework that uses the standard
  * `Request` and `Response`; for node:http and Express, pass it to `nodeHandler` of `memoir/server/node`.
@@ -173,11 +122,17 @@ export function serve<
  * console.log(response.status, store.now().notes.get('n1')); // 200 { id: 'n1', by: 'ada' }
  * ```
  */
-export function serve<S extends Tables, E extends EventSchemas = NoEvents, U extends User = User, const X = unknown>(
+export function serve<
+  S extends Tables,
+  E extends EventSchemas = NoEvents,
+  U extends User = User,
+  const X = unknown,
+  C extends Commands<S, E> = Commands<S, E>,
+>(
   served: ReadableStore<S, E> | { readonly store: ReadableStore<S, E> },
-  options: ServeOptions<NoInfer<S>, NoInfer<E>, U, X>,
-): StoreHandler<U>;
-export function serve(served: object, options: unknown): StoreHandler {
+  options: ServeOptions<NoInfer<S>, NoInfer<E>, U, X, C>,
+): ServedHandler<U, C>;
+export function serve(served: object, options: unknown): ServedHandler {
   const node = (served as { readonly [NODE]?: NodeInternals } | undefined)?.[NODE];
   if (node !== undefined) return serveNode(node, options);
   const hosting = (served as Partial<HasHosting> | undefined)?.[HOSTING];
@@ -188,7 +143,7 @@ export function serve(served: object, options: unknown): StoreHandler {
 }
 
 /** Implements `serve`, for any routes. */
-export function serveRoutes(served: object, options: unknown, routesOf: typeof createRoutes): StoreHandler {
+export function serveRoutes(served: object, options: unknown, routesOf: typeof createRoutes): ServedHandler {
   const given = checkOptions(options, OPTION_NAMES);
   return createHandler(served, given, (parts) => {
     const authenticator = new Authenticator(given, parts);
@@ -199,12 +154,16 @@ export function serveRoutes(served: object, options: unknown, routesOf: typeof c
   });
 }
 
-function serveNode(node: NodeInternals, options: unknown): StoreHandler {
+function serveNode(node: NodeInternals, options: unknown): ServedHandler {
   const given = checkOptions(options, NODE_OPTION_NAMES);
   return createHandler(node.newest.encoder, given, (parts) => nodeRouting(node, parts, given));
 }
 
-function createHandler(served: object, given: AnyServeOptions, routingOf: (parts: ReadParts) => Routing): StoreHandler {
+function createHandler(
+  served: object,
+  given: AnyServeOptions,
+  routingOf: (parts: ReadParts) => Routing,
+): ServedHandler {
   const { onError: report = host.logError } = given;
   const onError = (error: unknown): void => void reportError(report, error);
   const closing = new AbortController();
@@ -238,6 +197,7 @@ function createHandler(served: object, given: AnyServeOptions, routingOf: (parts
   };
   return Object.assign(handler, direct, {
     readAs: routing.readAs,
+    run: directRun(parts, routing, given) as ServedHandler['run'],
     close: () => closing.abort(),
     disconnect: (who: unknown) => requests.disconnect(selectorOf(who)),
   });

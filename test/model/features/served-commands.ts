@@ -1,8 +1,8 @@
 // Commands through `serve`, by id and by sequence. A caller that has lost an answer sends the same command again.
 import * as t from 'io-ts';
 
-import { commandOn, Rejection } from '../../../src/entries/commands.js';
-import { serve, sessionTables, type CommandOutcome, type ServerHandler } from '../../../src/entries/server.js';
+import { commandOn, Rejection, type User } from '../../../src/entries/commands.js';
+import { serve, sessionTables, type CommandOutcome, type ServedHandler } from '../../../src/entries/server.js';
 import { platform } from '../../../src/platform/platform.js';
 import type { TestRandom } from '../../support/random/test-random.js';
 import { feature } from '../harness/feature.js';
@@ -43,7 +43,7 @@ export const servedCommands = feature({
     const inputOfId = new Map<string, number>();
     /** What the statements of a plan have returned, in the present request. */
     const results = new Map<number, unknown>();
-    const handlers = new Map<Store, ServerHandler>();
+    const handlers = new Map<Store, ServedHandler<User, typeof commands>>();
     const errors: unknown[] = [];
 
     function runPlan(tx: Tx, plan: Plan): unknown[] {
@@ -63,7 +63,7 @@ export const servedCommands = feature({
       }),
     };
 
-    function handlerOf(store: Store): ServerHandler {
+    function handlerOf(store: Store): ServedHandler<User, typeof commands> {
       const { served, ...options } = world.deployment.served(store);
       const limits = { outcomeBytesPerUser: limit, requestsPerSecond: Infinity };
       const authenticate = ({ headers }: Request) => ({ user: { id: headers.get('user') } });
@@ -94,6 +94,20 @@ export const servedCommands = feature({
       await world.catchUp();
       for (const [i, outcome] of answer.outcomes.entries()) verify(sent[i]!, outcome, refused >= 0 && i > refused);
       tookEffect();
+    }
+
+    /** `run` shares the ids of requests. */
+    async function repeatInProcess({ identity, input }: Sent): Promise<void> {
+      const stored = storedFor(model, identity, Math.max(world.time, model.last.at));
+      if (stored === undefined || world.kind === 'state machine') return;
+      results.clear();
+      const running = handlerOf(world.writer).run('planned', input, { user: { id: identity.user }, id: identity.id });
+      const got = await running.then(
+        (note) => ({ repeated: true, note }),
+        ({ code, data }: Rejection) => ({ repeated: true, code, note: data }),
+      );
+      expectTrue('a repeated command runs', !results.has(input), identity);
+      expectMatch('a command repeated in the process', got, expectedRepetition(identity, stored));
     }
 
     function verify({ identity, input }: Sent, outcome: CommandOutcome | null, followsRefused: boolean): void {
@@ -162,14 +176,15 @@ export const servedCommands = feature({
         'send commands with ids': step({
           weight: 3,
           draw: (random) => ({ ...drawRequest(random), first: random.below(IDS.length) }),
-          run({ user, toOther, plans: drawn, first }) {
+          async run({ user, toOther, plans: drawn, first }) {
             const sent = drawn.map((plan, i) => {
               const id = IDS[(first + i) % IDS.length]!;
               // A repetition has the same input.
               if (!inputOfId.has(id)) inputOfId.set(id, plans.push(plan) - 1);
               return { identity: { user, id }, input: inputOfId.get(id)! };
             });
-            return send(sent, toOther);
+            await send(sent, toOther);
+            await repeatInProcess(sent[0]!);
           },
         }),
         'send commands of a queue': step({

@@ -3,7 +3,7 @@ import type { Subscription } from 'rxjs';
 import { connect, type Client } from '../../../src/entries/client.js';
 import { equalPlain } from '../../../src/entries/internal.js';
 import { queryOn, type Query } from '../../../src/entries/query.js';
-import { serve, type StoreHandler } from '../../../src/entries/server.js';
+import { serve, type ServedHandler } from '../../../src/entries/server.js';
 import { feature } from '../harness/feature.js';
 import { expectMatch } from '../harness/match.js';
 import { rowsOf, type State } from '../harness/model.js';
@@ -32,7 +32,7 @@ function visibleIn(state: State) {
 export const syncedClients = feature({
   name: 'synced clients',
   start(world, tookEffect) {
-    let handler: StoreHandler | undefined;
+    let handler: ServedHandler | undefined;
     let running:
       | {
           client: Client<Tables, object>;

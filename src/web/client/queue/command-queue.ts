@@ -12,7 +12,7 @@
 
 import { MemoirError, type Position } from '../../../core/facade.js';
 // Not from the entry: the package would then have it in one chunk with the state machine.
-import { Rejection } from '../../../commands/rejection.js';
+import { rejectionOfRefusal, type Rejection } from '../../../commands/rejection.js';
 import { sequenceId } from '../../../features/sessions/caller.js';
 import type { CommandOutcome } from '../../protocol/commands.js';
 import type { Refusal } from '../../../features/sessions/outcomes.js';
@@ -60,8 +60,7 @@ export function describe(command: QueuedCommand, needsServer?: string): WaitingC
 }
 
 export function rejectionOf({ name, refusal }: QueuedCommand): Rejection {
-  const { code, message = `the server has refused the command ${name}: ${code}`, data, userMessage } = refusal!;
-  return new Rejection(code, message, data, { userMessage });
+  return rejectionOfRefusal(name, refusal!);
 }
 
 /** Where the outcome of a command goes. */

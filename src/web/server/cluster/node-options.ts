@@ -1,3 +1,4 @@
+import type { Commands } from '../../../commands/command-types.js';
 import type { EventSchemas, NoEvents, Tables } from '../../../core/facade.js';
 import type { User } from '../../../features/sessions/caller.js';
 import type { ReadableStore } from '../../../store/facade.js';
@@ -20,7 +21,8 @@ export interface ServeNodeOptions<
   U extends User = User,
   X = unknown,
   P = undefined,
-> extends Omit<ServeOptions<S, E, U, X>, 'propose' | 'forward'> {
+  C = Commands<S, E>,
+> extends Omit<ServeOptions<S, E, U, X, C>, 'propose' | 'forward'> {
   /**
    * What to serve while the cluster runs the previous release. Default: the same rules, and the previous definitions of
    * the same commands.

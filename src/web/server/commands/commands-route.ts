@@ -105,7 +105,7 @@ function handlerOf(
     const body = readRequest(json, limits);
     context.checkUser(body.user);
     checkLineage(body.lineage, parts.store, context);
-    users.charge(context.userId, 'commandsPerSecond', body.commands.length);
+    if (context.incoming.direct === undefined) users.charge(context.userId, 'commandsPerSecond', body.commands.length);
     if (runner === undefined || ('role' in served && served.role === 'reader'))
       return askWriter(served, forward, parts, context, json);
     const sizes = body.commands.map(({ input }) => measure(input));

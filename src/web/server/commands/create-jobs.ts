@@ -21,6 +21,12 @@ import { traceOf } from './trace-context.js';
 /** The check of a smaller input is slow only by accident, as during a garbage collection. */
 const MANY_VALUES = 1000;
 
+/**
+ * How long an outcome is kept that no caller can ask for again, in ms. It is stored nevertheless: undo and replay find
+ * it in the batch, and a `propose` that retries must not run the command twice.
+ */
+const WITHOUT_ID_MS = 10_000;
+
 type InputOrRefusal = CheckedInput & { readonly refusal?: Refusal };
 
 export interface JobSettings {
@@ -51,7 +57,7 @@ export function* createJobs(
 ): Steps<readonly Job[]> {
   const { client, confirmed = 0 } = body;
   const { user, limits } = request.context;
-  const retentionMs = client === undefined ? settings.retention.idMs : settings.retention.sessionMs;
+  const retentionMs = retentionOf(body, request, settings.retention);
   const trace = traceOf(request.context.incoming, settings.trace, settings.onError);
   const jobs: Job[] = [];
   for (const [i, wire] of body.commands.entries()) {
@@ -86,6 +92,11 @@ export function* createJobs(
     yield;
   }
   return jobs;
+}
+
+function retentionOf({ client }: CheckedRequest, { context }: CommandRequest, retention: CommandRetention): number {
+  if (client !== undefined) return retention.sessionMs;
+  return context.incoming.direct?.hasId === false ? Math.min(WITHOUT_ID_MS, retention.idMs) : retention.idMs;
 }
 
 /** The digest is stored. Even its 16 bits would give away a short secret, such as a PIN. */

@@ -1,5 +1,5 @@
 import type { SharedStore } from '../../../store/facade.js';
-import { onAbort, startTimer, type Tables } from '../../../core/facade.js';
+import { MemoirError, onAbort, startTimer, type Tables } from '../../../core/facade.js';
 import {
   ANSWER_MS,
   foreignAnswerError,
@@ -46,6 +46,7 @@ export async function askWriter(
   const address = 'writer' in served ? addressOf(served as SharedStore<Tables>) : undefined;
   const base = context.incoming.header(FORWARDED) === undefined ? forward?.(address) : undefined;
   if (base === undefined) throw 'writer' in served || forward !== undefined ? notWriter(address) : readOnly();
+  if (context.incoming.direct?.hasRequest === false) throw requestNeeded();
   const url = new URL('commands', String(base).replace(/\/?$/, '/'));
   // Reports leave out the query string, from which `authenticate` may read a login.
   const destination = url.origin + url.pathname;
@@ -105,6 +106,13 @@ function addressOf(store: SharedStore<Tables>): string | undefined {
 function notWriter(writer: string | undefined): ProblemError {
   const details = { code: 'LogRefused', reason: 'NotWriter', detail: 'another process accepts commands' } as const;
   return new ProblemError(503, { ...details, retryAfter: 1, ...(writer !== undefined && { writer }) });
+}
+
+function requestNeeded(): MemoirError {
+  const message =
+    'this process forwards commands, and the writer authenticates them again: pass `request` to run, with the ' +
+    'headers of a login of the user, or call run in the process that writes';
+  return new MemoirError('OptionInvalid', message, { path: 'request' });
 }
 
 function readOnly(): ProblemError {

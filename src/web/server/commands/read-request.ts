@@ -68,7 +68,7 @@ function readCommand(json: unknown, path: string, client: unknown): WireCommand 
   return json as WireCommand;
 }
 
-function checkId(id: unknown, path: string): void {
+export function checkId(id: unknown, path: string): void {
   if (typeof id === 'string' && id !== '' && id.length <= ID_LENGTH_MAX && id.isWellFormed()) return;
   throw badRequest(path, `must be a unique text of 1 to ${ID_LENGTH_MAX} characters, such as a UUID`);
 }

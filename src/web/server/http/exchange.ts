@@ -16,7 +16,15 @@ export interface ParsedBody {
   readonly parsed: unknown;
 }
 
+/** What the caller of `run` has given. */
+export interface DirectCall {
+  readonly hasId: boolean;
+  readonly hasRequest: boolean;
+}
+
 export interface Incoming {
+  /** Set if the program itself runs a command. */
+  readonly direct?: DirectCall;
   readonly head: RequestHead;
   /** What the host has passed along with the request. */
   readonly source: unknown;

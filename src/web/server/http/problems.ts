@@ -134,6 +134,11 @@ export function problemOf(error: unknown): Problem {
   return { title: TITLES[status], status, code };
 }
 
+/** The error for a caller in this process. */
+export function errorOfProblem({ code, detail = code, path }: Pick<Problem, 'code' | 'detail' | 'path'>): MemoirError {
+  return new MemoirError(code as ErrorCode, detail, path === undefined ? {} : { path });
+}
+
 export function problemReply(problem: Problem, extra: Readonly<Record<string, string>> = {}): ShortReply {
   const headers: Record<string, string> = { 'content-type': 'application/problem+json', ...extra };
   if (problem.retryAfter !== undefined) headers['retry-after'] = String(problem.retryAfter);

@@ -1,10 +1,11 @@
-import { MemoirError, type ErrorCode } from '../../../core/facade.js';
+import { MemoirError } from '../../../core/facade.js';
 import type { User } from '../../../features/sessions/caller.js';
 import { createQuery, type Query } from '../../../query/facade.js';
 import type { Row } from '../access/policy.js';
 import { Rights } from '../access/rights.js';
 import { UserQuery, type ResultPart } from '../access/user-query.js';
-import { ProblemError } from '../http/problems.js';
+import { errorOfProblem, ProblemError } from '../http/problems.js';
+import { isUser } from '../login.js';
 import type { StoreRequest } from '../tenants/stores-options.js';
 import type { ReadParts } from './read-parts.js';
 
@@ -16,7 +17,7 @@ export function readAs({ policy, limits }: ReadParts, readStore: ReadStore) {
   const unlimited = { ...limits, rowsPerQuery: Infinity, relationsPerQuery: Infinity };
   return async <A>(user: User, query: Query<A, never>, request: Partial<StoreRequest> = {}): Promise<A> => {
     // Otherwise, a visitor who is not logged in would get the tables with `read: true`.
-    if (!['string', 'number'].includes(typeof (user as Partial<User> | undefined)?.id))
+    if (!isUser(user))
       throw new MemoirError('OptionInvalid', 'readAs needs a user with an id, as `authenticate` returns it');
     if ((query as Partial<Query> | undefined)?.data === undefined)
       throw new MemoirError('OptionInvalid', 'readAs needs a query of queryOn: rules cannot apply to a function');
@@ -25,9 +26,7 @@ export function readAs({ policy, limits }: ReadParts, readStore: ReadStore) {
       const result = await readStore(user, request, createQuery(checked.guarded(), query.data));
       return visibleOf(checked.resultPart(), result) as A;
     } catch (error) {
-      if (!(error instanceof ProblemError)) throw error;
-      const { code, path } = error.problem;
-      throw new MemoirError(code as ErrorCode, error.message, path === undefined ? {} : { path });
+      throw error instanceof ProblemError ? errorOfProblem(error.problem) : error;
     }
   };
 }

@@ -1,7 +1,7 @@
 import type { User } from '../../../features/sessions/caller.js';
 import { STORE_HEADER } from '../../protocol/store-header.js';
 import { Authenticator, isPromiseLike } from '../authenticator.js';
-import type { Incoming } from '../http/exchange.js';
+import type { Incoming, RequestHead } from '../http/exchange.js';
 import type { CheckedLogin } from '../login.js';
 import type { ServerParts } from '../route.js';
 import { FORWARDED_STORE } from './peer-request.js';
@@ -21,25 +21,25 @@ export class StoreAuthenticator extends Authenticator {
   }
 
   override async loginOf(incoming: Incoming): Promise<CheckedLogin> {
-    const { userIds } = this.#options;
     const { user, expires } = await super.loginOf(incoming);
     const inPath = decodeName(this.#prefix.storeIn(incoming.target));
     const inHeader = decodeName(incoming.header(STORE_HEADER));
-    const store = await this.storeOf(requestOf(incoming, inPath ?? inHeader), user);
-    const named = [inPath, inHeader, decodeName(incoming.header(FORWARDED_STORE))];
+    const { store, userKey } = await this.loginAs(user, incoming.head, inPath ?? inHeader);
+    const named = [inHeader, decodeName(incoming.header(FORWARDED_STORE))];
     if (named.some((name) => name !== undefined && name !== store)) throw otherStoreError();
-    const userKey = userIds === 'perStore' ? JSON.stringify([store, String(user.id)]) : undefined;
     return { user, expires, store, userKey };
   }
 
   /** @throws (rejects) a `ProblemError`, or what the option `storeOf` throws */
-  async storeOf(request: StoreRequest, user: User): Promise<string> {
-    const { storeOf } = this.#options;
-    const found = storeOf(request, user);
+  override async loginAs(user: User, head: RequestHead, asked: string | undefined) {
+    const { storeOf, userIds } = this.#options;
+    const found = storeOf(requestOf(head, asked), user);
     const store: unknown = isPromiseLike(found) ? await this.withinLimit('storeOf', found) : found;
     if (store === undefined || store === null) throw noStoreError();
     if (typeof store !== 'string') throw badNameError(`storeOf must return a text, got ${typeof store}`);
-    return store;
+    if (asked !== undefined && asked !== store) throw otherStoreError();
+    const userKey = userIds === 'perStore' ? JSON.stringify([store, String(user.id)]) : undefined;
+    return { user, expires: Infinity, store, userKey };
   }
 
   async mayCreate(name: string, user: User): Promise<boolean> {
@@ -50,7 +50,7 @@ export class StoreAuthenticator extends Authenticator {
 }
 
 /** With node:http, the URL and the headers are built only if they are read. */
-function requestOf({ head }: Incoming, store: string | undefined): StoreRequest {
+function requestOf(head: RequestHead, store: string | undefined): StoreRequest {
   return {
     store,
     method: head.method,

@@ -10,6 +10,7 @@ import type { Elsewhere, Forwarding } from '../../../tenants/catalog.js';
 import type { Hold, Hosting } from '../../../tenants/hosting.js';
 import type { Reply } from '../http/exchange.js';
 import { LongAnswer } from '../http/output-reply.js';
+import { closedError } from '../http/problems.js';
 import { receiveBody } from '../http/request-body.js';
 import type { RequestContext } from '../request-context.js';
 import type { Route } from '../route.js';
@@ -43,10 +44,14 @@ export class StoreDispatcher {
 
   async handle(template: Route, context: RequestContext): Promise<Reply> {
     if (template.method === 'POST') context.received = await receiveBody(context);
+    // Another process could not authenticate a command that the program itself runs.
+    const isDirect = context.incoming.direct !== undefined;
     try {
       for (let attempt = 0; ; attempt++) {
-        const place = await this.#reach(context, attempt < ATTEMPTS_MAX ? forwardingOf(context.incoming) : 'never');
+        const forwarding = isDirect || attempt >= ATTEMPTS_MAX ? 'never' : forwardingOf(context.incoming);
+        const place = await this.#reach(context, forwarding);
         if (!('address' in place)) return await this.#serveHere(template, context, place);
+        if (isDirect) throw closedError();
         const reply = await this.#parts.peers.forward(place.address, context);
         if (reply !== undefined) return reply;
       }

@@ -1,3 +1,4 @@
+import type { Commands } from '../../../commands/command-types.js';
 import type { EventSchemas, NoEvents, Tables } from '../../../core/facade.js';
 import type { User } from '../../../features/sessions/caller.js';
 import type { RequestHead } from '../http/exchange.js';
@@ -19,7 +20,8 @@ export interface ServeStoresOptions<
   E extends EventSchemas = NoEvents,
   U extends User = User,
   X = unknown,
-> extends Omit<ServeOptions<S, E, U, X>, 'propose' | 'forward'> {
+  C = Commands<S, E>,
+> extends Omit<ServeOptions<S, E, U, X, C>, 'propose' | 'forward'> {
   /**
    * Returns the name of the store for a request, or undefined to refuse it with 403. It is called after each call of
    * `authenticate`. Write it below that option, so that TypeScript knows the type of the user.

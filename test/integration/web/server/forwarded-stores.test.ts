@@ -70,6 +70,13 @@ it.each(['send', 'overHttp'] as const)('forwards commands, long answers and stre
   expect([front.stores.stats().opened, front.errors, owner.errors]).toEqual([0, [], []]);
 });
 
+it('runs a command of the program as a guest, since the owner could not authenticate it', async () => {
+  const { front, owner } = await setUp();
+  await front.handler.run('add', '1' as never, { user: { id: 'ada', team: 'a' } });
+  await expect.poll(member(owner.send, 'a').notes, SOON).toEqual(['1']);
+  expect([front.stores.stats().opened, front.errors, owner.errors]).toEqual([1, [], []]);
+});
+
 it.each(['', '/teams', '/teams/{store}'])('keeps the host, path and origin with the address "%s"', async (path) => {
   const storeOf = vi.fn(({ url }: { url: string }) => new URL(url).hostname.split('.')[0]);
   const { front } = await setUp({ storeOf, prefix: '/teams/{store}' }, path);

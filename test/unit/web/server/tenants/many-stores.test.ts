@@ -48,6 +48,17 @@ it('reads as a user only in the store that storeOf chooses', async () => {
   await expect(read(undefined, 'a')).rejects.toMatchObject({ code: 'OptionInvalid', path: 'store' });
 });
 
+it('runs a command only in the store that storeOf chooses', async () => {
+  const { handler, stores } = await setUp({ prefix: '/teams/{store}' });
+  const run = (team?: string, store?: string) =>
+    handler.run('add', `of ${team}` as never, { user: { id: 'ada', team }, id: 'same', store });
+  await Promise.all([run('a'), run('b', 'b'), run('a', 'a')]);
+  await expect(run('c', 'a')).rejects.toMatchObject({ code: 'Conflict', path: 'store' });
+  await expect(run(undefined, 'a')).rejects.toMatchObject({ code: 'OptionInvalid', path: 'store' });
+  for (const name of ['a', 'b'])
+    expect(await stores.use(name, (store) => [...store.now().notes.scan()])).toEqual([{ id: `of ${name}` }]);
+});
+
 it('warns once of a hidden field in a result, whatever the store', async () => {
   const cards = table(t.strict({ id: t.string, cost: t.number }), { primaryKey: 'id' });
   const add = commandOn({ cards })(t.string, (tx, id) => tx.cards.insert({ id, cost: 1 }));
