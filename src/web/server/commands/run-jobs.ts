@@ -38,7 +38,7 @@ export function* runJobs(reading: Steps<readonly Job[]>, runner: JobRunner, answ
     const { request } = jobs[0]!;
     const { started, refusal } = yield* startGroup(jobs, answer.count, admit, runner);
     if (started.length > 0) {
-      const all = started.every(hasEnded) ? started : yield* settled(Promise.all(started));
+      const all = yield* endsOf(started);
       // A job is early if the one before it has failed only at its commit, or was overtaken on the way to the log.
       const early = all.findIndex(({ result }) => result.kind === 'early');
       if (early === 0) throw outOfOrder();
@@ -89,6 +89,11 @@ function start(job: Job, admission: 'new' | 'repeated', { executor, bound }: Job
   job.request.context.onCommand?.(running);
   if (admission === 'new') bound.track(job, running);
   return running;
+}
+
+function* endsOf(started: readonly Execution[]): Steps<readonly Executed[]> {
+  if (started.every(hasEnded)) return started;
+  return yield* settled(Promise.all(started.map((one) => Promise.resolve(one))));
 }
 
 function hasEnded(execution: Execution): execution is Executed {
