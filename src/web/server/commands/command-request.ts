@@ -35,7 +35,7 @@ export class CommandRequest {
         await this.#untilAbort(pause);
         continue;
       }
-      const { done, value } = this.#turns.spend(userId, steps, resume);
+      const { done, value } = this.#turns.spend(userId, resume);
       if (done === true) return;
       resume = proceed;
       if (value instanceof Promise)

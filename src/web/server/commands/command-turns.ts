@@ -1,4 +1,4 @@
-import { platform, type Steps } from '../../../core/facade.js';
+import { platform } from '../../../core/facade.js';
 import { host } from '../host.js';
 
 /** How long the commands of one user run before the event loop gets a turn, in ms. */
@@ -10,8 +10,6 @@ const WAIT_MAX_MS = 5000;
 
 /** With more users than this, all begin a new slice. */
 const USERS_MAX = 10_000;
-
-type Step = IteratorResult<unknown, void>;
 
 interface Slice {
   usedMs: number;
@@ -39,14 +37,11 @@ export class CommandTurns {
     this.#slices.set(user, { usedMs: ms, pause: waiting.then(() => void this.#slices.delete(user)) });
   }
 
-  /** Runs steps until they end, yield a promise or have used up the user's slice, and counts their time. */
-  spend(user: string, steps: Steps<void>, resume: () => Step): Step {
+  /** Runs work, and counts its time for a user. */
+  spend<A>(user: string, work: () => A): A {
     const start = platform.elapsed();
-    const end = start + SLICE_MS - (this.#slices.get(user)?.usedMs ?? 0);
     try {
-      let step = resume();
-      while (step.done !== true && !(step.value instanceof Promise) && platform.elapsed() < end) step = steps.next();
-      return step;
+      return work();
     } finally {
       if (this.#slices.size > USERS_MAX) this.#slices.clear();
       const slice = this.#slices.get(user) ?? { usedMs: 0 };

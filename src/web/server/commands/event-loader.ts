@@ -12,10 +12,10 @@ import { ProblemError } from '../http/problems.js';
 import type { RequestContext } from '../request-context.js';
 import type { Charge } from '../resources/memory-account.js';
 import type { CommandRequest } from './command-request.js';
-import type { Executed, Execution, Work } from './executor.js';
+import type { Executed, Work } from './executor.js';
 
 /** Runs work in a transaction, and stores its outcome, unless it throws `Aborted`. */
-type Commit = (work: Work) => Execution;
+type Commit = (work: Work) => Promise<Executed>;
 
 interface Attempt {
   /** The streams of which it has missed events so far. */
@@ -34,7 +34,7 @@ export class EventLoader {
     this.#onError = onError;
   }
 
-  execute(request: CommandRequest, work: Work, commit: Commit): Execution {
+  execute(request: CommandRequest, work: Work, commit: Commit): Promise<Executed> {
     const events = internalsOf(this.#store)[OLD_EVENTS]?.();
     if (events === undefined) return commit(work);
     return this.#untilComplete(request, events, () => startAttempt(events, work, commit));
@@ -114,7 +114,7 @@ function startAttempt(events: OldEvents, work: Work, commit: Commit): Attempt {
     }
     throw new MemoirError('Aborted', 'the command needs events that are not in memory');
   };
-  const executed = Promise.resolve(commit({ ...work, run }));
+  const executed = commit({ ...work, run });
   // Nothing awaits an attempt that has missed events at once.
   executed.catch(() => undefined);
   return { missing, executed };

@@ -41,14 +41,11 @@ export interface Executed {
   readonly isFiltered?: boolean;
 }
 
-/** No promise if the outcome is stored already, as in memory: nothing then has to keep track of the command. */
-export type Execution = Executed | Promise<Executed>;
-
 /**
  * Runs a job with `runOnce`, and resolves when its outcome is stored. Jobs are started without waiting for the earlier
  * ones, so that they share a write to the disk or the network. One that overtakes another is `early`.
  */
-export type Execute = (job: Job) => Execution;
+export type Execute = (job: Job) => Promise<Executed>;
 
 /** Runs commands on a store or a state machine. */
 export interface Executor {

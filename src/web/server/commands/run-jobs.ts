@@ -10,7 +10,7 @@ import { settled, type Steps } from '../../../core/facade.js';
 import type { CommandOutcome } from '../../protocol/commands.js';
 import { ProblemError } from '../http/problems.js';
 import type { CommandAnswer } from './command-answer.js';
-import type { Executed, Execution, Executor, Job } from './executor.js';
+import type { Executed, Executor, Job } from './executor.js';
 import type { Admission, NoRoom, OutcomeBound } from './outcome-bound.js';
 import { filterRefusal } from './result-filter.js';
 
@@ -20,7 +20,7 @@ export interface JobRunner {
 }
 
 interface Group {
-  readonly started: readonly Execution[];
+  readonly started: readonly Promise<Executed>[];
   /** Of the job after them, if that was refused. */
   readonly refusal?: NoRoom;
 }
@@ -38,7 +38,7 @@ export function* runJobs(reading: Steps<readonly Job[]>, runner: JobRunner, answ
     const { request } = jobs[0]!;
     const { started, refusal } = yield* startGroup(jobs, answer.count, admit, runner);
     if (started.length > 0) {
-      const all = yield* endsOf(started);
+      const all = yield* settled(Promise.all(started));
       // A job is early if the one before it has failed only at its commit, or was overtaken on the way to the log.
       const early = all.findIndex(({ result }) => result.kind === 'early');
       if (early === 0) throw outOfOrder();
@@ -65,7 +65,7 @@ function* startGroup(
   admit: (job: Job) => Admission,
   runner: JobRunner,
 ): Steps<Group> {
-  const started: Execution[] = [];
+  const started: Promise<Executed>[] = [];
   while (first + started.length < jobs.length) {
     const job = started.length === 0 ? withoutPredecessor(jobs[first]!) : jobs[first + started.length]!;
     if (started.length > 0 && (isUndo(jobs[first]!) || isUndo(job))) break;
@@ -81,23 +81,13 @@ function* startGroup(
   return { started };
 }
 
-function start(job: Job, admission: 'new' | 'repeated', { executor, bound }: JobRunner): Execution {
+function start(job: Job, admission: 'new' | 'repeated', { executor, bound }: JobRunner): Promise<Executed> {
   const running = executor.execute(job);
-  if (hasEnded(running)) return running;
   // It may fail while later jobs wait for their turn, before anything awaits it.
   running.catch(() => undefined);
   job.request.context.onCommand?.(running);
   if (admission === 'new') bound.track(job, running);
   return running;
-}
-
-function* endsOf(started: readonly Execution[]): Steps<readonly Executed[]> {
-  if (started.every(hasEnded)) return started;
-  return yield* settled(Promise.all(started.map((one) => Promise.resolve(one))));
-}
-
-function hasEnded(execution: Execution): execution is Executed {
-  return 'result' in execution;
 }
 
 function isUndo({ command }: Job): boolean {

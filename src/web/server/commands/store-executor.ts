@@ -13,24 +13,13 @@ import {
 import { DEVELOPMENT_WARN, internalsOf, runOf, smallerRecording } from '../../../store/facade.js';
 import { ProblemError } from '../http/problems.js';
 import { EventLoader } from './event-loader.js';
-import type { Executed, Execution, Job, Work } from './executor.js';
+import type { Executed, Job, Work } from './executor.js';
 import { warnIfImpure } from './impure-commands.js';
 import { filterRefusal } from './result-filter.js';
 
 interface Committed {
   readonly offset: number;
   readonly result: CallResult;
-}
-
-/** One try to commit a job. */
-interface Attempt {
-  readonly record: Job['record'];
-  /** Whether the store had caught up with its log before. */
-  readonly hasSynced: boolean;
-  /** Set when the body begins. */
-  tx: Transaction<Tables> | undefined;
-  /** Set if the body has thrown. */
-  thrown: { readonly error: unknown } | undefined;
 }
 
 export interface WritableStore {
@@ -76,67 +65,55 @@ export class StoreExecutor {
   }
 
   /** @param work by default, the handler of the command */
-  execute(job: Job, work = handlerWork(job, this.#warn)): Execution {
+  execute(job: Job, work = handlerWork(job, this.#warn)): Promise<Executed> {
     return this.#loader.execute(job.request, work, (withEvents) => this.#commit(job, withEvents));
   }
 
   /** @param record that of the job, or less if the log had no room for that */
-  #commit(job: Job, work: Work, { record }: Pick<Job, 'record'> = job): Execution {
+  async #commit(job: Job, work: Work, { record }: Pick<Job, 'record'> = job): Promise<Executed> {
     const { call, filter, request } = job;
-    const attempt: Attempt = { record, hasSynced: request.hasSynced, tx: undefined, thrown: undefined };
+    const { hasSynced } = request;
+    const progress: { tx?: Transaction<Tables>; thrown?: { readonly error: unknown } } = {};
     const body = (tx: Transaction<Tables>): CallResult => {
-      attempt.tx = tx;
+      progress.tx = tx;
       try {
         return runOnce(tx, call, () => (filter === undefined ? work.run(tx) : filter(work.run(tx), tx)));
       } catch (error) {
-        attempt.thrown = { error };
+        progress.thrown = { error };
         throw error;
       }
     };
     try {
       const pending = this.#store.transact(body, { meta: metaOfJob(job, work, record) });
-      if (!('then' in pending)) return this.#executed(pending);
-      if (attempt.thrown === undefined)
-        return pending.then(
-          (committed) => this.#executed(committed),
-          (error: unknown) => this.#recover(job, work, attempt, error),
-        );
+      if (progress.thrown === undefined) {
+        const { offset, result } = await pending;
+        return { result, position: { lineage: this.#store.lineage, offset }, isFiltered: result.kind !== 'repeated' };
+      }
       // A durable store rejects only after its next sync. Recording the refusal now lets the next command share that.
-      pending.catch(() => undefined);
-      throw attempt.thrown.error;
-    } catch (error) {
-      return this.#recover(job, work, attempt, error);
+      (pending as Promise<unknown>).catch(() => undefined);
+      throw progress.thrown.error;
+    } catch (thrown) {
+      if (record !== undefined && progress.thrown === undefined && mayBeDueToMeta(thrown))
+        return await this.#commit(job, work, { record: smallerRecording(record) });
+      if (progress.tx === undefined || (thrown instanceof MemoirError && STORE_FAILURES.has(thrown.code))) throw thrown;
+      if (this.#store.sync !== undefined && !hasSynced && call.refusal === undefined) {
+        // A transaction that throws is not compared with the log, so it may have missed another process's writes.
+        await this.#store.sync();
+        request.hasSynced = true;
+        request.context.check();
+        return await this.#commit(job, work);
+      }
+      const error = work.explain?.(thrown) ?? thrown;
+      if (!(error instanceof Rejection) && !isRefusedWrite(error)) this.#onError(error);
+      if (error instanceof MemoirError && error.reason === 'ReleaseTooOld') throw needsNewerRelease();
+      const refusal = refusalAfter(call, error);
+      if (refusal === undefined) throw outcomeNotStored();
+      const refused = job.record && { ...job.record, run: job.record.run ?? runOf(progress.tx) };
+      return await this.#commit(
+        { ...job, call: { ...call, refusal: filterRefusal(refusal, filter) }, record: refused },
+        work,
+      );
     }
-  }
-
-  #executed({ offset, result }: Committed): Executed {
-    return { result, position: { lineage: this.#store.lineage, offset }, isFiltered: result.kind !== 'repeated' };
-  }
-
-  /** After a transaction has failed: tries it again, or stores the failure as the outcome. */
-  async #recover(job: Job, work: Work, attempt: Attempt, thrown: unknown): Promise<Executed> {
-    const { call, filter, request } = job;
-    const { record, hasSynced, tx } = attempt;
-    if (record !== undefined && attempt.thrown === undefined && mayBeDueToMeta(thrown))
-      return await this.#commit(job, work, { record: smallerRecording(record) });
-    if (tx === undefined || (thrown instanceof MemoirError && STORE_FAILURES.has(thrown.code))) throw thrown;
-    if (this.#store.sync !== undefined && !hasSynced && call.refusal === undefined) {
-      // A transaction that throws is not compared with the log, so it may have missed another process's writes.
-      await this.#store.sync();
-      request.hasSynced = true;
-      request.context.check();
-      return await this.#commit(job, work);
-    }
-    const error = work.explain?.(thrown) ?? thrown;
-    if (!(error instanceof Rejection) && !isRefusedWrite(error)) this.#onError(error);
-    if (error instanceof MemoirError && error.reason === 'ReleaseTooOld') throw needsNewerRelease();
-    const refusal = refusalAfter(call, error);
-    if (refusal === undefined) throw outcomeNotStored();
-    const refused = job.record && { ...job.record, run: job.record.run ?? runOf(tx) };
-    return await this.#commit(
-      { ...job, call: { ...call, refusal: filterRefusal(refusal, filter) }, record: refused },
-      work,
-    );
   }
 }
 

@@ -68,7 +68,7 @@ export class UndoExecutor {
     // A callback that is added here runs in the async context of the request, which the scheduler does not have.
     const started = new Promise<Work>((resolve) => (begin = resolve)).then((work) => {
       context.check();
-      const executed = Promise.resolve(this.#executor.execute(job, work));
+      const executed = this.#executor.execute(job, work);
       // If the request is aborted from here on, nothing awaits it.
       executed.catch(() => undefined);
       return { executed };
