@@ -55,12 +55,18 @@ export class NodeConnection {
     const response = this.#response;
     response.on('drain', () => this.#resume?.());
     response.flushHeaders();
-    for (let chunk = await next(); chunk !== undefined && !this.isClosed; chunk = await next()) {
-      const hasRoom = response.write(chunk);
-      // `compression` holds data back until this is called.
-      response.flush?.();
-      if (!hasRoom) await new Promise<void>((resolve) => (this.isClosed ? resolve() : (this.#resume = resolve)));
-    }
+    while (await this.#writeNext(next));
+  }
+
+  /** Returns false at the end. A loop would hold the chunks that it has written for as long as a stream is open. */
+  async #writeNext(next: () => Promise<Chunk | undefined>): Promise<boolean> {
+    const chunk = await next();
+    if (chunk === undefined || this.isClosed) return false;
+    const hasRoom = this.#response.write(chunk);
+    // `compression` holds data back until this is called.
+    this.#response.flush?.();
+    if (!hasRoom) await new Promise<void>((resolve) => (this.isClosed ? resolve() : (this.#resume = resolve)));
+    return true;
   }
 
   end(text?: string): void {
