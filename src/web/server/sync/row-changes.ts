@@ -1,8 +1,17 @@
 import { each } from '../../../query/facade.js';
 import { equalPlain, type Steps } from '../../../core/facade.js';
+import type { Row } from '../access/policy.js';
 import type { Output } from '../resources/output.js';
 import type { Scheduler } from '../resources/scheduler.js';
-import type { HeldRow, RowsVersion } from './row-set.js';
+import type { TableEncoder } from './row-encoder.js';
+import type { RowsVersion } from './row-set.js';
+import type { TableVersion } from './table-rows.js';
+
+/** A row without its text, which is made when it is sent. */
+interface HeldRow {
+  readonly row: Row;
+  readonly encoder: TableEncoder;
+}
 
 /** By the client's name of the table. */
 type RowsByTable = Map<string, HeldRow[]>;
@@ -20,8 +29,23 @@ export function* rowChanges(
   now: readonly RowsVersion[],
 ): Steps<RowChanges> {
   const changes: RowChanges = { put: new Map(), deleted: new Map() };
+  const tables = new Set([...now, ...old].flatMap((version) => version.tables.map(({ encoder }) => encoder.table)));
+  for (const table of tables) yield* addChanges(scheduler, changes, versionsOf(table, old), versionsOf(table, now));
+  return changes;
+}
+
+function versionsOf(table: string, sets: readonly RowsVersion[]): TableVersion[] {
+  return sets.flatMap(({ tables }) => tables.filter(({ encoder }) => encoder.table === table));
+}
+
+function* addChanges(
+  scheduler: Scheduler,
+  changes: RowChanges,
+  old: readonly TableVersion[],
+  now: readonly TableVersion[],
+): Steps<void> {
   // Only those that differ: most rows of a client that resumes have not changed.
-  const found = new Set<string>();
+  const found = new Set<unknown>();
   for (const ids of candidatesOf(old, now)) {
     yield* each(scheduler, ids, (id) => {
       const before = find(old, id);
@@ -32,10 +56,9 @@ export function* rowChanges(
       else add(changes.put, after);
     });
   }
-  return changes;
 }
 
-function candidatesOf(old: readonly RowsVersion[], now: readonly RowsVersion[]): Iterable<string>[] {
+function candidatesOf(old: readonly TableVersion[], now: readonly TableVersion[]): Iterable<unknown>[] {
   const dropped = new Map(old.map((version) => [version.rows, version]));
   const candidates = [...new Set(now)].flatMap((version) => {
     const earlier = dropped.get(version.rows);
@@ -46,16 +69,18 @@ function candidatesOf(old: readonly RowsVersion[], now: readonly RowsVersion[]):
 }
 
 /** Looks in each set, so that a connection needs no copy of the rows that it shares with others. */
-function find(versions: readonly RowsVersion[], id: string): HeldRow | undefined {
+function find(versions: readonly TableVersion[], id: unknown): HeldRow | undefined {
   for (const version of versions) {
-    const held = version.get(id);
-    if (held !== undefined) return held;
+    const row = version.get(id);
+    if (row !== undefined) return { row, encoder: version.encoder };
   }
   return undefined;
 }
 
 function isSame(a: HeldRow | undefined, b: HeldRow): boolean {
-  return a?.hash === b.hash && (a.row === b.row || equalPlain(a.encoder.visibleOf(a.row), b.encoder.visibleOf(b.row)));
+  if (a === undefined) return false;
+  if (a.row === b.row && a.encoder.form === b.encoder.form) return true;
+  return equalPlain(a.encoder.visibleOf(a.row), b.encoder.visibleOf(b.row));
 }
 
 function add(rows: RowsByTable, held: HeldRow): void {

@@ -1,23 +1,11 @@
 import { toWire } from '../../protocol/wire-values.js';
 import { plainToJson } from '../../../core/facade.js';
-import type { Selection } from '../../../query/facade.js';
+import { idOfAll } from '../../../query/facade.js';
 import type { Row } from '../access/policy.js';
-import { without } from '../access/rights.js';
+import { without, type Rights } from '../access/rights.js';
 import type { UserQuery } from '../access/user-query.js';
+import type { TableTranslation } from '../releases/table-translation.js';
 import { measureRow, type RowMeasure } from './row-measure.js';
-
-/** Encodes the rows in the results of a part of a `rowSelection`, as a client gets them. */
-export interface PartEncoder {
-  /** The client's name for the table. */
-  readonly table: string;
-  /** Unique among the rows of all tables. */
-  idOf(row: Row): string;
-  keyOf(row: Row): string;
-  /** Its visible fields, under the client's names, and their JSON. */
-  visibleOf(row: Row): Row;
-  textOf(row: Row): string;
-  measure(row: Row): RowMeasure;
-}
 
 /** The cache is emptied when it has this many characters, with some more for each row. */
 const CACHE_LENGTH = 2 ** 24;
@@ -28,27 +16,9 @@ export class RowEncoder {
   readonly #caches = new Map<string, Map<Row, string>>();
   #length = 0;
 
-  for({ table, with: included }: Selection, query: UserQuery): PartEncoder {
-    const { rights } = query;
-    const translation = query.translationOf(table);
-    const hidden = translation?.hidden(rights);
-    const mayLack = (field: string): boolean => hidden!.includes(field);
-    const omitted = [...rights.of(table).hidden, ...included.map(({ name }) => name)];
-    const name = JSON.stringify([table, omitted, translation?.key]);
-    const keyOf = (row: Row): string => plainToJson(rights.keyOf(table, row));
-    const visibleOf = (row: Row): Row => {
-      const own = without(row, omitted);
-      return translation?.translate(own, mayLack) ?? own;
-    };
-    return {
-      table: translation?.name ?? table,
-      // Unlike `+`, `join` makes one flat string.
-      idOf: (row) => [keyOf(row), table].join(''),
-      keyOf,
-      visibleOf,
-      textOf: (row) => this.#caches.get(name)?.get(row) ?? this.#add(name, row, JSON.stringify(toWire(visibleOf(row)))),
-      measure: (row) => (translation === undefined ? measureRow(row, omitted) : measureRow(visibleOf(row), [])),
-    };
+  textOf(row: Row, encoder: TableEncoder): string {
+    const { form } = encoder;
+    return this.#caches.get(form)?.get(row) ?? this.#add(form, row, JSON.stringify(toWire(encoder.visibleOf(row))));
   }
 
   forget(): void {
@@ -56,10 +26,62 @@ export class RowEncoder {
     this.#length = 0;
   }
 
-  #add(name: string, row: Row, text: string): string {
+  #add(form: string, row: Row, text: string): string {
     if (this.#length > CACHE_LENGTH) this.forget();
     this.#length += text.length + ENTRY_LENGTH;
-    if (this.#caches.get(name)?.set(row, text) === undefined) this.#caches.set(name, new Map([[row, text]]));
+    if (this.#caches.get(form)?.set(row, text) === undefined) this.#caches.set(form, new Map([[row, text]]));
     return text;
+  }
+}
+
+/** Encodes the rows of one table in the results of a `rowSelection`, as a client gets them. */
+export class TableEncoder {
+  /** The client's name for the table. */
+  readonly table: string;
+  /** Equal for encoders that make the same text of each row. */
+  readonly form: string;
+  readonly #served: string;
+  readonly #omitted: readonly string[];
+  readonly #rights: Rights;
+  readonly #translation: TableTranslation | undefined;
+  /** The hidden fields, in the names of a client that needs a translation. */
+  readonly #hidden: readonly string[] | undefined;
+  readonly #cache: RowEncoder;
+
+  /** @param related the fields under which its rows can have related rows */
+  constructor(table: string, related: readonly string[], query: UserQuery, cache: RowEncoder) {
+    const { rights } = query;
+    const translation = query.translationOf(table);
+    this.#served = table;
+    this.#omitted = rights.of(table).hidden.concat(related);
+    this.#rights = rights;
+    this.#translation = translation;
+    this.#hidden = translation?.hidden(rights);
+    this.#cache = cache;
+    this.table = translation?.name ?? table;
+    this.form = JSON.stringify([table, this.#omitted, translation?.key]);
+  }
+
+  /** Unique within the table. Most are the primary key itself, and so take no memory. */
+  idOf(row: Row): unknown {
+    return idOfAll(this.#rights.keyOf(this.#served, row));
+  }
+
+  keyOf(row: Row): string {
+    return plainToJson(this.#rights.keyOf(this.#served, row));
+  }
+
+  /** Its visible fields, under the client's names. */
+  visibleOf(row: Row): Row {
+    const own = without(row, this.#omitted);
+    return this.#translation?.translate(own, (field) => this.#hidden!.includes(field)) ?? own;
+  }
+
+  textOf(row: Row): string {
+    return this.#cache.textOf(row, this);
+  }
+
+  measure(row: Row): RowMeasure {
+    return this.#translation === undefined ? measureRow(row, this.#omitted) : measureRow(this.visibleOf(row), []);
   }
 }

@@ -1,4 +1,5 @@
 import type { Steps } from '../../../core/facade.js';
+import { each } from '../../../query/facade.js';
 import type { Problem } from '../../protocol/problem.js';
 import type { SyncError, SyncStart } from '../../protocol/sync.js';
 import { NDJSON } from '../reads/stream-formats.js';
@@ -71,7 +72,8 @@ export function* firstDeltaBytes(
 ): Steps<number> {
   const { put, deleted } = yield* rowChanges(scheduler, held, rowsOf(versions));
   let bytes = HEAD_BYTES;
-  for (const rows of [...put.values(), ...deleted.values()]) for (const row of rows) bytes += row.bytes + 1;
+  for (const rows of [...put.values(), ...deleted.values()])
+    yield* each(scheduler, rows, ({ row, encoder }) => (bytes += encoder.measure(row).bytes + 1));
   for (const version of versions) if (version.rows === undefined) bytes += textBytesOf(version);
   return bytes;
 }
