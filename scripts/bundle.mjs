@@ -12,23 +12,26 @@ const exported = Object.values(manifest.exports).flatMap(
 );
 // The first finds the second by its own URL, and loads it in a new process.
 const loadedByPath = ['testing/other-process', 'testing/shifted-clock'];
-// Commands that run in clients import the functions for timers from `memoir`. A bundler leaves the full store out only
-// if both are in files of their own, which the entry merely re-exports. Of two inputs with one source, the first gets
-// the code.
-const keptApart = [
-  ['chunks/full-store', 'src/entries/index.ts'],
-  ['chunks/schedule', 'src/features/timers/schedule.ts'],
-  ['chunks/list-timers', 'src/features/timers/list-timers.ts'],
-];
 
-// Split by the entries that use each module, the core would be some forty files, and take longer to load. Each of its
-// modules goes into the first of these chunks whose source reaches it. A program without a store needs only early ones.
-const coreChunks = Object.entries({
-  errors: 'platform/errors.ts',
-  values: 'codecs/values/equality.ts',
-  definitions: 'core/table.ts',
-  reads: 'entries/query.ts',
-  engine: 'core/store-parts.ts',
+// Commands that run in clients import these from `memoir`. A bundler leaves the full store out only if it is in
+// another file.
+const timers = ['features/timers/schedule.ts', 'features/timers/list-timers.ts'];
+
+// Split by the entries that use each module, `memoir` would be some seventy files, and take longer to load. Each of
+// its modules goes into the first of these chunks whose sources reach it. Smaller programs need only early ones.
+const storeChunks = Object.entries({
+  errors: ['platform/errors.ts'],
+  values: ['codecs/values/equality.ts'],
+  definitions: ['core/table.ts', 'codecs/standard-schema/output-codec.ts'],
+  reads: ['entries/query.ts'],
+  // These two have side effects, which stay in each bundle that uses their chunk.
+  purity: ['platform/runtime/purity-guard.ts'],
+  scalars: ['codecs/values/date-and-bytes.ts'],
+  engine: ['entries/core.ts', 'entries/client.ts', ...timers],
+  projections: ['entries/folds.ts'],
+  logs: ['entries/log-file.ts', 'entries/log-shared.ts'],
+  store: ['entries/fsm.ts'],
+  'full-store': ['entries/index.ts'],
 });
 const reached = new Map();
 
@@ -40,9 +43,10 @@ function modulesOf(source, bundler) {
   return ids;
 }
 
-function coreChunkOf(id, bundler) {
-  if (!modulesOf('entries/core.ts', bundler).has(id)) return undefined;
-  return coreChunks.find(([, source]) => modulesOf(source, bundler).has(id))?.[0];
+function storeChunkOf(id, bundler) {
+  const reaches = (source) => modulesOf(source, bundler).has(id);
+  if (!reaches('entries/index.ts') || bundler.getModuleInfo(id).isEntry) return undefined;
+  return storeChunks.find(([, sources]) => sources.some(reaches))[0];
 }
 
 await build({
@@ -63,14 +67,13 @@ await build({
     license: { fileName: 'licenses.md' },
     rolldownOptions: {
       input: Object.fromEntries([
-        ...keptApart,
         ...exported.map((name) => [name, `src/entries/${name}.ts`]),
         ...loadedByPath.map((name) => [name, `src/tools/${name}.ts`]),
       ]),
       external: [/^node:/, ...Object.keys(manifest.peerDependencies), ...Object.keys(manifest.imports)],
       platform: 'neutral',
       output: {
-        codeSplitting: { groups: [{ name: coreChunkOf, debugName: 'core' }], includeDependenciesRecursively: false },
+        codeSplitting: { groups: [{ name: storeChunkOf, debugName: 'store' }], includeDependenciesRecursively: false },
         chunkFileNames: 'chunks/[name]-[hash].js',
         paths: { buffer: 'node:buffer', crypto: 'node:crypto', util: 'node:util' },
         // The package has `src`, and the declarations have the documentation.

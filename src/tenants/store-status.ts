@@ -35,7 +35,7 @@ export interface StoreStatus {
  * @throws (rejects) `Damaged`, `FormatUnknown`, `LogRefused`
  */
 export async function readStatus(plan: LogPlan, listed: readonly ListedRelease[]): Promise<StoreStatus | undefined> {
-  const tables = { ...outboxTables(), [TIMERS_TABLE]: timersTable };
+  const tables = { ...outboxTables(), [TIMERS_TABLE]: timersTable() };
   // Recovery reports a damaged snapshot, and goes on without it.
   const options = { tables, mode: 'production', keep: { batches: 1 }, retain: 'all', onError() {} } as const;
   const settings = settingsWith(plan, options, true);

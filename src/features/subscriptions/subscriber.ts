@@ -40,14 +40,14 @@ export interface Source extends SubscriptionHost, Attempts {
   readonly readers: Readers;
   readonly relay: Relay<Delivery> | undefined;
   /** The newest subscriber. Undefined if subscribers do not continue where the last one has ended. */
-  latest?: Subscriber;
+  latest?: ChangeSubscriber;
   /** Where the first one has begun. */
   first?: Position;
   remembered?: Remembered;
 }
 
 /** One RxJS subscription: it claims the position, and runs a `Delivery` in each term. */
-export class Subscriber {
+export class ChangeSubscriber {
   isEnded = false;
   readonly #source: Source;
   readonly #sink: SafeSink<AnyMessage>;

@@ -7,7 +7,7 @@ import { getOrInsert } from '../../platform/collections/maps.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Delivery } from './delivery.js';
 import type { Attempts } from './durable-subscribers.js';
-import { Subscriber, type Source, type SubscriptionHost } from './subscriber.js';
+import { ChangeSubscriber, type Source, type SubscriptionHost } from './subscriber.js';
 import { Reports } from './subscription-reports.js';
 import { subscriptionSettings, type AnyChangesOptions } from './subscription-settings.js';
 import type { AnyMessage } from './subscription-types.js';
@@ -30,7 +30,7 @@ export function subscription(host: SubscriptionHost, given: AnyChangesOptions): 
   const attempts = name === undefined ? create() : getOrInsert(durable!.attempts, name, create);
   const source: Source = { ...host, ...attempts, settings, relay, readers: { count: 0, lateAcks: 0 } };
   return new GuardedObservable<AnyMessage>(parts.settings.onError, (sink) => {
-    const subscriber = new Subscriber(source, sink);
+    const subscriber = new ChangeSubscriber(source, sink);
     detached(() => void subscriber.run());
     return () => subscriber.unsubscribe();
   });

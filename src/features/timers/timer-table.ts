@@ -1,6 +1,7 @@
 import * as t from 'io-ts';
 
 import { definitionOf, plainTable, type TableDefinition } from '../../codecs/definitions/table.js';
+import type { Table } from '../../codecs/definitions/table-types.js';
 import { systemTableOf, TIMER_KEY, TIMERS_TABLE } from '../../codecs/schema/table-roles.js';
 import type { Engine } from '../../projections/tables/engine.js';
 import type { TableState } from '../../projections/tables/table-state.js';
@@ -22,20 +23,25 @@ const TimerCodec = t.strict({
 
 const inOrder = ['at', 'serial'];
 
-export const timersTable = plainTable(TimerCodec, {
-  primaryKey: TIMER_KEY,
-  indexes: {
-    [WAITING_INDEX]: { on: inOrder, where: ({ parked }: TimerRow) => parked === undefined },
-    [PARKED_INDEX]: { on: inOrder, where: ({ parked }: TimerRow) => parked !== undefined },
-  },
-});
+let own: Table | undefined;
+
+export function timersTable(): Table {
+  own ??= plainTable(TimerCodec, {
+    primaryKey: TIMER_KEY,
+    indexes: {
+      [WAITING_INDEX]: { on: inOrder, where: ({ parked }: TimerRow) => parked === undefined },
+      [PARKED_INDEX]: { on: inOrder, where: ({ parked }: TimerRow) => parked !== undefined },
+    },
+  });
+  return own;
+}
 
 /** Adds the table of timers to those of a store. A program with a table of that name keeps it, and has no timers. */
 export function withTimerTable(
   definitions: ReadonlyMap<string, TableDefinition>,
 ): ReadonlyMap<string, TableDefinition> {
   if (definitions.has(TIMERS_TABLE)) return definitions;
-  return new Map([...definitions, [TIMERS_TABLE, definitionOf(TIMERS_TABLE, timersTable)]]);
+  return new Map([...definitions, [TIMERS_TABLE, definitionOf(TIMERS_TABLE, timersTable())]]);
 }
 
 /** Undefined if the store cannot have timers. */
