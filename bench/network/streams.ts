@@ -83,6 +83,8 @@ export async function measureUsers(server: Remote, { clients, batches, repeats }
 
 /** The server's kB for a client with its own rows. It waits for a heartbeat, which empties the cache of rows. */
 export async function measureMemory(server: Remote, order: NetworkOrder): Promise<Measured> {
+  // The store encodes its first batch in idle time, and that memory is not for clients.
+  await sleep(order.budget);
   const before = await server.ask('memory');
   await new Streams(pagesOf(order)).open(server, order.clients);
   await sleep(order.budget);
