@@ -54,7 +54,7 @@ const PROGRAMS = [
   {
     entry: 'memoir/query',
     above: 'memoir/core',
-    kBMax: 20.5,
+    kBMax: 21,
     prints: [0, 1, 't1'],
     source: `
       import { queryOn } from 'memoir/query';

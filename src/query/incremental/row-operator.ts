@@ -5,7 +5,7 @@ import { protect } from '../../codecs/values/protect.js';
 import type { Steps } from '../../platform/async/steps.js';
 import type { Selection } from '../checked-query.js';
 import { each } from '../engine/pausing.js';
-import { compileSteps, type ReadRows } from '../engine/read.js';
+import { compileSteps } from '../engine/read.js';
 import type { Run } from '../engine/run.js';
 import { project, projectedBytes } from '../engine/selection.js';
 import { compileKey, compilePath, idBytes } from '../engine/values.js';
@@ -37,7 +37,10 @@ interface Edit {
   readonly added: RowItem[];
 }
 
-/** A window keeps twice its limit, and at least this many rows more, so that few removals have to read the table. */
+/**
+ * A window keeps this many spare rows, so that few removals have to read the table. Once a window has run out of them,
+ * it and the others of its operator keep as many as their limit, if that is more.
+ */
 const SPARE_MIN = 4;
 
 /** The memory of an item without its value, in bytes. */
@@ -53,25 +56,21 @@ export function operatorFor(context: QueryContext, selection: Selection, view: o
 /** Keeps the first rows of a selection, with their related rows. */
 class RowOperator extends Operator<RowWindow> {
   readonly identity: readonly string[];
-  readonly #capacity: number;
+  #capacity: number;
   readonly #relations: readonly Relation[];
-  readonly #find: ReadRows;
   /** Of all items that it has made. Their average stands for those that it holds. */
   readonly #made = { items: 0, bytes: 0 };
-  readonly #orderValues: readonly ((row: Row) => unknown)[];
   /** The items of all windows, by id. */
   readonly #items = new Map<unknown, RowItem>();
 
   constructor(context: QueryContext, selection: Selection, view: object) {
     super(context, selection, [], view);
     this.identity = this.tracker.primaryKey;
-    this.#capacity = this.limit + Math.max(this.limit, SPARE_MIN);
+    this.#capacity = this.limit + SPARE_MIN;
     this.#relations = selection.with.map((included) => ({
       operator: operatorFor(context, included, view),
       keyOf: compileKey(included.from),
     }));
-    this.#find = compileSteps({ ...selection, limit: this.#capacity });
-    this.#orderValues = selection.order.map(({ path }) => compilePath(path));
   }
 
   override get bytes(): number {
@@ -148,7 +147,10 @@ class RowOperator extends Operator<RowWindow> {
     });
     window.items = yield* insertSorted(meter, kept, inserted, this.compare);
     if (window.items.length > this.#capacity) yield* this.#evictSurplus(window, removed, run);
-    if (!window.isComplete && window.items.length < this.limit) yield* this.#refill(window, run);
+    if (!window.isComplete && window.items.length < this.limit) {
+      this.#capacity = this.limit + Math.max(this.selection.limit, SPARE_MIN);
+      yield* this.#refill(window, run);
+    }
     // Without a limit, all other items are shown already, and there may be many.
     yield* this.#computeValues(this.limit === Infinity ? inserted : this.shown(window), run, replaced);
   }
@@ -163,10 +165,13 @@ class RowOperator extends Operator<RowWindow> {
 
   /** Reads the rows that follow the last item, until the window is full. */
   *#refill(window: RowWindow, run: Run): Steps<void> {
+    const { selection } = this;
+    // Compiled for each run, as it is planned: most queries never read again, and need not hold it.
+    const find = run.once(this, () => compileSteps({ ...selection, limit: this.#capacity }));
     const last = window.items.at(-1);
-    const after = last === undefined ? this.selection.after : this.#orderValues.map((read) => read(last.row));
+    const after = last === undefined ? selection.after : selection.order.map(({ path }) => compilePath(path)(last.row));
     const room = this.#capacity - window.items.length;
-    const rows = yield* this.#find(run, window.key, after, room);
+    const rows = yield* find(run, window.key, after, room);
     window.isComplete = rows.length < room;
     yield* each(run.meter, rows, (row) => {
       const item = this.#itemOf(window, row, run);

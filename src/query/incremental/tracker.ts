@@ -50,9 +50,9 @@ export class Tracker {
   readonly primaryKey: readonly string[];
   readonly idOf: (row: Row) => unknown;
   readonly matches: (row: Row, run: Run) => boolean;
-  readonly watcher: Watcher;
-  /** Finds the version that a row has in another state. */
-  readonly #versionIn: (run: Run, row: Row) => Row | undefined;
+  readonly #context: QueryContext;
+  readonly #table: string;
+  readonly #isBare: boolean;
   readonly #links: readonly LinkTracker[];
   #changes = new Map<unknown, ChangedRow>();
 
@@ -66,14 +66,11 @@ export class Tracker {
   ) {
     const { primaryKey, bare } = readerOf(view, table).statistics.definition;
     this.primaryKey = primaryKey;
+    this.#context = context;
+    this.#table = table;
+    this.#isBare = bare;
     this.idOf = compileRowId(this.primaryKey);
     this.matches = compileTest(where);
-    this.watcher = (change) => {
-      const isNeeded = context.schedule();
-      if (isNeeded) this.#changes.set(this.idOf(changedRow(change)), change);
-    };
-    this.#versionIn = (run, row) =>
-      readerOf(run.view, table).get(bare ? row[primaryKey[0]!] : primaryKey.map((field) => row[field]));
     const local = conjunctsOf(where).filter((part) => linksOf(part).length === 0);
     const routable = local.filter((part) => routesOf(part).length <= PARENT_ROUTES_MAX);
     const parent: Parent = { table, local, reachable: [...routable, ...reachable] };
@@ -84,6 +81,12 @@ export class Tracker {
     }
     this.#links = links;
   }
+
+  // A closure of the constructor would hold all its variables, and the first view with them.
+  readonly watcher: Watcher = (change) => {
+    const isNeeded = this.#context.schedule();
+    if (isNeeded) this.#changes.set(this.idOf(changedRow(change)), change);
+  };
 
   /** Adds a row that is part of the result, unless the batch has written it. */
   touch(id: unknown, row: Row): void {
@@ -102,6 +105,12 @@ export class Tracker {
     }
     if (changes.size > 0) this.#changes = new Map();
     return changes;
+  }
+
+  /** Finds the version that a row has in another state. */
+  #versionIn({ view }: Run, row: Row): Row | undefined {
+    const { primaryKey } = this;
+    return readerOf(view, this.#table).get(this.#isBare ? row[primaryKey[0]!] : primaryKey.map((field) => row[field]));
   }
 }
 

@@ -15,7 +15,7 @@ import { checkTextBytes, RowSet, type RowsVersion } from './row-set.js';
 import type { State } from './timeline.js';
 
 /** The memory of a compiled read of a table, and what each character of the query adds to it, in bytes. */
-const READ_BYTES = 12_000;
+const READ_BYTES = 8000;
 const CHARACTER_BYTES = 30;
 
 /** Up to this many changes are always applied. Beyond it, reading the result again may cost less. */

@@ -42,6 +42,16 @@ describe('the rows that a batch makes a live query read', () => {
     expect(costOf(live, write, 500)).toBe(cost);
   });
 
+  it('are four spare rows at first, and as many as the limit once those have run out', () => {
+    const store = tracker(200);
+    const first = query('issues', { limit: 20 });
+    let results: unknown[] = [];
+    expect(rowsRead(() => (results = resultsOf(store.live(first))))).toBe(24);
+    const costs = Array.from({ length: 30 }, (_, id) => rowsRead(() => store.transact((tx) => tx.issues.delete(id))));
+    expect(costs.flatMap((cost, id) => (cost > costs[0]! ? id : []))).toEqual([4, 25]);
+    expect(results.at(-1)).toEqual(first(store.now()));
+  });
+
   it('are as few in a store that keeps one batch', () => {
     const options = { keep: { batches: 1 } };
     expect(costOf(teams, (tx) => tx.issues.update(0, { assignee: 1 }), 500, options)).toBe(2);

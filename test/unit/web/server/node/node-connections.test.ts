@@ -3,6 +3,8 @@ import { once } from 'node:events';
 import { Agent, createServer, get, request as send, type IncomingMessage, type RequestListener } from 'node:http';
 import { connect as connectHttp2, constants, createServer as createHttp2Server } from 'node:http2';
 import { connect, type AddressInfo } from 'node:net';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 
 import express from 'express';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -48,6 +50,22 @@ async function http2Of(listener: RequestListener) {
 }
 
 describe('node:http', () => {
+  it('holds no chunk that it has written while a stream stays open', async () => {
+    const written: WeakRef<object>[] = [];
+    function pull(controller: ReadableStreamDefaultController<Uint8Array>): void {
+      if (written.length > 0) return;
+      const chunk = new Uint8Array(10);
+      written.push(new WeakRef(chunk));
+      controller.enqueue(chunk);
+    }
+    const response = await responseOf(await listen(nodeHandler(() => new Response(new ReadableStream({ pull })))));
+    await once(response, 'data');
+    setFlagsFromString('--expose-gc');
+    (runInNewContext('gc') as () => void)();
+    expect(written[0]!.deref()).toBeUndefined();
+    response.destroy();
+  });
+
   it.each(['short', 'long'])('counts a %s answer until the client has read it', async (kind) => {
     const { handler, probe, parts } = servedAnswers(ONE);
     const response = await responseOf(`${await listen(nodeHandler(handler))}/${kind}/${MANY}`);
