@@ -230,7 +230,7 @@ describe('memory', () => {
   });
 
   it('that waiting can free ends the whole sync request, which a client repeats', async () => {
-    const { as } = desk(3000, { memoryPerUser: 2 * MB });
+    const { as } = desk(4800, { memoryPerUser: 2 * MB });
     const first = await as('ada').sync([TICKETS]);
     await first.next();
     const ask = () => as('ada').post('sync', { subscriptions: [FIRST, { ...TICKETS, where: { id: { gt: 1 } } }] });
