@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { expect, it } from 'vitest';
@@ -78,4 +78,16 @@ query('issues', { with: { comments: { with: { issue: true, author: true } } } })
     .map((line) => line.slice(line.indexOf('error')));
   expect(errors.map((line) => /'(\w+)' does not exist/.exec(line)?.[1])).toEqual(['stauts', 'below', 'author']);
   for (const line of errors) expect(line.length).toBeLessThan(450);
+});
+
+it('the first 200 characters of an error name the field and the problem', { timeout: 120_000 }, () => {
+  const lines = readFileSync(join(root, 'test/types/mistakes.test-d.ts'), 'utf8').split('\n');
+  const errors = compile(lines.join('\n').replaceAll('@ts-expect-error', '')).stdout.split(/\n(?=\S)/);
+  const mistakes = lines.flatMap((line, i) => {
+    const parts = line.split('@ts-expect-error ')[1]?.split(' | ') ?? [];
+    return parts.map((part) => ({ part, error: errors.find((one) => one.includes(`program.ts(${i + 2},`)) }));
+  });
+  expect(mistakes.length).toBeGreaterThan(40);
+  for (const { part, error = '' } of mistakes)
+    expect.soft(error.replace(/^.*?error TS\d+: /, '').slice(0, 200)).toContain(part);
 });

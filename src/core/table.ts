@@ -1,4 +1,4 @@
-import type { NoReferences, Reference, ReferenceOptions } from '../codecs/definitions/reference-types.js';
+import type { GivenReference, NoReferences, ReferenceOptions } from '../codecs/definitions/reference-types.js';
 import type {
   Declared,
   IndexSpec,
@@ -46,7 +46,7 @@ export function table<
   C extends Schema,
   const P extends PrimaryField<R> | readonly [PrimaryField<R>, ...PrimaryField<R>[]],
   const I extends Readonly<Record<string, IndexSpec<R>>>,
-  const F extends Readonly<Record<string, Reference<R>>> = NoReferences,
+  const F extends Readonly<Record<string, GivenReference<R>>> = NoReferences,
   // Names the row type for the parameters. The result does not use it, or it would be inferred from the expected type.
   R = TypeOf<C>,
 >(

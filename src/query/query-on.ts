@@ -40,9 +40,12 @@ interface Definitions<S extends Tables, X> {
 /** Invalid options are compared with the type that they should have, so that the error names the property at fault. */
 type Checked<O, T> = [O] extends [T] ? ('unknown name' extends Findings<O, T> ? T : O) : T;
 
+/** An error about a template in the place of a query begins with this name, and then lists the parameters. */
+type QueryWithUnboundParams<P, A, V> = QueryTemplate<P, A, V>;
+
 type Built<D extends Database, A, P> = unknown extends P
   ? Query<A, Readers<D['tables']>>
-  : QueryTemplate<Flat<P>, A, Readers<D['tables']>>;
+  : QueryWithUnboundParams<Flat<P>, A, Readers<D['tables']>>;
 
 /** Builds queries on the tables that `queryOn` was given. */
 export interface QueryBuilder<S extends Tables, X = unknown> {

@@ -30,6 +30,11 @@ export interface Reference<R> {
   readonly existing?: 'refuse' | 'report';
 }
 
+/** A reference whose `to` may be any object, so that `Checked` gets to explain a wrong one. */
+export interface GivenReference<R> extends Omit<Reference<R>, 'to'> {
+  readonly to: Reference<R>['to'] | object;
+}
+
 /** The type of `references` for a table without any. */
 export type NoReferences = Readonly<Record<never, never>>;
 
@@ -44,12 +49,15 @@ export interface ReferenceOptions<R, P, F> {
   readonly references?: F & NoInfer<{ readonly [N in keyof F]: Checked<R, P, F[N]> }>;
 }
 
-/** `unknown` if a reference is valid; otherwise its invalid property, with a type that says why. */
+/**
+ * `unknown` if a reference is valid; otherwise a message as the type of its `fields`. An error there names them,
+ * whereas one at `to` would begin with the whole type of the table.
+ */
 type Checked<R, P, F> = F extends {
   readonly fields: infer N extends readonly unknown[];
   readonly to: infer T;
 }
-  ? CheckedTarget<KeyIn<R, N>, R, P, T> & CheckedAction<R, N, F>
+  ? CheckedTarget<KeyIn<R, N>, R, P, T, CheckedAction<R, N, F>>
   : unknown;
 
 /** The key that the fields hold if none is null. */
@@ -57,11 +65,15 @@ type KeyIn<R, N extends readonly unknown[]> = {
   readonly [I in keyof N]: N[I] extends keyof R ? Exclude<Input<R[N[I]]>, null | undefined> : never;
 };
 
-type CheckedTarget<Held, R, P, T> = [T] extends [() => Derived]
-  ? { readonly to: 'the table of a projection cannot be referenced' }
-  : [Held] extends [AnyTuple<T extends () => infer To ? KeyOf<To> : PrimaryKey<R, P>>]
-    ? unknown
-    : { readonly to: 'the types of the fields differ from those of the primary key of this table' };
+type CheckedTarget<Held, R, P, T, IfValid> = [T] extends [() => Derived]
+  ? { readonly fields: 'the table of a projection cannot be referenced' }
+  : [T] extends [Reference<R>['to']]
+    ? [Held] extends [AnyTuple<TargetKey<R, P, T>>]
+      ? IfValid
+      : { readonly fields: 'these fields must have the types of the referenced primary key' }
+    : { readonly fields: '`to` must be a function that returns a table' };
+
+type TargetKey<R, P, T> = T extends () => infer To ? KeyOf<To> : PrimaryKey<R, P>;
 
 /** A primary key as a tuple; any tuple if the type of the key is not known. */
 type AnyTuple<K> = unknown extends K ? readonly unknown[] : [K] extends [readonly unknown[]] ? K : readonly [K];
@@ -69,7 +81,7 @@ type AnyTuple<K> = unknown extends K ? readonly unknown[] : [K] extends [readonl
 type CheckedAction<R, N, F> = F extends { readonly onDelete: 'setNull' }
   ? N extends readonly NullableField<R>[]
     ? unknown
-    : { readonly onDelete: 'setNull needs fields that allow null' }
+    : { readonly fields: 'setNull needs fields that allow null' }
   : unknown;
 
 type NullableField<R> = { [F in keyof R]: null extends R[F] ? F : never }[keyof R];

@@ -143,7 +143,10 @@ export interface TableWriter<R, K, I, W = unknown> extends TableReader<R, K, I> 
    *
    * @throws `RowNotFound`; `KeyChanged` if the update changes the primary key; and the errors of `insert`
    */
-  update(key: K, change: PatchOf<R, W> | ((row: R) => Written<R, W>)): R;
+  update<Returned = never>(
+    key: K & IsWhole<Returned, Written<R, W>>,
+    change: PatchOf<R, W> | (((row: R) => Written<R, W>) & Returns<Returned>),
+  ): R;
   /** Deletes a row. Returns false if there was none. */
   delete(key: K): boolean;
   /** Deletes the rows that a scan of the range would return; returns their number. */
@@ -155,6 +158,21 @@ export interface TableWriter<R, K, I, W = unknown> extends TableReader<R, K, I> 
 export type Patch<R> = { readonly [F in keyof R]?: Input<R[F]> | undefined };
 
 type PatchOf<R, W> = unknown extends W ? Patch<R> : { readonly [F in keyof W]?: W[F] | undefined };
+
+/** Is always `unknown`, but makes TypeScript infer `A` from a function. */
+type Returns<A> = [A] extends [unknown] ? unknown : (row: never) => A;
+
+/**
+ * `unknown`, or a message if the returned row lacks fields. It goes with the key, because an error at the function
+ * would begin with the whole type of the row. The first test lets generic code pass, where the second stays undecided.
+ */
+type IsWhole<Returned, Row> = [Returned] extends [Row] ? unknown : Lacking<MissingFields<Returned, Row>>;
+
+type Lacking<F> = [F] extends [never] ? unknown : { 'the function must return a whole row, but omits': F };
+
+type MissingFields<Given, Row> = unknown extends Given
+  ? never
+  : { [F in keyof Row]-?: {} extends Pick<Row, F> ? never : Exclude<F, keyof Given> }[keyof Row];
 
 /** The tables of a view, by name. */
 export type Readers<S extends Tables> = {

@@ -1,4 +1,5 @@
 import type { Synced } from '../client/client-types.js';
+import type { ListSource } from '../client/growing-list.js';
 import type { Query } from '../../query/facade.js';
 import { liveSource, skippedSource } from './live-source.js';
 import { useResult, type UseLiveOptions } from './use-result.js';
@@ -39,13 +40,14 @@ export function useLive<V, A>(
   options?: UseLiveOptions<NoInfer<A>>,
 ): Synced<A>;
 export function useLive<V, A>(
-  client: { peek(query: Query<never, V>): unknown },
-  query: Query<A, NoInfer<V>> | undefined,
-  options?: UseLiveOptions<NoInfer<A>>,
-): Synced<A | undefined>;
-export function useLive<V, A>(
   store: { readonly head: number; read(query: (view: V) => never): unknown },
   query: ((view: NoInfer<V>) => A) | undefined,
+  options?: UseLiveOptions<NoInfer<A>>,
+): Synced<A | undefined>;
+// TypeScript reports the last overload. It takes both sources, so that the error is about the query.
+export function useLive<V, A>(
+  source: ListSource<V>,
+  query: Query<A, NoInfer<V>> | undefined,
   options?: UseLiveOptions<NoInfer<A>>,
 ): Synced<A | undefined>;
 export function useLive(from: object, query: unknown, options: UseLiveOptions<unknown> = {}): Synced<unknown> {
