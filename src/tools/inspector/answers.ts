@@ -111,10 +111,19 @@ export interface ShownRow {
   readonly changed?: 'new' | readonly string[];
   /** The position of the row when sorted by a field; the order of these strings is that of the rows. */
   readonly position?: string;
+  /** Absent if it refers to no row. */
+  readonly links?: readonly RowLink[];
+}
+
+/** The row that some fields refer to. */
+export interface RowLink {
+  readonly fields: readonly string[];
+  readonly table: string;
+  readonly key: string;
 }
 
 /** A row with its history. */
-export interface RowAnswer {
+export interface RowAnswer extends Pick<ShownRow, 'links'> {
   readonly offset: number;
   readonly keyParts: readonly Shown[];
   /** Absent if the row does not exist at this offset. */

@@ -1,9 +1,9 @@
 import { recordedCommand } from '../../../store/facade.js';
-import { withoutRecording } from '../../../core/facade.js';
+import { systemTableOfChange, withoutRecording } from '../../../core/facade.js';
 import type { BatchLine } from '../answers.js';
 import { offsetAsked, type Answer } from '../inspected.js';
 import { CELL, cutText, DETAIL, shown, shownChange, shownFields } from '../shown.js';
-import { batchAt, BATCHES_AT_ONCE, batchesIn, oldestBatch, type AnyBatch } from '../source.js';
+import { batchAt, BATCHES_AT_ONCE, batchesIn, oldestBatch, type AnyBatch, type AnyChange } from '../source.js';
 import { WorkLimit } from '../work-limit.js';
 
 /** Batches in an answer. */
@@ -63,7 +63,14 @@ export function batchLine({ offset, at, id, hasGeneratedId, meta, changes, event
     ...(id !== undefined && hasGeneratedId !== true && { id: cutText(id, CELL.text) }),
     meta: shownFields(withoutRecording(meta), CELL),
     changes: changes.length,
-    first: changes.slice(0, FIRST).map(shownChange),
+    first: firstChanges(changes).map(shownChange),
     events: events.slice(0, FIRST).map(({ type }) => type),
   };
+}
+
+/** The program's own changes come before those of system tables, whose keys are mostly generated ids. */
+function firstChanges(changes: readonly AnyChange[]): readonly AnyChange[] {
+  const own: AnyChange[] = [];
+  for (const change of changes) if (!systemTableOfChange(change) && own.push(change) === FIRST) break;
+  return [...new Set([...own, ...changes.slice(0, FIRST)])].slice(0, FIRST);
 }

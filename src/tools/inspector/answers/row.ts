@@ -6,6 +6,7 @@ import { offsetAsked, tableName, type Answer } from '../inspected.js';
 import { RequestProblem } from '../request-parameters.js';
 import { CELL, changedFields, cutText, DETAIL, entriesOf, keyFromText, shownFields, shownKey } from '../shown.js';
 import { readAt, tableIn, type AnyRowChange, type Source } from '../source.js';
+import { linkFinder } from './links.js';
 import { keyArgument } from './rows.js';
 
 /** Changes of a row in an answer. */
@@ -35,10 +36,11 @@ export const rowAnswer: Answer<'row'> = async (inspected, parameters) => {
   const later = all.filter((change) => change.offset > offset).length;
   const start = isHot ? 0 : Math.max(0, Math.min(later - LATER_MAX, all.length - CHANGES_MAX));
   const history = all.slice(start, start + CHANGES_MAX);
+  const linksOf = await linkFinder(source, name);
   return {
     offset,
     keyParts: shownKey(parts),
-    ...(row !== undefined && { fields: shownFields(row, DETAIL) }),
+    ...(row !== undefined && { fields: shownFields(row, DETAIL), ...linksOf(row) }),
     history: history.map(eventOf),
     isCut: isHot || history.length < all.length,
   };

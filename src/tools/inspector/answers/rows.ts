@@ -5,6 +5,7 @@ import { RequestProblem } from '../request-parameters.js';
 import { CELL, differentNames, keyToText, shownFields } from '../shown.js';
 import { oldestBatch, readAt, tableIn, type AnyTable, type Row } from '../source.js';
 import { WorkLimit } from '../work-limit.js';
+import { linkFinder } from './links.js';
 import { findRows, type Search } from './row-search.js';
 import { sortedRows } from './sorted-rows.js';
 import { ignoreStale } from './up-to-date.js';
@@ -39,9 +40,11 @@ export const rowsAnswer: Answer<'rows'> = async (inspected, parameters) => {
   });
   const since = parameters.count('since', undefined);
   const isReadable = since !== undefined && since >= oldestBatch(source) - 1 && since <= source.head;
+  const linksOf = await linkFinder(source, name);
   const show = (earlier: AnyTable | undefined): readonly ShownRow[] =>
     rows.map(({ row, position }) => ({
       ...shownRow(row, keyFields, earlier),
+      ...linksOf(row),
       ...(position !== undefined && { position }),
     }));
   const compared = isReadable

@@ -1,4 +1,4 @@
-import type { Bounds, Schema } from '../answers.js';
+import type { Bounds, RowLink, Schema } from '../answers.js';
 import type { Place } from './place.js';
 
 /** What all parts of the page share. */
@@ -33,9 +33,9 @@ export interface Part {
   close?(): void;
 }
 
-/** The value of `place.row`. */
-export function rowPlace(table: string, key: string): string {
-  return `${key} ${table}`;
+/** Opens a row beside the view, at the same moment. */
+export function openRow(screen: Screen, { table, key }: Pick<RowLink, 'table' | 'key'>): void {
+  screen.go({ row: `${key} ${table}`, batch: undefined });
 }
 
 export function rowAt({ row }: Place): { readonly table: string; readonly key: string } | undefined {

@@ -1,5 +1,5 @@
-import type { BatchLine, Fields, FieldChange, Shown } from '../answers.js';
-import { dim, formatNumber, h } from './dom.js';
+import type { BatchLine, Fields, FieldChange, RowLink, Shown, ShownRow } from '../answers.js';
+import { dim, formatNumber, h, link } from './dom.js';
 
 /**
  * Characters that cannot be seen, or that change what is seen around them: controls, lone surrogates, marks of
@@ -95,13 +95,26 @@ export function changeNodes(fields: readonly FieldChange[], kind: string): reado
   );
 }
 
-/** The actor of a batch, and what else its `meta` says. */
+/** The actor is second because it is often a UUID, which would leave no room for the command. */
+const LEADING_META = ['command', 'actor'];
+
+/** The command and the actor of a batch, and then what else its `meta` says. */
 export function metaNodes(meta: Fields): readonly Node[] {
-  return meta.map(([name, value]) =>
-    name === 'actor'
-      ? h('strong', { title: 'actor' }, valueNode(value))
-      : h('span', {}, dim(...textNodes(name), ' '), valueNode(value)),
-  );
+  const leading = LEADING_META.flatMap((wanted) => meta.filter(([name]) => name === wanted));
+  const rest = meta.filter((field) => !leading.includes(field));
+  return [
+    ...leading.map(([name, value]) => h(name === 'actor' ? 'strong' : 'span', { title: name }, valueNode(value))),
+    ...rest.map(([name, value]) => h('span', {}, dim(...textNodes(name), ' '), valueNode(value))),
+  ];
+}
+
+/** The value of a field, as a link if the field refers to a row. */
+export function fieldNode(name: string, value: Shown, links: ShownRow['links'], follow?: (to: RowLink) => void): Node {
+  const to = links?.find(({ fields }) => fields.includes(name));
+  if (to === undefined || follow === undefined) return valueNode(value);
+  const node = link([valueNode(value)], `Open this row of ${to.table}`, () => follow(to));
+  node.classList.add('reference');
+  return node;
 }
 
 export function keyNodes(parts: readonly Shown[]): readonly Node[] {

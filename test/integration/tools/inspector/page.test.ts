@@ -170,6 +170,51 @@ describe('the page', () => {
     await page.getByRole('complementary').waitFor({ state: 'detached' });
   });
 
+  it('shows the command, the actor and the own changes of a batch before generated ids', async () => {
+    const notes = table(t.strict({ id: t.string }), { primaryKey: 'id' });
+    const store = createStore({ tables: { notes, ...sessionTables() } });
+    const [actor, client] = [crypto.randomUUID(), crypto.randomUUID()];
+    store.transact(
+      (tx) => {
+        tx['memoir.sessions'].insert({ user: actor, client, sequence: 1, confirmed: 0, expires: 2 ** 50 });
+        tx.notes.insert({ id: 'n1' });
+      },
+      { meta: { access: client, actor, command: 'addNote' } },
+    );
+    await using served = await serveInspector(inspector(store));
+    const page = await visit(served.url);
+    await page.getByRole('button', { name: 'Log' }).click();
+    expect(await page.locator('.batches .meta').textContent()).toBe(`addNote${actor}access ${client}`);
+    expect(await page.locator('.batches .what').textContent()).toMatch(/^insert notes n1insert memoir.sessions/);
+    await page.goto('about:blank');
+  });
+
+  it('opens the row that a reference leads to, at the same moment', async () => {
+    const teams = table(t.strict({ id: t.string, motto: t.string }), { primaryKey: 'id' });
+    const people = table(t.strict({ id: t.number, team: t.string, boss: t.union([t.number, t.null]) }), {
+      primaryKey: 'id',
+      references: { team: { fields: ['team'], to: () => teams }, boss: { fields: ['boss'], to: 'self' } },
+    });
+    const store = createStore({ tables: { people, teams } });
+    store.transact((tx) => {
+      tx.teams.insert({ id: HOSTILE, motto: 'first motto' });
+      tx.people.insert({ id: 1, team: HOSTILE, boss: null });
+      tx.people.insert({ id: 2, team: HOSTILE, boss: 1 });
+    });
+    store.transact((tx) => tx.teams.update(HOSTILE, { motto: 'second motto' }));
+    await using served = await serveInspector(inspector(store));
+    const page = await visit(served.url);
+    await page.getByRole('slider').press('ArrowLeft');
+    await page.locator('.position', { hasText: '#1 of 2' }).waitFor();
+    expect(await page.locator('tbody .reference').allTextContents()).toEqual([HOSTILE, HOSTILE, '1']);
+    await page.getByTitle('Open this row of people').press('Enter');
+    await page.getByRole('heading', { name: 'people 1' }).waitFor();
+    await page.getByRole('complementary').getByTitle('Open this row of teams').click();
+    await page.getByRole('definition').filter({ hasText: 'first motto' }).waitFor();
+    expect(await page.locator('img').count()).toBe(0);
+    await page.goto('about:blank');
+  });
+
   it('can be used with the keyboard alone', async () => {
     const { page } = await open();
     await page.locator('tbody tr').first().focus();

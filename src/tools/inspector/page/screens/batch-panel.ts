@@ -1,7 +1,7 @@
 import type { BatchAnswer, ShownChange } from '../../answers.js';
 import { ask, Newest } from '../client.js';
 import { button, countOf, dim, formatNumber, h, iconButton, link } from '../dom.js';
-import { rowPlace, type Part, type Screen } from '../screen.js';
+import { openRow, type Part, type Screen } from '../screen.js';
 import { changeNodes, keyNodes, metaNodes, textNodes, timeNode, valueNode } from '../values.js';
 
 /** A batch, with each row before and after. */
@@ -77,7 +77,7 @@ export class BatchPanel implements Part {
 
   #change({ table, key, keyParts, kind, fields }: ShownChange): HTMLElement {
     const open = link([...textNodes(`${table} `), ...keyNodes(keyParts)], 'Open the row', () =>
-      this.#screen.go({ row: rowPlace(table, key), batch: undefined }),
+      openRow(this.#screen, { table, key }),
     );
     const head = h('div', { className: 'when' }, h('span', { className: kind }, kind), open);
     return h('li', {}, head, ...changeNodes(fields, kind));

@@ -1,6 +1,6 @@
-import type { Fields, Shown, ShownRow } from '../../answers.js';
+import type { Fields, RowLink, Shown, ShownRow } from '../../answers.js';
 import { button, countOf, dim, h } from '../dom.js';
-import { textNodes, valueNode } from '../values.js';
+import { fieldNode, textNodes } from '../values.js';
 
 /** Columns that fit on a page; the others are shown with a single row. */
 const COLUMNS_MAX = 40;
@@ -11,6 +11,7 @@ interface RowGridOptions {
   readonly columns?: readonly string[];
   readonly sort?: (field: string) => void;
   readonly open?: (key: string) => void;
+  readonly follow?: (to: RowLink) => void;
 }
 
 interface GridState {
@@ -70,14 +71,14 @@ export class RowGrid {
     return cell;
   }
 
-  #row({ key, fields, changed }: ShownRow, columns: readonly string[], isOpen: boolean): HTMLTableRowElement {
+  #row({ key, fields, changed, links }: ShownRow, columns: readonly string[], isOpen: boolean): HTMLTableRowElement {
     const values = new Map<string, Shown>(fields);
-    const { open } = this.#options;
+    const { open, follow } = this.#options;
     const row = h('tr', { className: changed === 'new' ? 'new' : changed === undefined ? '' : 'changed' });
     for (const name of columns) {
       const value = values.get(name);
       const cell = h('td', { className: this.#isNumeric.get(name) === true ? 'number' : '' });
-      if (value !== undefined) cell.append(valueNode(value));
+      if (value !== undefined) cell.append(fieldNode(name, value, links, follow));
       if (Array.isArray(changed) && changed.includes(name)) cell.classList.add('changed');
       row.append(cell);
     }
@@ -85,12 +86,13 @@ export class RowGrid {
     row.dataset['key'] = key;
     row.ariaSelected = String(isOpen);
     row.tabIndex = 0;
-    row.onclick = () => {
+    row.onclick = ({ target }) => {
+      if ((target as Element).closest('.reference') !== null) return;
       // A text that was just selected is to be copied.
       if (getSelection()?.isCollapsed !== false) open(key);
     };
     row.onkeydown = (event) => {
-      if (event.key === 'Enter') open(key);
+      if (event.key === 'Enter' && event.target === row) open(key);
     };
     return row;
   }

@@ -1,9 +1,9 @@
-import type { RowAnswer, RowEvent, Shown } from '../../answers.js';
+import type { RowAnswer, RowEvent, RowLink, Shown } from '../../answers.js';
 import { ask, Newest } from '../client.js';
 import { dim, formatNumber, h, iconButton, link } from '../dom.js';
-import { rowAt, type Part, type Screen } from '../screen.js';
+import { openRow, rowAt, type Part, type Screen } from '../screen.js';
 import { showText } from './text-dialog.js';
-import { changeNodes, keyNodes, metaNodes, textNodes, timeNode, valueNode } from '../values.js';
+import { changeNodes, fieldNode, keyNodes, metaNodes, textNodes, timeNode } from '../values.js';
 
 /** A row at the moment, with all its changes. */
 export class RowPanel implements Part {
@@ -32,13 +32,19 @@ export class RowPanel implements Part {
     });
   }
 
-  #show(row: RowKey, { offset, keyParts, fields, history, isCut }: RowAnswer): void {
+  #show(row: RowKey, { offset, keyParts, fields, links, history, isCut }: RowAnswer): void {
     const current = history.find((event) => event.offset <= offset);
     const title = h('h2', {}, dim(...textNodes(`${row.table} `)), ...keyNodes(keyParts));
     const close = iconButton('close', 'Close (Esc)', () => this.#screen.go({ row: '' }));
+    const follow = (to: RowLink): void => openRow(this.#screen, to);
     const values = fields?.flatMap(([name, value], i) => [
       h('dt', {}, ...textNodes(name)),
-      h('dd', {}, ...this.#detail(value, { ...row, at: offset, path: String(i) })),
+      h(
+        'dd',
+        {},
+        fieldNode(name, value, links, follow),
+        ...this.#showAll(value, { ...row, at: offset, path: String(i) }),
+      ),
     ]);
     this.element.replaceChildren(
       h('header', {}, title, close),
@@ -52,11 +58,11 @@ export class RowPanel implements Part {
     );
   }
 
-  /** A value, with a button for the rest if it was cut. */
-  #detail(value: Shown, at: Parameters<typeof showText>[0]): readonly Node[] {
-    if (!isIncomplete(value)) return [valueNode(value)];
+  /** A button for the rest of a value, if it was cut. */
+  #showAll(value: Shown, at: Parameters<typeof showText>[0]): readonly Node[] {
+    if (!isIncomplete(value)) return [];
     const show = (): void => void showText(at).catch((error: unknown) => this.#screen.fail(error));
-    return [valueNode(value), link('Show all', 'Show the whole value', show)];
+    return [link('Show all', 'Show the whole value', show)];
   }
 
   #event({ offset, at, kind, meta, fields }: RowEvent, isCurrent: boolean): HTMLElement {

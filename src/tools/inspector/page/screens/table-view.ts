@@ -3,7 +3,7 @@ import { ask, Newest } from '../client.js';
 import { countOf, formatNumber, h } from '../dom.js';
 import { ChartPanel } from './chart-panel.js';
 import { RowGrid } from './row-grid.js';
-import { rowAt, rowPlace, ZONE, type Part, type Screen } from '../screen.js';
+import { openRow, rowAt, ZONE, type Part, type Screen } from '../screen.js';
 
 const LIMIT = 100;
 /** A search that takes longer, in ms, shows what it has found so far. */
@@ -50,7 +50,8 @@ export class TableView implements Part {
     this.#grid = new RowGrid({
       keyFields: info?.key ?? [],
       sort: (field) => this.#sortBy(field),
-      open: (key) => screen.go({ row: rowPlace(table, key), batch: undefined }),
+      open: (key) => openRow(screen, { table, key }),
+      follow: (to) => openRow(screen, to),
     });
     this.#filter.onchange = () => screen.go({ where: this.#filter.value.trim() });
     this.#first.onclick = () => this.#loads.run((isStale) => this.#findFirst(isStale));
