@@ -10,6 +10,7 @@ export type {
 } from '../web/client/client-types.js';
 export { growingList, type GrowingList, type ListSource } from '../web/client/growing-list.js';
 export { ServerError } from '../web/client/network/transport.js';
+export type { UniqueViolationData } from '../web/protocol/commands.js';
 export type { HistoryChange } from '../web/protocol/history.js';
 export type { UndoResult } from '../web/protocol/undo.js';
 export type { Problem } from '../web/protocol/problem.js';

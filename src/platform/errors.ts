@@ -40,6 +40,7 @@ export type WarningReason =
   | 'DefaultRestored' | 'IdNotRecorded' | 'ImpureCommand' | 'StoredValueModified'
   // serving
   | 'HiddenFieldReturned' | 'ChildTableOpen' | 'CommandUnguarded' | 'SecretRecorded' | 'LogoutUnseen'
+  | 'RuleMissing'
   // history
   | 'StreamsNotRetained' | 'RetentionUnstated' | 'HistoryIncomplete'
   // clients
@@ -100,6 +101,7 @@ export interface ErrorFields {
     | 'NodeLocal'
     | 'QueryInvalid'
     | 'QueryTooLarge'
+    | 'RuleInvalid'
     | 'IdReused'
     | 'StoreNotFound'
     | 'ReleaseTooOld'

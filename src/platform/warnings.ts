@@ -14,6 +14,7 @@ const CODES: Readonly<Record<WarningReason, ErrorCode>> = {
   StoredValueModified: 'RowInvalid',
   HiddenFieldReturned: 'DefinitionInvalid',
   ChildTableOpen: 'DefinitionInvalid',
+  RuleMissing: 'DefinitionInvalid',
   CommandUnguarded: 'DefinitionInvalid',
   SecretRecorded: 'DefinitionInvalid',
   LogoutUnseen: 'DefinitionInvalid',

@@ -13,7 +13,7 @@ export {
 export { compileCondition, conjunctsOf, linksOf } from './engine/condition.js';
 export { each, retried, Suspended, type RunMeter } from './engine/pausing.js';
 export { compileRead, compileSteps, compileTest, withoutPauses } from './engine/read.js';
-export { Run } from './engine/run.js';
+export { readerOf, Run } from './engine/run.js';
 export { compileRows } from './engine/selection.js';
 export { compileKey, compileOrder, compilePath, idBytes, idOfAll, typeOf } from './engine/values.js';
 export { LiveResult } from './incremental/live-result.js';

@@ -1,3 +1,4 @@
+import type { RowOf, Tables } from '../../codecs/definitions/table-types.js';
 import type { Position } from '../../log/position.js';
 import type { Refusal } from '../../features/sessions/outcomes.js';
 
@@ -46,6 +47,13 @@ export type CommandOutcome = (
   /** True if this is the stored outcome of an earlier request. */
   readonly repeated?: true;
 };
+
+/** The `data` of a rejection with the code `UniqueViolation`, if it has any: the fields of the key that is taken. */
+export type UniqueViolationData<S extends Tables = Tables> = {
+  [N in keyof S]: { readonly table: N; readonly fields: readonly FieldOf<RowOf<S[N]>>[] };
+}[keyof S & string];
+
+type FieldOf<R> = unknown extends R ? string : R extends unknown ? keyof R & string : never;
 
 /** The answer to `POST commands`: an outcome for each command, in order. */
 export interface CommandsResponse {

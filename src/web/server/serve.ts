@@ -8,6 +8,7 @@ import { HOSTING, type HasHosting } from '../../tenants/hosting.js';
 import type { Stores } from '../../tenants/stores-types.js';
 import { warnOfOpenChildren } from './access/open-children.js';
 import { Policy } from './access/policy.js';
+import { withoutRepeatedRuleErrors } from './access/rule-mistakes.js';
 import { Authenticator } from './authenticator.js';
 import { machineRouting } from './cluster/machine-routing.js';
 import { NODE_OPTION_NAMES, type ServeNodeOptions } from './cluster/node-options.js';
@@ -147,6 +148,12 @@ export function serve<
   node: { readonly store: ReadableStore<S, E>; readonly consensus: object; readonly previous: P | undefined },
   options: ServeNodeOptions<NoInfer<S>, NoInfer<E>, U, X, NoInfer<P>>,
 ): StoreHandler<U>;
+// The last overload covers this one. With four, TypeScript 5 reports only the last, which names the mistake.
+/** Makes a state machine available over HTTP. It takes commands if you pass `propose`. */
+export function serve<S extends Tables, E extends EventSchemas = NoEvents, U extends User = User, const X = unknown>(
+  machine: { readonly store: ReadableStore<S, E> },
+  options: ServeOptions<NoInfer<S>, NoInfer<E>, U, X>,
+): StoreHandler<U>;
 /**
  * Makes a store available over HTTP. The returned handler works in any runtime or framework that uses the standard
  * `Request` and `Response`; for node:http and Express, pass it to `nodeHandler` of `memoir/server/node`.
@@ -206,11 +213,12 @@ function serveNode(node: NodeInternals, options: unknown): StoreHandler {
 
 function createHandler(served: object, given: AnyServeOptions, routingOf: (parts: ReadParts) => Routing): StoreHandler {
   const { onError: report = host.logError } = given;
-  const onError = (error: unknown): void => void reportError(report, error);
+  const onError = withoutRepeatedRuleErrors((error) => void reportError(report, error));
+  const { warn } = warnOnce(onError);
   const closing = new AbortController();
   const limits = resolveLimits(given.limits);
   const store = storeOf(served);
-  const policy = new Policy(store, given);
+  const policy = new Policy(store, given, warn);
   const parts: ReadParts = {
     store,
     policy,
@@ -224,7 +232,7 @@ function createHandler(served: object, given: AnyServeOptions, routingOf: (parts
     originalHeads: new OriginalHeads(given.secret),
     forwardFailures: new ForwardFailures(onError),
     onError,
-    warn: warnOnce(onError).warn,
+    warn,
     closed: closing.signal,
   };
   const requests = new OpenRequests(parts.closed);

@@ -9,6 +9,7 @@ import {
   type TableDefinition,
   type Tables,
   type View,
+  type Warn,
 } from '../../../core/facade.js';
 import type { User } from '../../../features/sessions/caller.js';
 import {
@@ -22,6 +23,8 @@ import { ProblemError } from '../http/problems.js';
 import { invalidOption } from '../limits.js';
 import type { AnyServeOptions } from '../options.js';
 import type { ServerParts } from '../route.js';
+import { checkFields } from './check-fields.js';
+import { invalidRule, warnOfMissingRule } from './rule-mistakes.js';
 
 export type Row = Readonly<Record<string, unknown>>;
 
@@ -52,19 +55,23 @@ export class Policy {
   readonly allTables: ReadonlyMap<string, TableDefinition>;
   readonly servedRelations: Relations;
   readonly #options: AnyServeOptions;
+  readonly #warn: Warn;
   readonly #eventRules: ReadonlyMap<string, unknown>;
   /** On all tables, for rules. */
   readonly #all: UntypedQueryBuilder;
   /** On the tables with rules, so that not even an error names the others. */
   readonly #served: UntypedQueryBuilder;
+  /** The hidden fields that are known to exist, as `table.field`. */
+  readonly #checkedFields = new Set<string>();
 
   /**
    * @param like the policy of a store with the same definitions and options, whose compiled parts this one shares
    * @throws `DefinitionInvalid`
    */
-  constructor(store: ServerParts['store'], options: AnyServeOptions, like?: Policy) {
+  constructor(store: ServerParts['store'], options: AnyServeOptions, warn: Warn, like?: Policy) {
     const { access = {}, events = {}, relations = {} } = options;
     this.#options = options;
+    this.#warn = warn;
     if (like !== undefined) {
       this.#eventRules = like.#eventRules;
       this.#all = like.#all;
@@ -113,8 +120,14 @@ export class Policy {
       const { code, message: detail } = error;
       const { reason, path = 'query' } = error as { readonly reason?: string; readonly path?: string };
       if (reason === 'QueryTooLarge') throw new ProblemError(413, { code, reason: 'LimitExceeded', detail, path });
+      for (const table of this.#tablesReadBy(data)) this.noteRefused(table);
       throw new ProblemError(400, { code, reason: 'RequestInvalid', detail, path });
     }
+  }
+
+  /** Call with a name that a client was refused. Warns if it is that of a table without a rule. */
+  noteRefused(name: string): void {
+    if (this.allTables.has(name) && !this.tables.has(name)) warnOfMissingRule(this.#warn, name);
   }
 
   /** @throws `DefinitionInvalid` if the rule throws, or returns something else than it should */
@@ -127,7 +140,7 @@ export class Policy {
   hiddenFields(user: User): readonly HiddenField[] {
     return Object.entries(this.#options.access ?? {}).flatMap(([table, rule]) =>
       blaming(`access.${table}`, () =>
-        (valueFor(rule!.hide ?? [], user) as readonly string[]).map((field) => ({ table, field })),
+        (valueFor(rule!.hide ?? [], user) as readonly string[]).map((field) => this.#hiddenField(table, field)),
       ),
     );
   }
@@ -145,12 +158,37 @@ export class Policy {
     );
   }
 
+  /** What a query would read if all tables had rules; nothing if it would still be invalid. */
+  #tablesReadBy(data: unknown): Iterable<string> {
+    try {
+      return checkFields(selectionOf(this.#all.parse(data))!, () => []);
+    } catch {
+      return [];
+    }
+  }
+
+  /** @throws for a misspelt field, which would hide nothing */
+  #hiddenField(table: string, field: string): HiddenField {
+    const name = `${table}.${field}`;
+    if (!this.#checkedFields.has(name)) this.#query(table, {}, [field]);
+    this.#checkedFields.add(name);
+    return { table, field };
+  }
+
+  /** As `select`, the hidden fields are checked, too. */
+  #query(table: string, where: unknown, hide: unknown): ReturnType<UntypedQueryBuilder> {
+    try {
+      return this.#all(table, { where, select: hide });
+    } catch (error) {
+      throw invalidRule(table, error);
+    }
+  }
+
   #compile(table: string, read: unknown, hide: unknown): Grant {
     return blaming(`access.${table}`, () => {
       if (read === undefined || hide === undefined) throw new Error('a function has returned undefined');
       const where = read === true ? {} : read === false ? { $or: [] } : read;
-      // As `select`, the hidden fields are checked too: a misspelled one would hide nothing.
-      const query = this.#all(table, { where, select: hide });
+      const query = this.#query(table, where, hide);
       const selection = selectionOf(query);
       if (selection === undefined) throw new Error('a rule cannot have parameters');
       const hidden = selection.select!;

@@ -67,7 +67,7 @@ function withPreviousFilter(
   { encoder: { store } }: GivenRelease,
   options: AnyServeOptions,
 ): ReadParts {
-  const filters = options.hideInResults && resultFilters(new Policy(store, options), options, parts.warn);
+  const filters = options.hideInResults && resultFilters(new Policy(store, options, parts.warn), options, parts.warn);
   return filters ? { ...parts, previousFilter: (command, user) => filters(command, user, store) } : parts;
 }
 
@@ -86,7 +86,7 @@ function routingOf(
   const { fsm, retired } = machine;
   const { store } = fsm;
   const closing = new AbortController();
-  const policy = new Policy(store, options);
+  const policy = new Policy(store, options, shared.warn);
   const definitions = servedDefinitions(policy);
   const parts = { ...shared, store, policy, definitions, reader: new StateReader(store), closed: closing.signal };
   const routes = createRoutes(fsm, parts, { ...options, propose: proposer(node, machine) });

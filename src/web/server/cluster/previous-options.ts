@@ -31,7 +31,7 @@ export function previousOptions(
   if (unknown !== undefined)
     throw invalidOption(`previous.${unknown}`, `is not an option: use ${PREVIOUS_OPTION_NAMES.join(', ')}`);
   const upgrade = {
-    before: new Policy(store, { authenticate: options.authenticate }).allTables,
+    before: new Policy(store, { authenticate: options.authenticate }, () => undefined).allTables,
     after: policy.allTables,
   };
   const { commands: listed, ...rest } = options;

@@ -28,6 +28,7 @@ import { StoreExecutor, type WritableStore } from './store-executor.js';
 import { undoCommands } from './undo-commands.js';
 import { UndoExecutor } from './undo-executor.js';
 import { warnOfUnguarded } from './unguarded-commands.js';
+import { uniqueFieldNamer } from './unique-fields.js';
 
 const DAY_MS = 86_400_000;
 const RETENTION: CommandRetention = { sessionMs: 30 * DAY_MS, idMs: DAY_MS };
@@ -51,7 +52,7 @@ interface SharedParts {
 export function commandsRoute(served: object, parts: ReadParts, options: AnyServeOptions): CommandsRoute {
   const { store, limits, policy, onError, warn } = parts;
   const own = servedCommands(options.commands);
-  const executor = executorOf(served, own, options, onError);
+  const executor = executorOf(served, own, options, parts);
   if (executor !== undefined && !store.read((view) => SESSIONS in view))
     throw invalidOption(
       'commands',
@@ -80,7 +81,8 @@ export function commandsRoute(served: object, parts: ReadParts, options: AnyServ
     path: 'commands',
     handle: handlerOf(served, parts, executor, shared),
     describe,
-    handlerFor: (other) => handlerOf(other.store, other, executorOf(other.store, own, options, other.onError), shared),
+    handlerFor: (other) =>
+      handlerOf(other.store, other, executorOf(other.store, own, options, { ...other, policy }), shared),
   };
 }
 
@@ -138,16 +140,21 @@ function executorOf(
   served: object,
   commands: readonly ServedCommand[],
   { propose }: AnyServeOptions,
-  onError: ServerParts['onError'],
+  parts: Pick<ReadParts, 'store' | 'policy' | 'onError'>,
 ): Executor | undefined {
+  const { onError } = parts;
+  const nameFields = uniqueFieldNamer(parts.store, parts.policy);
   if (ENCODE_CALL in served)
     return (
-      propose && { execute: machineExecutor(served as ReplicatedFsm, propose, onError), now: () => platform.clock() }
+      propose && {
+        execute: machineExecutor(served as ReplicatedFsm, propose, onError, nameFields),
+        now: () => platform.clock(),
+      }
     );
   if (propose !== undefined) throw invalidOption('propose', 'needs a state machine: pass the result of createFsm');
   if (!('transact' in served)) return undefined;
   const store = served as WritableStore;
-  const executor = new StoreExecutor(store, onError);
+  const executor = new StoreExecutor(store, onError, nameFields);
   const undoExecutor = UndoExecutor.of(served, commands, executor);
   return {
     execute: (job) => (undoExecutor && job.command.stack ? undoExecutor.execute(job) : executor.execute(job)),

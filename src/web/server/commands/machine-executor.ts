@@ -7,9 +7,15 @@ import { ProblemError } from '../http/problems.js';
 import type { Propose } from '../options.js';
 import type { Execute, Job } from './executor.js';
 import { undoUnavailable } from './undo-commands.js';
+import type { NameFields } from './unique-fields.js';
 
 /** Runs each command as an entry of a state machine, which records the outcome on every node. */
-export function machineExecutor(fsm: ReplicatedFsm, propose: Propose, onError: (error: unknown) => void): Execute {
+export function machineExecutor(
+  fsm: ReplicatedFsm,
+  propose: Propose,
+  onError: (error: unknown) => void,
+  nameFields: NameFields,
+): Execute {
   return async (job) => {
     const { command } = job;
     const data = encode(() => entryOf(fsm, job));
@@ -28,7 +34,10 @@ export function machineExecutor(fsm: ReplicatedFsm, propose: Propose, onError: (
     if (answer.status === 'rejected' && answer.code === 'CommandFailed' && kind === 'new')
       onError(new Error(`the command ${command.name} of entry ${answer.index} has failed: ${answer.message}`));
     const value = answer.status === 'accepted' ? answer.value : undefined;
-    return { result: { kind, value, refusal }, position: { lineage: fsm.store.lineage, offset: answer.offset } };
+    // Only in this answer: the stored outcome is hashed, and must be the same on nodes of all versions.
+    const named =
+      answer.status === 'rejected' && refusal ? nameFields(refusal, answer.message, job.call.user) : refusal;
+    return { result: { kind, value, refusal: named }, position: { lineage: fsm.store.lineage, offset: answer.offset } };
   };
 }
 

@@ -16,6 +16,7 @@ import { EventLoader } from './event-loader.js';
 import type { Executed, Job, Work } from './executor.js';
 import { warnIfImpure } from './impure-commands.js';
 import { filterRefusal } from './result-filter.js';
+import type { NameFields } from './unique-fields.js';
 
 interface Committed {
   readonly offset: number;
@@ -49,12 +50,14 @@ const REFUSED_WRITES: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['Conflict', '
 export class StoreExecutor {
   readonly #store: WritableStore;
   readonly #onError: (error: unknown) => void;
+  readonly #nameFields: NameFields;
   readonly #loader: EventLoader;
   readonly #warn: Warn | undefined;
 
-  constructor(store: WritableStore, onError: (error: unknown) => void) {
+  constructor(store: WritableStore, onError: (error: unknown) => void, nameFields: NameFields) {
     this.#store = store;
     this.#onError = onError;
+    this.#nameFields = nameFields;
     this.#loader = new EventLoader(store, onError);
     this.#warn = internalsOf(store)[DEVELOPMENT_WARN]?.();
   }
@@ -108,9 +111,10 @@ export class StoreExecutor {
       if (error instanceof MemoirError && error.reason === 'ReleaseTooOld') throw needsNewerRelease();
       const refusal = refusalAfter(call, error);
       if (refusal === undefined) throw outcomeNotStored();
+      const named = error instanceof MemoirError ? this.#nameFields(refusal, error.message, call.user) : refusal;
       const refused = job.record && { ...job.record, run: job.record.run ?? runOf(progress.tx) };
       return await this.#commit(
-        { ...job, call: { ...call, refusal: filterRefusal(refusal, filter) }, record: refused },
+        { ...job, call: { ...call, refusal: filterRefusal(named, filter) }, record: refused },
         work,
       );
     }

@@ -46,8 +46,10 @@ async function answerGet(parts: ReadParts, context: RequestContext): Promise<Rep
   const { params, query } = context;
   const name = params['table']!;
   const table = parts.policy.tables.get(name);
-  if (table === undefined)
+  if (table === undefined) {
+    parts.policy.noteRefused(name);
     throw new ProblemError(404, { code: 'OptionInvalid', reason: 'NotFound', detail: `there is no table ${name}` });
+  }
   const [from, to] = ['from', 'to'].map((bound) => readPosition(query.get(bound), bound));
   const key = readKey(parseKey(query.get('key')), table);
   if (from !== undefined) await reach(parts, context, stateBefore(from), 'from');
@@ -73,7 +75,10 @@ function readRow(
   if (typeof asked !== 'string') throw badRequest('table', 'must be the name of a table');
   const translation = client?.find(asked);
   const table = client === undefined ? asked : translation?.served.name;
-  if (table === undefined || !policy.tables.has(table)) throw badRequest('table', 'is not a table that is served');
+  if (table === undefined || !policy.tables.has(table)) {
+    policy.noteRefused(asked);
+    throw badRequest('table', 'is not a table that is served');
+  }
   return { table, key: readKey(key, policy.tables.get(table)!), translation };
 }
 

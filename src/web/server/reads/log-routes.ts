@@ -72,8 +72,11 @@ function logRoute(parts: ReadParts, contents: Contents): Route {
     async handle(context) {
       const asked = context.query.getAll(filter);
       const unknown = asked.find((one) => !names.includes(one));
-      if (unknown !== undefined)
-        throw nextNames.includes(unknown) ? releaseInactive(filter) : badRequest(filter, `${unknown} is unknown`);
+      if (unknown !== undefined) {
+        if (nextNames.includes(unknown)) throw releaseInactive(filter);
+        if (filter === 'table') parts.policy.noteRefused(unknown);
+        throw badRequest(filter, `${unknown} is unknown`);
+      }
       const last = lastBatchOf(parts, context);
       await reach(parts, context, last, 'from');
       const start = { lineage: parts.store.lineage, offset: checkedOffset(parts.store, last, 'from') };

@@ -66,7 +66,7 @@ export class StoreRoutes {
   }
 
   #readRoutes(name: string, parts: ServerParts): readonly Route[] {
-    const policy = new Policy(parts.store, this.#options, this.#blank.policy);
+    const policy = new Policy(parts.store, this.#options, parts.warn, this.#blank.policy);
     const definitions = servedDefinitions(policy, this.#blank.definitions);
     return readRoutes({ ...parts, policy, definitions, canLag: false }, this.#tokens.forStore(name));
   }
