@@ -3,8 +3,10 @@ import type { Derived, Input, KeyField, KeyOf, PrimaryKey, Table } from './table
 /** What happens to the rows that refer to a deleted row: see {@link Reference}. */
 export type OnDelete = 'restrict' | 'cascade' | 'setNull';
 
+type Target = (() => Table) | 'self';
+
 /** A reference (foreign key): some fields of each row hold the primary key of a row that must exist. */
-export interface Reference<R> {
+export interface Reference<R, To = Target> {
   /**
    * The foreign key fields, in the order of the referenced table's primary key. If one of them is missing or null in a
    * row, that row references nothing.
@@ -15,7 +17,7 @@ export interface Reference<R> {
    * reference within one table. If two tables reference each other, TypeScript needs an explicit return type on one of
    * the functions: `to: (): Table<Team, string> => teams`.
    */
-  readonly to: (() => Table) | 'self';
+  readonly to: To;
   /**
    * What happens when a referenced row is deleted. `restrict` (the default) refuses the deletion; `cascade` also
    * deletes the referencing rows; `setNull` sets their foreign key fields to null.
@@ -31,9 +33,7 @@ export interface Reference<R> {
 }
 
 /** A reference whose `to` may be any object, so that `Checked` gets to explain a wrong one. */
-export interface GivenReference<R> extends Omit<Reference<R>, 'to'> {
-  readonly to: Reference<R>['to'] | object;
-}
+export type GivenReference<R> = Reference<R, Target | object>;
 
 /** The type of `references` for a table without any. */
 export type NoReferences = Readonly<Record<never, never>>;
@@ -67,7 +67,7 @@ type KeyIn<R, N extends readonly unknown[]> = {
 
 type CheckedTarget<Held, R, P, T, IfValid> = [T] extends [() => Derived]
   ? { readonly fields: 'the table of a projection cannot be referenced' }
-  : [T] extends [Reference<R>['to']]
+  : [T] extends [Target]
     ? [Held] extends [AnyTuple<TargetKey<R, P, T>>]
       ? IfValid
       : { readonly fields: 'these fields must have the types of the referenced primary key' }
