@@ -8,6 +8,7 @@ import { HOSTING, type HasHosting } from '../../tenants/hosting.js';
 import type { Stores } from '../../tenants/stores-types.js';
 import { warnOfOpenChildren } from './access/open-children.js';
 import { Policy } from './access/policy.js';
+import { withoutRepeatedRuleErrors } from './access/rule-mistakes.js';
 import { Authenticator } from './authenticator.js';
 import { machineRouting } from './cluster/machine-routing.js';
 import { NODE_OPTION_NAMES, type ServeNodeOptions } from './cluster/node-options.js';
@@ -96,6 +97,18 @@ export function serve<
   node: { readonly store: ReadableStore<S, E>; readonly consensus: object; readonly previous: P | undefined },
   options: ServeNodeOptions<NoInfer<S>, NoInfer<E>, U, X, NoInfer<P>, C>,
 ): ServedHandler<U, C>;
+// The last overload covers this one. With four, TypeScript 5 reports only the last, which names the mistake.
+/** Makes a state machine available over HTTP. It takes commands if you pass `propose`. */
+export function serve<
+  S extends Tables,
+  E extends EventSchemas = NoEvents,
+  U extends User = User,
+  const X = unknown,
+  C extends Commands<S, E> = Commands<S, E>,
+>(
+  machine: { readonly store: ReadableStore<S, E> },
+  options: ServeOptions<NoInfer<S>, NoInfer<E>, U, X, C>,
+): ServedHandler<U, C>;
 /**
  * Makes a store available over HTTP. The returned handler works in any runtime or framework that uses the standard
  * `Request` and `Response`; for node:http and Express, pass it to `nodeHandler` of `memoir/server/node`.
@@ -165,11 +178,12 @@ function createHandler(
   routingOf: (parts: ReadParts) => Routing,
 ): ServedHandler {
   const { onError: report = host.logError } = given;
-  const onError = (error: unknown): void => void reportError(report, error);
+  const onError = withoutRepeatedRuleErrors((error) => void reportError(report, error));
+  const { warn } = warnOnce(onError);
   const closing = new AbortController();
   const limits = resolveLimits(given.limits);
   const store = storeOf(served);
-  const policy = new Policy(store, given);
+  const policy = new Policy(store, given, warn);
   const parts: ReadParts = {
     store,
     policy,
@@ -183,7 +197,7 @@ function createHandler(
     originalHeads: new OriginalHeads(given.secret),
     forwardFailures: new ForwardFailures(onError),
     onError,
-    warn: warnOnce(onError).warn,
+    warn,
     closed: closing.signal,
   };
   const requests = new OpenRequests(parts.closed);
