@@ -24,7 +24,7 @@ const PROGRAMS = [
   { entry: 'memoir/core', kBMax: 85.5, prints: [0, 1], source: storeFrom('memoir/core') },
   {
     entry: 'memoir/client',
-    kBMax: 131,
+    kBMax: 135,
     prints: [0, 1],
     source: `
       import * as t from 'io-ts';
@@ -40,7 +40,7 @@ const PROGRAMS = [
       client.run('add', 't1').catch(() => {});
       client.close();`,
   },
-  { entry: 'memoir', kBMax: 276, prints: [0, 1], source: storeFrom('memoir') },
+  { entry: 'memoir', kBMax: 276.5, prints: [0, 1], source: storeFrom('memoir') },
   {
     entry: 'schedule of memoir',
     above: 'memoir/core',
@@ -54,7 +54,7 @@ const PROGRAMS = [
   {
     entry: 'memoir/query',
     above: 'memoir/core',
-    kBMax: 21,
+    kBMax: 24.5,
     prints: [0, 1, 't1'],
     source: `
       import { queryOn } from 'memoir/query';

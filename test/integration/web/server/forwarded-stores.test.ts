@@ -72,7 +72,7 @@ it.each(['send', 'overHttp'] as const)('forwards commands, long answers and stre
 
 it('runs a command of the program as a guest, since the owner could not authenticate it', async () => {
   const { front, owner } = await setUp();
-  await front.handler.run('add', '1' as never, { user: { id: 'ada', team: 'a' } });
+  await front.handler.run('add', '1', { user: { id: 'ada', team: 'a' } });
   await expect.poll(member(owner.send, 'a').notes, SOON).toEqual(['1']);
   expect([front.stores.stats().opened, front.errors, owner.errors]).toEqual([1, [], []]);
 });
