@@ -64,7 +64,7 @@ export class Members {
   }
 
   #hasReported(id: string, since: number): boolean {
-    return (this.#reports.get(id)?.receivedAt ?? -Infinity) >= since;
+    return id === this.#id || (this.#reports.get(id)?.receivedAt ?? -Infinity) >= since;
   }
 
   /**
