@@ -99,6 +99,9 @@ export interface Measure {
   readonly column?: Column;
 }
 
+/** The most measures for work that cannot pause between them: planning on indexes, and the elements of one row. */
+export const MEASURES_AT_ONCE = 16;
+
 export type Period = 'day' | 'week' | 'month';
 
 export interface GroupKey {

@@ -4,7 +4,7 @@
 import * as t from 'io-ts';
 import { createStore, table, type Patch, type TableWriter, type Transaction } from 'memoir';
 import type { Client } from 'memoir/client';
-import { param, queryOn } from 'memoir/query';
+import { param, queryOn, type QueryTemplate } from 'memoir/query';
 import { useLive } from 'memoir/react';
 import { serve } from 'memoir/server';
 import { expectTypeOf, it } from 'vitest';
@@ -99,6 +99,13 @@ it('names a misspelt or missing field of a row', () => {
 
 it('names an unbound parameter', () => {
   const byTitle = query('posts', { where: { title: param('title'), views: { gt: param('views') } } });
+  // @ts-expect-error unbound parameters | title
+  byTitle(store.now());
+  // @ts-expect-error unbound parameters | title
+  byTitle(tx);
+  const bind = <P, Q extends P>(template: QueryTemplate<P, unknown, never>, params: Q) => template(params);
+  expectTypeOf([{ title: 'a', views: 1 }].map(byTitle)).toBeArray();
+  expectTypeOf([bind(byTitle, { title: 'a', views: 1 }), byTitle(JSON.parse('{}'))]).toBeArray();
   // @ts-expect-error UnboundParams | title
   store.read(byTitle);
   // @ts-expect-error UnboundParams | title
@@ -132,6 +139,9 @@ it('takes a whole row in `update`: with literals, for either of two tables, and 
   expectTypeOf(tx.users.update('a', (row) => ({ ...row, role: 'reader' }))).toEqualTypeOf<z.infer<typeof User>>();
   tx.posts.update('a', (row) => ({ ...row, place: [1, 2] }));
   tx['users' as 'users' | 'posts'].update('a', { name: 'a' });
+  const bump = <R extends { views: number }>(row: R): R => ({ ...row, views: row.views + 1 });
+  tx.posts.update('a', bump);
+  expectTypeOf(<R extends z.infer<typeof User>>(row: R) => tx.users.update(row.id, () => row)).toBeFunction();
   expectTypeOf<Parameters<typeof tx.users.update>[0]>().toEqualTypeOf<string>();
   const generic = <R, K>(writer: Writer<R, K>, key: K, patch: Patch<R>, row: Parameters<typeof writer.put>[0]) => [
     writer.update(key, patch),

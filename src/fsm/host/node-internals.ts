@@ -43,6 +43,8 @@ export interface NodeInternals {
   readonly newest: GivenRelease;
   readonly previous: GivenRelease | undefined;
   status(): NodeStatus;
+  /** Resolves when the node has caught up once and its machine is open, or after the time of a request. */
+  whenStarted(): Promise<void>;
   /**
    * Proposes a command that a machine has encoded, and resolves when this node has applied it. The leader sets its
    * time.

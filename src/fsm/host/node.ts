@@ -37,6 +37,11 @@ export class Node {
       newest,
       previous,
       status: () => host.status(),
+      whenStarted: () =>
+        this.#request(
+          {},
+          async (deadline) => void (await host.state.until(() => host.state.freshness.hasStarted, deadline)),
+        ),
       propose: ({ release }, data) => this.#request({}, (deadline) => host.propose(data, deadline, () => release)),
     };
   }

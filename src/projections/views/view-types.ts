@@ -143,9 +143,9 @@ export interface TableWriter<R, K, I, W = unknown> extends TableReader<R, K, I> 
    *
    * @throws `RowNotFound`; `KeyChanged` if the update changes the primary key; and the errors of `insert`
    */
-  update<Returned = never>(
-    key: K & IsWhole<Returned, Written<R, W>>,
-    change: PatchOf<R, W> | (((row: R) => Written<R, W>) & Returns<Returned>),
+  update<Given = never, Returned = unknown>(
+    key: K & IsWhole<Given, Returned, R, Written<R, W>>,
+    change: PatchOf<R, W> | (((row: R) => Written<R, W>) & Inferring<Given, Returned>),
   ): R;
   /** Deletes a row. Returns false if there was none. */
   delete(key: K): boolean;
@@ -159,14 +159,22 @@ export type Patch<R> = { readonly [F in keyof R]?: Input<R[F]> | undefined };
 
 type PatchOf<R, W> = unknown extends W ? Patch<R> : { readonly [F in keyof W]?: W[F] | undefined };
 
-/** Is always `unknown`, but makes TypeScript infer `A` from a function. */
-type Returns<A> = [A] extends [unknown] ? unknown : (row: never) => A;
+/**
+ * Is always `unknown`, but makes TypeScript infer the function and the fields that it returns. For a type parameter,
+ * the mapped type gives the fields of its constraint.
+ */
+type Inferring<Given, Returned> = [Given] extends [unknown]
+  ? unknown
+  : Given | ((row: never) => { [F in keyof Returned]: Returned[F] });
 
 /**
  * `unknown`, or a message if the returned row lacks fields. It goes with the key, because an error at the function
- * would begin with the whole type of the row. The first test lets generic code pass, where the second stays undecided.
+ * would begin with the whole type of the row. In generic code, where the test may stay undecided, the key must fit
+ * both branches.
  */
-type IsWhole<Returned, Row> = [Returned] extends [Row] ? unknown : Lacking<MissingFields<Returned, Row>>;
+type IsWhole<Given, Returned, R, Row> = [Given] extends [(row: R) => Row]
+  ? unknown
+  : Lacking<MissingFields<Returned, Row>>;
 
 type Lacking<F> = [F] extends [never] ? unknown : { 'the function must return a whole row, but omits': F };
 

@@ -3,7 +3,7 @@
 import type { Key } from '../../codecs/keys/key.js';
 import type { Steps } from '../../platform/async/steps.js';
 import type { UntypedTableReader } from '../../projections/views/table-reader.js';
-import type { Grouping, Measure, Source } from '../checked-query.js';
+import { MEASURES_AT_ONCE, type Grouping, type Measure, type Source } from '../checked-query.js';
 import { exactRangesOf, filtersOf, type ExactRanges } from './exact-ranges.js';
 import { topLevelField } from './index-coverage.js';
 import { rangeOf } from './index-scan.js';
@@ -60,7 +60,8 @@ export function compilePlanner(
   { keys, measures }: Pick<Grouping, 'keys' | 'measures'>,
 ): (view: object) => readonly PlannedMeasure[] | undefined {
   const isIndexable = ({ kind, column }: Measure): boolean => INDEXED_KINDS.has(kind) && column?.via[0] === undefined;
-  if (keys.length > 0 || measures.length === 0 || !measures.every(isIndexable)) return () => undefined;
+  const hasFew = measures.length > 0 && measures.length <= MEASURES_AT_ONCE;
+  if (keys.length > 0 || !hasFew || !measures.every(isIndexable)) return () => undefined;
   const planners = measures.map((measure) => measurePlanner(source, measure));
   return (view) => {
     const planned = planners.map((plan) => plan(view));

@@ -8,6 +8,7 @@ import {
   type GroupKey,
   type Included,
   type MeasureKind,
+  MEASURES_AT_ONCE,
   type OrderTerm,
   type Selection,
 } from '../checked-query.js';
@@ -164,14 +165,12 @@ function checkGrouping(
     declare(name, shapes, path);
     return { name, ...key };
   });
-  // A row would be in a group for each combination of elements.
-  if (keys.filter(({ by }) => by === 'each').length > 1)
-    throw invalidQuery(`${at}.groupBy`, 'can have only one key with each');
   const measures = entriesOf(given, `${at}.measures`).map(([name, data, path]) => {
     const { shapes, ...measure } = checkMeasure(table, data, path);
     declare(name, shapes, path);
     return { name, ...measure };
   });
+  checkElementKeys({ keys, measures }, at);
   const scope: Scope = { shapes: [{ kind: 'record', name: '', fields }], named: table.named };
   return { group: { keys, measures, having: checkWhere(scope, having, `${at}.having`, onParam) }, scope };
 }
@@ -199,6 +198,14 @@ function checkGroupKey(table: TableScope, data: unknown, at: string): CheckedGro
   if (!typesOf(scope).some((type) => TIME_TYPES.includes(type)))
     throw invalidQuery(fieldAt, 'needs a field with Dates, numbers of ms or ISO 8601 strings');
   return { column, by, shapes: [{ kind: 'date' }] };
+}
+
+function checkElementKeys({ keys, measures }: Omit<Grouping, 'having'>, at: string): void {
+  const count = keys.filter(({ by }) => by === 'each').length;
+  // A row would be in a group for each combination of elements.
+  if (count > 1) throw invalidQuery(`${at}.groupBy`, 'can have only one key with each');
+  if (count > 0 && measures.length > MEASURES_AT_ONCE)
+    throw invalidQuery(`${at}.measures`, `can be at most ${MEASURES_AT_ONCE} in groups by each`);
 }
 
 function onlyPropertyOf(data: unknown, what: string, names: readonly string[], at: string): Property {

@@ -156,8 +156,9 @@ export class Subscriptions {
   #resultOf(query: Query, local: () => unknown): Synced<unknown> {
     const index = this.#indexes.get(query.key) ?? -1;
     const served = this.#state?.served[index];
-    if (served === 'result') return { value: this.#state!.results[index], isLoading: false };
     const groups = this.#groupsOf(query);
+    // The query for the groups can equal the whole one.
+    if (served === 'result' && groups === undefined) return { value: this.#state!.results[index], isLoading: false };
     if (served !== 'rows' && groups === undefined) return { value: local(), isLoading: true };
     const selection = selectionOf(query)!;
     return this.#local.resultOf(selection, local(), groups && new RelatedGroups(selection, groups));

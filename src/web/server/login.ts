@@ -1,4 +1,4 @@
-import { MemoirError, platform } from '../../core/facade.js';
+import { isPlainObject, MemoirError, platform } from '../../core/facade.js';
 import type { User } from '../../features/sessions/caller.js';
 import type { RequestHead } from './http/exchange.js';
 import { ProblemError } from './http/problems.js';
@@ -47,6 +47,11 @@ export function checkLogin(login: Login | undefined | null): CheckedLogin {
   if (Number.isNaN(expires)) throw invalidLogin('a Date or milliseconds since 1970 as expires');
   if (expires <= platform.clock()) throw loginExpired();
   return { user: login.user, expires };
+}
+
+/** For a call that waits: its caller may use the object again for the next one. */
+export function copyOfUser(user: User): User {
+  return isPlainObject(user) ? { ...user } : user;
 }
 
 export function isUser(user: unknown): boolean {

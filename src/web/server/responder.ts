@@ -34,6 +34,8 @@ export interface ResponderParts extends ServerParts {
 /** The parts that differ between one store and many. */
 export type Routing = Pick<ResponderParts, 'router' | 'authenticator' | 'headersFor'> & {
   readonly readAs: ReturnType<typeof readAs>;
+  /** What a call in this process waits for: unlike a client, it does not come again. */
+  readonly whenReady?: () => Promise<void>;
 };
 
 type Answer = Omit<Outgoing, 'delivery'>;

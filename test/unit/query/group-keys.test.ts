@@ -78,3 +78,8 @@ it.each([
 ])('refuses to group by %j', (groupBy, message) => {
   expect(() => query.parse({ from: 'issues', groupBy })).toThrow(message);
 });
+
+it('limits the measures of groups by each element', () => {
+  const measures = Object.fromEntries(Array.from({ length: 17 }, (_, i) => [`n${i}`, 'count']));
+  expect(() => query.parse({ from: 'issues', groupBy: { a: { each: 'labels' } }, measures })).toThrow('at most 16');
+});

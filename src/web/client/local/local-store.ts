@@ -124,7 +124,8 @@ export class LocalStore {
 
   /** What is certain of a synced query's result on the local rows. */
   resultOf(selection: Selection, local: unknown, groups?: RelatedGroups): Synced<unknown> {
-    const value = groups ? this.store.read((view) => groups.fill(selection, local, new Run(view))) : local;
+    const fill = (run: Run): unknown => groups!.fill(selection, local, run, this.#overlay?.coverage.server ?? run);
+    const value = groups ? this.store.read((view) => fill(new Run(view))) : local;
     if (groups && this.#freezes) freezePlain(value);
     if (!tablesOf(selection).some((table) => this.#overlay?.changes.has(table))) return { value, isLoading: false };
     const { coverage, changes } = this.#overlay!;

@@ -23,16 +23,21 @@ export class RelatedGroups {
     return this.#values.get(included)?.get(idOfAll(keyOf(included)(row) ?? []));
   }
 
-  /** Puts them into a result on the local rows, in place of the groups of those few related rows that are held. */
-  fill(selection: Selection, value: unknown, run: Run, key: Key = []): unknown {
+  /**
+   * Puts them into a result on the local rows, in place of the groups of those few related rows that are held.
+   *
+   * @param server gives the groups of other keys. With waiting commands, a count would go back when the server sends it
+   */
+  fill(selection: Selection, value: unknown, run: Run, server: Run, key: Key = []): unknown {
     const results = listOf(selection, value);
     if (results.length === 0) return value;
     // A result may lack the fields of the keys.
     const filled = compiledRows(selection)(run, key, selection.after).map((row, i) => {
       const result = results[i]!;
       const related = selection.with.filter(hasGroups).map((one) => {
-        const local = result[one.name];
-        return [one.name, one.group ? (this.of(one, row) ?? local) : this.fill(one, local, run, keyOf(one)(row))];
+        const own = keyOf(one)(row);
+        if (one.group === undefined) return [one.name, this.fill(one, result[one.name], run, server, own)];
+        return [one.name, this.of(one, row) ?? (own ? groupsIn(server, one, own) : result[one.name])];
       });
       return { ...result, ...Object.fromEntries(related) } as Row;
     });
@@ -46,6 +51,11 @@ export class RelatedGroups {
         else getOrInsert(this.#values, one, () => new Map()).set(idOfAll(keyOf(one)(row) ?? []), row[one.name]);
       }
   }
+}
+
+function groupsIn(run: Run, included: Included, key: Key): unknown {
+  const groups = compiledRows(included)(run, key, included.after);
+  return included.one ? groups[0] : groups;
 }
 
 function listOf({ one }: Selection, value: unknown): readonly Row[] {

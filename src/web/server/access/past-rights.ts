@@ -7,7 +7,7 @@
 // - In the present state, the visible rows are those that meet the rule.
 
 import { equalPlain, type Steps, type Tables, type View } from '../../../core/facade.js';
-import { compileTest, retried, Run, type Condition, type RunMeter } from '../../../query/facade.js';
+import { ALWAYS, compileTest, retried, Run, type Condition, type RunMeter } from '../../../query/facade.js';
 import type { ReadParts } from '../reads/read-parts.js';
 import type { RequestContext } from '../request-context.js';
 import { LaterChanges } from './later-changes.js';
@@ -51,7 +51,7 @@ export class PastRights {
 
   /** The rule of a table for a query of a past state. Its parts that read no other row are there for the planner. */
   ruleOf(table: string, offset: number): Condition {
-    this.#rule(table);
+    if (this.#rule(table).past === undefined) return ALWAYS;
     const test = this.#tests.create((row) => this.#isVisible(table, row, offset));
     return { kind: 'and', of: [...ownParts(this.#rights.of(table).where), { kind: 'custom', test }] };
   }

@@ -14,6 +14,7 @@ import { unknownOutcome } from '../commands/machine-executor.js';
 import { resultFilters } from '../commands/result-filter.js';
 import { closedError, ProblemError } from '../http/problems.js';
 import { invalidOption } from '../limits.js';
+import { copyOfUser } from '../login.js';
 import type { AnyServeOptions, Propose } from '../options.js';
 import type { ReadParts } from '../reads/read-parts.js';
 import { servedDefinitions } from '../releases/served-definitions.js';
@@ -54,10 +55,17 @@ export function nodeRouting(node: NodeInternals, parts: ReadParts, options: AnyN
     served = machine;
     return routing;
   };
+  // The routes refuse a node that has halted or closed, or that does not start in time.
+  const whenReady = (): Promise<void> => node.whenStarted().catch(() => undefined);
   return {
     authenticator: new Authenticator(options, parts),
     router: { match: (target) => current().router.match(target), notFound: () => current().router.notFound() },
-    readAs: async (user, query) => await current().readAs(user, query),
+    whenReady,
+    async readAs(given, query) {
+      const user = copyOfUser(given);
+      await whenReady();
+      return current().readAs(user, query);
+    },
   };
 }
 

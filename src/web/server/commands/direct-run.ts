@@ -11,7 +11,7 @@ import type { RunOptions } from '../handler-types.js';
 import { host } from '../host.js';
 import { JSON_HEADERS, type Incoming, type Reply, type RequestHead } from '../http/exchange.js';
 import { closedError, errorOfProblem, ProblemError } from '../http/problems.js';
-import { isUser } from '../login.js';
+import { copyOfUser, isUser } from '../login.js';
 import type { AnyServeOptions } from '../options.js';
 import { catchUp } from '../reads/catch-up.js';
 import { RequestContext } from '../request-context.js';
@@ -26,12 +26,13 @@ const OPTION_NAMES = ['user', 'id', 'store', 'request'];
 const TRACE_HEADERS = ['traceparent', 'tracestate'];
 
 /** Implements `run` of a handler. */
-export function directRun(parts: ServerParts, { router, authenticator }: Routing, served: AnyServeOptions) {
+export function directRun(parts: ServerParts, { router, authenticator, whenReady }: Routing, served: AnyServeOptions) {
   const target = `${served.prefix?.replace(/\/$/, '') ?? ''}/commands`;
 
   async function send(body: string, { user, id, store, request }: RunOptions): Promise<CommandOutcome> {
     const head = headOf(request);
-    const login = await authenticator.loginAs(user, head, store);
+    const login = await authenticator.loginAs(copyOfUser(user), head, store);
+    await whenReady?.();
     if (parts.closed.aborted) throw closedError();
     const match = router.match(target);
     // The previous release of a node may serve no commands.

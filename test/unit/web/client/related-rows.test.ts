@@ -66,12 +66,20 @@ describe('related measures', () => {
     expect(Object.isFrozen((seen.last().value as object[])[0])).toBe(true);
   });
 
-  it('are computed on the client for an inserted row', async () => {
+  it('stay beside a list of keys', async () => {
+    const { run, seen } = await blog([query('articles', { select: ['id'], with: count })]);
+    void run((tx) => tx.articles.delete(1));
+    expect(seen.last()).toEqual(loaded({ id: 2, comments: { n: 1 } }));
+  });
+
+  it('begin at 0 for an inserted row, and never go back', async () => {
     const { run, seen } = await blog([counted]);
     void run((tx) => tx.articles.insert(article(3, 'new')));
     expect(seen.last()).toEqual(loaded(row('old', 2), row('new', 0)));
-    void run((tx) => tx.comments.insert({ id: 9, articleId: 3 }));
-    expect(seen.last()).toEqual(loaded(row('old', 2), row('new', 1)));
+    const commenting = run((tx) => tx.comments.insert({ id: 9, articleId: 3 }));
+    expect(seen.last()).toEqual(loaded(row('old', 2), row('new', 0)));
+    await commenting;
+    expect(seen.all.slice(3)).toEqual([loaded(row('old', 2), row('new', 1))]);
   });
 
   it('are loading for a row that a command moves into the list', async () => {

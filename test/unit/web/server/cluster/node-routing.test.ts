@@ -3,12 +3,13 @@ import { z } from 'zod';
 
 import { connect } from '../../../../../src/entries/client.js';
 import { commandOn } from '../../../../../src/entries/commands.js';
-import type { NodeStatus } from '../../../../../src/entries/fsm.js';
+import { openNode, type NodeStatus } from '../../../../../src/entries/fsm.js';
 import { MemoirError, table } from '../../../../../src/entries/index.js';
 import { inspector } from '../../../../../src/entries/inspector.js';
 import { metrics } from '../../../../../src/entries/metrics.js';
 import { queryOn } from '../../../../../src/entries/query.js';
-import type { StoreHandler } from '../../../../../src/entries/server.js';
+import { serve, sessionTables, type StoreHandler } from '../../../../../src/entries/server.js';
+import { localCluster } from '../../../../../src/tools/testing/local-cluster.js';
 import { readAll } from '../../../../../src/fsm/replicated-fsm.js';
 import { queue, results } from '../../../../support/servers/served-bank.js';
 import { eventSource, readUntil, servedNode, upgradedNode } from '../../../../support/servers/served-node.js';
@@ -262,4 +263,22 @@ it('hides in a repeated outcome what the previous release has hidden', async () 
   expect(await send()).toContain('{"id":"a"}');
   await node.activate();
   expect(await send()).toContain('{"id":"a"}');
+});
+
+it('lets a call in the process wait for the start of its node, as the user of that moment', async () => {
+  const cluster = localCluster();
+  cluster.elect(undefined);
+  const commands = { who: command.forUser<{ id: string }>()(z.null(), (_tx, _input, { user }) => user.id) };
+  await using node = await openNode({
+    tables: { ...tables, ...sessionTables() },
+    commands,
+    consensus: cluster.member('a'),
+  });
+  const handler = serve(node, { commands, access: { jobs: { read: true } }, authenticate: () => undefined });
+  const user = { id: 'ada' };
+  const calls = [handler.run('who', null, { user }), handler.readAs(user, allJobs)];
+  user.id = 'eve';
+  cluster.elect('a');
+  expect(await Promise.all(calls)).toEqual(['ada', []]);
+  handler.close();
 });

@@ -24,6 +24,17 @@ describe('a served list', () => {
     },
   );
 
+  it('has a total from indexes also in the past, if the rule allows all rows', async () => {
+    const store = deskStore();
+    const { offset: at } = store.transact((tx) =>
+      Array.from({ length: 30 }, (_, i) => tx.tickets.insert(ticket(10 + i))),
+    );
+    const n = store.now().tickets.size;
+    store.transact((tx) => tx.tickets.delete(10));
+    const { ask } = servedDesk({ access: { tickets: { read: true } }, limits: { workPerQuery: 20 } }, store).as('ada');
+    expect(await ask({ from: 'tickets', measures: { n: 'count' } }, at)).toMatchObject({ result: { n } });
+  });
+
   it('counts skipped rows as work', async () => {
     const store = deskStore();
     store.transact((tx) => Array.from({ length: 30 }, (_, i) => tx.tickets.insert(ticket(10 + i))));
