@@ -50,6 +50,17 @@ export const DECLARED = {
         return { id, bought: { n: rowsOf(state, 'orders').filter(({ person }) => person === id).length } };
       }),
   },
+  ranked: {
+    from: 'people',
+    options: { select: ['id'], orderBy: { 'bought.$count': 'asc' }, offset: 1, limit: 2 },
+    expected(state: State) {
+      const countOf = (id: unknown) => rowsOf(state, 'orders').filter(({ person }) => person === id).length;
+      const counted = rowsOf(state, 'people').map(({ id }) => ({ id, n: countOf(id) }));
+      return sortBy(counted, 'n', 'id')
+        .slice(1, 3)
+        .map(({ id }) => ({ id }));
+    },
+  },
   groups: {
     from: 'orders',
     options: { groupBy: { city: 'buyer.city' }, measures: { orders: 'count', top: { max: 'price' } } },

@@ -66,6 +66,7 @@ const QUERIES = {
   window: declared('window'),
   unused: declared('unused'),
   counts: declared('counts'),
+  ranked: declared('ranked'),
   groups: declared('groups'),
 } satisfies Record<string, PastQuery>;
 
