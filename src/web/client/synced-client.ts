@@ -328,9 +328,11 @@ export class SyncedClient {
     try {
       while (this.#isPublishDue) {
         this.#isPublishDue = false;
+        const status = this.#currentStatus();
+        // The subscriber of a query may read the position of its result.
+        this.#statuses.value = status;
         if (this.#current.hidesRows) this.#subscriptions.publish(this.#replica.blank, undefined);
         else this.#subscriptions.publish(this.#replica.local, this.#replica.state);
-        const status = this.#currentStatus();
         // No further state arrives before the reload.
         if (status.needs === 'reload') this.#queue.resolveAccepted();
         this.#statuses.next(status);

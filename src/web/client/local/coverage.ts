@@ -150,6 +150,11 @@ export class Coverage {
     if (!this.#has(this.server.view, table, key)) this.#inserted.add(idOfAll([table, ...key]));
   }
 
+  /** True if a command has inserted a row that the server lacks. A later one may have deleted it. */
+  wasInserted(table: string, key: readonly unknown[]): boolean {
+    return this.#inserted.has(idOfAll([table, ...key]));
+  }
+
   /** The reference that a link from a table follows, if it follows one. */
   referenceOf(table: string, link: Link): MirrorReference | undefined {
     const { references } = this.#tables.get(table)!;
@@ -177,8 +182,12 @@ export class Coverage {
     const { primaryKey, references } = this.#tables.get(table)!;
     const key = compileKey(primaryKey)(fixed);
     if (key !== undefined && [view, this.server.view].some((one) => this.#has(one, table, key))) return true;
+    if (key !== undefined && this.wasInserted(table, key)) return true;
     return references.some(({ to, fields }) =>
-      this.#inserted.has(idOfAll([to, ...fields.map((field) => fixed[field])])),
+      this.wasInserted(
+        to,
+        fields.map((field) => fixed[field]),
+      ),
     );
   }
 

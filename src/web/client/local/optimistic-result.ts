@@ -127,7 +127,7 @@ export class OptimisticResult {
     const reference = this.#coverage.referenceOf(table, link);
     if (reference === undefined || (!isLeftOut && exists(unfiltered(link), key, this.#run))) return false;
     const { server } = this.#coverage;
-    if (isLeftOut || exists(unfiltered(link), key, server)) {
+    if (isLeftOut || exists(unfiltered(link), key, server) || this.#coverage.wasInserted(link.table, key)) {
       if (reference.onDelete === 'restrict') this.isComplete = false;
       return reference.onDelete === 'cascade';
     }

@@ -122,6 +122,14 @@ describe('a reference', () => {
     expect(seen.last()).toEqual(loaded({ id: 2, article: { id: 2 } }));
   });
 
+  it('does so too if waiting commands have made the deleted row', async () => {
+    const { run, seen } = await blog([withArticle]);
+    const before = seen.last();
+    void run((tx) => [tx.articles.insert(article(3, 'new')), tx.comments.insert({ id: 9, articleId: 3 })]);
+    void run((tx) => tx.articles.delete(3));
+    expect(seen.last()).toEqual(before);
+  });
+
   it('is loading while a delete that it restricts waits', async () => {
     const { run, seen } = await blog([first('author')]);
     const running = run((tx) => tx.people.delete('ada'));
@@ -150,4 +158,12 @@ describe('a reference', () => {
     void run((tx) => tx.articles.delete(1));
     expect(seen.last()).toEqual(loaded({ author: null }));
   });
+});
+
+it('has the position of a result in its status while the subscribers get that result', async () => {
+  const { store, client } = await blog([counted]);
+  const offsets: unknown[] = [];
+  client.live(counted).subscribe(() => offsets.push(client.status.position?.offset));
+  store.transact((tx) => tx.comments.delete(0));
+  await expect.poll(() => offsets, { interval: 1 }).toEqual([1, 2]);
 });
