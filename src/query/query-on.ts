@@ -17,18 +17,8 @@ import { createQuery, dataMembers, type Query } from './query.js';
 /** A query with parameters: a function from their values to a query. */
 export interface QueryTemplate<P, A = unknown, V = object> extends Pick<Query, 'data' | 'key' | 'toJSON'> {
   /** @throws `OptionInvalid` if a value is missing or does not fit its field */
-  <Given = unknown>(this: NotOnView<Given, P>, params: P & FieldsAs<Given>): Query<A, V>;
+  (params: P): Query<A, V>;
 }
-
-/** Is always `unknown`, but makes TypeScript infer the fields of an argument, also in generic code. */
-type FieldsAs<Given> = [Given] extends [unknown] ? unknown : { [F in keyof Given]: Given[F] };
-
-/** A message if the argument is a view or a transaction. An error at the argument would begin with all its tables. */
-type NotOnView<Given, P> = 0 extends 1 & Given
-  ? unknown
-  : [Given] extends [{ close(): void } | { random(): number }]
-    ? { 'first call the query with its unbound parameters': keyof P }
-    : unknown;
 
 /** Options of `parse`. */
 export interface ParseOptions extends QueryLimits {

@@ -143,10 +143,7 @@ export interface TableWriter<R, K, I, W = unknown> extends TableReader<R, K, I> 
    *
    * @throws `RowNotFound`; `KeyChanged` if the update changes the primary key; and the errors of `insert`
    */
-  update<Given = never, Returned = unknown>(
-    key: K & IsWhole<Given, Returned, R, Written<R, W>>,
-    change: PatchOf<R, W> | (((row: R) => Written<R, W>) & Inferring<Given, Returned>),
-  ): R;
+  update(key: K, change: PatchOf<R, W> | ((row: R) => Written<R, W>)): R;
   /** Deletes a row. Returns false if there was none. */
   delete(key: K): boolean;
   /** Deletes the rows that a scan of the range would return; returns their number. */
@@ -158,29 +155,6 @@ export interface TableWriter<R, K, I, W = unknown> extends TableReader<R, K, I> 
 export type Patch<R> = { readonly [F in keyof R]?: Input<R[F]> | undefined };
 
 type PatchOf<R, W> = unknown extends W ? Patch<R> : { readonly [F in keyof W]?: W[F] | undefined };
-
-/**
- * Is always `unknown`, but makes TypeScript infer the function and the fields that it returns. For a type parameter,
- * the mapped type gives the fields of its constraint.
- */
-type Inferring<Given, Returned> = [Given] extends [unknown]
-  ? unknown
-  : Given | ((row: never) => { [F in keyof Returned]: Returned[F] });
-
-/**
- * `unknown`, or a message if the returned row lacks fields. It goes with the key, because an error at the function
- * would begin with the whole type of the row. In generic code, where the test may stay undecided, the key must fit
- * both branches.
- */
-type IsWhole<Given, Returned, R, Row> = [Given] extends [(row: R) => Row]
-  ? unknown
-  : Lacking<MissingFields<Returned, Row>>;
-
-type Lacking<F> = [F] extends [never] ? unknown : { 'the function must return a whole row, but omits': F };
-
-type MissingFields<Given, Row> = unknown extends Given
-  ? never
-  : { [F in keyof Row]-?: {} extends Pick<Row, F> ? never : Exclude<F, keyof Given> }[keyof Row];
 
 /** The tables of a view, by name. */
 export type Readers<S extends Tables> = {
