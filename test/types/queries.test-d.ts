@@ -136,7 +136,7 @@ describe('lists', () => {
       readonly before?: string | undefined;
     }>();
     query('users', { with: { issuesByAssignee: { orderBy: { 'comments.$count': 'desc' }, offset: 1 } } });
-    query('comments', { where: { 'issue.labels': { some: 'a' }, 'issue.marks.speed': 1, 'issue.place.city': null } });
+    query('comments', { where: { 'issue.labels': { some: 'a' }, 'issue.place.city': null } });
     // @ts-expect-error a name is a string
     query('issues', { where: { 'assignee.name': 1 } });
     // @ts-expect-error a list has no fields
@@ -215,5 +215,32 @@ describe('a query does not compile', () => {
     query('issues', { with: { assignee: { select: ['id'], limit: 1 } } });
     // @ts-expect-error a list has no order
     query('issues', { orderBy: { labels: 'asc' } });
+  });
+});
+
+describe('a map in a related table', () => {
+  const users = table(t.type({ id: t.string, settings: t.record(t.string, t.string) }), { primaryKey: 'id' });
+  const posts = table(t.type({ id: t.string, author: t.string }), {
+    primaryKey: 'id',
+    references: { author: { fields: ['author'], to: () => users } },
+  });
+  const onBlog = queryOn({ users, posts });
+
+  it('leaves a condition free to have the type of an interface', () => {
+    interface Filter {
+      readonly author?: string;
+    }
+    const where: Filter = {};
+    expectTypeOf(onBlog('posts', { where })).toBeFunction();
+  });
+
+  it('admits no misspelt field', () => {
+    const where = { autor: 'ada' };
+    // @ts-expect-error field
+    onBlog('posts', { where });
+  });
+
+  it('is reached with $has', () => {
+    expectTypeOf(onBlog('posts', { where: { $has: { author: { 'settings.theme': 'dark' } } } })).toBeFunction();
   });
 });

@@ -154,8 +154,14 @@ export type RelatedName<D extends Database, N, U extends Use, Depth extends read
 type CountName<U> = U extends 'orderBy' ? '$count' : never;
 
 type NameIn<D extends Database, N, U extends Use, Depth extends readonly 0[]> =
-  | PathTo<Entries<RowIn<D, N>>, U extends 'orderBy' ? Scalar : unknown>
+  | Literal<PathTo<Entries<RowIn<D, N>>, U extends 'orderBy' ? Scalar : unknown>>
   | (Depth['length'] extends 3 ? never : RelatedName<D, N, U, Depth>);
+
+/**
+ * Leaves out patterns, such as the keys of a map. They would become index signatures of the conditions on every related
+ * table, which would then accept misspelt fields, and refuse values whose type is an interface.
+ */
+type Literal<P> = P extends string ? (Record<never, 0> extends Record<P, 0> ? never : P) : never;
 
 /** The type of the value that a name leads to from a row. It includes `undefined` if a related row may be missing. */
 export type RelatedValue<D extends Database, N, P> = [TypeAt<Entries<RowIn<D, N>>, P>] extends [never]
