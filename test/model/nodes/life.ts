@@ -28,7 +28,12 @@ export async function live(seed: number): Promise<{ readonly hash: string; reado
   const early = await takeBackup(world);
   await upgrade(world, 3, { hasDuplicates: false });
   await mishap();
-  if (random.bool(0.6)) await restore(world, random.pick([early, await takeBackup(world)]));
+  if (random.bool(0.6)) {
+    const backup = random.pick([early, await takeBackup(world)]);
+    // The warning that the leader activates release 3 again.
+    if (backup === early) world.injected.add('ReleaseDiffers');
+    await restore(world, backup);
+  }
   await mishap();
   await checkEnd(world);
   const calls = [...world.models.values(), world.model].flatMap((model) => model.calls);
