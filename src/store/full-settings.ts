@@ -124,9 +124,9 @@ export function resolveStoreOptions(options: StoreOptions<Tables, Events>, isRea
   const schema = currentSchema(defined);
   const codecs = customCodecsOf(schema, defined.derivedTables);
   const writer = { constraints: constraintsOf(defined), upgrades: upgrades.map(({ name }) => name), codecs };
-  const number = defined.machine?.release;
-  const own = { ...schema, handlers, writer, number, hasUpgrades: upgrades.length > 0 };
-  const releases = defined.machine === undefined || number !== undefined ? new Releases(own) : undefined;
+  const nodeRelease = defined.machine?.release;
+  const own = { ...schema, handlers, writer, nodeRelease, hasUpgrades: upgrades.length > 0 };
+  const releases = defined.machine === undefined || nodeRelease !== undefined ? new Releases(own) : undefined;
   return {
     ...core,
     ...defined,

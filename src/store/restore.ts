@@ -191,7 +191,7 @@ async function updateProjections(
 
 /** A node records the dependencies of projections by the history of the state, as its folder does when it opens. */
 function settingsFor({ releases }: LoadedState, { settings }: FullParts): FullParts['settings'] {
-  return releases?.own.number === undefined ? settings : { ...settings, releases };
+  return releases?.own.nodeRelease === undefined ? settings : { ...settings, releases };
 }
 
 /** Compares with the projections at the head of the log, because a restore discards pending batches. */

@@ -26,9 +26,9 @@ const historyTexts = new WeakMap<SchemaHistory, string>();
  * @throws `SchemaIncompatible` if a later release has merged two names that this one defines
  */
 export function addRelease(before: SchemaHistory, definitions: Definitions, isIncomplete = false): RecordedRelease {
-  const { tables, events = [], drop, handlers, number, isInferred, prefersOwnNames } = definitions;
+  const { tables, events = [], drop, handlers, nodeRelease, isInferred, prefersOwnNames } = definitions;
   const flags = [isInferred, prefersOwnNames, isIncomplete];
-  const options = [[...tables, ...events].map(optionsOf), drop, handlers, number, flags];
+  const options = [[...tables, ...events].map(optionsOf), drop, handlers, nodeRelease, flags];
   const history = getOrInsert(historyTexts, before, () => JSON.stringify(before));
   return results.get([history, schemaText(definitions), JSON.stringify(options)].join('\n'), () => {
     const result = activated(before, definitions) ?? withRelease(before, definitions, isIncomplete);
@@ -42,7 +42,7 @@ export function addRelease(before: SchemaHistory, definitions: Definitions, isIn
  * defaults and `drop` they are restarted with.
  */
 function activated(history: SchemaHistory, definitions: Definitions): RecordedRelease | undefined {
-  const { number } = definitions;
+  const number = definitions.nodeRelease;
   if (number === undefined) return undefined;
   const release = history.releases.findLastIndex((one) => one.number !== undefined);
   const { number: newest = 0, schema, ids = {} } = history.releases[release] ?? {};
@@ -60,7 +60,7 @@ function laterRelease(newest: number, own: number): MemoirError {
 
 function withRelease(before: SchemaHistory, definitions: Definitions, isIncomplete: boolean): RecordedRelease {
   const { schema, options } = releaseDigests(definitions);
-  const { drop = [], number } = definitions;
+  const { drop = [], nodeRelease: number } = definitions;
   const isSame = (one: Release): boolean => one.schema === schema && one.options === options;
   const earlier = number === undefined ? before.releases : [];
   const known = earlier.findLast(isSame);

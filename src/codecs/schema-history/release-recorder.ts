@@ -29,7 +29,7 @@ export interface Definitions extends StoreSchema {
   readonly events: readonly Definition[] | undefined;
   readonly drop?: Drop | undefined;
   /** The number of a node's release. It is recorded once, as a new release even if an earlier one was the same. */
-  readonly number?: number | undefined;
+  readonly nodeRelease?: number | undefined;
   /** True if it has upgrades, which must have run before its `drop` is recorded. */
   readonly hasUpgrades?: boolean;
   /** True if these are only what the schema of a file says. */

@@ -98,7 +98,7 @@ export class Releases {
   /** Begins with the history of a snapshot that replaces other data, or with that of their log if it still applies. */
   startInPlaceOf(present: Releases, snapshot: StoreSchema): void {
     // All nodes must get the same history, so it depends on the snapshot alone. It begins with the first activation.
-    if (this.own.number !== undefined) return this.start(isWrittenBy(this.own, snapshot) ? [] : [snapshot]);
+    if (this.own.nodeRelease !== undefined) return this.start(isWrittenBy(this.own, snapshot) ? [] : [snapshot]);
     this.start([snapshot]);
     const ofLog = present.#place();
     if (logHistoryApplies({ ofLog, stored: this.#found.history, own: this.#place(), record: snapshot.record }))

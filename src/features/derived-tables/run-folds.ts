@@ -81,7 +81,7 @@ export function runnable(
   const Context = FoldContext.of(definition, onRead);
   const names = [...definition.tables.keys(), ...definition.sources.keys()];
   // A node gets the history of its schema with each snapshot, and the record depends on it.
-  const history = settings.releases?.own.number === undefined ? undefined : settings.releases;
+  const history = settings.releases?.own.nodeRelease === undefined ? undefined : settings.releases;
   const newRecord = () => ({ record: new DependencyRecord(definition, settings), version: history?.version });
   let known = newRecord();
   return {
