@@ -17,6 +17,8 @@ interface Entry extends Subscribed {
   live?: LiveResult;
   /** What the server is asked for instead, until it refuses that. */
   split?: SplitQuery | undefined;
+  /** Set while it is asked for as a whole to save room: the number of queries at which it is split again. */
+  splitAt?: number | undefined;
 }
 
 interface LiveResult {
@@ -107,14 +109,14 @@ export class Subscriptions {
 
   /**
    * Call if the server cannot take all queries at once. Those without subscribers end. If there are none, split ones
-   * are asked for as a whole. After that, the newest ones past a limit on their number fail, or else the largest one.
-   * Returns false if there is none to end.
+   * are asked for as a whole, until half of all have ended. After that, the newest ones past a limit on their number
+   * fail, or else the largest one. Returns false if there is none to end.
    */
   shed(error: unknown, countMax: number | undefined): boolean {
     const entries = [...this.#entries.values()];
     const unused = entries.filter(({ users }) => users === 0);
     const split = unused.length > 0 ? [] : entries.filter((entry) => entry.split);
-    for (const entry of split) this.#join(entry);
+    for (const entry of split) this.#join(entry, entries.length / 2);
     if (split.length > 0) return true;
     const largest = entries.toSorted((a, b) => b.key.length - a.key.length).slice(0, 1);
     const excess = countMax === undefined ? largest : entries.slice(countMax);
@@ -213,8 +215,9 @@ export class Subscriptions {
     entry.timer = setTimeout(() => this.#remove(entry), this.#parts.lingerMs);
   }
 
-  #join(entry: Entry): void {
+  #join(entry: Entry, splitAt?: number): void {
     entry.split = undefined;
+    entry.splitAt = splitAt;
     this.#parts.onChange();
   }
 
@@ -229,6 +232,11 @@ export class Subscriptions {
     clearTimeout(entry.timer);
     entry.live?.local?.unsubscribe();
     this.#entries.delete(entry.key);
+    for (const other of this.#entries.values()) {
+      if (this.#entries.size > (other.splitAt ?? 0)) continue;
+      other.split = splitQuery(other.live!.query);
+      other.splitAt = undefined;
+    }
     this.#parts.onChange();
   }
 }

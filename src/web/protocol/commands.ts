@@ -48,7 +48,10 @@ export type CommandOutcome = (
   readonly repeated?: true;
 };
 
-/** The `data` of a rejection with the code `UniqueViolation`, if it has any: the fields of the key that is taken. */
+/**
+ * The `data` of a rejection with the code `UniqueViolation`, if it has any: the fields of the key that is taken. Like
+ * the result of a command, it has the names of the server's release, also for a client of another one.
+ */
 export type UniqueViolationData<S extends Tables = Tables> = {
   [N in keyof S]: { readonly table: N; readonly fields: readonly FieldOf<RowOf<S[N]>>[] };
 }[keyof S & string];

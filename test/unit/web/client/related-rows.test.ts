@@ -49,7 +49,7 @@ async function blog(queries: Query<unknown, View<typeof tables>>[], options: obj
   };
   const handler = serve(store, { commands, access, authenticate: () => ({ user }), onError() {}, ...options });
   const fetch = (url: string, init: RequestInit) => handler(new Request(url, init));
-  const client = connect({ url: 'http://a.test', tables, commands, user, fetch });
+  const client = connect({ url: 'http://a.test', tables, commands, user, fetch, lingerMs: 0 });
   onTestFinished(() => client.close().then(() => handler.close()));
   const seen = queries.map((one) => watch(client.live(one)));
   await expect.poll(() => seen.every((one) => one.error ?? !one.last().isLoading), { interval: 1 }).toBe(true);
@@ -102,6 +102,17 @@ describe('related measures', () => {
     const { run, seen } = await blog([counted], { limits: { subscriptionsPerConnection: 1 } });
     await run((tx) => tx.articles.update(1, { title: 'new' }));
     expect(seen.all.slice(1)).toEqual([loaded(row('old', 2)), loaded(row('new', 2))]);
+  });
+
+  it('let rows change at once again when other queries have made room', async () => {
+    const { client, run, seen } = await blog([counted], { limits: { subscriptionsPerConnection: 2 } });
+    const everybody = query('people');
+    const other = client.live(everybody).subscribe();
+    await expect.poll(() => client.peek(everybody).isLoading).toBe(false);
+    other.unsubscribe();
+    await expect.poll(() => client.peek(query('articles')).value).toHaveLength(1);
+    void run((tx) => tx.articles.update(1, { title: 'new' }));
+    expect(seen.last()).toEqual(loaded(row('new', 2)));
   });
 
   it('fail the query if the user may not read the counted table', async () => {
