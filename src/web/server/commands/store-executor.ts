@@ -43,6 +43,9 @@ const STORE_FAILURES: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'StoreClosed',
 ]);
 
+/** Of those, the ones that need the operator. Callers get only the status 503. */
+const OUTAGES: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['HistoryFull', 'LogRefused', 'OutcomeUnknown']);
+
 /** A command can meet these in normal use, so they are not reported to the operator. */
 const REFUSED_WRITES: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['Conflict', 'RowNotFound', 'UniqueViolation']);
 
@@ -53,6 +56,7 @@ export class StoreExecutor {
   readonly #nameFields: NameFields;
   readonly #loader: EventLoader;
   readonly #warn: Warn | undefined;
+  #isOutageReported = false;
 
   constructor(store: WritableStore, onError: (error: unknown) => void, nameFields: NameFields) {
     this.#store = store;
@@ -90,6 +94,7 @@ export class StoreExecutor {
       const pending = this.#store.transact(body, { meta: metaOfJob(job, work, record) });
       if (progress.thrown === undefined) {
         const { offset, result } = await pending;
+        this.#isOutageReported = false;
         return { result, position: { lineage: this.#store.lineage, offset }, isFiltered: result.kind !== 'repeated' };
       }
       // A durable store rejects only after its next sync. Recording the refusal now lets the next command share that.
@@ -98,7 +103,10 @@ export class StoreExecutor {
     } catch (thrown) {
       if (record !== undefined && progress.thrown === undefined && mayBeDueToMeta(thrown))
         return await this.#commit(job, work, { record: smallerRecording(record) });
-      if (progress.tx === undefined || (thrown instanceof MemoirError && STORE_FAILURES.has(thrown.code))) throw thrown;
+      if (progress.tx === undefined || (thrown instanceof MemoirError && STORE_FAILURES.has(thrown.code))) {
+        this.#reportOutage(thrown);
+        throw thrown;
+      }
       if (this.#store.sync !== undefined && !hasSynced && call.refusal === undefined) {
         // A transaction that throws is not compared with the log, so it may have missed another process's writes.
         await this.#store.sync();
@@ -118,6 +126,14 @@ export class StoreExecutor {
         work,
       );
     }
+  }
+
+  /** Once, until a command succeeds again. A shared log is left out: it refuses writes in each ordinary takeover. */
+  #reportOutage(error: unknown): void {
+    const isOutage = error instanceof MemoirError && OUTAGES.has(error.code) && this.#store.sync === undefined;
+    if (!isOutage || this.#isOutageReported) return;
+    this.#isOutageReported = true;
+    this.#onError(error);
   }
 }
 

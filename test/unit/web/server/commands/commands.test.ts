@@ -1,8 +1,9 @@
 import * as t from 'io-ts';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 
 import { Rejection } from '../../../../../src/entries/commands.js';
+import { MemoirError } from '../../../../../src/entries/index.js';
 import { appliedSequence } from '../../../../../src/commands/session-tables.js';
 import {
   add,
@@ -189,6 +190,21 @@ describe('a command that fails', () => {
     expect(errors[0]).toMatchObject({ reason: 'QuotaExceeded' });
     store.transact((tx) => tx.accounts.deleteRange());
     expect(results(await post(request))).toEqual([1]);
+  });
+
+  it('stays open if the log fails, which is reported once for each outage', async () => {
+    const { store, post, errors } = servedBank();
+    const failure = new MemoirError('LogRefused', 'the disk is full');
+    for (const sequence of [1, 2]) {
+      const request = queue(sequence, [{ name: 'echo', input: 1 }]);
+      const transact = vi.spyOn(store, 'transact').mockImplementation(() => {
+        throw failure;
+      });
+      expect([(await post(request)).status, (await post(request)).status]).toEqual([503, 503]);
+      expect(errors).toEqual(Array(sequence).fill(failure));
+      transact.mockRestore();
+      expect(results(await post(request))).toEqual([1]);
+    }
   });
 
   it('names the field of an invalid input, and does not block its queue', async () => {
