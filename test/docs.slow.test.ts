@@ -168,6 +168,13 @@ describe('the parser of documentation', () => {
     ]);
   });
 
+  it('joins a continued block to the one before it, with its lines and output', () => {
+    const parts = ['ts\na();', 'text\n1', 'ts ignore why\nb();', 'ts continued\nc();', 'text\n2'];
+    const text = parts.map((part) => `${fence}${part}\n${fence}\n`).join('');
+    const code = `a();${'\n'.repeat(9)}c();\n`;
+    expect(blocksIn({ path: 'a.md', text })[0]).toEqual({ name: 'a.md:2', line: 2, code, output: '1\n2' });
+  });
+
   it('finds the examples of a comment, with their lines in the file', () => {
     const text = [
       'const a = 1;',

@@ -17,26 +17,41 @@ const FENCE = /^([ \t]*)(`{3,})([^\n`]*)\n([\s\S]*?)^[ \t]*\2[ \t]*$/gm;
 /** Text that may stand between a block and its output: up to 200 characters without a heading. */
 const BETWEEN = /^(?!\s*#)[^#]{0,200}$/;
 
-/** The TypeScript blocks of a Markdown text that starts at `firstLine` of a file. */
+/**
+ * The TypeScript blocks of a Markdown text that starts at `firstLine` of a file. One that is marked `continued` becomes
+ * a part of the last one before it that is not ignored.
+ */
 export function blocksIn({ path, text }: Source, firstLine = 1): DocBlock[] {
   const fences = [...text.matchAll(FENCE)];
-  return fences.flatMap((found, i) => {
+  const blocks: DocBlock[] = [];
+  for (const [i, found] of fences.entries()) {
     const [whole, indent, , info, body] = found as unknown as [string, string, string, string, string];
     const [language, ...rest] = info.trim().split(/\s+/);
-    if (language !== 'ts' && language !== 'typescript') return [];
+    if (language !== 'ts' && language !== 'typescript') continue;
     const line = firstLine + text.slice(0, found.index).split('\n').length;
     const next = fences[i + 1];
     const between = text.slice(found.index + whole.length, next?.index);
     const isOutput = next?.[3]?.trim() === 'text' && BETWEEN.test(between);
     const dedent = (block: string) => block.replaceAll(new RegExp(`^${indent}`, 'gm'), '');
-    return {
+    const block = {
       name: `${path}:${line}`,
       line,
       code: dedent(body),
       ...(rest[0] === 'ignore' && { ignored: rest.slice(1).join(' ') }),
       ...(isOutput && { output: dedent(next[4]!).trimEnd() }),
     };
-  });
+    const last = blocks.findLastIndex(({ ignored }) => ignored === undefined);
+    if (rest[0] === 'continued') blocks[last] = joined(blocks[last]!, block);
+    else blocks.push(block);
+  }
+  return blocks;
+}
+
+/** Empty lines in place of the text between them keep the line numbers. */
+function joined(first: DocBlock, next: DocBlock): DocBlock {
+  const gap = '\n'.repeat(next.line - first.line - (first.code.split('\n').length - 1));
+  const outputs = [first.output, next.output].filter((one) => one !== undefined);
+  return { ...first, code: first.code + gap + next.code, ...(outputs.length > 0 && { output: outputs.join('\n') }) };
 }
 
 /** The TypeScript blocks in the TSDoc comments of a source file. */

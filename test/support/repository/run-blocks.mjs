@@ -1,6 +1,6 @@
 // Runs instrumented blocks one after the other, and writes their output to a file. Arguments: the output file, then the
-// files to run. After each block, it waits 5 ms for pending work.
-import { writeFileSync } from 'node:fs';
+// files to run. Each block has an empty working directory, and 5 ms after it for pending work.
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import { format } from 'node:util';
 
@@ -17,6 +17,8 @@ globalThis.docs = reports.map(({ lines, claims }) => {
   };
 });
 for (const [i, file] of files.entries()) {
+  mkdirSync(`${file}.cwd`);
+  process.chdir(`${file}.cwd`);
   try {
     await import(pathToFileURL(file).href);
     await new Promise((resolve) => setTimeout(resolve, 5));
