@@ -1,6 +1,6 @@
 /**
  * A small shop with its inspector. `npx tsx examples/inspector.ts` prints the address of the page; orders keep coming
- * in, and can be undone there. `npm run images` takes the pictures in docs/inspector.md of it.
+ * in, and can be undone there. `npm run images` takes the pictures in docs/operate/inspect.md of it.
  */
 import * as t from 'io-ts';
 import { createStore, date, type Store, table, type ViewOf } from 'memoir';

@@ -1,4 +1,4 @@
-// Takes the picture of the helpdesk for the README: `npm run images`.
+// Takes the picture of the helpdesk for the tutorial: `npm run images`.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

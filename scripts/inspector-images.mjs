@@ -1,4 +1,4 @@
-// Takes the pictures in docs/inspector.md. Needs Chromium, at /usr/bin/chromium or where CHROMIUM says.
+// Takes the pictures in docs/operate/inspect.md. Needs Chromium, at /usr/bin/chromium or where CHROMIUM says.
 import { fileURLToPath } from 'node:url';
 
 import { chromium } from 'playwright';

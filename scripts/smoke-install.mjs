@@ -24,7 +24,9 @@ export function checkInstalling(smoke) {
   const shell = (command, cwd) => run('sh', ['-c', command], cwd, env);
   const installs = { npm: install };
   if (node) {
-    installs.pnpm = commandsIn(blockIn('tools.md', 'Then add it', 'sh')).find((line) => line.startsWith('pnpm '));
+    installs.pnpm = commandsIn(blockIn('reference/install.md', 'Then add it', 'sh')).find((line) =>
+      line.startsWith('pnpm '),
+    );
     check(`npm ${NEWEST.npm} and pnpm ${NEWEST.pnpm} install`, () => {
       mkdirSync(managers);
       // pnpm's install script puts its binary in place.
@@ -48,7 +50,7 @@ export function checkInstalling(smoke) {
       writeFileSync(join(project, 'package.json'), '{"private":true,"type":"module"}');
       writeFileSync(join(project, 'readme.js'), program());
       shell(command.replace('/path/to/memoir', '../clone'), project);
-      if (!shell('node readme.js', project).includes('urgent at 1: ')) throw new Error('it printed something else');
+      if (!shell('node readme.js', project).includes('open: ')) throw new Error('it printed something else');
       const { version } = JSON.parse(readFileSync(join(clone, 'package.json'), 'utf8'));
       expectOutput(shell('npx --offline memoir --version', project), version);
     });

@@ -38,7 +38,7 @@ import { commandOn } from 'memoir/commands';
 
 const commands = { add: commandOn({ users })(User, (tx, user) => void tx.users.put(user)) };
 const client = connect({ url: '/api', tables: { users }, commands, user: { id: 'ada' } });
-export const added = client.run('add', { id: 'ada', email: 'ada@example.com', at: new Date() });
+export const added = client.run('add', { id: 'ada', email: 'ada@example.com', joined: new Date() });
 `;
 const FAKE_TIMERS = `import { mkdtempSync } from 'node:fs';
 import { expect, jest, test } from '@jest/globals';
@@ -106,9 +106,9 @@ import { createStore, table } from 'memoir';
 import { inspector } from 'memoir/inspector';
 
 const page = inspector(createStore({ tables: { tasks: table(t.strict({ id: t.string }), { primaryKey: 'id' }) } }));
-const isAdmin = async () => {};
+const requireAdmin = async () => {};
 const app = fastify();
-${blockIn('inspector.md', 'Fastify', 'js')}
+${blockIn('operate/inspect.md', 'Fastify', 'js')}
 const address = await app.listen({ host: '127.0.0.1', port: 0 });
 const entered = await fetch(address + '/admin/store', { headers: { accept: 'text/html' } });
 const schema = await fetch(new URL('./schema', entered.url));
@@ -124,7 +124,7 @@ export function checkTools(project) {
 
   // The repository is checked with TypeScript 7. Version 5 gives up earlier on the large types of ArkType.
   check('its types check with TypeScript 5', () => {
-    write('arktype.ts', blockIn('schemas.md', 'With ArkType', 'ts') + ARKTYPE_COMMAND);
+    write('arktype.ts', blockIn('data/tables.md', 'With ArkType', 'ts') + ARKTYPE_COMMAND);
     const options = ['--strict', '--declaration', '--skipLibCheck', '--module', 'nodenext', '--outDir', 'typescript-5'];
     run(node, ['node_modules/typescript/bin/tsc', ...options, 'arktype.ts', 'inferred.ts', 'readme.ts']);
   });
@@ -145,7 +145,7 @@ export function checkTools(project) {
   );
 
   const bunFolder = join(folder, 'node_modules/@oven');
-  const permissions = blockIn('tools.md', '## Bun and Deno', 'sh').match(/--allow-\w+/g);
+  const permissions = blockIn('reference/install.md', '## Bun and Deno', 'sh').match(/--allow-\w+/g);
   const runtimes = {
     Bun: () => [join(bunFolder, readdirSync(bunFolder).sort()[0], 'bin/bun'), '--no-install'],
     Deno: () => [node, 'node_modules/deno/bin.cjs', 'run', '--cached-only', ...permissions],
@@ -172,7 +172,7 @@ export function checkTools(project) {
 }
 
 function checkJest({ folder, check, write, run }) {
-  write('docs.test.js', blockIn('tools.md', '## Fake timers', 'js'));
+  write('docs.test.js', blockIn('reference/install.md', '## Fake timers', 'js'));
   write('timers.test.js', FAKE_TIMERS);
   const jest = (name, ...flags) => {
     const options = ['--runInBand', '--no-watchman', '--cacheDirectory', join(folder, 'jest-cache')];
@@ -181,7 +181,7 @@ function checkJest({ folder, check, write, run }) {
   const versions = { 29: 'jest29', 30: 'jest' };
   for (const [version, name] of Object.entries(versions))
     check(`Jest ${version} loads it as an ES module`, () => jest(name, '--experimental-vm-modules'));
-  write('jest.config.json', blockIn('tools.md', '## Jest', 'json'));
+  write('jest.config.json', blockIn('reference/install.md', '## Jest', 'json'));
   for (const [version, name] of Object.entries(versions))
     check(`Jest ${version} loads it through Babel`, () => jest(name));
 }

@@ -166,7 +166,9 @@ const check = (name, body) => {
   }
 };
 
-const peers = Object.keys(manifest.peerDependencies).map((name) => `${name}@${manifest.devDependencies[name]}`);
+// The README's program uses Zod.
+const needed = [...Object.keys(manifest.peerDependencies), 'zod'];
+const peers = needed.map((name) => `${name}@${manifest.devDependencies[name]}`);
 const INSTALL = ['install', '--silent', '--omit=dev', '--prefer-offline', '--no-audit', '--no-fund'];
 const elsewhere = mkdtempSync(join(tmpdir(), 'memoir-smoke-'));
 
@@ -250,7 +252,7 @@ function checkBundle() {
     run(process.execPath, [join(root, 'node_modules/typescript/bin/tsc'), '-p', 'released-types.json']);
   });
   check("the README's program runs", () => {
-    if (!run(process.execPath, ['readme.js']).includes('urgent at 1: ')) throw new Error('it printed something else');
+    if (!run(process.execPath, ['readme.js']).includes('open: ')) throw new Error('it printed something else');
   });
 }
 

@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 
 import { filesIn, root } from './support/repository/repository.js';
 
-const page = readFileSync(join(root, 'docs/architecture.md'), 'utf8');
+const page = readFileSync(join(root, 'docs/internals/architecture.md'), 'utf8');
 const FEATURES = [...page.matchAll(/^\| `(features\/[\w-]+)`/gm)].map((row) => row[1]!);
 
 const INNER = ['platform', 'codecs', 'log', 'projections', 'txn', 'core', 'query', ...FEATURES, 'store'];

@@ -46,11 +46,13 @@ await Promise.all(
   Array.from({ length: clients }, async (_, client) => {
     for (let n = 0; performance.now() < end; n++) {
       const before = performance.now();
+      let ownRuns = 0;
       await store.transact((tx) => {
-        runs++;
+        ownRuns++;
         tx.items.put({ id: `${process.pid}-${client}-${n % 100}`, text: `${n} ${text}` });
       });
       latencies.push(performance.now() - before);
+      runs += ownRuns;
     }
   }),
 );

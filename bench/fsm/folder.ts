@@ -34,7 +34,7 @@ export async function nodeWithFolder(): Promise<WithFolder> {
   return { fsm, flush, node: { wrap, apply: (entries) => listener.apply(entries) } };
 }
 
-/** The envelope of release 1 and term 1, as in docs/format.md. */
+/** The envelope of release 1 and term 1, as in docs/internals/format.md. */
 function wrap(command: Uint8Array): Uint8Array {
   const envelope = Buffer.alloc(21);
   envelope.writeUInt8(3, 0);

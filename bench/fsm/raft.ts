@@ -12,7 +12,7 @@ import { GO_FSM } from './places.js';
 /** The entries of each phase: `create`, `move` and `alone`. */
 export type Proposals = Readonly<Record<'create' | 'move' | 'alone', readonly Uint8Array[]>>;
 
-/** Runs `go/raft.go`, which drives a machine over the bridge of docs/raft-bridge.md. Returns its measurements. */
+/** Runs `go/raft.go`, which drives a machine as in docs/internals/raft-bridge.md. Returns its measurements. */
 export async function inRaft(
   machine: Pick<ConsensusListener, 'apply' | 'snapshot' | 'restore'>,
   proposals: Proposals,

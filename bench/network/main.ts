@@ -11,7 +11,7 @@ import { SECTION } from '../summary/pages.js';
 import { report } from './report.js';
 import { PAGE_ROWS, PAGES } from './workload.js';
 
-const PAGE = 'docs/network-performance.md';
+const PAGE = 'bench/network/RESULTS.md';
 const PARTS = ['transfers', 'broadcast', 'users', 'client', 'memory', 'neighbour'];
 const PEERS = ['memoir', 'sqlite'];
 

@@ -1,31 +1,72 @@
 import type { Figures } from '../harness/figures.js';
-import { count, digits, table } from '../harness/markdown.js';
+import type { Order } from '../harness/launch.js';
+import { digits, table } from '../harness/markdown.js';
+import { median } from '../peers/statistics.js';
 import type { Workload } from '../peers/workload.js';
-import { speedup } from './in-memory.js';
-import { MEMOIRS } from './peer-titles.js';
 
-const rough = (value: number): string => digits(Number(value.toPrecision(2)));
+export type Groups = Readonly<Record<string, Figures | undefined>>;
 
-/** The table of the README. */
-export function headline(memdb: Figures, commits: Figures, opening: Figures): string {
-  const faster = (title: string, workloads: readonly Workload[]) => [
-    `${title}, compared with go-memdb`,
-    ...MEMOIRS.map((peer) => {
-      const ratios = workloads.map((name) => speedup(memdb, peer, name).ratio);
-      return `${[...new Set([Math.min(...ratios), Math.max(...ratios)].map(rough))].join(' to ')} times as fast`;
-    }),
-  ];
-  const rate = (peer: string) => 1e9 / commits.median(commits.find('commits', { peer, writers: 64 })!, 'ns')!;
-  const seconds = (peer: string) => opening.median(opening.find('open', { peer })!, 'ms')! / 1000;
-  const rows = [
-    faster(`load ${count(memdb.find('peers')!.rows)} rows`, ['W1']),
-    faster('insert, update or delete one of them', ['W2', 'W4a', 'W10a']),
-    faster('get, find and scan', ['W5hit', 'W5miss', 'W6', 'W7', 'W8', 'W9s']),
-    ['transactions synced to disk, 64 in flight', ...MEMOIRS.map((peer) => `${rough(rate(peer))} per second`)],
+const SQLITE = 'better-sqlite3';
+const PEERS = ['memoir-default', 'memoir', 'go-memdb', SQLITE];
+
+/** Two significant digits; nothing for what was not measured. */
+function rough(value: number | undefined, unit: string): string {
+  return value === undefined ? '' : `${digits(Number(value.toPrecision(2)))} ${unit}`.trim();
+}
+
+function medianOf(figures: Figures, options: Partial<Order> & { part: string }, name: string): number | undefined {
+  const order = figures.find(options.part, options);
+  return order && figures.median(order, name);
+}
+
+/** The table of the README; undefined if the run lacks one of its groups. */
+export function headline({ others, commits, opening, stored, fsm }: Groups): string | undefined {
+  if (!others || !commits || !opening || !stored || !fsm) return undefined;
+  const micros = (ns: number | undefined) => rough(ns && ns / 1000, 'µs');
+  const inMemory = (workload: Workload) =>
+    PEERS.map((peer) => micros(medianOf(others, { part: 'peers', peer }, workload)));
+  const entry = ['memoir, default mode', 'memoir', 'go-memdb'].map((peer) =>
+    micros(medianOf(fsm, { part: 'apply', peer }, 'move')),
+  );
+  const synced = (writers: number) =>
+    PEERS.map((peer) => medianOf(commits, { part: 'commits', peer, writers }, 'ns')).map((ns) =>
+      rough(ns && 1e9 / ns, '/ s'),
+    );
+  const reads = stored.orders('storedReads').at(-1)!;
+  const versions = (name: string) => {
+    const times = stored.series(reads, name);
+    return times.length === 0 ? '' : rough(median(times), 'ms');
+  };
+  const opened = (peer: string) => rough(medianOf(opening, { part: 'open', peer }, 'ms')! / 1000, 's');
+  return table(
+    ['', 'memoir', "with `mode: 'production'`", 'go-memdb', 'SQLite'],
     [
-      `open a folder with ${count(opening.find('open')!.rows)} rows`,
-      ...MEMOIRS.map((peer) => `${rough(seconds(peer))} s`),
+      ['insert a row', ...inMemory('W2')],
+      ['get a row', ...inMemory('W5hit')],
+      ['read a range of 100 rows', ...inMemory('W7')],
+      ['apply a Raft entry', ...entry, ''],
+      ['synced commits, one at a time', ...synced(1)],
+      ['synced commits, 64 in flight', ...synced(64)],
+      ['read 100 versions of a row from disk', '', versions('history'), '', versions('sqlite')],
+      ['open a million rows', opened('memoir-default'), opened('memoir'), '', 'at once'],
     ],
-  ];
-  return table(['what', "`mode: 'production'`", 'default mode'], rows);
+  );
+}
+
+/** The table by which users size a machine; undefined if the run lacks its group. */
+export function sizing({ scale }: Groups): string | undefined {
+  if (scale === undefined) return undefined;
+  const withIndexes = scale.orders('rowMemory').filter(({ keep }) => keep !== 'all');
+  const [bare, ...more] = withIndexes
+    .toSorted((a, b) => Number(a['indexes']) - Number(b['indexes']))
+    .map((order) => scale.median(order, 'bytes')!);
+  const version = medianOf(scale, { part: 'versionMemory', size: 1, indexed: true }, 'bytes');
+  return table(
+    ['memory of', 'bytes'],
+    [
+      ['a row of seven short fields, with its primary key', rough(bare, '')],
+      ['its entry in a secondary index, on average', rough((more.at(-1)! - bare!) / more.length, '')],
+      ['an update of it, while that is in the window', rough(version, '')],
+    ],
+  );
 }

@@ -42,7 +42,7 @@ function preparePeers(peers: readonly string[], rows: number): Readonly<Record<s
 }
 
 /** How many times as fast as go-memdb a peer is. */
-export function speedup(figures: Figures, peer: string, workload: Workload): Ratio {
+function speedup(figures: Figures, peer: string, workload: Workload): Ratio {
   const timesOf = (one: string) => figures.byRound(figures.find('peers', { peer: one })!, workload);
   return ratioOf(timesOf(peer), timesOf(GO));
 }

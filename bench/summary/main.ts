@@ -72,7 +72,8 @@ async function main(): Promise<void> {
     rewritePages(summary);
   }
   const { machine: _, ...sections } = sectionsOf(summary);
-  for (const [name, section] of Object.entries(sections)) console.log(`## ${name}\n\n${section}\n`);
+  for (const [name, section] of Object.entries(sections))
+    if (section !== undefined) console.log(`## ${name}\n\n${section}\n`);
 }
 
 if (values.help) console.log(USAGE);

@@ -6,27 +6,28 @@ import { Figures, shownOrigin } from '../harness/figures.js';
 import { ROOT } from '../harness/launch.js';
 import { chart } from './chart.js';
 import { GROUPS } from './groups.js';
-import { headline } from './headline.js';
+import { headline, sizing } from './headline.js';
 import type { Summary } from './published.js';
 
 /** The pages with generated sections. */
-export const PAGES = ['README.md', 'docs/performance.md', 'docs/history-performance.md'];
+export const PAGES = ['README.md', 'docs/reference/performance.md', 'bench/RESULTS.md', 'bench/history/RESULTS.md'];
 
-/** The chart of the README. */
 export const CHART = 'docs/images/peers.svg';
 
-/** A generated section. Its name is that of a group, `headline`, `machine` or `origin`. */
+/** A generated section. Its name is that of a group, `headline`, `sizing`, `machine` or `origin`. */
 export const SECTION = /<!-- (\w+):begin -->[^]*?<!-- \1:end -->/g;
 
 const NOT_MEASURED = 'Not measured yet: `npm run bench -- --publish` writes this part.';
 
-/** The Markdown of the sections that a run has measured, by name. */
-export function sectionsOf(summary: Summary): Readonly<Record<string, string>> {
+/** Markdown by the name of a section; undefined if it was not measured. */
+type Sections = Readonly<Record<string, string | undefined>>;
+
+export function sectionsOf(summary: Summary): Sections {
   const figures = Object.fromEntries(Object.entries(summary.groups).map(([name, own]) => [name, new Figures(own)]));
-  const { memdb, commits, opening } = figures;
   return {
     ...Object.fromEntries(Object.entries(figures).map(([name, own]) => [name, GROUPS[name]!.report(own)])),
-    ...(memdb && commits && opening && { headline: headline(memdb, commits, opening) }),
+    headline: headline(figures),
+    sizing: sizing(figures),
     machine: `Measured on ${shownOrigin(summary)}.`,
     origin: originOf(summary),
   };
@@ -46,7 +47,7 @@ function originOf(summary: Summary): string {
 }
 
 /** Returns a page with the given text in its generated sections. */
-export function withSections(page: string, sections: Readonly<Record<string, string>>): string {
+export function withSections(page: string, sections: Sections): string {
   return page.replaceAll(
     SECTION,
     (_, name: string) => `<!-- ${name}:begin -->\n\n${sections[name] ?? NOT_MEASURED}\n\n<!-- ${name}:end -->`,

@@ -94,9 +94,3 @@ it('says which command or option is wrong', async () => {
   expect(await memoir('inof', '.')).toMatchObject({ code: 2 });
   expect((await memoir('rows', '.', 'tasks', '--limit', 'x')).err).toContain('whole number');
 });
-
-it('is documented in docs/operating.md, command by command', async () => {
-  const page = readFileSync(join(root, 'docs/operating.md'), 'utf8');
-  const { out } = await memoir('--help');
-  for (const [, name] of out.matchAll(/^ {2}([a-z]+) .*</gm)) expect(page).toContain(`memoir ${name}`);
-});

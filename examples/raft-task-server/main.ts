@@ -1,6 +1,6 @@
 /**
  * Runs node.ts three times on this machine, and kills the leader: `npm run example:raft`. That needs Go, as
- * docs/raft.md says.
+ * docs/cluster/cluster.md says.
  */
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';

@@ -1,6 +1,6 @@
 /**
  * A saga: an order reserves its item and is charged. If the charge is declined or takes too long, the item goes back
- * into stock, and a charge that succeeds after that is refunded. docs/sagas.md explains it.
+ * into stock, and a charge that succeeds after that is refunded. docs/changes/timers.md explains it.
  */
 import * as t from 'io-ts';
 import {

@@ -49,6 +49,6 @@ const weightOf = (id: string, term: string, stored?: Record<string, unknown>): n
   if (isTitle && isOnStore) return 0.8;
   if (/^\/(?:CHANGELOG|CONTRIBUTING|bench\/|test\/|docs\/adr\/|reference\/)/.test(id)) return 0.3;
   if (id.includes('#row-')) return 0.5;
-  if (/performance|architecture|format/.test(id.split('#')[0]!)) return 0.7;
+  if (/^\/(?:docs\/internals|cli)\//.test(id)) return 0.7;
   return titles.length === 0 ? 1.6 : 1;
 };

@@ -82,7 +82,8 @@ export interface CommandRecordingOptions<I, U extends User = User> {
   readonly personal?: NoInfer<PersonalFields<I, U> | readonly PersonalFields<I, U>[]>;
   /**
    * The fields that are never recorded, such as `['password', 'card.number']`, or true for the whole input. A path
-   * passes through lists, and `*` stands for any name.
+   * passes through lists, and `*` stands for any name. A server that records refuses a path that the input's type does
+   * not name, so end a transform with `.pipe(schema)`.
    */
   readonly omit?: true | readonly string[];
   /** The fields that are named like secrets, such as `token`, and are meant to be recorded. Paths are as in `omit`. */

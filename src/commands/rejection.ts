@@ -27,7 +27,7 @@ export class Rejection extends Error {
   declare readonly userMessage?: string;
 
   /**
-   * @param code a machine-readable code of your choice
+   * @param code a machine-readable code of your choice, of up to 255 characters
    * @param message a human-readable explanation
    * @param data plain data for the proposer; it is not stored in the batch
    * @param options `userMessage`: a text to show to the user

@@ -16,7 +16,8 @@ export interface CoreOptions<S extends Tables> extends Partial<Limits> {
   readonly keep?: Keep;
   /**
    * For how many of the newest batches the store remembers transaction ids, to detect repeated transactions. Each id
-   * that a caller passed takes about 150 bytes. Default: 100,000.
+   * that a caller passed takes about 150 bytes. An id that the store generated can be forgotten earlier, once its batch
+   * is dropped. Default: 100,000.
    */
   readonly idWindow?: number;
   /**
@@ -30,9 +31,13 @@ export interface CoreOptions<S extends Tables> extends Partial<Limits> {
    */
   readonly strict?: Strict;
   /**
-   * `development` (the default) adds checks that `production` omits. Rows that you read are frozen, and their Dates and
-   * bytes are copies: `onError` is warned if you modify one. Rows with accessors or symbol keys are refused. A
-   * projection's fold that uses the clock, random numbers or timers throws `ImpureFold`; see `purely`.
+   * `development` adds checks that `production` omits. Rows that you read are frozen, and their Dates and bytes are
+   * copies: `onError` is warned if you modify one. Rows with accessors or symbol keys are refused. A projection's fold
+   * that uses the clock, random numbers or timers throws `ImpureFold`; see `purely`. Default: `development`.
+   *
+   * The check of Dates and bytes can miss a modification: it compares a row when it is read again, and the last 64 rows
+   * or batches when your code next waits. In `production`, rows are the stored objects, also in batches and as the
+   * arguments of a fold or a stream's `where`. The other parts of a batch are copies.
    */
   readonly mode?: 'development' | 'production';
   /** Returns milliseconds since 1970. Default: `Date.now`. Commit times never go back, even if the clock does. */

@@ -168,7 +168,10 @@ export interface CoreReadableStore<S extends Tables, E extends Events = NoEvents
   /**
    * Returns an Observable that emits the query's current result, and then each result that differs from the previous
    * one. A query function reruns only when data that it read has changed; a query built with `memoir/query` is updated
-   * incrementally from the changed rows.
+   * incrementally from the changed rows. Instances of your own classes in a result are compared by identity, and are
+   * not copied.
+   *
+   * A function runs separately for each subscription. A subscriber may modify a result, but not the rows in it.
    *
    * @example
    * ```ts

@@ -36,19 +36,28 @@ export interface WithMarkers {
 
 /** The options that `follow` has in addition to {@link StreamOptions}. */
 export interface FollowOptions {
-  /** Keeps the store from removing batches that the iterator has not read yet. Default: false. */
+  /**
+   * Keeps the store from removing batches that the iterator has not read yet. Without a `name`, writes throw
+   * `HistoryFull` once these take more memory than `pinnedBytesMax`. In a folder that retains everything they stay on
+   * the disk, so `hold` only keeps `compact` from deleting them. Default: false.
+   */
   readonly hold?: boolean;
   /**
    * Makes the iterator a named consumer: its position is stored with the log, so that it resumes after a restart.
    * Requires `hold` and a durable store; `from` applies only the first time. A batch counts as read when you request
    * the next one, so the last batch may be delivered again. Closing the store ends the iteration, even if batches
-   * remain.
+   * remain. `onError` gets a warning if a release has changed the rows of its tables, or if it skips events that its
+   * release does not define.
+   *
+   * One loop at a time can use a name. On a shared log, the loops of other processes wait for their turn, and errors
+   * about the position come from the loop, not from `follow`. A shared log can have 1,000 names of 200 characters.
    */
   readonly name?: string;
   /**
    * Limits the unread batches that are held for a named consumer, by their memory in `bytes` and their age in `ageMs`.
    * Beyond a limit, the consumer reads from the stored log, and gets `OffsetCompacted` if the log has removed the
-   * batches. Default: half of `pinnedBytesMax`, and no age limit.
+   * batches. On a shared log, the limit applies to their estimated size in the database when a snapshot is saved, and
+   * not at all if the log retains everything. Default: half of `pinnedBytesMax`, and no age limit.
    */
   readonly holdLimit?: { readonly bytes?: number; readonly ageMs?: number };
 }

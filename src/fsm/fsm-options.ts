@@ -25,15 +25,20 @@ export interface FsmOptions<
 > {
   /** The commands by name, defined with `commandOn`. */
   readonly commands: C;
-  /** Projections of what the commands write, as defined with `projection`. They are the same on every node. */
+  /**
+   * Projections of what the commands write, as defined with `projection`. They are the same on every node. Default:
+   * none.
+   */
   readonly projections?: P;
-  /** What to do with an unknown or invalid command: `halt` (the default) or `skip`. Use the same value on all nodes. */
+  /**
+   * What to do with an unknown or invalid command: `halt` or `skip`. Use the same value on all nodes. Default: `halt`.
+   */
   readonly onInvalid?: OnInvalid;
-  /** Treats a gap between indexes as an error, for logs that deliver every entry; false by default. */
+  /** Treats a gap between indexes as an error, for logs that deliver every entry. Default: false. */
   readonly contiguous?: boolean;
-  /** Runs every nth command and fold twice, and halts with `ImpureFold` if the results differ. */
+  /** Runs every nth command and fold twice, and halts with `ImpureFold` if the results differ. Default: no check. */
   readonly checkPurity?: Sampling;
-  /** Maintains the state hash, for `stateHash` and `bisect`; true by default. */
+  /** Maintains the state hash, for `stateHash` and `bisect`. Default: true. */
   readonly stateHash?: boolean;
 }
 

@@ -89,7 +89,10 @@ export interface StateMachine {
 
 /** A deterministic state machine for a replicated log: nodes that apply the same entries have the same state. */
 export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends EventSchemas = NoEvents> extends Disposable {
-  /** The read-only store: views, indexes, live queries, streams and history. */
+  /**
+   * The read-only store: views, indexes, live queries, streams and history. In a handler, `now`, `read` and `lastBatch`
+   * are safe; `stats`, `holders` and `batchOf` halt the machine, and other calls do if this node lacks any batch.
+   */
   readonly store: CheckableStore<S, E> & ForkMethod<S, E>;
   /** The index of the newest entry that was applied or restored; 0 if there is none. */
   readonly appliedIndex: number;
@@ -104,7 +107,9 @@ export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Event
    * Returns encoded commands that write this node's limits and `streamsAsState` to the log, so that all nodes apply
    * them from the same entry on; there are none if the log already has these settings. They are followed by commands
    * with the events that this node still has from before their streams became state. Propose each command, and wait
-   * until this node has applied it before you take the next.
+   * until this node has applied it before you take the next. The limits are `rowBytesMax`, `batchChangesMax`,
+   * `batchBytesMax`, `strict`, and the `limits` of the store and its tables. If no node has the first events of a
+   * stream, truncate it at its `floor`, or give `decideOn` a saved state.
    */
   setupEntries(options?: { readonly at?: number }): Iterable<Uint8Array>;
   /**
@@ -114,12 +119,14 @@ export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Event
   waitForTimer(options?: WaitOptions): Promise<void>;
   /**
    * Returns encoded commands that fire the first due timers, up to 256. Propose them in this order. One that is
-   * proposed twice, or whose timer has changed since, is skipped.
+   * proposed twice, or whose timer has changed since, is skipped. If this node cannot read a timer's event, all nodes
+   * park the timer; if only another node cannot, that one halts. Only this node calls the functions of `repeats`.
    * @param options `at`: the time by which they are due, in ms since 1970. Default: the current time
    */
   timerEntries(options?: { readonly at?: number }): readonly Uint8Array[];
   /**
-   * Applies an entry as one batch, even if its command is rejected. An entry at or below `appliedIndex` has no effect.
+   * Applies an entry as one batch, even if its command is rejected. An entry at or below `appliedIndex` has no effect,
+   * unless its term shows that it is from another log: then it cannot be applied.
    * @throws `EntryInvalid` if the entry cannot be applied or needs history that this node lacks, and `ImpureFold`: both
    *   halt the machine; `HistoryFull`, after which the same entry can be applied again once history has been released;
    *   `OptionInvalid` during a restore
@@ -136,6 +143,7 @@ export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Event
    * Replaces the whole state with that of a snapshot, which is verified first: an invalid one changes nothing. Streams
    * with markers and live queries of the store continue, and its `lineage` becomes that of the snapshot. Projections
    * that the snapshot lacks, or has in another version, are built from its rows. No entry can be applied meanwhile.
+   * Tables and fields that the machine does not define are dropped, with a warning.
    * @throws (rejects) `Damaged`; `FormatUnknown`, also if the snapshot is not one of a state machine;
    *   `SchemaIncompatible`; `ProjectionStale` if such a projection is built from the log instead of from rows;
    *   `OptionInvalid` during another restore

@@ -4,7 +4,7 @@
 import { MemoirError, type ErrorCode, type ErrorFields, type WarningReason } from './errors.js';
 import { platform } from './platform.js';
 
-/** The code of each warning, by its reason. docs/errors.md describes them. */
+/** The code of each warning, by its reason. docs/reference/errors.md describes them. */
 const CODES: Readonly<Record<WarningReason, ErrorCode>> = {
   CheckSkipped: 'ProjectionStale',
   DefinitionsOmitted: 'DefinitionInvalid',

@@ -1,4 +1,7 @@
-/** A value in `QueryData`. Values that JSON lacks are objects with one property, as in memoir's JSON codec. */
+/**
+ * A value in `QueryData`. Values that JSON lacks are objects with one property, as in memoir's JSON codec. `$date` is
+ * in ms since 1970, `$bytes` is base64url, and `$number` is for NaN and the infinities.
+ */
 export type ValueData =
   | string
   | number

@@ -62,7 +62,7 @@ export async function readAt<S extends Tables, E extends Events, A>(
  * await sizes.forEach(({ offset, value }) => console.log(offset, value)); // 1 1, then 2 2
  * ```
  *
- * @param query as for `readAt`; it may read only its view
+ * @param query as for `readAt`; it may read only its view, and its result must not depend on `view.offset`
  */
 export function timeline<S extends Tables, E extends Events, A>(
   store: ReadableStore<S, E>,

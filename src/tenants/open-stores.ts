@@ -27,6 +27,15 @@ export function openStores<
  * Gives access to many stores with the same definitions, such as one for each tenant. A store opens when it is used,
  * closes when it is idle, and wakes up for its timers, effects and expiring rows.
  *
+ * A store does not wake up for `timers: 'manual'`, `expiry: 'transactions'`, parked work or named readers. An idle one
+ * stays open while a delivery waits for its next attempt. If it must make room, it wakes up a minute later, and counts
+ * the attempts from 1. A store with deliveries of an effect that the release lacks wakes up for each new release, when
+ * the oldest is five minutes old, and then at intervals that grow to an hour.
+ *
+ * A store that cannot be opened gives its callers the same error for a second. It is tried again after three seconds if
+ * its log was unavailable or needs a newer release, and otherwise each minute. A store whose log fails closes even
+ * under its callers, and the next `use` opens it again.
+ *
  * @param options the tables, the `logs`, and other settings; see {@link StoresOptions}
  * @throws (rejects) `DefinitionInvalid`; `LogLocked` if another process has the folder open; `LogRefused`
  *

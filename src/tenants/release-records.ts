@@ -1,4 +1,4 @@
-// What the records in a catalog say about its releases. See "Many stores" in docs/format.md.
+// What the records in a catalog say about its releases. See "Many stores" in docs/internals/format.md.
 
 import { releaseFromJson, type ListedRelease } from '../features/release-order/listed-release.js';
 

@@ -18,15 +18,21 @@ export interface StoresOptions<S extends Tables, E extends Events, IsShared exte
   readonly logs: StoreLogs<IsShared>;
   /** A store closes when nobody has used it for this long, in ms. Default: 60,000. */
   readonly idleMs?: number;
-  /** Above this estimated memory of all open stores, the least recently used ones close. Default: 512 MiB. */
+  /**
+   * Above this estimated memory of all open stores, the least recently used ones close. Default: 512 MiB. A store stays
+   * open while it has a caller, a running effect, or work that is due within a second. One that alone exceeds the limit
+   * is reported, and counts as half of it.
+   */
   readonly memoryBytesMax?: number;
   /** The same for the number of open stores. Default: 10,000. */
   readonly openMax?: number;
   /**
    * With false, this process is a script: it opens no store for its timers, effects or expiring rows, cancels no
-   * wake-up, and does not count as a release. Default: true.
+   * wake-up, and does not count as a release. Default: true. If a script lacks an effect of the release that has
+   * started last, it leaves timers and deliveries to the program.
    */
   readonly wake?: boolean;
+  /** With true, the process only reads; see {@link ReadOnlyStoresOptions}. Default: false. */
   readonly readOnly?: false;
   /** Gets the errors of background work, with the name of the store if they concern one. Default: `console.error`. */
   readonly onError?: (error: unknown, store: string | undefined) => void;
@@ -105,14 +111,17 @@ export interface Stores<Store> extends AsyncDisposable {
    */
   delete(name: string): Promise<boolean>;
   /**
-   * Copies a store with its whole history to a new folder, as a backup. The store may be in use.
+   * Copies a store with its whole history to a new folder, as a backup. The store may be in use. In PostgreSQL, a
+   * process makes one export or import at a time, which takes one connection, so give the pool at least two.
    *
    * @throws (rejects) `OptionInvalid` with the reason `StoreNotFound`; `LogNotEmpty`, `Damaged`, `LogRefused`
    */
   export(name: string, dir: string): Promise<LogReport>;
   /**
    * Creates a store from a backup or a data folder, or from its history up to a moment. It appears whole or not at
-   * all. As in every copy, its effects wait for `store.effects.resume`.
+   * all. As in every copy, its effects wait for `store.effects.resume`. Named readers keep their positions only from
+   * PostgreSQL to PostgreSQL, without `at`. Otherwise they get `LineageChanged`, so let them catch up before the
+   * export.
    *
    * @throws (rejects) `LogNotEmpty` if the store exists; `FormatUnknown`; the errors of `restore` of a `fileLog`
    */

@@ -21,6 +21,10 @@ export interface StreamExpectation {
 /**
  * A precondition that no batch after `since` has changed anything that `query` reads: neither the rows that it finds
  * nor the ranges that it scans. To check this, the store runs the query on the current state.
+ *
+ * A row that was changed and changed back counts as changed. The query must be synchronous. The check takes longer the
+ * more batches follow `since`, and throws `OffsetCompacted` if the store has dropped some of them. On a shared log,
+ * they must be in memory.
  */
 export interface QueryExpectation<S extends Tables = Tables> {
   query(view: View<S>): unknown;

@@ -107,6 +107,7 @@ export interface TransactOptions<S extends Tables = Tables> {
   /**
    * The time of the batch, as a Date or in ms, to import a history. A time before the last batch, or in the future, is
    * refused. A store with effects, expiring rows or timers needs the option `importing`. Default: the clock's time.
+   * A state machine takes the time from its entries: pass `at` to `encode`.
    */
   readonly at?: Date | number;
 }

@@ -49,11 +49,11 @@ it('finds topics in the manual, and names in the reference', async () => {
     const first = async () => (await page.evaluate<string[]>(RESULTS)).slice(0, among);
     await expect.poll(first, { message: query }).toContainEqual(expect.stringMatching(link));
   };
-  await expectFound('delete personal data', 3, /^\/docs\/erasure\.html/);
+  await expectFound('delete personal data', 3, /^\/docs\/history\/erasure\.html/);
   await expectFound('firstWhere', 3, /^\/reference\/memoir\/interfaces\/Store\.html#firstwhere$/);
   await expectFound('full text search', 1, /^\/docs\/recipes\/search\.html/);
   await expectFound('backup', 1, /^\/docs\/(?!adr)/);
-  await expectFound('OffsetCompacted', 1, /^\/docs\/errors\.html#row-offsetcompacted$/);
+  await expectFound('OffsetCompacted', 1, /^\/docs\/reference\/errors\.html#row-offsetcompacted$/);
   await page.keyboard.press('Enter');
   await expect.poll(() => page.locator('#row-offsetcompacted').count()).toBe(1);
 });
@@ -77,8 +77,8 @@ it('fits a narrow screen, also with wide tables', async () => {
   await page.setViewportSize({ width: 375, height: 700 });
   const pages = [
     '',
-    'docs/errors.html',
-    'docs/performance.html',
+    'docs/reference/errors.html',
+    'docs/reference/performance.html',
     'reference/',
     'reference/memoir/interfaces/Store.html',
   ];

@@ -1,6 +1,6 @@
 import type { ByteCodec } from 'memoir';
 
-/** The structure of stored values; docs/format.md describes each kind. */
+/** The structure of stored values; docs/internals/format.md describes each kind. */
 export type Shape = Parameters<ByteCodec['coder']>[0];
 export type RecordShape = Extract<Shape, { readonly kind: 'record' }>;
 export type FieldShape = RecordShape['fields'][number];

@@ -1,4 +1,4 @@
-/** The limits of a statement. docs/sql.md lists them. */
+/** The limits of a statement. cli/SQL.md lists them. */
 export const LIMITS = {
   /** Characters of its text. */
   length: 100_000,

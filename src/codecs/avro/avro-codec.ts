@@ -18,7 +18,8 @@ import { rowWriter, type Write } from './row-writer.js';
 /**
  * Encodes rows as Avro, which other Avro tools can read by the schema in the file's header. It takes half the size of
  * JSON and is faster to read and write. It generates code at run time, so use `json` where a Content Security Policy
- * forbids that.
+ * forbids that. Integers have at most 64 bits: a store on a log refuses larger ones with `RowInvalid`, and a store in
+ * memory that has one cannot encode its snapshot.
  */
 export const avro: ByteCodec = {
   name: 'avro',

@@ -5,7 +5,10 @@ export type OnDelete = 'restrict' | 'cascade' | 'setNull';
 
 type Target = (() => Table) | 'self';
 
-/** A reference (foreign key): some fields of each row hold the primary key of a row that must exist. */
+/**
+ * A reference (foreign key): some fields of each row hold the primary key of a row that must exist. Replicas and
+ * `restore` do not check references.
+ */
 export interface Reference<R, To = Target> {
   /**
    * The foreign key fields, in the order of the referenced table's primary key. If one of them is missing or null in a
@@ -23,11 +26,17 @@ export interface Reference<R, To = Target> {
    * deletes the referencing rows; `setNull` sets their foreign key fields to null.
    */
   readonly onDelete?: OnDelete;
-  /** Checks the reference at the end of the transaction instead of after each statement. Default: false. */
+  /**
+   * Checks the reference at the end of the transaction instead of after each statement. Default: false. With it, one
+   * transaction can delete a referenced row, insert it under a new key, and update the rows that refer to it.
+   */
   readonly deferrable?: boolean;
   /**
    * What happens if stored rows already violate the reference when the store is opened. With `refuse` (the default),
    * opening fails. With `report`, `onError` receives an error that lists the rows, and only new writes are checked.
+   *
+   * A row that violates the reference can still be updated, as long as the fields of the reference stay the same.
+   * Replicas and `restore` do not check references.
    */
   readonly existing?: 'refuse' | 'report';
 }

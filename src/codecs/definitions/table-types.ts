@@ -41,7 +41,10 @@ export interface IndexOptions<R> {
    * null. Default: false, so writing a row that lacks an indexed field throws `MissingValue`.
    */
   readonly sparse?: boolean | 'null';
-  /** Makes a partial index: only rows for which this returns true are indexed. Must be a pure function of the row. */
+  /**
+   * Makes a partial index: only rows for which this returns true are indexed. Must be a pure function of the row. A row
+   * that it excludes needs no value for the index.
+   */
   readonly where?: (row: R) => boolean;
 }
 
@@ -51,6 +54,10 @@ export interface IndexOptions<R> {
  * - `each`: one entry for each element of an array field
  * - `keys`, `entries`: one entry for each name, or name and value, of a string map
  * - `by`: a key computed from the row; return `undefined` for a missing value
+ *
+ * An empty array or map has no entries, which is never an error. `lower` maps each code point on its own, by a table
+ * that is the same on every platform. It does not fold case: `ß` stays `ß`.
+ * `by` and `where` get the stored Dates and bytes, also in development mode, and must not modify them.
  */
 export type IndexSpec<R> =
   | readonly KeyField<R>[]
@@ -151,16 +158,32 @@ declare const types: unique symbol;
 
 /** How to read a field from rows that were stored before the field was added or renamed. */
 export interface FieldNotes<T = unknown> {
-  /** Former names of the field. */
+  /**
+   * Former names of the field. If the log has data under both names, the fields are merged: the one that was defined
+   * later wins, or else the new name, and a written value wins over a default. If the alias names a field that is still
+   * defined, older rows get a copy of its value, which is fixed when the row is next written or saved in a snapshot.
+   * Another field can take over the former name, even in the same release, if both have an alias. Swapping two names
+   * needs `migrate` if the schema then looks the same.
+   */
   readonly aliases?: readonly string[];
-  /** The value that the field gets in stored rows that lack it. */
+  /**
+   * The value that the field gets in stored rows that lack it. They keep the first default that the log has recorded. A
+   * default for an existing optional field fills older rows, too, unless the log has recorded no release yet and the
+   * default is the only change to the table.
+   */
   readonly default?: T;
 }
 
 /** The same for fields within others. Lists, maps and unions are not a part of a path. */
 export type NestedNotes<F extends string> = { readonly [P in `${F}.${string}`]?: FieldNotes };
 
-/** Size limits of a table or a store. A transaction that would exceed a limit fails with `BatchTooLarge`. */
+/**
+ * Size limits of a table or a store. A transaction that would exceed a limit fails with `BatchTooLarge`. Pending
+ * transactions count. Limits are not enforced on replicas, by `restore`, or while a projection is rebuilt.
+ *
+ * A string counts as its length plus 2 bytes, and a byte array as its length. An object or array counts as 8 bytes plus
+ * its contents, and each field name and any other value as 8. The count is the same on every machine.
+ */
 export interface Quota {
   /** The maximum number of rows. Default: no limit. */
   readonly rows?: number;
@@ -177,7 +200,11 @@ export interface TableOptions<R, P, I> {
   readonly primaryKey: P;
   /** The secondary indexes, by name; see {@link IndexSpec}. */
   readonly indexes?: I;
-  /** Former names of the table. Rows that older logs and snapshots store under these names are read into this table. */
+  /**
+   * Former names of the table. Rows that older logs and snapshots store under these names are read into this table. If
+   * the log has rows under both names, the tables are merged. That is refused if they share a key, if one has `migrate`
+   * steps, or if they differ in the default or the drop of a field.
+   */
   readonly aliases?: readonly string[];
   /** Former names and defaults of fields, for reading older rows. The keys are field names or paths (`address.zip`). */
   readonly fields?: NoInfer<{ readonly [F in Names<R>]?: FieldNotes<Input<R[F]>> } & NestedNotes<Names<R>>>;
@@ -186,6 +213,9 @@ export interface TableOptions<R, P, I> {
   /**
    * The field that holds a row's expiry time: a Date, or milliseconds since 1970. From that time on, transactions do
    * not see the row. A row with no value in the field never expires.
+   *
+   * An undo restores neither expired rows nor what their deletion did to other rows. With `expect`, expired rows are
+   * deleted in a batch before the check, so an expectation of the head, or of a query that reads them, fails.
    */
   readonly expires?: NoInfer<TimeField<R>>;
 }

@@ -16,6 +16,11 @@ import { checkMigrationSteps, type MigrationStep } from './migration-steps.js';
  * step produces: `{ tasks: { 2: (row) => … } }` converts rows of version 1 to version 2. A table's version is the
  * number of its last step, or 1 without steps. Steps must be pure functions, and the last step must return a row that
  * is valid under the current definition.
+ *
+ * A step gets the row with the names and defaults of the last release before it. Former names, and fields that were
+ * removed but not dropped, are properties that are not enumerable, so `{ ...row }` leaves them out. The result must not
+ * have a field that the step's own release removes. Fields that earlier releases removed keep their data, unless the
+ * step moves the object that contains them.
  */
 export type Migrate<S extends Tables> = {
   readonly [N in keyof S]?: {

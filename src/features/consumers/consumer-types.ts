@@ -36,6 +36,9 @@ export interface ConsumeOptions<
   /**
    * Also passes markers to the handler: `caughtUp`, `reset`, and `progress` for an erasure that the filter or the
    * policy skips. Default: false, so restoring the store ends the consumer with `LineageChanged`.
+   *
+   * A busy handler can get the marker of an erasure after the next item. To be safe across a crash between the two,
+   * save `store.lastErasure` with your copy, and compare when it differs.
    */
   readonly markers?: M;
 }
@@ -54,10 +57,15 @@ export interface ConsumeMethod<S extends Tables, E extends Events, Policies, Tim
 }
 
 export interface NamedConsumerMethods {
-  /** Lists the named consumers, created by `follow({ name })`, with the positions that the log stores for them. */
+  /**
+   * Lists the named consumers, created by `follow({ name })` or `changes({ name })`, with the positions that the log
+   * stores for them. What other processes have done shows up to 2 seconds later.
+   */
   consumers(): readonly ConsumerPosition[];
   /**
-   * Deletes the stored position of a named consumer, so that the log stops keeping batches for it.
+   * Deletes the stored position of a named consumer, so that the log stops keeping batches for it. It is refused while
+   * a reader in any process owns the name. If the owner is silent, the call waits for `takeoverMs`. Readers that were
+   * waiting for the name fail with `OptionInvalid`.
    *
    * @throws (rejects) `OptionInvalid`, `StoreClosed`
    */

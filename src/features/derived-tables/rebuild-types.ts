@@ -36,6 +36,10 @@ export interface Rebuilding {
    * in time slices, from the log or from the current rows, depending on the projection's `from` option. A single batch
    * then writes the rows that differ. To revert, call `rebuild` with the previous version.
    *
+   * That batch is exempt from `batchChangesMax` and `batchBytesMax`, but not from the log's limit on size. Batches that
+   * are not folded yet count towards `pinnedBytesMax`. Afterwards, restoring an earlier snapshot fails with
+   * `ProjectionStale`.
+   *
    * @param projection the new version: the same name and tables, with different folds and a different `version`
    * @returns a report of the rows that differ
    * @throws (rejects) `DefinitionInvalid`; `OffsetCompacted` if the log lacks batches that the build needs;

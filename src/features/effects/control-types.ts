@@ -47,7 +47,8 @@ export interface StoreEffects {
   /**
    * Resumes an effect after the store was restored, or opened from a copy of its files. The effect is paused until
    * then, because the deliveries pending in the older state may already have been made, or may still be made by the
-   * original store.
+   * original store. In a copy or a repaired folder, effects that have had no event yet wait, too. So does an effect
+   * that you add later, unless the store has other effects and you have resumed them all.
    *
    * @param effect the name of the effect
    * @param options `from`: which pending events to deliver: `earliest` for all, `latest` for none, or a Date for those

@@ -31,7 +31,8 @@ export interface EventOptions<D> {
   >;
   /**
    * Migration steps, by the version that each produces: `{ 2: (data) => … }`. The type's version is that of its last
-   * step, or 1 without steps. A step also gets the time and `meta` of the event's batch. Steps must be pure functions.
+   * step, or 1 without steps. A step also gets the time and `meta` of the event's batch, in a second
+   * parameter that must not have a default value. Steps must be pure functions.
    */
   readonly migrate?: { readonly [version: number]: (data: never, batch: EventOrigin) => unknown };
   /**

@@ -11,7 +11,10 @@ import { visibleRows } from './stream-state/stream-tables.js';
 export interface StreamMethods<E extends Events> {
   /** The events of a stream whose batches are still in the log. @throws `OptionInvalid` */
   stream(name: string): EventStream<E>;
-  /** Like `stream`, but includes the events of a shared log from before `floor`. It loads all of them. */
+  /**
+   * Like `stream`, but includes the events of a shared log from before `floor`. It loads all of them. Read the result
+   * at once: after an erasure, it throws `OffsetCompacted`.
+   */
   streamAsync(name: string, options?: ReadOptions): Promise<EventStream<E>>;
 }
 

@@ -87,7 +87,7 @@ export interface MergeOptions<S extends Tables, E extends Events = NoEvents> ext
   readonly resolve?: ResolveConflict<S, E>;
   /**
    * Emits the fork's events in the parent, except those of timers, and those of a replay that the parent has emitted
-   * already. Default: false, with a warning if there are any.
+   * already. Default: false, with a warning if there are any. The fork must still have their batches.
    */
   readonly events?: boolean;
   /** Merges the timers that the fork has set or cancelled. It must not have fired any. Default: as for `events`. */

@@ -40,7 +40,8 @@ export interface ReadOptions {
 export interface PastMethods<S extends Tables, E extends Events, Time = never> {
   /**
    * The offset of the oldest retained batch; 1 if no history was deleted. It is lower than `floor` only with a shared
-   * log, whose older batches can be read only by `follow` and by the methods whose names end in `Async`.
+   * log, whose older batches can be read only by `follow` and by the methods whose names end in `Async`. If another
+   * process deletes batches, it moves only when a read finds them gone.
    */
   readonly retainedFrom: number;
   /** The offset of the latest erasure; 0 if there is none. Copies of earlier states may contain erased values. */

@@ -5,7 +5,8 @@ import { platform } from '../../platform/platform.js';
  * Reads a snapshot and verifies it completely: the checksum, every row, and the state hash. It works in time slices, so
  * that it does not block the event loop.
  *
- * @param bytes the bytes from `toBytes()` or `chunks()` of a snapshot
+ * @param bytes the bytes from `toBytes()` or `chunks()` of a snapshot. They are copied gradually, so do not modify
+ *   them until the promise resolves
  * @param options the codec that it was written with, if not JSON; see {@link ReadSnapshotOptions}
  * @returns the snapshot, to pass to `createStore({ snapshot })` or `restore`
  * @throws (rejects) `Damaged` if the bytes are corrupt; `FormatUnknown` if they are not a snapshot, or need another

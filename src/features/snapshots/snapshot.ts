@@ -19,6 +19,9 @@ export interface SnapshotOptions {
  * nothing: it keeps a view open and reads it in time slices during encoding, while the store stays in use. A snapshot
  * can be encoded only once. Encoding it, or calling `close`, releases the view.
  *
+ * It includes the newest batch. After a bulk load in one transaction, commit a small change first, or the snapshot has
+ * the loaded rows twice.
+ *
  * @example
  * ```ts
  * import * as t from 'io-ts';

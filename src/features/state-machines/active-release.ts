@@ -1,5 +1,5 @@
 // The active release of a cluster is part of its state: its number, and a digest of each of its definitions. The
-// digests are stored data, so the way they are computed must not change. See docs/format.md.
+// digests are stored data, so the way they are computed must not change. See docs/internals/format.md.
 
 import { definitionOf, type TableDefinition } from '../../codecs/definitions/table.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';

@@ -40,7 +40,10 @@ export interface IndexStats {
 export interface TableStats<I extends string = string> {
   /** Rows at the head. */
   readonly rows: number;
-  /** The number of old row versions kept for views of older states, including versions that mark a row as absent. */
+  /**
+   * The number of old row versions kept for views of older states, including versions that mark a row as absent. Those
+   * that nothing needs are freed gradually, with each transaction and while the event loop is idle.
+   */
   readonly past: number;
   /** Bytes of the structures that locate and version rows. The rows themselves are objects, which are not measured. */
   readonly bytes: number;
@@ -49,7 +52,9 @@ export interface TableStats<I extends string = string> {
 
 /** Counts and sizes of a store, as plain data; see `store.stats()`. */
 export interface StoreStats<S extends Tables = Tables> {
+  /** The same as `store.head`. */
   readonly head: number;
+  /** The same as `store.floor`. */
   readonly floor: number;
   readonly tables: { readonly [N in keyof S & string]: TableStats<keyof IndexesOf<S[N]> & string> };
   /** The limits of the store and its tables, and how much of each is used. */
@@ -63,6 +68,7 @@ export interface StoreStats<S extends Tables = Tables> {
   readonly pins: readonly PinStats[];
   /** Bytes of batches that are kept only for `pins`. Above `pinnedBytesMax`, writes fail with `HistoryFull`. */
   readonly pinnedBytes: number;
+  /** Change streams, consumers, live queries and projections, each with its `lag` in batches. */
   readonly subscribers: readonly Subscriber[];
   /** Indexes that are being built. */
   readonly builds: readonly BuildStats[];
@@ -110,7 +116,7 @@ export interface HistoryStats {
   /** The number of checkpoints: states stored as bytes. */
   readonly checkpoints: number;
   readonly checkpointBytes: number;
-  /** The number of cached ranges of reconstructed states. */
+  /** The number of cached ranges of reconstructed states. Each can be as large as the tables. */
   readonly made: number;
 }
 

@@ -9,21 +9,33 @@ export type SavedPosition = string | null | undefined;
 interface SubscriptionFields extends Pick<FollowOptions, 'holdLimit'> {
   /**
    * The log stores the position under this name, so that the subscription continues after a restart. One subscriber at
-   * a time has the name, also among several processes. Needs a store from `openStore` that can write.
+   * a time has the name, also among several processes. Needs a store from `openStore` that can write. If the owner
+   * may have lost the name while messages wait for their `ack`, it fails with `Conflict` and the reason `LeaseLost`.
+   * That makes `concatMap` drop them, and `retry` waits for the next turn.
    */
   readonly name?: string;
   /**
    * The subscriber keeps a copy of the rows. It first gets the present rows, and gets them again whenever changes alone
    * cannot keep the copy right. `where` then selects rows: it sees each as an insert, and a row that no longer matches
    * arrives as a deletion. `from` applies only to events. Default: false.
+   *
+   * A load comes in chunks of up to 500 rows of one table. Its `reset` and its `loaded` each come alone: after all
+   * earlier acknowledgements, and before any later message. An interrupted load begins again. Each table is loaded from
+   * one state, but can be ahead of the others until the subscriber has caught up. A new name in `tables` loads that
+   * table, and the tables of a store from `project` are loaded whenever it starts. Without `tables`, a reset also names
+   * the tables that the store no longer has.
    */
   readonly initial?: boolean;
   /**
    * Continues after the message with this `position`, which you have saved together with its changes. A function is
-   * called whenever the subscription begins again, as after `retry`.
+   * called whenever the subscription begins again, as after `retry`. A store that is behind the position waits for it.
+   * In a cluster, a position from one node is valid on all.
    */
   readonly after?: SavedPosition | (() => SavedPosition | PromiseLike<SavedPosition>);
-  /** The most messages that wait for their `ack`, or for that of an earlier one. Default: 1,000. */
+  /**
+   * The most messages that wait for their `ack`, or for that of an earlier one. Default: 1,000. Besides, at most 16 MiB
+   * of batches or 64 chunks of rows wait.
+   */
   readonly maxUnacked?: number;
   /** Ends the warning about changes of one row that are acknowledged out of order. Default: false. */
   readonly anyOrder?: boolean;
@@ -35,7 +47,16 @@ interface SubscriptionFields extends Pick<FollowOptions, 'holdLimit'> {
   readonly progressEvery?: number;
 }
 
-/** Options of `changes` that make it a subscription, whose messages are acknowledged: `name`, `initial` or `after`. */
+/**
+ * Options of `changes` that make it a subscription, whose messages are acknowledged: `name`, `initial` or `after`.
+ *
+ * Without filters, it gets all events, and all tables but the system tables. A subscription to events waits at an event
+ * type that only a newer release defines, unless that release has run it without selecting the type. Do not wrap one
+ * without a name in `defer`, which hides its attempts from each other, and so hides a late `ack`.
+ *
+ * With `name` or `after`, closing the store waits for up to 10 s while at least one message is acknowledged each second
+ * (on a shared log, every 5 s). If messages are left then, the subscription fails with `StoreClosed`.
+ */
 export type SubscriptionOptions<
   S extends Tables,
   N extends keyof S & string,

@@ -8,7 +8,14 @@ import type { ScheduleOptions } from './timer-types.js';
 /**
  * Sets a timer as part of a transaction. When it is due, a transaction of its own removes it and emits its event,
  * exactly once. A timer that has the same key is replaced. If both repeat and have the same type, an overdue run still
- * fires, except in a state machine.
+ * fires, except in a state machine. Timers with equal times fire in the order in which they were set.
+ *
+ * A timer has at most 64 KiB, and counts towards the limits of the store. It is parked if its transaction fails, if the
+ * release lacks its event type or its function in `repeats`, or if that function throws or returns no later time. A log
+ * that is full or cannot be reached parks nothing: the store tries again. Dropping an event type removes no timer:
+ * cancel it, or it keeps its data. A new type of that name does not fire it. A timer is also parked if the log cannot
+ * store its event, as Avro cannot a bigint of more than 64 bits. Timers are not synced to clients: the local run of a
+ * command ignores this call, and one that reads timers waits for the server.
  *
  * @param type a name in the store's `events`
  * @param data data of that type; they are checked and copied at once

@@ -62,8 +62,14 @@ export interface TimerStats {
 
 /** The options of a store that concern timers. */
 export interface TimerOptions {
-  /** Functions that give the next time of a repeating timer, by the names that `schedule` takes as `repeat`. */
+  /**
+   * Functions that give the next time of a repeating timer, by the names that `schedule` takes as `repeat`. Default:
+   * none.
+   */
   readonly repeats?: Readonly<Record<string, NextTime>>;
-  /** When this process fires timers. `automatic` (the default): as soon as they are due. `manual`: in `fireTimers`. */
+  /**
+   * When this process fires timers. `automatic`: as soon as they are due. `manual`: in `fireTimers`. Default:
+   * `automatic`.
+   */
   readonly timers?: 'automatic' | 'manual';
 }

@@ -20,7 +20,8 @@ export interface UndoStacks<S extends Tables, E extends Events, R> {
    *
    * @returns the result of `store.undo`, or undefined if there is nothing to undo. On a shared log, it can also return
    *   a promise that resolves to undefined.
-   * @throws the errors of `store.undo`; the batch then remains `undoable`
+   * @throws the errors of `store.undo`; the batch then remains `undoable`. To pass over it, give the next offset of
+   *   `undoable` to `store.undo`.
    */
   undo<A = undefined>(actor: string, options?: UndoOptions<S, E, A>): R | undefined;
   /** Redoes what the user undid last, by undoing the newest `redoable` batch. Returns and throws like `undo`. */

@@ -42,7 +42,11 @@ export interface UpgradeOptions<F extends Tables, T extends Tables, N extends ke
   readonly to: T;
   /** The `migrate` option of the release that had the old definitions, if it used one. */
   readonly migrate?: Migrate<F>;
-  /** For large tables: calls `run` once per portion of rows, each in its own transaction. Default: one transaction. */
+  /**
+   * For large tables: calls `run` once per portion of rows, each in its own transaction. Default: one transaction.
+   * After a crash, the next process continues after the last portion. If an older release has written in between, the
+   * upgrade starts again, so write with `put` where that can happen.
+   */
   readonly portions?: UpgradePortions<N>;
   /**
    * Moves the data. If the pending upgrades need several transactions, the store first tries them in a dry run, so this
@@ -75,6 +79,10 @@ const PORTION_ROWS = 1000;
 /**
  * Defines an upgrade: a function that moves data between tables when a new release first opens the data of an older
  * one. Pass it to `createStore` or `openStore` in `upgrades`.
+ *
+ * Its batches have the `meta` `{ upgrade: name }`. A new store records all upgrades as done. A store in memory runs
+ * them on its `snapshot`. Read-only stores and `restore` refuse data that still need one, and state machines have none.
+ * A unique index on a field that the upgrade fills must be `sparse`.
  *
  * @param options the name, the old and the present tables, and the function; see {@link UpgradeOptions}
  * @returns the definition

@@ -1,5 +1,5 @@
 // Layout of an entry of a node: format (1 byte), release (4, little-endian), term (8, float64), id of the proposal (8,
-// float64), payload. The payload is an encoded command, or a control message as JSON. See docs/format.md.
+// float64), payload. The payload is an encoded command, or a control message as JSON. See docs/internals/format.md.
 
 import { setTimeOf } from '../command-encoding.js';
 

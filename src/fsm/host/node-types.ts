@@ -46,24 +46,38 @@ export interface NodeOptions<
 > extends Pick<FsmOptions<Tables, Commands<Tables>>, Exclude<LocalOption, 'lineage' | 'environment'>> {
   /** The node of the consensus library: `hashicorpRaft({ … })` from `memoir/raft`, or an adapter of yours. */
   readonly consensus: ConsensusPlan<K>;
-  /** The release that the cluster runs until all members have this one. */
+  /**
+   * The release that the cluster runs until all members have this one. Wait a minute after an activation before you add
+   * a node that lacks it. The cluster remembers the aliases, defaults and drops of each activation, but later releases
+   * must keep the `migrate` steps to read the past. To move rows to another table, keep both tables in one release,
+   * with a command that moves them. Default: none.
+   */
   readonly previous?: R;
-  /** `automatic` (the default): as soon as all members have the release. `manual`: by `node.activate()`. */
+  /** `automatic`: as soon as all members have the release. `manual`: by `node.activate()`. Default: `automatic`. */
   readonly activation?: 'automatic' | 'manual';
   /**
    * The folder in which the node keeps its state and history: `fileLog({ dir })` from `memoir/log/file`. Without it,
-   * each start begins at the newest snapshot of the consensus library.
+   * each start begins at the newest snapshot of the consensus library. Default: none.
    */
   readonly log?: LogPlan;
   /** How much history the folder retains. Default: all. */
   readonly retain?: Keep;
   /** For a cluster that ran `createFsm` with a `lineage`: the same value. Default: the cluster chooses one. */
   readonly lineage?: string;
-  /** Where the cluster runs, such as `production`. In a copy that is opened under another name, effects wait. */
+  /**
+   * Where the cluster runs, such as `production`. In a copy that is opened under another name, effects wait. Default:
+   * none.
+   */
   readonly environment?: string;
-  /** A leader steps down if its clock differs from those of the majority by more than this, in ms. Default: 10,000. */
+  /**
+   * A leader steps down if its clock differs from those of the majority by more than this, in ms. With one of three
+   * nodes down, the other two must agree. Default: 10,000.
+   */
   readonly clockSkewMax?: number;
-  /** How far the node may be behind the leader before it counts as `stale`, in ms. Default: 10,000. */
+  /**
+   * How far the node may be behind the leader before it counts as `stale`, in ms. With `Infinity`, its server answers
+   * reads without a majority. Default: 10,000.
+   */
   readonly staleAfterMs?: number;
 }
 
@@ -169,7 +183,11 @@ export interface ClusterNode<
   readonly consensus: K;
   /** The tables and commands of the `previous` release, while the cluster still runs that one; undefined afterwards. */
   readonly previous: MethodsOf<R> | undefined;
-  /** Lists and controls the deliveries of effects, on any node. */
+  /**
+   * Lists and controls the deliveries of effects, on any node. A leader that steps down aborts the `signal` of its
+   * handlers. Closing a node, or activating a release, gives them 200 ms to finish. If an effect that a release removes
+   * is always busy, give `previous` handlers that do nothing.
+   */
   readonly effects: StoreEffects;
   status(): NodeStatus;
   /**
@@ -178,19 +196,23 @@ export interface ClusterNode<
    */
   waitForRelease(options?: WaitOptions): Promise<void>;
   /**
-   * Activates the release of this node, and resolves when it is active here.
+   * Activates the release of this node, and resolves when it is active here. The leader converts the state on trial
+   * first, so commands wait two to three times as long as it takes to write and load a snapshot. Live queries and
+   * streams continue, unless they name what the release lacks.
    * @throws (rejects) `LogRefused` if after 5 s a member lacks the release, or is down; `SchemaIncompatible` if the
    *   state cannot be converted. The previous release then stays active. `OutcomeUnknown` if the time is up.
    */
   activate(options?: RequestOptions): Promise<void>;
   /**
    * Deletes the history before an entry on every member: from memory, from the folder, and from the log and snapshots
-   * of the consensus library. Resolves when all have done so.
+   * of the consensus library. Resolves when all have done so. raftd rewrites its log file for this, so that no free
+   * page keeps the bytes, and takes no entries meanwhile.
    * @throws (rejects) `WaitAborted`, which names the members that have not, if the time is up. They do it later.
    */
   deleteHistory(before: number, options?: RequestOptions): Promise<void>;
   /**
-   * Replaces the state of the cluster by a backup, under a new lineage. Call it on the leader.
+   * Replaces the state of the cluster by a backup, under a new lineage. Call it on the leader. If that fails meanwhile,
+   * repeat it on the next one: a node that alone has got the backup reports `NodeStale`, or halts.
    * @param backup the bytes of a snapshot, or `fileLog({ dir })` for a backup of a node's folder
    * @throws (rejects) `LogRefused` on another node; `Damaged`; `SchemaIncompatible` if this node lacks its release;
    *   `OutcomeUnknown` if the leader changes meanwhile

@@ -13,7 +13,8 @@ const CLOSE_MS_MAX = 10_000;
 
 /**
  * Consensus by hashicorp/raft, which runs in a child process, raftd.
- * Build that with `npx --no-install memoir-raftd build`.
+ * Build that with `npx --no-install memoir-raftd build`. If raftd dies, or cannot write its log, the node halts. raftd
+ * ignores SIGTERM, SIGINT and SIGHUP. An entry, and a request to the leader, can have 64 MiB.
  *
  * @returns the plan, for the option `consensus` of `openNode`
  * @throws `OptionInvalid`

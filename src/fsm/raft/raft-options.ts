@@ -17,27 +17,35 @@ export interface RaftOptions {
   readonly dir: string;
   /** Where this node listens. Default: `127.0.0.1:7400`. */
   readonly address?: string;
-  /** Where the other nodes reach this one. Default: `address`. */
+  /** Where the other nodes reach this one. Only a sole member can change it later. Default: `address`. */
   readonly advertise?: string;
   /**
    * Founds a cluster, unless `dir` has state or another node knows of one. `true` for this node alone; or the addresses
-   * of all first members by id, which wait for each other.
+   * of all first members by id, which wait for each other. With `true`, a node that loses `dir` founds a second
+   * cluster, unless a node at an address of `join` answers. Default: false.
    */
   readonly bootstrap?: boolean | Readonly<Record<string, string>>;
-  /** Addresses of members, through which a node with an empty `dir` joins. May include its own. */
+  /** Addresses of members, through which a node with an empty `dir` joins. May include its own. Default: none. */
   readonly join?: readonly string[];
+  /** Certificates for mutual TLS between the nodes. Default: none. */
   readonly tls?: RaftTls;
-  /** Allows an `address` beyond loopback without `tls`. Whoever can connect to it can then write to the log. */
+  /**
+   * Allows an `address` beyond loopback without `tls`. Whoever can connect to it can then write to the log. Default:
+   * false.
+   */
   readonly insecure?: boolean;
   /** The path of raftd. Default: where `npx --no-install memoir-raftd build` puts it. */
   readonly binary?: string;
-  /** Entries between snapshots. Default: 8192. */
+  /** Entries between snapshots. Default: 8,192. */
   readonly snapshotEvery?: number;
-  /** Entries that stay in the log after a snapshot, for followers that lag. Default: 10240. */
+  /** Entries that stay in the log after a snapshot, for followers that lag. Default: 10,240. */
   readonly entriesKept?: number;
-  /** How long a leader can be silent before an election, in ms. Default: 1000. */
+  /**
+   * How long a leader can be silent before an election, in ms. If the process of a leader hangs for five times as long,
+   * and at least 5 s, raftd hands over. If it ends, raftd hands over and ends within twice this time. Default: 1,000.
+   */
   readonly electionMs?: number;
-  /** How long a request to another node can take, in ms. Default: 30000. */
+  /** How long a request to another node can take, in ms. Default: 30,000. */
   readonly requestMs?: number;
   /** Gets the lines that raftd logs. Default: writes them to stderr. */
   readonly onLog?: (line: string) => void;

@@ -18,24 +18,28 @@ export interface SharedLogOptions {
   /** The name of the log in the database. Processes that open the same name share a store. */
   readonly name: string;
   /**
-   * `one` (the default): one process writes, and the others follow it. If it closes or fails, another one takes over.
-   * `many`: every process writes. A transaction is retried if another process commits first. Use the same value in all
-   * processes.
+   * `one`: one process writes, and the others follow it. If it closes or fails, another one takes over. `many`: every
+   * process writes. A transaction is retried if another process commits first. Use the same value in all processes.
+   * Default: `one`, but `many` in IndexedDB.
    */
   readonly writers?: Writers;
   /**
    * The address at which this process receives requests, such as its URL. While this process is the writer, the others
-   * can read the address, for example to forward commands.
+   * can read the address, for example to forward commands. Default: none.
    */
   readonly address?: string;
-  /** How long the writer may be silent before another process takes over, in ms. Default: 3000. */
+  /** How long the writer may be silent before another process takes over, in ms. Default: 3,000. */
   readonly takeoverMs?: number;
-  /** How long a transaction waits for the database before it rejects, in ms. Default: 30,000. */
+  /**
+   * How long a transaction waits for the database before it rejects, in ms. Default: 30,000. While the database is
+   * unreachable, `close` waits as long for pending transactions.
+   */
   readonly timeoutMs?: number;
   /** How rows are encoded. Default: `json`. */
   readonly codec?: ByteCodec;
   /**
    * The default of the store's option `keep`: how much history stays in memory. For the log, set the store's `retain`.
+   * Default: none.
    */
   readonly keep?: Keep;
   /**

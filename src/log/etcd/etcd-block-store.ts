@@ -34,8 +34,10 @@ export interface EtcdOptions extends EtcdConnection {
   readonly name: string;
   /**
    * Makes memoir compact the history of the whole cluster when it is this old, in milliseconds. Other programs can then
-   * no longer read or watch from older revisions. `Infinity` leaves it to etcd's `--auto-compaction-retention`. By
-   * default, memoir compacts only a cluster without keys of other programs: after 5 minutes, and when it closes.
+   * no longer read or watch from older revisions. `Infinity` leaves it to etcd's `--auto-compaction-retention`.
+   * Default: 5 minutes, if only memoir has keys in the cluster. It then also compacts when it closes. Otherwise it
+   * compacts nothing. Use the same value for all logs of a cluster. Since etcd 3.4.42, 3.5.28 and 3.6.9, only the role
+   * `root` may compact; `onError` gets a refusal.
    */
   readonly revisionsKeptMs?: number;
 }

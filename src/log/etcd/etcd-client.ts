@@ -9,9 +9,14 @@ import { GrpcClient, GrpcError, type EtcdTls, type GrpcCall } from './grpc-clien
 export interface EtcdConnection {
   /** The client URLs of the nodes, e.g. `https://10.0.0.1:2379`. If one does not answer, the next is used. */
   readonly endpoints: readonly string[];
+  /** The certificates for `https` endpoints. Default: none. */
   readonly tls?: EtcdTls;
-  /** The user to log in as, with `password`, if etcd has authentication enabled. */
+  /**
+   * The user to log in as, with `password`, if etcd has authentication enabled. With `--client-cert-auth`, the common
+   * name of the client's certificate identifies the user instead. Default: none.
+   */
   readonly username?: string;
+  /** The password of `username`. Default: none. */
   readonly password?: string;
   /** How long a failed request is retried, in milliseconds. Default: 30,000. */
   readonly timeoutMs?: number;

@@ -30,12 +30,17 @@ import type { BackupUpdate } from './backup/update-backup.js';
 
 /** Options of `fileLog`. */
 export interface FileLogOptions {
-  /** The folder of the log, created if it does not exist. Only one process can write to it at a time. */
+  /**
+   * The folder of the log, created if it does not exist. Only one process can write to it at a time. The path is
+   * resolved when the log is opened, so the store stays in its folder if the working directory or a symbolic link
+   * changes.
+   */
   readonly dir: string;
   /**
-   * When appended bytes are synced to the disk: `always` (the default), before the append resolves; `{ everyMs }`, at
-   * that interval; or `never`, which leaves it to the operating system. Unless it is `always`, a crash of the machine
-   * can lose the newest entries.
+   * When appended bytes are synced to the disk: `always`, before the append resolves; `{ everyMs }`, at that interval;
+   * or `never`, which leaves it to the operating system. Unless it is `always`, a crash of the machine can lose the
+   * newest entries. A sync can then also fail after its transactions have resolved: `onError` gets `OutcomeUnknown`,
+   * the store becomes read-only, and `close` unlocks the folder and rejects. Default: `always`.
    */
   readonly fsync?: 'always' | 'never' | { readonly everyMs: number };
   /**
@@ -48,22 +53,24 @@ export interface FileLogOptions {
    * The size in bytes at which a new log file starts. Old entries are removed a whole file at a time. Default: 64 MiB.
    */
   readonly segmentBytes?: number;
-  /** How rows are encoded; Avro by default. */
+  /** How rows are encoded. Default: `avro`. */
   readonly codec?: ByteCodec;
   /**
    * The default of the store's option `keep`: how much history stays in memory. For the log, set the store's `retain`.
+   * Default: none.
    */
   readonly keep?: Keep;
   /**
    * How often a snapshot is written, in batches or bytes of batches. Default: when the log has grown by the size of the
-   * last snapshot, and by at least 4 MiB.
+   * last snapshot, and by at least 4 MiB. `close` then also saves a small one if the log has grown by 256 KiB. If a
+   * snapshot cannot be written, `onError` is called and the store continues.
    */
   readonly snapshotEvery?: SnapshotEvery;
   /**
    * Whether the folder is a copy of a log that may have been written to since. A copy gets a new lineage, so that
-   * readers which have seen later batches of the original notice that the history differs. By default, copied files are
-   * detected, but a disk that was restored as a whole is not: open it once with `true`. Use `false` for a folder that
-   * was moved to another disk.
+   * readers which have seen later batches of the original notice that the history differs. Copied files are detected,
+   * but a disk that was restored as a whole is not: open it once with `true`. Use `false` for a folder that was moved
+   * to another disk. Default: detected.
    */
   readonly isCopy?: boolean;
   /**
@@ -72,9 +79,12 @@ export interface FileLogOptions {
    * `LogRefused`. No acknowledged transaction is lost. Default: false.
    */
   readonly takeOver?: boolean;
-  /** Called with the number of bytes after each read, to show the progress of long work. */
+  /** Called with the number of bytes after each read, to show the progress of long work. Default: none. */
   readonly onRead?: (bytes: number) => void;
-  /** Replaces the file system, timers or other parts of the environment, for tests and simulations. */
+  /**
+   * Replaces the file system, timers or other parts of the environment, for tests and simulations. Default: the real
+   * ones.
+   */
   readonly host?: Partial<Host>;
 }
 

@@ -10,6 +10,11 @@ export type JetStreamLogOptions = JetStreamOptions & SharedLogOptions;
  * A log in NATS JetStream, for a store that several processes share. It needs the packages `@nats-io/jetstream` and
  * `@nats-io/transport-node`.
  *
+ * If you create its streams yourself, give `memoir_<name>_blocks` the subject `memoir.<name>.blocks`, republished to
+ * `memoir.<name>.stored`. Give `memoir_<name>_values` the subject `memoir.<name>.values.*`, and
+ * `max_msgs_per_subject: 1`. Settings with which NATS could lose messages are refused with `LogRefused`, also if they
+ * are changed while the log is open. `caps.durability` is `os`, because a client cannot see `sync_interval`.
+ *
  * @param options `servers`, the `name` of the log, and further settings; see {@link JetStreamLogOptions}
  * @returns the log, for the option `log` of `openStore`
  * @throws `OptionInvalid`

@@ -8,12 +8,12 @@ export interface JetStreamOptions extends NatsOptions {
    * `memoir_<name>_values`, its subjects start with `memoir.<name>.`.
    */
   readonly name: string;
-  /** How many servers store each block, if the log is new: 1, 3 or 5; 3 by default. */
+  /** How many servers store each block, if the log is new: 1, 3 or 5. Default: 3. */
   readonly replicas?: number;
   /**
-   * The size limit of each of its two streams in bytes, if the log is new; unlimited by default. JetStream reserves the
-   * space. Set it: a log that fills the storage of the servers (`max_file_store`) stops until they have more, and not
-   * even old blocks can be removed.
+   * The size limit of each of its two streams in bytes, if the log is new. JetStream reserves the space. Set it: a log
+   * that fills the storage of the servers (`max_file_store`) stops until they have more, and not even old blocks can be
+   * removed. Default: no limit.
    */
   readonly streamBytesMax?: number;
 }

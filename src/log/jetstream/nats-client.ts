@@ -30,11 +30,20 @@ import { ReadWindow } from './read-window.js';
 export interface NatsOptions {
   /** The servers, e.g. `nats://10.0.0.1:4222`. If one does not answer, the next is used. */
   readonly servers: readonly string[];
-  /** Further options of `connect` in `@nats-io/transport-node`: `user`, `pass`, `token`, `tls`, `authenticator` … */
+  /**
+   * Further options of `connect` in `@nats-io/transport-node`: `user`, `pass`, `token`, `tls`, `authenticator` …
+   * Default: none.
+   */
   readonly connection?: Omit<NodeConnectionOptions, 'servers'>;
-  /** The JetStream domain of the log, if it is not that of the servers, as from a leaf node. */
+  /**
+   * The JetStream domain of the log, which a client of a leaf node needs. Do not use the name of the log in another
+   * domain. Default: that of the servers.
+   */
   readonly domain?: string;
-  /** The subject under which JetStream's API is imported from another account; `$JS.API` by default. */
+  /**
+   * The subject under which JetStream's API is imported from another account. Import the subjects of the log, too,
+   * without renaming them. Default: `$JS.API`.
+   */
   readonly apiPrefix?: string;
   /** How long a failed request is retried, in milliseconds. Default: 30,000. */
   readonly timeoutMs?: number;

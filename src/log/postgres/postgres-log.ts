@@ -10,6 +10,10 @@ export type PostgresLogOptions = PostgresOptions & SharedLogOptions;
  * A log in PostgreSQL, for one process or several. It retains the whole history by default, and supports `erase`. It
  * needs the package `pg`.
  *
+ * Another server that speaks its protocol must have advisory locks, `pg_control_system`, `pg_current_wal_lsn` and
+ * `pg_walfile_name`. The server's settings are read when the first log of a pool opens, and reported as
+ * `caps.durability`. Opening a hot standby is refused; once the log is open, calls wait for a promotion.
+ *
  * @param options a `connectionString` or a `pool`, the `name` of the log, and further settings; see
  *   {@link PostgresLogOptions}
  * @returns the log, for the option `log` of `openStore`

@@ -8,21 +8,31 @@ export interface PostgresPool {
 
 /** How to reach PostgreSQL: by a `connectionString` or by a `pool`. */
 export interface PostgresOptions {
-  /** The connection URL, such as `postgres://user:password@host/database?sslmode=verify-full`. */
+  /** The connection URL, such as `postgres://user:password@host/database?sslmode=verify-full`. Default: none. */
   readonly connectionString?: string | undefined;
-  /** The program's own pool, which stays open when the store closes. */
+  /**
+   * The program's own pool, which stays open when the store closes. One connection is enough. memoir listens to its
+   * `error` event, and opens one more connection with its options for `LISTEN`. Through a pooler, or with a pool of
+   * one, it polls instead: every 100 ms while the logs are idle, and up to a second apart if the pool has hundreds of
+   * logs. Default: none.
+   */
   readonly pool?: PostgresPool | undefined;
   /**
-   * The schema of memoir's two tables. Default: the schema in the `search_path` that already has the tables, or else
-   * the first schema in it.
+   * The schema of memoir's two tables. Default: from the `search_path`. That is the schema in it that already has the
+   * tables, or else its first one.
    */
   readonly schema?: string | undefined;
   /** The name of the log: any text of at most 200 characters. All logs of a schema share its tables. */
   readonly name: string;
   /**
    * Whether this database is a copy of another one. In a copy, effects wait for `store.effects.resume`. Pass `false`
-   * after `pg_upgrade` or a move, which look like one. Default: a restored dump and a database made from a template are
-   * copies, and a promoted standby is not. For copies that cannot be detected, give the store an `environment`.
+   * after `pg_upgrade` or a move, which look like one. Default: detected. A restored dump and a database made from a
+   * template are copies, and a promoted standby is not. For copies that cannot be detected, give the store an
+   * `environment`.
+   *
+   * The first writer decides, and the log records it. `true` can stay in the configuration: it pauses effects once for
+   * each database, and again after a failover or restore, but does not notice a snapshot of the disk of a database that
+   * had the option already. A dump of the data alone, loaded into the tables that it came from, is not detected.
    */
   readonly isCopy?: boolean | undefined;
   /** How long a failed database call is retried, in milliseconds. Default: 30,000. */

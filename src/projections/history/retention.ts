@@ -18,7 +18,7 @@ const CHECKPOINT_EVERY = 10_000;
 
 /** How much of the retained history stays in memory as rows. Older states are rebuilt from batches on request. */
 export interface HistoryOptions {
-  /** How many of the newest batches have their states in memory as row versions. Default: all that `keep` retains. */
+  /** How many of the newest batches have their states in memory as row versions. Default: all of `keep`. */
   readonly batches?: number;
   /**
    * The number of batches between checkpoints: encoded copies of older states, from which the other old states are

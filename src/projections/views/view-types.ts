@@ -74,7 +74,7 @@ export interface TableReader<R, K, I> {
    * @throws `RowNotFound`
    */
   findOrThrow<N extends UniqueIndex<I>>(index: N, ...key: KeyIn<R, I, N>): R;
-  /** Returns rows in the order of the primary key. */
+  /** Returns rows in the order of the primary key. In a transaction, an iterator does not see later writes. */
   scan(range?: ScanRange<AsTuple<PrimaryTuple<K>>, R>): Iterable<R>;
   /**
    * Returns rows in the order of an index, then of the primary key. A row with several entries is returned once.

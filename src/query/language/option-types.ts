@@ -46,7 +46,12 @@ type ElementCondition<E> = [E] extends [never]
       ? FieldCondition<E>
       : RowCondition<Objects<E>>;
 
-/** The operators of a condition on one field. If several are given, all must match. */
+/**
+ * The operators of a condition on one field. If several are given, all must match. NaN equals NaN, sorts after
+ * Infinity, and fails `lt`, `lte`, `gt` and `gte`, as do values of different types. For an empty, null or missing
+ * array, `every` and `none` are true. A path through a relation is null, and also missing, if the related row or its
+ * field is absent.
+ */
 export interface Operators<T> {
   readonly eq?: Given<Single<T>>;
   readonly ne?: Given<Single<T>>;
@@ -66,7 +71,7 @@ export interface Operators<T> {
   readonly not?: FieldCondition<T>;
   /** Matches an array if at least one element meets the condition. */
   readonly some?: Element<T>;
-  /** Matches an array if all elements meet the condition. */
+  /** Matches an array if all elements meet the condition, or if it is empty. */
   readonly every?: Element<T>;
   /** Matches an array if no element meets the condition. */
   readonly none?: Element<T>;
@@ -158,7 +163,11 @@ interface Measure<Any, Numeric> {
 
 interface TotalOptions<D extends Database, N> {
   readonly where?: Condition<D, N> | undefined;
-  /** What is computed from the rows, by the name that it gets in the result. */
+  /**
+   * What is computed from the rows, by the name that it gets in the result. A sum is computed exactly, and rounded
+   * once; NaN makes it NaN. The sum of bigints is a bigint, and their average a number. Without `groupBy`, counts,
+   * minima and maxima come from an index if it decides the whole condition and the measured field is its next one.
+   */
   readonly measures?: Readonly<
     Record<
       string,
@@ -167,7 +176,11 @@ interface TotalOptions<D extends Database, N> {
   >;
 }
 
-/** A field to group by, the period of its time in UTC, or each distinct element of its array. */
+/**
+ * A field to group by, the period of its time in UTC, or each distinct element of its array. A time is a Date, ms since
+ * 1970, or an ISO 8601 string, which is in UTC if it has no zone. Only one key can have `each`, with at most 16
+ * measures; a row without elements is in no group.
+ */
 type GroupKey<C, Time = PathTo<C, Date | number | string>> =
   | PathTo<C, Scalar>
   | { readonly day: Time }

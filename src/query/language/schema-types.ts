@@ -19,6 +19,8 @@ export type StatedRelation<S extends Tables, N extends keyof S> = {
     readonly on: { readonly [F in FieldName<RowOf<S[N]>>]?: FieldName<RowOf<S[M]>> };
     /**
      * If true, the relation yields the first related row by primary key, or null, instead of a list. Default: false.
+     *
+     * A path in `where` can follow it only if it joins on the related table's primary key; otherwise use `$has`.
      */
     readonly one?: boolean;
   };

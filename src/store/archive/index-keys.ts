@@ -3,7 +3,7 @@ import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import type { Key } from '../../codecs/keys/key.js';
 import { tupleOf, type AnyBatch } from '../../log/batch.js';
 
-// The keys under which the indexes of a log list its batches; docs/format.md describes them.
+// The keys under which the indexes of a log list its batches; docs/internals/format.md describes them.
 
 /** Consecutive events of a stream that share a key, so that a part of a long stream is found without the rest. */
 export const EVENTS_PER_KEY = 256;

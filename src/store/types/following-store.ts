@@ -43,6 +43,9 @@ export interface FollowingOptions<S extends Tables, E extends Events = NoEvents>
  * If the writer restores the log, or removes batches that this store has not read yet, the store reloads the whole log:
  * change streams with markers receive `reset`, and the others end as they do after `restore`. If the log becomes
  * unreadable, the store passes the error to `onError` and closes.
+ *
+ * In a folder, it sees a new batch within 100 ms, possibly before the writer's own promise has resolved. Until the log
+ * exists, the store is empty and its `lineage` is `''`.
  */
 export interface FollowingStore<S extends Tables, E extends Events = NoEvents>
   extends CheckableStore<S, E>, ForkMethod<S, E>, AsyncDisposable {

@@ -21,14 +21,14 @@ import type { Abort } from '../../platform/async/abort.js';
 export interface StoreOptions<S extends Tables, E extends Events = NoEvents> extends CoreOptions<S>, TimerOptions {
   /**
    * The io-ts codec or Standard Schema of each domain event's data, by event type. For an event type whose definition
-   * has changed, see `event`.
+   * has changed, see `event`. Default: none.
    */
   readonly events?: E;
-  /** Tables and values that are derived from this store's batches, each created by `projection`. */
+  /** Tables and values that are derived from this store's batches, each created by `projection`. Default: none. */
   readonly projections?: readonly Projection[];
   /**
    * Side effects of events, each created by `effects`. Read-only stores and replicas do not run the handlers; they only
-   * list the pending deliveries.
+   * list the pending deliveries. Default: none.
    */
   readonly effects?: readonly Effects[];
   /**
@@ -45,8 +45,8 @@ export interface StoreOptions<S extends Tables, E extends Events = NoEvents> ext
    */
   readonly streamsAsState?: boolean | readonly string[];
   /**
-   * How much of the history retained by `keep` stays in memory as row versions. Default: all of it. Older states take
-   * less memory, but `asOf` has to reconstruct them from a checkpoint and the batches after it.
+   * How much of the history retained by `keep` stays in memory as row versions. Default: all of `keep`. Older states
+   * take less memory, but `asOf` has to reconstruct them from a checkpoint and the batches after it.
    */
   readonly history?: HistoryOptions;
   /**
@@ -56,29 +56,39 @@ export interface StoreOptions<S extends Tables, E extends Events = NoEvents> ext
   readonly limits?: Quota;
   /**
    * Declares which properties of `meta` hold personal data, and whose. `erase` replaces exactly these properties, and
-   * searches the others for the erased strings. `[]` says that none is personal.
+   * searches the others for the erased strings. `[]` says that none is personal. Default: none.
    */
   readonly personalMeta?: PersonalFields<Meta> | readonly PersonalFields<Meta>[];
-  /** Converts rows that were written under older definitions; see {@link Migrate}. */
+  /** Converts rows that were written under older definitions; see {@link Migrate}. Default: none. */
   readonly migrate?: Migrate<S>;
   /**
    * Functions, made by `upgrade`, that move data of older releases between tables. Each runs once, in this order,
-   * before the store can be used.
+   * before the store can be used. Default: none.
    */
   readonly upgrades?: readonly Upgrade[];
   /**
    * Stored tables and fields whose data to delete: names such as `notes` and `tasks.level`, or `'all'` for all that the
    * definitions lack. Default: none, so such data stay in snapshots, for releases that define them.
+   *
+   * A list can also name event types. A release drops once, when it first opens the log, so going back to it destroys
+   * nothing newer. A dropped name can be defined again with any type. `'all'` refuses to drop a likely rename, also one
+   * of an earlier release while the log has files from before it.
    */
   readonly drop?: readonly string[] | 'all';
-  /** The encoding of snapshots, such as `avro` from `memoir/avro`. Default: JSON, which needs no code generation. */
+  /**
+   * The encoding of snapshots, and of the batches in a log, such as `avro` from `memoir/avro`. JSON needs no code
+   * generation. Default: the log's `codec`, or `json` without a log.
+   */
   readonly codec?: ByteCodec;
   /**
    * The initial state, from `readSnapshot`. The store gets a new lineage, because the original log may have continued
-   * after the snapshot. If you are sure that it has not, pass its `lineage` to continue that log.
+   * after the snapshot. If you are sure that it has not, pass its `lineage` to continue that log. Default: none.
    */
   readonly snapshot?: VerifiedSnapshot;
-  /** Maintains the hash for `stateHash()`. Default: false, because it hashes two rows per change. */
+  /**
+   * Maintains the hash for `stateHash()`. Default: false, because it hashes two rows per change. With it, opening also
+   * compares the hash of the snapshot in the log, and not only its checksum.
+   */
   readonly stateHash?: boolean;
   /**
    * Checks that the folds of projections are deterministic, by running them twice on every n-th batch: `{ every: n }`.
@@ -86,15 +96,16 @@ export interface StoreOptions<S extends Tables, E extends Events = NoEvents> ext
    */
   readonly checkPurity?: Sampling;
   /**
-   * When expired rows are deleted from tables with `expires`. `timer` (the default): as soon as they expire.
-   * `transactions`: as part of the next transaction, by its commit time, so that only your transactions change the
-   * store. In both modes, transactions never see an expired row.
+   * When expired rows are deleted from tables with `expires`. `timer`: as soon as they expire. `transactions`: as part
+   * of the next transaction, by its commit time, so that only your transactions change the store. In both modes,
+   * transactions never see an expired row. Default: `timer`.
    */
   readonly expiry?: 'timer' | 'transactions';
   /**
    * Protects expiring rows and timers from a wrong clock. If the clock jumps ahead by more than this many ms, the store
    * reports the jump to `onError`, and both ignore the jump until you call `confirmClock()`. Default: one hour. Has
-   * no effect on rows with `expiry: 'transactions'`, or on timers with `timers: 'manual'`.
+   * no effect on rows with `expiry: 'transactions'`, or on timers with `timers: 'manual'`. With `writers: 'many'`, the
+   * clock of every process counts.
    */
   readonly clockJumpMax?: number;
   /**
@@ -106,6 +117,7 @@ export interface StoreOptions<S extends Tables, E extends Events = NoEvents> ext
 
 /** Options of `openStore`. */
 export interface OpenOptions<S extends Tables, E extends Events = NoEvents> extends LogOptions<S, E> {
+  /** With true, `transact` is synchronous; see {@link SyncOptions}. Default: false. */
   readonly sync?: false;
 }
 
@@ -113,7 +125,8 @@ export interface OpenOptions<S extends Tables, E extends Events = NoEvents> exte
 export interface SyncOptions<S extends Tables, E extends Events = NoEvents> extends LogOptions<S, E> {
   /**
    * Makes `transact` synchronous: it returns once the batch is in the log. This blocks the process while the disk
-   * syncs, so it suits scripts and command-line tools. Only with `fileLog`.
+   * syncs, so it suits scripts and command-line tools. Only with `fileLog`. While `restore` or `erase` replaces files
+   * of the log, `transact` throws `Aborted`, so await these calls first.
    */
   readonly sync: true;
   /** The log: `fileLog({ dir })` from `memoir/log/file`. */
@@ -128,18 +141,19 @@ export interface LogOptions<S extends Tables, E extends Events = NoEvents> exten
    */
   readonly log: LogPlan;
   /**
-   * How much history the log retains in its storage, which can be more than `keep` retains in memory. By default, a new
-   * `fileLog` and a PostgreSQL log retain everything, and etcd and JetStream logs the last 100,000 batches. A log that
-   * begins with `keep` alone retains only that. Once a log retains more, only `retain` and `compact` shorten it.
+   * How much history the log retains in its storage, which can be more than `keep` retains in memory. Default:
+   * everything, but in etcd and JetStream the last 100,000 batches. A log that begins with `keep` alone retains only
+   * that. Once a log retains more, only `retain` and `compact` shorten it.
    */
   readonly retain?: Keep;
   /**
    * The initial state for an empty log, from `readSnapshot`. It is written atomically. Omit this option when you open
-   * the log again.
+   * the log again. Default: none.
    */
   readonly snapshot?: VerifiedSnapshot;
   /** The lineage (id) of a log that starts from `snapshot`; not allowed without `snapshot`. Default: a random id. */
   readonly lineage?: string;
+  /** With true, the store follows a log that another process writes; see `FollowingOptions`. Default: false. */
   readonly readOnly?: false;
   /**
    * The maximum bytes of batches waiting to be written to the log. Above it, transactions fail with `PendingFull`.

@@ -50,7 +50,8 @@ export interface ProjectOptions {
 /**
  * The result of `store.project`: a projection that follows a store asynchronously. It is a read-only store with the
  * projection's tables and its source tables, as of the last batch that it has folded. It uses the same offsets as the
- * store that it follows.
+ * store that it follows. It is rebuilt if that store is restored, or if it has `from: 'rows'` and misses deleted
+ * batches. To build a projection on its tables, call its own `project`.
  */
 export interface ProjectedStore<S extends Tables> extends CheckableStore<S>, Disposable {
   /** The number of batches that the projection has not folded yet. */
@@ -178,6 +179,9 @@ export interface CheckableStore<S extends Tables, E extends Events = NoEvents> e
   /**
    * Returns an Observable of committed batches: by default only new ones; with `from`, first the batches in the log
    * from that offset on, then new ones, without gaps or duplicates. The writer waits for the subscriber.
+   *
+   * A batch goes first to live queries, then to change streams in the order of subscription. Batches that are not in
+   * memory arrive asynchronously; if the store closes first, the error `StoreClosed` has the `offset` to resume at.
    */
   changes<N extends keyof S & string = keyof S & string, M extends keyof E & string = keyof E & string>(
     options?: StreamOptions<S, N, M, Date>,

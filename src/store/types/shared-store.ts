@@ -28,6 +28,8 @@ export interface SharedStore<S extends Tables, E extends Events = NoEvents> exte
    * Resolves when this store has every batch that any process acknowledged before the call, so that the next read is up
    * to date.
    *
+   * JetStream has no linearizable reads, so there it appends an empty block, which concurrent calls share.
+   *
    * @throws (rejects) `LogRefused` if the database does not answer, `StoreClosed`
    */
   sync(): Promise<void>;

@@ -41,6 +41,8 @@ export interface AnyStore<S extends Tables, E extends Events = NoEvents>
   /**
    * Confirms that the clock is right after it has jumped ahead by more than `clockJumpMax`, so that rows expire and
    * timers fire by the new time. Until you call this, they do so as if the clock had not jumped.
+   *
+   * It confirms only the time of the clock, not a later date in the log.
    */
   confirmClock(): void;
   /**
@@ -185,7 +187,8 @@ export interface Fork<S extends Tables, E extends Events = NoEvents> extends Sto
    */
   advanceTo(time: number | Date): Promise<FiredTimers>;
   /**
-   * Writes the fork with its history to an empty log, such as `fileLog({ dir })`, for `openStore`.
+   * Writes the fork with its history to an empty log, such as `fileLog({ dir })`, for `openStore`. If that fails,
+   * delete the folder, which may have only a part of the history.
    *
    * @throws (rejects) `LogNotEmpty`, `LogLocked`, `StoreClosed`
    */
@@ -205,6 +208,8 @@ interface SchemaMethods<S extends Tables, E extends Events, K extends keyof Stor
    * Adds an index to a table while the store is in use. It is built in time slices, and includes rows written in the
    * meantime. When it is complete, views of the present head and later can use it; older views throw `IndexNotYet`.
    *
+   * A unique index is enforced only once it is complete. `stats().builds` shows the progress.
+   *
    * @returns this store, typed with the index
    * @throws (rejects) `UniqueViolation` with the primary keys of the rows that share a key; `MissingValue` or
    *   `KeyInvalid` if a row has no valid key; `DefinitionInvalid` if the index already exists; `WaitAborted`,
@@ -218,7 +223,7 @@ interface SchemaMethods<S extends Tables, E extends Events, K extends keyof Stor
   ): Promise<StoreOfKind<WithIndex<S, N, I, D>, E>[K]>;
   /**
    * Drops an index immediately, also for views of older offsets: using it then throws `IndexDropped`. Live queries that
-   * read it run again.
+   * read it run again. An index that a reference, `expires` or a projection needs cannot be dropped.
    *
    * @returns this store, typed without the index
    * @throws `IndexDropped`, `RangeInvalid` if it never existed, `StoreClosed`, `NestedTransaction`
@@ -228,7 +233,8 @@ interface SchemaMethods<S extends Tables, E extends Events, K extends keyof Stor
     name: I & One<I>,
   ): StoreOfKind<WithoutIndex<S, N, I>, E>[K];
   /**
-   * Adds an empty table. All views opened from then on have it; at older offsets it is empty.
+   * Adds a table. All views opened from then on have it; at older offsets it is empty. If the log already has rows for
+   * it, they arrive in a batch of their own, and states before that can show them or lack them.
    *
    * @returns this store, typed with the table
    * @throws `DefinitionInvalid` if the table already exists, `StoreClosed`, `NestedTransaction`

@@ -5,8 +5,9 @@ import type { LogReport } from '../../log/file/repair/verify.js';
 /** Options of `forEach` of many stores. */
 export interface ForEachOptions {
   /**
-   * Keeps the progress under this name. A later call with it visits only the stores that are left or have failed.
-   * After a crash, those of the last second are visited again.
+   * Keeps the progress under this name. A later call with it visits only the stores that are left or have failed. After
+   * a crash, those of the last second are visited again. Two processes that run the same job can also both visit a
+   * store. The record has the names of failed stores until the job runs again, even if they are deleted.
    */
   readonly job?: string | undefined;
   /** States that `job` may have finished earlier. The call then visits no store, and without this it warns. */

@@ -13,7 +13,10 @@ export interface FileLogsOptions extends Omit<FileLogOptions, 'takeOver' | 'onRe
   readonly dir: string;
   /** As in `fileLog`. Default: false, so that no store waits while another one writes. */
   readonly blockingWrites?: boolean;
-  /** As in `fileLog`. It applies each time a store opens, so use `true` only for one `forEach` over all stores. */
+  /**
+   * As in `fileLog`. It applies each time a store opens, so use `true` only for one `forEach` over all stores. Default:
+   * detected.
+   */
   readonly isCopy?: boolean;
 }
 

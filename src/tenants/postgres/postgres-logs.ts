@@ -13,9 +13,13 @@ export interface PostgresLogsOptions
   extends Omit<PostgresOptions, 'name'>, Pick<SharedLogOptions, 'codec' | 'keep' | 'snapshotEvery'> {
   /** Tells these stores from others in the same schema, which may have other definitions. Default: `stores`. */
   readonly name?: string;
-  /** The URL at which other processes reach the handler of this one. Without it, they forward no requests to it. */
+  /**
+   * The URL at which other processes reach the handler of this one. Without it, they forward no requests to it. It
+   * needs a path only if your framework strips that from requests. If the owner of a store does not answer within 10 s,
+   * another process serves the request as a guest, and tells `onError`. Default: none.
+   */
   readonly address?: string | undefined;
-  /** How long a process may be silent before others take its stores, in ms. Default: 3000. */
+  /** How long a process may be silent before others take its stores, in ms. Default: 3,000. */
   readonly takeoverMs?: number;
 }
 
@@ -24,6 +28,9 @@ const OPTIONS = [...POSTGRES_OPTIONS, 'name', 'address', 'takeoverMs', 'timeoutM
 /**
  * Keeps many stores in PostgreSQL, and spreads the open ones over all processes that use them. For the option `logs` of
  * `openStores`. It needs the package `pg`.
+ *
+ * A process above 80 % of its limits leaves new requests and wake-ups to those that have room. A guest closes a store
+ * after two idle seconds. The owner sees a guest's writes a moment later, or after `store.sync()`.
  *
  * @throws `OptionInvalid`
  * @example

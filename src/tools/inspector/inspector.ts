@@ -11,7 +11,7 @@ import { storeAccess } from './store-access.js';
 
 /** Options of `inspector`. */
 export interface InspectorOptions<S extends Tables> {
-  /** With many stores: the name of the one to show, or a function that finds it for each request. */
+  /** With many stores: the name of one, or a function that finds it for each request. An open page keeps it open. */
   readonly store?: string | ((request: IncomingMessage) => string);
   /** Shown at the top of the page. Default: the name of the store, or `memoir`. */
   readonly title?: string;
@@ -37,7 +37,8 @@ const OPTIONS = ['title', 'allowUndo', 'actor', 'queries', 'projections', 'sql',
  * Mount it behind your program's authentication, because anyone who can open the page can read everything. To look at a
  * store on your own machine, pass the handler to {@link serveInspector}.
  *
- * A long search yields to the event loop every few milliseconds.
+ * A long search yields to the event loop every few milliseconds. Of a state that is not in memory, only the open table
+ * is loaded. As with `readAt`, the functions in `queries` may then run more than once.
  *
  * @param store any store, also a read-only one; or the result of `openStores`, with the option `store`
  * @param options what else the page shows and allows; see {@link InspectorOptions}

@@ -10,7 +10,8 @@ export interface StoreMetrics {
   /** The present values in the text format of Prometheus. It costs as much as `store.stats()`. */
   text(): string;
   /**
-   * Registers the same metrics with OpenTelemetry, which reads them whenever it exports.
+   * Registers the same metrics with OpenTelemetry, which reads them whenever it exports. Labels begin with `memoir.`,
+   * except `error.type`. While no delivery is due, `memoir.effect.oldest` is the present time.
    *
    * @param meter from `metrics.getMeter('memoir')` of `@opentelemetry/api`, after the program has set up its SDK
    * @returns a function that stops the reporting; the next export then sets all series but the counters to 0
@@ -23,7 +24,8 @@ export interface StoreMetrics {
  * lag of subscribers.
  *
  * @param stores a store, or several by name; the name is the label `store`, and `default` for a single one. The
- *   result of `openStores` counts as one store.
+ *   result of `openStores` counts as one store, and each reading calls `stats()` of all its open stores. Read-only
+ *   stores, projections, and the `store` of a replica or state machine work too.
  * @throws `OptionInvalid` if `stores` is neither a store nor an object of stores
  *
  * @example

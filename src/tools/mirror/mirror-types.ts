@@ -3,15 +3,28 @@ import type { SqliteDatabase } from './databases/sqlite.js';
 
 /** Options of `mirror`. Give either `postgres` or `sqlite`. */
 export interface MirrorOptions<S extends Tables, E extends EventSchemas = NoEvents> {
-  /** A `Pool` of the package `pg`. The mirror borrows one connection at a time, and does not end the pool. */
+  /**
+   * A `Pool` of the package `pg`. The mirror borrows one connection at a time, and does not end the pool.
+   * Default: none.
+   *
+   * If a log uses the pool, all its mirrors share up to four more connections instead, and no more than its `max`.
+   * These have the pool's options and listeners, but not a `connect` method that you override. Behind PgBouncer, keep
+   * the connections of all mirrors fewer than `default_pool_size`, so that a session remains for the logs.
+   */
   readonly postgres?: { readonly totalCount: number; connect(): Promise<unknown> };
-  /** An open database of better-sqlite3 or node:sqlite, through which nothing else writes. */
+  /**
+   * An open database of better-sqlite3 or node:sqlite, through which nothing else writes. The mirrors of one process
+   * that write to one file must share it. Default: none.
+   */
   readonly sqlite?: SqliteDatabase;
-  /** The tables to mirror. */
+  /** The tables to mirror. Default: none. */
   readonly tables?: readonly (keyof S & string)[];
-  /** The event types to mirror, each into a table of its own. */
+  /** The event types to mirror, each into a table of its own. Default: none. */
   readonly events?: readonly (keyof E & string)[];
-  /** Accepts that events leave the mirror when they leave the log. Needed if the store limits its history. */
+  /**
+   * Accepts that events leave the mirror when they leave the log. Needed if the store limits its history. A read-only
+   * store does not know the limits of its writer, so only its own options are checked. Default: false.
+   */
   readonly expireEvents?: boolean;
   /** Tells apart several mirrors in one schema or SQLite file. Default: `default`. */
   readonly name?: string;
@@ -19,7 +32,11 @@ export interface MirrorOptions<S extends Tables, E extends EventSchemas = NoEven
   readonly prefix?: string;
   /** The PostgreSQL schema of the tables, which is created if it is missing. Default: `public`. */
   readonly schema?: string;
-  /** How long to wait for PostgreSQL, and for another process that has the mirror. Default: 30,000. */
+  /**
+   * How long to wait for PostgreSQL, and for another process that has the mirror. A statement that exceeds it gets
+   * twice the time at the next attempt, up to 64 times as much. PostgreSQL frees the lock of a process that hangs after
+   * twice this time. Default: 30,000.
+   */
   readonly timeoutMs?: number;
   /** Gets failures and warnings. The mirror goes on trying. Default: the store's `onError`. */
   readonly onError?: (error: MemoirError) => void;

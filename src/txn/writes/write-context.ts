@@ -13,7 +13,8 @@ export interface Limits {
   /** The maximum size of a row, in bytes. A larger row throws `RowTooLarge`. Default: 1 MiB. */
   readonly rowBytesMax: number;
   /**
-   * The maximum number of changed rows plus emitted events per transaction; more throw `BatchTooLarge`. Default: 2^24.
+   * The maximum number of changed rows plus emitted events per transaction; more throw `BatchTooLarge`. Default:
+   * 16,777,216.
    */
   readonly batchChangesMax: number;
   /** The maximum bytes of rows and events that one transaction writes; more throw `BatchTooLarge`. Default: 4 GiB. */

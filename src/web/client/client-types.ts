@@ -14,29 +14,37 @@ export interface ConnectOptions<S extends Tables, C, U extends User = User> {
   readonly url: string | URL;
   /**
    * The name of the store, if the server has many. The server refuses requests for which its `storeOf` finds another
-   * one. By default, the client follows its user to other stores, and commands wait for the one they were made in.
+   * one. If a release adds this option, the commands that earlier releases have stored stay unsent, with the warning
+   * `CommandsHeld`. A second client without it sends them. Default: none, so the client follows its user to other
+   * stores, and commands wait for the one they were made in.
    */
   readonly store?: string | undefined;
   /** The tables that the server has, or some of them. */
   readonly tables: S;
-  /** The commands that `run` can call, by name: the same definitions as on the server. */
+  /** The commands that `run` can call, by name: the same definitions as on the server. Default: none. */
   readonly commands?: C;
   /**
    * The logged-in user, as the server's `authenticate` finds it. Handlers get this user when they run on the client.
    */
   readonly user: U;
-  /** Headers for each request, such as `authorization`. A function is called each time, so it can renew a token. */
+  /**
+   * Headers for each request, such as `authorization`. A function is called each time, so it can renew a token.
+   * Default: none.
+   */
   readonly headers?: HeaderFields | (() => HeaderFields | Promise<HeaderFields>);
-  /** Replaces the global `fetch`, for example to send cookies to another origin. */
+  /** Sends the requests. Replace it, for example, to send cookies to another origin. Default: the global `fetch`. */
   readonly fetch?: (url: string, init: RequestInit) => Promise<Response>;
   /**
    * A name under which synced rows and waiting commands are saved in IndexedDB, separately for each user and `store`.
-   * By default, they are kept only in memory.
+   * Default: none, so they are kept only in memory.
    */
   readonly storage?: string;
-  /** How long rows stay synced after the last subscriber of their query has left, in ms. Default: 5000. */
+  /** How long rows stay synced after the last subscriber of their query has left, in ms. Default: 5,000. */
   readonly lingerMs?: number;
-  /** As for a store. In `development`, the default, rows are frozen so that they cannot be modified by accident. */
+  /**
+   * As for a store. In `development`, rows are frozen so that they cannot be modified by accident. Default:
+   * `development`.
+   */
   readonly mode?: 'development' | 'production';
   /**
    * Called with errors that no caller can catch: those that a subscriber or another callback throws, a storage failure,
@@ -123,6 +131,7 @@ export interface Client<S extends Tables, C> extends Disposable {
   query<A>(query: Query<A, View<S>>, options?: ServerQueryOptions): Promise<A>;
   /**
    * Emits the changes of a row, and again whenever the server has changed it. They are not stored for use offline.
+   * Changes that cancel each other out within one update show with the next change.
    *
    * @param options `limit`: only this number of the newest changes
    */

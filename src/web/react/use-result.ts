@@ -11,7 +11,11 @@ import { retryCheckOf, useKeyCheck } from './unstable-keys.js';
 export interface UseLiveOptions<A> {
   /** Suspends the component until the query has loaded, unless there is an `initial` value. Default: false. */
   readonly suspend?: boolean;
-  /** The value to return during server-side rendering, during hydration, and until the query has loaded. */
+  /**
+   * The value to return during server-side rendering, during hydration, and until the query has loaded. During the
+   * first connection, it is also shown in place of stored rows, which may be older. Without it, a local store must have
+   * the same rows on the server and in the browser.
+   */
   readonly initial?: A | undefined;
 }
 

@@ -53,7 +53,8 @@ export interface RunOptions<U extends User = User> {
   readonly store?: string | undefined;
   /**
    * The request that has caused the call, for the options `trace` and `storeOf`. A process that forwards commands needs
-   * it, because the writer authenticates the user again.
+   * it, because the writer authenticates the user again. `run` then waits up to 2 s for its own store to have the
+   * command.
    */
   readonly request?: Partial<RequestHead> | undefined;
 }

@@ -33,7 +33,7 @@ export type Forward = (address: string | undefined) => string | URL | undefined;
 export interface RecordingOptions<U extends User = User> {
   /** The fields of the user to record beside `id`. For a replay, name all that handlers read. Default: none. */
   readonly user?: readonly (keyof U & string)[];
-  /** Declares which of those fields are personal, and whose they are, for `erase`. */
+  /** Declares which of those fields are personal, and whose they are, for `erase`. Default: none. */
   readonly personal?: PersonalFields<U> | readonly PersonalFields<U>[];
   /** A record whose estimated size is larger loses its input and the user's fields. Default: 256 KiB. */
   readonly bytesMax?: number;
@@ -67,16 +67,31 @@ export interface ServeOptions<
    * if `authenticate` takes the user from a middleware: no other check would see a logout. Default: `Infinity`.
    */
   readonly reconnectMs?: number;
-  /** The commands that clients can run, by name, defined with `commandOn`. The store must have the `sessionTables`. */
+  /**
+   * The commands that clients can run, by name, defined with `commandOn`. The store must have the `sessionTables`.
+   * Default: none.
+   */
   readonly commands?: C;
-  /** Only for a state machine: appends a command to its replicated log. Without it, the machine is served read-only. */
+  /**
+   * Only for a state machine: appends a command to its replicated log. Without it, the machine is served read-only.
+   * Default: none.
+   */
   readonly propose?: Propose;
-  /** Tells a process that cannot write where to forward commands. Cookies and other headers are forwarded too. */
+  /**
+   * Tells a process that cannot write where to forward commands. Cookies and other headers are forwarded too, and the
+   * writer authenticates the request again. Its `source` is then the forwarded request, and its `Set-Cookie` is
+   * dropped. Without a shared `secret`, it sees the URL from this function, where any client can claim `https:`. If it
+   * does not answer within 10 s, the caller gets 503. Without this option, a read-only store or a replica answers 403.
+   * Default: none.
+   */
   readonly forward?: Forward;
   /**
    * Records a W3C `traceparent` and `tracestate` in the `meta` of each command, whose handler gets them as `trace`.
    * `true` takes the headers of the request. A function returns the values instead, for example those of the active
-   * span. Invalid values are ignored. Default: false.
+   * span. Invalid values are ignored, as is a `tracestate` of more than 512 characters; `baggage` is never stored. If
+   * the function throws, `onError` gets the error, and the commands run without a trace. A command that is sent again
+   * keeps its first trace. With `forward`, the writer's option applies. In a state machine, the trace is part of the
+   * entry, which nodes before memoir 0.4 cannot read. Default: false.
    */
   readonly trace?: boolean | ((request: RequestHead) => Partial<TraceContext> | undefined);
   /**
@@ -84,7 +99,10 @@ export interface ServeOptions<
    * records. A state machine records nothing, because its entries are its commands. Default: false.
    */
   readonly record?: boolean | RecordingOptions<NoInfer<U>> | BeforeInference<NoInfer<U>>;
-  /** Members to add to the generated `openapi.json`, such as `info`, `security` and `components.securitySchemes`. */
+  /**
+   * Members to add to the generated `openapi.json`, such as `info`, `security` and `components.securitySchemes`.
+   * Default: none.
+   */
   readonly openApi?: Readonly<Record<string, unknown>>;
   /**
    * The key that signs the tokens with which clients resume syncing, and the URLs of forwarded requests: at least 32
@@ -92,13 +110,24 @@ export interface ServeOptions<
    * it reaches another process or the server has restarted.
    */
   readonly secret?: string | undefined;
-  /** Limits on requests, queries and connections. Those that you omit keep their defaults. */
+  /**
+   * Limits on requests, queries and connections. Those that you omit keep their defaults. Default: that of each field.
+   */
   readonly limits?: Partial<ServerLimits>;
-  /** How long the store remembers which commands have run, so that a retry does not run them again. */
+  /**
+   * How long the store remembers which commands have run, so that a retry does not run them again. Default: that of
+   * each field.
+   */
   readonly retention?: Partial<CommandRetention>;
-  /** Other origins whose pages may send requests with cookies (CORS), such as `['https://app.example.org']`. */
+  /**
+   * Other origins whose pages may send requests with cookies (CORS), such as `['https://app.example.org']`. Default:
+   * none.
+   */
   readonly origins?: readonly string[];
-  /** The path at which the handler is mounted, such as `/api`. Omit it if the framework strips it, as Express does. */
+  /**
+   * The path at which the handler is mounted, such as `/api`. Omit it if the framework strips it, as Express does.
+   * Default: none.
+   */
   readonly prefix?: string;
   /**
    * Called with unexpected errors, whose details are not sent to the client: those behind a response with status 500,

@@ -17,7 +17,7 @@ let cwd: string;
 /** Saves each block of the tutorial under the name in its first line. `memoir` stands for the sources. */
 beforeAll(() => {
   cwd = mkdtempSync(join(tmpdir(), 'memoir-tutorial-'));
-  const text = readFileSync(join(root, 'docs/tutorial.md'), 'utf8');
+  const text = readFileSync(join(root, 'docs/start/web-application.md'), 'utf8');
   for (const [, code, name] of text.matchAll(/^```.+\n(\/\/ (\S+)\n[^]*?)^```$/gm))
     writeFileSync(join(cwd, name!), code!);
   writeFileSync(join(cwd, 'package.json'), '{"type":"module"}');

@@ -1,6 +1,6 @@
 /**
- * Records what a store does during random transactions, and checks each guarantee of docs/guarantees.md with a
- * validator. Some transactions fail, and some are written by a subscriber. Each validator must also reject a faulty
+ * Records what a store does during random transactions, and checks docs/reference/guarantees.md with
+ * validators. Some transactions fail, and some are written by a subscriber. Each validator must also reject a faulty
  * record.
  */
 import fc from 'fast-check';

@@ -47,7 +47,7 @@ export function folded(state: Rows, { changes }: SeenBatch): Rows {
   return next;
 }
 
-/** One validator for each guarantee in docs/guarantees.md. It returns the violation, or undefined. */
+/** Validators for docs/reference/guarantees.md. Each returns the violation, or undefined. */
 export const validators: Readonly<Record<string, (history: History) => string | undefined>> = {
   Ordered: ({ batches }) =>
     firstWrong(batches, ({ offset, at }, i) => offset === i + 1 && at >= (batches[i - 1]?.at ?? -Infinity)),

@@ -1,13 +1,26 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 
 import { filesIn } from '../../support/repository/repository.js';
 
 const INDEX = 'docs/README.md';
-const pages = filesIn('docs', (path) => /^docs\/[^/]+\.md$/.test(path));
+const documents = filesIn('.', (path) => /^(?:docs\/(?!adr\/).+|README|CHANGELOG)\.md$/.test(path));
+const pages = documents.filter(({ path }) => path.startsWith('docs/') && path !== INDEX);
+const textOf = (path: string): string => documents.find((one) => one.path === path)!.text;
 
-it('lists each page of the documentation once in the index', () => {
-  const { text } = pages.find(({ path }) => path === INDEX)!;
-  const listed = [...text.matchAll(/^\| \[[^\]]+\]\(([^/)]+)\)/gm)].map(([, name]) => `docs/${name}`);
-  const others = pages.map(({ path }) => path).filter((path) => path !== INDEX);
-  expect(listed.toSorted(), `Give each page one line in ${INDEX}`).toEqual(others.toSorted());
+/** With the code, and without the rules of tables. */
+const wordsIn = (text: string): number => text.replaceAll(/^\|[ :|-]+$/gm, '').match(/[^\s|]+/g)!.length;
+
+describe('the manual', () => {
+  it('lists each page once in its index', () => {
+    const listed = [...textOf(INDEX).matchAll(/^\| \[[^\]]+\]\((\w[^)]+)\)/gm)].map(([, name]) => `docs/${name}`);
+    expect(listed.toSorted(), `Give each page one line in ${INDEX}`).toEqual(pages.map(({ path }) => path).toSorted());
+  });
+
+  it('stays short enough to be read', () => {
+    const advice = 'Move rare cases to a TSDoc comment; see "Documentation" in CONTRIBUTING.md';
+    const manual = pages.filter(({ path }) => !path.startsWith('docs/internals/')).map(({ text }) => text);
+    expect(wordsIn([textOf(INDEX), ...manual].join('\n')), advice).toBeLessThanOrEqual(80_000);
+    expect(wordsIn(textOf('README.md'))).toBeLessThanOrEqual(1100);
+    expect(wordsIn(textOf('CHANGELOG.md'))).toBeLessThan(800);
+  });
 });

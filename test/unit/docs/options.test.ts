@@ -1,23 +1,114 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
-import { createStore, table } from '../../../src/entries/index.js';
 import { root } from '../../support/repository/repository.js';
+import { docText, type Node, parse } from '../../support/repository/source.js';
 
-it('docs/options.md lists every option of a store', () => {
-  const page = readFileSync(join(root, 'docs/options.md'), 'utf8');
-  const tables = { tasks: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
-  let message = '';
-  try {
-    // @ts-expect-error there is no such option
-    createStore({ tables, unknown: 1 });
-  } catch (error) {
-    message = String(error);
-  }
-  const names = /use (.+)$/.exec(message)![1]!.split(', ');
-  expect(names).toContain('tables');
-  expect(names.filter((name) => !page.includes(`\`${name}\``))).toEqual([]);
+/** An interface in `src`, and the option that it describes if it is nested in one. */
+type Declared = readonly [path: string, name: string, within?: string];
+
+/** The interfaces whose own members the table under each heading lists. */
+const TABLES: Readonly<Record<string, readonly Declared[]>> = {
+  createStore: [
+    ['core/store-options.ts', 'CoreOptions'],
+    ['txn/writes/write-context.ts', 'Limits'],
+    ['features/timers/timer-types.ts', 'TimerOptions'],
+    ['store/types/options.ts', 'StoreOptions'],
+    ['projections/history/retention.ts', 'HistoryOptions', 'history'],
+    ['codecs/definitions/table-types.ts', 'Quota', 'limits'],
+  ],
+  openStore: [
+    ['store/types/options.ts', 'LogOptions'],
+    ['store/types/options.ts', 'OpenOptions'],
+  ],
+  fileLog: [['log/file/file-log.ts', 'FileLogOptions']],
+  'Every shared log': [['log/blocks/shared-log.ts', 'SharedLogOptions']],
+  postgresLog: [['log/postgres/postgres-options.ts', 'PostgresOptions']],
+  etcdLog: [
+    ['log/etcd/etcd-client.ts', 'EtcdConnection'],
+    ['log/etcd/etcd-block-store.ts', 'EtcdOptions'],
+  ],
+  jetstreamLog: [
+    ['log/jetstream/nats-client.ts', 'NatsOptions'],
+    ['log/jetstream/jetstream-options.ts', 'JetStreamOptions'],
+  ],
+  openStores: [['tenants/stores-types.ts', 'StoresOptions']],
+  fileLogs: [['tenants/folders/file-logs.ts', 'FileLogsOptions']],
+  postgresLogs: [['tenants/postgres/postgres-logs.ts', 'PostgresLogsOptions']],
+  serve: [
+    ['web/server/access/access-options.ts', 'AccessOptions'],
+    ['web/server/options.ts', 'ServeOptions'],
+    ['web/server/options.ts', 'RecordingOptions', 'record'],
+    ['web/server/options.ts', 'CommandRetention', 'retention'],
+  ],
+  'Serving many stores or a node': [
+    ['web/server/tenants/stores-options.ts', 'ServeStoresOptions'],
+    ['web/server/cluster/node-options.ts', 'ServeNodeOptions'],
+  ],
+  'Limits of a server': [['web/server/limits.ts', 'ServerLimits']],
+  connect: [['web/client/client-types.ts', 'ConnectOptions']],
+  openNode: [
+    ['fsm/host/node-types.ts', 'NodeOptions'],
+    ['fsm/host/node-types.ts', 'Release'],
+  ],
+  Raft: [['fsm/raft/raft-options.ts', 'RaftOptions']],
+  createFsm: [['fsm/fsm-options.ts', 'FsmOptions']],
+  mirror: [['tools/mirror/mirror-types.ts', 'MirrorOptions']],
+  Effect: [
+    ['features/effects/effect-types.ts', 'EffectOptions'],
+    ['features/effects/effect-types.ts', 'EffectRetry', 'retry'],
+  ],
+};
+
+/** The value in "Default: 10." or in "Default: false, because …". */
+const DEFAULT = /Default: (.+?)(?:\.(?: |$)|, (?:because|so|which|about) )/;
+
+const page = readFileSync(join(root, 'docs/reference/options.md'), 'utf8');
+
+/** The rows under each heading that has any, as "name: default". */
+const listed = new Map(
+  page.split(/^#+ /m).flatMap((section) => {
+    const rows = [...section.matchAll(/^\| `([\w.]+)` +\| (.+?) +\|/gm)].map(([, name, value]) => `${name}: ${value}`);
+    return rows.length === 0 ? [] : [[section.split('\n')[0]!.replaceAll('`', ''), rows] as const];
+  }),
+);
+
+function read([path, name]: Declared) {
+  const file = parse({ path, text: readFileSync(join(root, 'src', path), 'utf8') });
+  const node = file.nodes.find((one) => one.type === 'TSInterfaceDeclaration' && (one['id'] as Node)['name'] === name)!;
+  const body = node['body'] as Node;
+  const docOf = ({ start }: Node): string => {
+    const comment = file.comments.find(({ end }) => end <= start && file.text.slice(end, start).trim() === '');
+    return docText(comment?.text ?? '').replaceAll(/\s+/g, ' ');
+  };
+  return { members: body['body'] as Node[], docOf, heading: file.text.slice(node.start, body.start) };
+}
+
+/** The options of an interface, as "name: default". */
+function optionsOf(declared: Declared): string[] {
+  const { members, docOf } = read(declared);
+  const rowsOf = (member: Node, within: string | undefined): string[] => {
+    const name = [within ?? [], (member['key'] as Node)['name'] as string].flat().join('.');
+    const value = DEFAULT.exec(docOf(member))?.[1] ?? (member['optional'] ? 'no "Default: …" in TSDoc' : 'required');
+    const type = (member['typeAnnotation'] as Node)['typeAnnotation'] as Node;
+    const nested = ((type['members'] ?? []) as Node[]).filter((one) => DEFAULT.test(docOf(one)));
+    return [`${name}: ${value}`, ...nested.flatMap((one) => rowsOf(one, name))];
+  };
+  return members.flatMap((member) => rowsOf(member, declared[2]));
+}
+
+it.each(Object.entries(TABLES))('lists the options and defaults that the code has: %s', (heading, interfaces) => {
+  expect(listed.get(heading)?.toSorted()).toEqual(interfaces.flatMap(optionsOf).toSorted());
+});
+
+it('has no table that is not compared with the code', () => {
+  expect([...listed.keys()]).toEqual(Object.keys(TABLES));
+});
+
+it('compares every interface from which options are inherited', () => {
+  const all = Object.values(TABLES).flat();
+  const inherited = all.flatMap((one) => read(one).heading.match(/\b[A-Z]\w*(Options|Limits|Connection)\b/g) ?? []);
+  expect(inherited.filter((base) => !all.some(([, name]) => name === base))).toEqual([]);
 });

@@ -6,6 +6,7 @@ import * as t from 'io-ts';
 import { effects, openStore, schedule, table } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { metrics } from 'memoir/metrics';
+import { fileLogs, openStores } from 'memoir/stores';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { parsePrometheus } from '../../support/assertions/prometheus-parser.js';
@@ -45,6 +46,17 @@ async function exported(): Promise<ReadonlyMap<string, ReadonlySet<string>>> {
   return found;
 }
 
+/** The metrics of a set of stores, one of which is open. */
+async function exportedByStores(): Promise<string[]> {
+  const dir = mkdtempSync(join(tmpdir(), 'memoir-metrics-'));
+  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+  const tasks = table(t.strict({ id: t.Int }), { primaryKey: 'id' });
+  await using teams = await openStores({ tables: { tasks }, logs: fileLogs({ dir }) });
+  await teams.create('acme');
+  const text = await teams.use('acme', () => metrics({ teams }).text());
+  return [...parsePrometheus(text).values()].flatMap(({ samples }) => samples.map(({ name }) => name));
+}
+
 describe('the Grafana dashboard', () => {
   const { panels } = JSON.parse(readFileSync(join(root, 'examples/grafana/dashboard.json'), 'utf8')) as Dashboard;
   const targets = panels.flatMap((panel) => (panel.targets ?? []).map((one) => ({ title: panel.title, ...one })));
@@ -65,9 +77,10 @@ describe('the Grafana dashboard', () => {
   });
 });
 
-it('docs/monitoring.md lists every metric', async () => {
-  const page = readFileSync(join(root, 'docs/monitoring.md'), 'utf8');
+it('docs/operate/monitor.md lists every metric', async () => {
+  const page = readFileSync(join(root, 'docs/operate/monitor.md'), 'utf8');
   const listed = [...page.matchAll(/^\| `memoir_[^|]+/gm)].flatMap(([names]) => names.match(/\w+/g)!);
-  const names = [...(await exported()).keys()].map((name) => name.replace(/_(bucket|sum|count)$/, ''));
+  const all = [...(await exported()).keys(), ...(await exportedByStores())];
+  const names = all.map((name) => name.replace(/_(bucket|sum|count)$/, ''));
   expect(listed.toSorted()).toEqual([...new Set(names)].toSorted());
 });

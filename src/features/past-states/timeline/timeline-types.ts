@@ -12,6 +12,7 @@ export interface TimelineOptions {
   /**
    * The time between two points, in ms or with a unit: `'15m'`, `'1d'`, `'1mo'`. The points begin at `from` if that is
    * a Date, and otherwise when the next interval begins in UTC. Default: a point for each change of the result.
+   * A live point comes with the next batch, or one second after its time; a batch that arrives later is in the next.
    */
   readonly every?: number | `${number}${'ms' | 's' | 'm' | 'h' | 'd' | 'w' | 'mo' | 'y'}`;
 }

@@ -33,16 +33,21 @@ export type EventRules<S extends Tables, E extends EventSchemas, U extends User 
 
 /** The options of `serve` that determine what users may read. By default, they can read nothing. */
 export interface AccessOptions<S extends Tables, E extends EventSchemas, U extends User = User, X = unknown> {
-  /** Which rows and fields a user may read, by table. A table without a rule is hidden. */
+  /** Which rows and fields a user may read, by table. A table without a rule is hidden. Default: all hidden. */
   readonly access?: AccessRules<S, U, NoInfer<X>>;
   /**
    * True removes the fields that `hide` names from the rows in a command's result and in the data of its rejection.
-   * False states that users may get them there. By default they do, and `onError` gets a warning.
+   * False states that users may get them there. An object counts as a row if a table has its value under its key.
+   * Otherwise it does if it has three fields of a table, or two that are all the required ones or stand beside only
+   * objects, lists and null. So a mere look-alike loses the field too. Default: false, with a warning.
    */
   readonly hideInResults?: boolean;
-  /** Additional relations between tables, as for `queryOn`. Rules and queries can follow them like references. */
+  /**
+   * Additional relations between tables, as for `queryOn`. Rules and queries can follow them like references. Default:
+   * none.
+   */
   readonly relations?: X & StatedRelations<S>;
-  /** Which events a user may read, by event type. A type without a rule is hidden. */
+  /** Which events a user may read, by event type. A type without a rule is hidden. Default: all hidden. */
   readonly events?: EventRules<S, E, U>;
   /**
    * The properties of a batch's `meta`, such as `actor`, that a user receives with changes and events. Default: none.

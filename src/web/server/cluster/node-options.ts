@@ -14,7 +14,11 @@ export type PreviousServeOptions<
   X = unknown,
 > = Pick<ServeOptions<S, E, U, X>, (typeof PREVIOUS_OPTION_NAMES)[number]>;
 
-/** Options of `serve` for a node of a cluster. `P` is the type of `node.previous` while that is defined. */
+/**
+ * Options of `serve` for a node of a cluster. `P` is the type of `node.previous` while that is defined. A node that is
+ * behind a position in a request waits for up to 2 s, and then answers 503. A command goes into the log in the version
+ * that its client has sent, so upcasts must be deterministic.
+ */
 export interface ServeNodeOptions<
   S extends Tables,
   E extends EventSchemas = NoEvents,
@@ -25,7 +29,9 @@ export interface ServeNodeOptions<
 > extends Omit<ServeOptions<S, E, U, X, C>, 'propose' | 'forward'> {
   /**
    * What to serve while the cluster runs the previous release. Default: the same rules, and the previous definitions of
-   * the same commands.
+   * the same commands. `serve` asks for it if a served table or field is renamed or dropped, if a rule names something
+   * new or is a function that could, or if only the new definition of a command has `allow`. Meanwhile a new client
+   * keeps the commands that need the new release, and stays offline while it queries a new table or field.
    */
   readonly previous?: P extends { readonly store: ReadableStore<infer T, infer F> }
     ? PreviousServeOptions<T, F, NoInfer<U>, NoInfer<X>>

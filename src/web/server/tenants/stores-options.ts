@@ -14,7 +14,11 @@ export interface StoreRequest extends RequestHead {
   readonly store: string | undefined;
 }
 
-/** Options of `serve` for many stores. The `prefix` may have placeholders, as in `/teams/{store}`. */
+/**
+ * Options of `serve` for many stores. The `prefix` may have placeholders, as in `/teams/{store}`. A store that cannot
+ * be opened answers with 500, or with 503 if its log is unavailable or this release is too old. Only the limits on
+ * outcomes count for each store; the others hold across all stores.
+ */
 export interface ServeStoresOptions<
   S extends Tables,
   E extends EventSchemas = NoEvents,
@@ -24,14 +28,15 @@ export interface ServeStoresOptions<
 > extends Omit<ServeOptions<S, E, U, X, C>, 'propose' | 'forward'> {
   /**
    * Returns the name of the store for a request, or undefined to refuse it with 403. It is called after each call of
-   * `authenticate`. Write it below that option, so that TypeScript knows the type of the user.
+   * `authenticate`. Write it below that option, so that TypeScript knows the type of the user. An HTTP stream ends if
+   * the result differs when it is authenticated again.
    */
   readonly storeOf: (request: StoreRequest, user: U) => string | undefined | PromiseLike<string | undefined>;
   /** Whether a request may create its store if that does not exist. Default: false, which answers 404. */
   readonly createStore?: boolean | ((name: string, user: U) => boolean | PromiseLike<boolean>);
   /**
-   * With `global`, the default, an id means the same user in all stores, who has one set of limits. Use `perStore` if
-   * different tenants can have users with equal ids.
+   * With `global`, an id means the same user in all stores, who has one set of limits. Use `perStore` if different
+   * tenants can have users with equal ids. Default: `global`.
    */
   readonly userIds?: 'global' | 'perStore';
 }

@@ -10,7 +10,7 @@ import { idsIn, openPeople, textIn } from '../../../support/logs/backups.js';
 it('has a whole copy off site after an interrupted upload, and no erased value after the next one', async () => {
   const root = scratch();
   const path = (name: string) => join(root, name);
-  // The command in docs/backups.md, with local folders as the remote.
+  // The command in docs/operate/backups.md, with local folders as the remote.
   const sync = (from: string, to: string, ...flags: string[]) =>
     spawnSync('rclone', ['sync', '--checksum', '--exclude', 'lock-*', path(from), path(to), '--config', '', ...flags])
       .status;

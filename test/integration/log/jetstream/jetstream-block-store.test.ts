@@ -63,6 +63,6 @@ async function leader(log: string): Promise<number> {
   }
 }
 
-// On a busy machine, old versions lose some even so: see docs/several-machines.md.
+// On a busy machine, old versions lose some even so: see docs/storage/shared-log.md.
 const losesBlocks = natsVersion().localeCompare('2.12.3', 'en', { numeric: true }) < 0;
 nodeFailures(() => ({ database, cluster, leader }), losesBlocks ? 3 : 0);

@@ -38,7 +38,7 @@ async function requestsWithin(ms: number, connection: NatsConnection): Promise<n
 }
 
 describe('a user', () => {
-  /** Those of docs/several-machines.md. */
+  /** Those of docs/storage/shared-log.md. */
   const documented = {
     publish: [
       'memoir.log.blocks',

@@ -60,7 +60,8 @@ describe('the tables', () => {
     await sql(server.url, "create role app login password 'app'");
     const app = { connectionString: server.urlOf('app', 'app'), schema: 'events' };
     await expect(open('log', app)).rejects.toMatchObject(refusal(/permission denied for database.*grant is missing/));
-    await sql(server.url, /```sql\n([^`]+)```/.exec(readFileSync(join(root, 'docs/postgres.md'), 'utf8'))![1]!);
+    const page = readFileSync(join(root, 'docs/storage/shared-log.md'), 'utf8');
+    await sql(server.url, /```sql\n([^`]+)```/.exec(page)![1]!);
     const { store, add, errors } = await open('log', app);
     await add('a');
     await store.saveSnapshot();

@@ -39,9 +39,9 @@ describe('the figures in the documentation', () => {
     expect(textOf(page).match(/\| +(?:-\d|NaN|Infinity|undefined).*/g)).toBe(null);
   });
 
-  it('are those of the chart in the README', () => {
+  it('are those of the chart', () => {
     expect(textOf(CHART), 'Run npm run bench -- pages').toBe(chartOf(published!));
-    expect(textOf('README.md')).toContain(`](${CHART})`);
+    expect(textOf('docs/reference/performance.md')).toContain(`](${CHART.replace('docs', '..')})`);
   });
 
   it.each(Object.keys(GROUPS))('have enough rounds: %s', (group) => {
@@ -55,7 +55,7 @@ describe('the figures in the documentation', () => {
 
   it('show every group of the run', () => {
     const shown = new Set(PAGES.flatMap((page) => [...textOf(page).matchAll(SECTION)].map(([, name]) => name)));
-    expect(shown).toEqual(new Set([...Object.keys(GROUPS), 'headline', 'machine', 'origin']));
+    expect(shown).toEqual(new Set([...Object.keys(GROUPS), 'headline', 'sizing', 'machine', 'origin']));
     expect(Object.keys(published?.groups ?? GROUPS).toSorted()).toEqual(Object.keys(GROUPS).toSorted());
   });
 });

@@ -1,4 +1,4 @@
-// The limits that docs/releases.md states, and their ways out.
+// The limits that docs/operate/deploy.md and ADR 035 state, and their ways out.
 import { expect, it } from 'vitest';
 
 import { planRelease } from '../../../../src/entries/index.js';

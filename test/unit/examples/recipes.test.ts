@@ -1,0 +1,41 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { format } from 'node:util';
+
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+
+import { blocksIn, claimsIn } from '../../support/repository/doc-blocks.js';
+import { root } from '../../support/repository/repository.js';
+
+const read = (path: string): string => readFileSync(join(root, path), 'utf8');
+const programOf = (name: string): string => read(`examples/recipes/${name}.ts`);
+
+describe('the programs of the recipes', () => {
+  it.each([
+    ['attachments', () => import('../../../examples/recipes/attachments.js')],
+    ['login', () => import('../../../examples/recipes/login.js')],
+    ['permissions', () => import('../../../examples/recipes/permissions.js')],
+    ['presence', () => import('../../../examples/recipes/presence.js')],
+    ['statecharts', () => import('../../../examples/recipes/statecharts.js')],
+  ])('print the output in their comments: %s', { timeout: 60_000 }, async (name, run) => {
+    const lines: string[] = [];
+    const log = vi.spyOn(console, 'log').mockImplementation((...values) => void lines.push(format(...values)));
+    onTestFinished(() => log.mockRestore());
+    await run();
+    expect(lines).toEqual(claimsIn({ name, line: 1, code: programOf(name) }).map(({ expected }) => expected));
+  });
+
+  it.each([
+    ['attachments', ['attachments']],
+    ['login', ['login', 'permissions']],
+    ['presence', ['presence']],
+    ['statecharts', ['statecharts']],
+  ])('have the code that their pages show: %s', (page, programs) => {
+    const path = `docs/recipes/${page}.md`;
+    const known = new Set(programs.flatMap((name) => programOf(name).split('\n')));
+    const shown = blocksIn({ path, text: read(path) }).flatMap(({ code }) => code.split('\n'));
+    // A page opens its store in a fixed folder, and a program in a temporary one.
+    const own = /^(import|declare) |openStore\(/;
+    expect(shown.filter((line) => !own.test(line) && !known.has(line))).toEqual([]);
+  });
+});
