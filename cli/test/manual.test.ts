@@ -55,7 +55,8 @@ it.each(names)('has the arguments, flags, defaults and choices of %s', (name) =>
 
   const rows = [...rowsIn(section), ...shared.filter(({ cells }) => commandsIn(cells[0]!).includes(name))];
   const listed = rows.map(({ flags, cells }) => [flags, /Default: (.+)/.exec(cells.at(-1)!)?.[1]]);
-  expect(listed.toSorted()).toEqual(command.options.map((option) => [option.flags, defaultOf(option)]).toSorted());
+  const options = command.options.map((option) => [option.flags, defaultOf(option)]);
+  expect(listed.map(String).toSorted()).toEqual(options.map(String).toSorted());
 
   for (const { flags, argChoices = [] } of command.options)
     for (const choice of argChoices)

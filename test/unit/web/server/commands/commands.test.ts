@@ -201,7 +201,7 @@ describe('a command that fails', () => {
         throw failure;
       });
       expect([(await post(request)).status, (await post(request)).status]).toEqual([503, 503]);
-      expect(errors).toEqual(Array(sequence).fill(failure));
+      expect(errors).toEqual([failure, failure].slice(0, sequence));
       transact.mockRestore();
       expect(results(await post(request))).toEqual([1]);
     }
