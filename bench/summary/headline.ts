@@ -42,6 +42,7 @@ export function headline({ others, commits, opening, stored, fsm }: Groups): str
     ['', 'memoir', "with `mode: 'production'`", 'go-memdb', 'SQLite'],
     [
       ['insert a row', ...inMemory('W2')],
+      ['update a row', ...inMemory('W4a')],
       ['get a row', ...inMemory('W5hit')],
       ['read a range of 100 rows', ...inMemory('W7')],
       ['apply a Raft entry', ...entry, ''],
