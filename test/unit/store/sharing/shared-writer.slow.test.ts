@@ -1,6 +1,6 @@
 /** Transactions and `close` do not hang when the database fails or stops answering. */
 import * as t from 'io-ts';
-import { afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 
 import { MemoirError, openStore, table } from '../../../../src/entries/index.js';
 import type { BlockStore } from '../../../../src/log/blocks/block-store.js';
@@ -14,8 +14,6 @@ const TIMEOUT_MS = 10_000;
 const tables = { notes: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
 const errors: unknown[] = [];
 
-// Background work of the previous file in this process must not set its timers on the fake clock.
-beforeAll(() => new Promise((resolve) => setTimeout(resolve, 100)));
 beforeEach(() => void vi.useFakeTimers());
 afterEach(async () => {
   // Work that waits for an idle event loop has a timer without a delay, which keeps no process alive.
