@@ -56,13 +56,16 @@ describe('entries', () => {
   it('have an unknown outcome if the leader loses its majority, which it announces', async () => {
     const nodes = await raftNodes();
     const [leader, ...followers] = await nodes.three();
-    await Promise.all(followers.map(({ raft }) => raft.close()));
+    await followers[0].raft.close();
+    await propose(leader, 'committed');
+    await followers[1].raft.close();
     await expect(propose(leader, 'x')).rejects.toMatchObject({ code: 'OutcomeUnknown' });
     await until(() => expect(leader.listener.leaders.at(-1)).toBeUndefined());
     await expect(ask(leader, 'x')).rejects.toMatchObject({ code: 'LogRefused' });
-    // Only the old leader has the entry, so only it can win.
-    await nodes.start(followers[0].raft.id as Id);
-    await until(() => expect(leader.listener.leaders.join()).toContain(`${leader.raft.id},,${leader.raft.id}`));
+    // Either can win: the former leader may still replicate its entries to the node that returns.
+    const returned = await nodes.start(followers[0].raft.id as Id);
+    const next = await leaderOf([leader, returned]);
+    expect(next.listener.texts).toContain('committed');
   });
 });
 
