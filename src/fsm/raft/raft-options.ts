@@ -30,8 +30,8 @@ export interface RaftOptions {
   /** Certificates for mutual TLS between the nodes. Default: none. */
   readonly tls?: RaftTls;
   /**
-   * Allows an `address` beyond loopback without `tls`. Whoever can connect to it can then write to the log. Default:
-   * false.
+   * Allows an `address` beyond loopback without `tls`. Anyone who can connect can then write to the log.
+   * Default: false.
    */
   readonly insecure?: boolean;
   /** The path of raftd. Default: where `npx --no-install memoir-raftd build` puts it. */

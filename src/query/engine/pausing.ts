@@ -12,9 +12,9 @@ import type { Comparator } from './values.js';
 export interface RunMeter {
   /** Is called between small steps: true if the run must yield. */
   isDue(): boolean;
-  /** Is told an estimate of the memory that the run takes, in bytes. */
+  /** Counts an estimate of the memory that the run takes, in bytes. */
   allocate(bytes: number): void;
-  /** Is told of work besides reading rows, as a number of rows. */
+  /** Counts other work, such as the elements of an array, as if that many rows had been read. */
   addWork(rows: number): void;
   /** Returns the items in order: the same list, or a new one. */
   sort<A>(items: A[], compare: Comparator<A>): Steps<A[]>;
