@@ -71,6 +71,11 @@ export function batchLine({ offset, at, id, hasGeneratedId, meta, changes, event
 /** The program's own changes come before those of system tables, whose keys are mostly generated ids. */
 function firstChanges(changes: readonly AnyChange[]): readonly AnyChange[] {
   const own: AnyChange[] = [];
-  for (const change of changes) if (!systemTableOfChange(change) && own.push(change) === FIRST) break;
-  return [...new Set([...own, ...changes.slice(0, FIRST)])].slice(0, FIRST);
+  const system: AnyChange[] = [];
+  for (const change of changes) {
+    if (own.length === FIRST) break;
+    if (!systemTableOfChange(change)) own.push(change);
+    else if (system.length < FIRST) system.push(change);
+  }
+  return [...own, ...system].slice(0, FIRST);
 }
