@@ -95,10 +95,10 @@ interface Logic<R, Has, Via = unknown> {
   readonly $hasNo?: Has;
 }
 
-type RowCondition<R, Has = never, Via = unknown> = FieldConditions<R> & Logic<R, Has, Via> & IfAny<Via>;
+type RowCondition<R, Has = never, Via = unknown> = FieldConditions<R> & Logic<R, Has, Via> & UnlessEmpty<Via>;
 
 /** `{}` in an intersection would make it accept any value, such as a function or a string. */
-type IfAny<Fields> = [keyof Fields] extends [never] ? unknown : Fields;
+type UnlessEmpty<Fields> = [keyof Fields] extends [never] ? unknown : Fields;
 
 /** A condition for each field of a single related row, such as `assignee.team`. */
 type RelatedFieldConditions<D extends Database, N> = {
