@@ -1,5 +1,6 @@
 import { createElement as h, startTransition, useState } from 'react';
 import { flushSync } from 'react-dom';
+import { filter, firstValueFrom } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { useLive } from '../../src/entries/react.js';
@@ -52,6 +53,21 @@ describe('a query that follows the input', () => {
     const View = ({ rank }: { rank: number }) => `${rank} ${useLive(client, below(rank), { suspend }).value.length}`;
     const { render, shows } = mount(View, { rank: 0 });
     for (let rank = 1; rank <= 40; rank++) await sleep(rank % 20).then(() => update(() => render({ rank })));
+    await shows('40 3');
+    expect(seen).toEqual([]);
+  });
+
+  it('gets no warning if a burst of input always comes before React retries, as on a busy machine', async () => {
+    const seen = warnings();
+    const client = servedDesk().clientOf('ada', { lingerMs: 0 });
+    const View = ({ rank }: { rank: number }) =>
+      `${rank} ${useLive(client, below(rank), { suspend: true }).value.length}`;
+    const { render, shows } = mount(View, { rank: 0 });
+    for (let rank = 1; rank <= 40; rank++) {
+      await firstValueFrom(client.live(below(rank - 1)).pipe(filter(({ isLoading }) => !isLoading)));
+      await Promise.resolve();
+      flushSync(() => render({ rank }));
+    }
     await shows('40 3');
     expect(seen).toEqual([]);
   });

@@ -9,8 +9,11 @@ const CHANGES_PER_TEST = 5;
 /** The renders in a test. The first few may differ for a component that adjusts its own state while it renders. */
 const REPEATS = 3;
 
-/** The retries in a row that must ask for a new key. A single one may coincide with the user's input. */
-const MISSES_MAX = 8;
+/**
+ * The retries in a row that must ask for a new key. On a busy machine, a burst of input gets ahead of many retries in a
+ * row. But a burst ends, whereas a key that changes at each render misses for ever.
+ */
+const MISSES_MAX = 50;
 
 /** Ends the wait for a clock that stands still, as under fake timers. */
 const CLOCK_READS_MAX = 100_000;
