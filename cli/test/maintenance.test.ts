@@ -41,6 +41,16 @@ it('reports damage, and repairs it', async () => {
   expect((await memoir('repair', dir)).out).toContain('nothing to repair');
 });
 
+it('counts the intact batches of a damaged block, which a repair keeps', async () => {
+  const dir = await tasks();
+  const store = await openTasks(dir);
+  await Promise.all(['t1', 't2', 't3'].map((task) => store.transact((tx) => tx.emit('Shipped', { task }))));
+  await store.close();
+  damage(dir, 30);
+  const { out, err } = await memoir('verify', dir);
+  expect([out, err]).toEqual([expect.stringMatching(/5 intact batches +DAMAGED/), expect.stringContaining('up to 5')]);
+});
+
 it('takes an append that a crash interrupted for no damage', async () => {
   const dir = await tasks();
   const store = await openTasks(dir);

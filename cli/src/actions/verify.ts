@@ -68,7 +68,8 @@ function reportText(report: LogReport, isTorn: boolean): string {
   const { files, indexes = [], floor, head, lost, missing = [], isWhole } = report;
   const width = Math.max(...files.map(({ file }) => file.length));
   const lines = files.map(({ file, kind, entries, fault }) => {
-    const what = kind === 'segment' ? `${entries} ${entries === 1 ? 'batch' : 'batches'}` : 'snapshot';
+    const batches = `${entries} ${fault === undefined ? '' : 'intact '}${entries === 1 ? 'batch' : 'batches'}`;
+    const what = kind === 'segment' ? batches : 'snapshot';
     const damage = isTorn ? 'ends with an unfinished append' : `DAMAGED at byte ${fault?.byte}: ${fault?.message}`;
     return `${file.padEnd(width)}  ${what.padEnd(16)}  ${fault === undefined ? 'ok' : damage}`;
   });

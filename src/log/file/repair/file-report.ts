@@ -61,11 +61,11 @@ export async function inspectSegment(
   } catch (error) {
     const fault = reportedFault(error);
     if (segment === undefined) return { report: { ...about, bytes, entries: 0, wholeBytes: 0, fault } };
-    const report = { ...about, bytes, entries: segment.last.offset - base + 1, wholeBytes: segment.size, fault };
     const last = new HashChain(segment.last, host.digest);
     // If the rest cannot be read, no entry can be salvaged.
     const rest = await readRange(file, segment.size, bytes).catch(() => new Uint8Array(0));
     const { block } = salvageEntries(rest, last, segment.header.syncMarker);
+    const report = { ...about, bytes, entries: last.offset - base + 1, wholeBytes: segment.size, fault };
     return { report, part: { segment, salvaged: block }, last };
   } finally {
     await file.close();
