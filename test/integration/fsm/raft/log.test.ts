@@ -1,9 +1,10 @@
-import { readdirSync } from 'node:fs';
+import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { beforeAll, describe, expect, it, vi } from 'vitest';
 
+import { root } from '../../../support/repository/repository.js';
 import {
   ask,
   buildRaftd,
@@ -13,6 +14,7 @@ import {
   raftNodes,
   TextListener,
   until,
+  untilVoters,
   type Id,
 } from '../../../support/state-machines/raft-nodes.js';
 
@@ -26,6 +28,24 @@ it('a leader whose state machine does not answer steps down', async () => {
   const before = listener.leaders.length;
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 7000);
   await until(() => expect(listener.leaders.slice(before).some((id) => id !== undefined && id !== raft.id)).toBe(true));
+});
+
+it('a follower that cannot write its log fails, and catches up once it can', async () => {
+  const nodes = await raftNodes();
+  const all = await nodes.three();
+  // No file can grow beyond 1 MiB, in blocks of 512 bytes. A write then fails, as on a full disk.
+  const binary = join(nodes.folder, 'limited-raftd');
+  writeFileSync(binary, `#!/bin/sh\nulimit -f 2048\nexec "${join(root, 'raftd/bin/raftd')}" "$@"\n`, { mode: 0o755 });
+  const limited = await nodes.start('d', { join: [nodes.addresses.a], binary });
+  await untilVoters([...all, limited], ['a', 'b', 'c', 'd']);
+
+  await propose(await leaderOf(all), 'x'.repeat(2_000_000));
+  await until(() => expect(limited.listener.failures).toHaveLength(1));
+  expect(limited.log.join()).toContain('cannot write to the log');
+  await limited.raft.close();
+
+  const { listener } = await nodes.start('d');
+  await until(() => expect(listener.texts.map((text) => text.length)).toEqual([2_000_000]));
 });
 
 describe('entries', () => {
@@ -133,19 +153,22 @@ describe('compact', () => {
     for (const { listener } of all) await until(() => expect(listener.texts).toEqual(numbers(21)));
   });
 
-  it('lets an old leader catch up whose uncommitted entries reach beyond the snapshot', async () => {
-    const nodes = await raftNodes();
-    const [old, ...followers] = await nodes.three();
-    await Promise.all(followers.map(({ raft }) => raft.close()));
-    await Promise.allSettled(numbers(50).map((text) => propose(old, text)));
-    await old.raft.close();
-    const others = await Promise.all(followers.map(({ raft }) => nodes.start(raft.id as Id)));
-    const leader = await leaderOf(others);
-    await leader.raft.compact(await propose(leader, 'one'));
-    await propose(leader, 'two');
-    const back = await nodes.start(old.raft.id as Id);
-    await until(() => expect(back.listener.texts).toEqual(['one', 'two']));
-  });
+  it.each([2, 1000])(
+    'lets an old leader with a long uncommitted tail catch up, if it keeps %i',
+    async (entriesKept) => {
+      const nodes = await raftNodes();
+      const [old, ...followers] = await nodes.three();
+      await Promise.all(followers.map(({ raft }) => raft.close()));
+      await Promise.allSettled(numbers(50).map((text) => propose(old, text)));
+      await old.raft.close();
+      const others = await Promise.all(followers.map(({ raft }) => nodes.start(raft.id as Id)));
+      const leader = await leaderOf(others);
+      await leader.raft.compact(await propose(leader, 'one'));
+      await propose(leader, 'two');
+      const back = await nodes.start(old.raft.id as Id, { entriesKept });
+      await until(() => expect(back.listener.texts).toEqual(['one', 'two']));
+    },
+  );
 });
 
 describe('restore', () => {
