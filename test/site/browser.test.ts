@@ -9,6 +9,8 @@ import { root } from '../support/repository/repository.js';
 
 const RESULTS = `[...document.querySelectorAll('a.result')].map((link) => link.getAttribute('href'))`;
 const CUT_TABLES = `[...document.querySelectorAll('table')].filter((one) => one.scrollWidth > one.clientWidth).length`;
+/** The gate runs other stages beside this one. */
+const WAIT_MS = 60_000;
 
 let server: PreviewServer;
 let origin: string;
@@ -37,8 +39,15 @@ async function open(): Promise<Page> {
     },
   );
   onTestFinished(() => expect(outside).toEqual([]));
-  await page.goto(origin, { waitUntil: 'networkidle' });
+  page.setDefaultTimeout(WAIT_MS);
+  await visit(page, '');
   return page;
+}
+
+/** Waits until Vue has hydrated the page (`mount` in its apiCreateApp.ts), and the fonts have loaded. */
+async function visit(page: Page, path: string): Promise<void> {
+  await page.goto(`${origin}/${path}`);
+  await page.waitForFunction(`document.querySelector('#app').__vue_app__ && document.fonts.status === 'loaded'`);
 }
 
 it('finds topics in the manual, and names in the reference', async () => {
@@ -47,7 +56,7 @@ it('finds topics in the manual, and names in the reference', async () => {
   const expectFound = async (query: string, among: number, link: RegExp) => {
     await page.locator('#localsearch-input').fill(query);
     const first = async () => (await page.evaluate<string[]>(RESULTS)).slice(0, among);
-    await expect.poll(first, { message: query }).toContainEqual(expect.stringMatching(link));
+    await expect.poll(first, { message: query, timeout: WAIT_MS }).toContainEqual(expect.stringMatching(link));
   };
   await expectFound('delete personal data', 3, /^\/docs\/history\/erasure\.html/);
   await expectFound('firstWhere', 3, /^\/reference\/memoir\/interfaces\/Store\.html#firstwhere$/);
@@ -55,7 +64,7 @@ it('finds topics in the manual, and names in the reference', async () => {
   await expectFound('backup', 1, /^\/docs\/(?!adr)/);
   await expectFound('OffsetCompacted', 1, /^\/docs\/reference\/errors\.html#row-offsetcompacted$/);
   await page.keyboard.press('Enter');
-  await expect.poll(() => page.locator('#row-offsetcompacted').count()).toBe(1);
+  await expect.poll(() => page.locator('#row-offsetcompacted').count(), { timeout: WAIT_MS }).toBe(1);
 });
 
 it('documents a name once, at its current home', async () => {
@@ -83,7 +92,7 @@ it('fits a narrow screen, also with wide tables', async () => {
     'reference/memoir/interfaces/Store.html',
   ];
   for (const path of pages) {
-    await page.goto(`${origin}/${path}`, { waitUntil: 'networkidle' });
+    await visit(page, path);
     expect(await page.evaluate('document.documentElement.scrollWidth'), path).toBe(375);
     expect(await page.evaluate(CUT_TABLES), path).toBe(0);
   }
