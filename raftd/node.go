@@ -97,15 +97,12 @@ func (n *node) startRaft() (err error) {
 	config.TrailingLogs = o.EntriesKept
 	config.SnapshotThreshold = math.MaxUint64 // snapshotRegularly decides
 	config.SnapshotInterval = 24 * time.Hour
-	transport := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
+	network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream: n.network, Logger: n.logger, MaxPool: 3, Timeout: o.request(),
 	})
 	fsm := trimmingMachine{n.machine, n.storage}
-	if n.raft, err = raft.NewRaft(config, fsm, n.storage, n.storage, n.storage, transport); err != nil {
-		return err
-	}
-	n.storage.raft.Store(n.raft)
-	return nil
+	n.raft, err = raft.NewRaft(config, fsm, n.storage, n.storage, n.storage, newTransport(network, n.storage))
+	return err
 }
 
 // barrier commits an empty entry, which takes a majority in this term, and waits until all before it are applied.

@@ -14,10 +14,6 @@ import (
 // Snapshots kept by each node, in case the newest is damaged.
 const snapshotsKept = 2
 
-// The data of a marker, which keeps only the index and the term of a deleted entry. A follower needs those to accept
-// the entry after it (appendEntries in raft.go), and would otherwise be sent the same snapshot again and again.
-const marker = "deleted"
-
 // The key of the index up to which not even the free pages of the log have entries.
 var keyPurged = []byte("memoir.purged")
 
@@ -27,7 +23,8 @@ type storage struct {
 	*raft.FileSnapshotStore
 	snapshotsDir string
 	logger       hclog.Logger
-	raft         atomic.Pointer[raft.Raft]
+	// The snapshot that the log was last trimmed for.
+	trimmedFor atomic.Pointer[raft.SnapshotMeta]
 }
 
 func openStorage(o options, logger hclog.Logger) (s *storage, err error) {
@@ -60,15 +57,6 @@ func (s *storage) isNew() (bool, error) {
 	return !hasState && admitted == 0, err
 }
 
-// GetLog hides markers from a leader, which then sends a snapshot (replicateTo in replication.go).
-func (s *storage) GetLog(index uint64, entry *raft.Log) error {
-	err := s.logFile.GetLog(index, entry)
-	if r := s.raft.Load(); err == nil && isMarker(entry) && r != nil && r.State() == raft.Leader {
-		return raft.ErrLogNotFound
-	}
-	return err
-}
-
 // StoreLogs ends the process if it fails, so that the node halts. A follower would only log the error, and fall behind.
 func (s *storage) StoreLogs(entries []*raft.Log) error {
 	if err := s.logFile.StoreLogs(entries); err != nil {
@@ -78,29 +66,26 @@ func (s *storage) StoreLogs(entries []*raft.Log) error {
 	return nil
 }
 
-// DeleteRange keeps the entry, or the marker, at the index of the newest snapshot. After Raft has installed one, it
-// would delete that if enough entries of an old term follow (compactLogs in snapshot.go).
+// DeleteRange first notes the newest snapshot, which takes the place of the deleted entries (see transport).
 func (s *storage) DeleteRange(first, last uint64) error {
-	if last > 0 && last == s.snapshotIndex() {
-		last--
+	if snapshots, _ := s.List(); len(snapshots) > 0 && s.leadsTo(snapshots[0]) {
+		s.trimmedFor.Store(snapshots[0])
 	}
 	return s.logFile.DeleteRange(first, last)
 }
 
-func isMarker(entry *raft.Log) bool {
-	return entry.Type == raft.LogNoop && string(entry.Data) == marker
+// leadsTo says whether the log has the last entry of a snapshot.
+func (s *storage) leadsTo(snapshot *raft.SnapshotMeta) bool {
+	var last raft.Log
+	return s.GetLog(snapshot.Index, &last) == nil && last.Term == snapshot.Term
 }
 
-func (s *storage) mark(index, term uint64) error {
-	return s.StoreLog(&raft.Log{Index: index, Term: term, Type: raft.LogNoop, Data: []byte(marker)})
-}
-
-func (s *storage) deleteBefore(index uint64) error {
+func (s *storage) deleteEntries(upTo uint64) error {
 	first, err := s.FirstIndex()
-	if err != nil || first == 0 || first >= index {
+	if err != nil || first == 0 || first > upTo {
 		return err
 	}
-	return s.logFile.DeleteRange(first, index-1)
+	return s.DeleteRange(first, upTo)
 }
 
 // deleteUpTo deletes entries that the newest snapshot covers, and the snapshots before the last of them.
@@ -116,14 +101,8 @@ func (s *storage) deleteUpTo(index uint64) error {
 			}
 		}
 	}
-	if err := s.deleteBefore(index); err != nil {
+	if err := s.deleteEntries(index); err != nil {
 		return err
-	}
-	var last raft.Log
-	if s.logFile.GetLog(index, &last) == nil && last.Type == raft.LogCommand {
-		if err := s.mark(index, last.Term); err != nil {
-			return err
-		}
 	}
 	if purged, _ := s.GetUint64(keyPurged); purged >= index {
 		return nil
@@ -169,13 +148,9 @@ func (t trimmingMachine) Restore(source io.ReadCloser) error {
 }
 
 func (s *storage) trimFor(snapshot *raft.SnapshotMeta) error {
-	var last raft.Log
-	isInLog := s.logFile.GetLog(snapshot.Index, &last) == nil
-	if isInLog && last.Term == snapshot.Term {
+	s.trimmedFor.Store(snapshot)
+	if s.leadsTo(snapshot) {
 		return nil
 	}
-	if err := s.deleteBefore(snapshot.Index); err != nil || !isInLog {
-		return err
-	}
-	return s.mark(snapshot.Index, snapshot.Term)
+	return s.deleteEntries(snapshot.Index)
 }

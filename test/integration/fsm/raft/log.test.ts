@@ -4,6 +4,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { beforeAll, describe, expect, it, vi } from 'vitest';
 
+import { MemoirError } from '../../../../src/platform/errors.js';
+import { mutingProxy } from '../../../support/network/muting-proxy.js';
 import { root } from '../../../support/repository/repository.js';
 import {
   ask,
@@ -153,22 +155,52 @@ describe('compact', () => {
     for (const { listener } of all) await until(() => expect(listener.texts).toEqual(numbers(21)));
   });
 
-  it.each([2, 1000])(
-    'lets an old leader with a long uncommitted tail catch up, if it keeps %i',
-    async (entriesKept) => {
-      const nodes = await raftNodes();
-      const [old, ...followers] = await nodes.three();
-      await Promise.all(followers.map(({ raft }) => raft.close()));
-      await Promise.allSettled(numbers(50).map((text) => propose(old, text)));
-      await old.raft.close();
-      const others = await Promise.all(followers.map(({ raft }) => nodes.start(raft.id as Id)));
-      const leader = await leaderOf(others);
-      await leader.raft.compact(await propose(leader, 'one'));
-      await propose(leader, 'two');
-      const back = await nodes.start(old.raft.id as Id, { entriesKept });
-      await until(() => expect(back.listener.texts).toEqual(['one', 'two']));
-    },
-  );
+  it.each([false, true])('keeps a follower going whose answers were lost, with a restart: %s', async (restarts) => {
+    const nodes = await raftNodes();
+    const all = await nodes.three();
+    const proxy = await mutingProxy(nodes.addresses.d);
+    const options = { join: [nodes.addresses.a], advertise: proxy.address };
+    let follower = await nodes.start('d', options);
+    await untilVoters([...all, follower], ['a', 'b', 'c', 'd']);
+    const leader = await leaderOf(all);
+    await propose(leader, '0');
+    await until(() => expect(follower.listener.texts).toEqual(['0']));
+
+    proxy.mute();
+    const indexes = await Promise.all(['1', '2'].map((text) => propose(leader, text)));
+    await until(() => expect(follower.listener.texts).toEqual(numbers(3)));
+    await follower.raft.compact(indexes[1]!);
+    if (restarts) await follower.raft.close();
+    proxy.reset();
+    if (restarts) follower = await nodes.start('d', options);
+
+    await propose(await leaderOf(all), '3');
+    await until(() => expect(follower.listener.texts).toEqual(numbers(4)));
+    expect((await follower.raft.status()).firstIndex).toBeGreaterThan(indexes[1]!);
+  });
+
+  it.each([
+    { beyondSnapshot: 40, entriesKept: 1000 },
+    { beyondSnapshot: 40, entriesKept: 2 },
+    { beyondSnapshot: 0, entriesKept: 1000 },
+    { beyondSnapshot: -5, entriesKept: 1000 },
+  ])('lets an old leader with uncommitted entries catch up: %j', async ({ beyondSnapshot, entriesKept }) => {
+    const nodes = await raftNodes();
+    const [old, ...followers] = await nodes.three();
+    await Promise.all(followers.map(({ raft }) => raft.close()));
+    await Promise.allSettled(numbers(50).map((text) => propose(old, `lost ${text}`)));
+    const snapshotIndex = (await old.raft.status()).lastIndex - beyondSnapshot;
+    await old.raft.close();
+    const others = await Promise.all(followers.map(({ raft }) => nodes.start(raft.id as Id)));
+    const leader = await leaderOf(others);
+    let index = 0;
+    while (index === 0 || index < snapshotIndex) index = await propose(leader, 'covered');
+    await leader.raft.compact(index);
+    await propose(leader, 'later');
+    const back = await nodes.start(old.raft.id as Id, { entriesKept });
+    await until(() => expect(back.listener.texts).toEqual(leader.listener.texts));
+    expect(back.listener.applied.at(-1)).toBe('later');
+  });
 });
 
 describe('restore', () => {
@@ -193,6 +225,31 @@ describe('restore', () => {
     await first.raft.restore(Buffer.from('["backup"]'), 70);
     await first.raft.close();
     expect((await nodes.alone()).listener.texts).toEqual(['backup']);
+  });
+
+  it('that a crash interrupts halts its node, and leaves the others as they were', async () => {
+    const nodes = await raftNodes();
+    const [old, ...others] = await nodes.three();
+    await propose(old, 'kept');
+    const { pid } = await old.raft.status();
+    // Raft has stored the snapshot by then, and tells the followers only afterwards.
+    vi.spyOn(old.listener, 'restore').mockImplementation(() => {
+      process.kill(pid, 'SIGKILL');
+      return Promise.resolve();
+    });
+    await expect(old.raft.restore(Buffer.from('["backup"]'), 0)).rejects.toThrow(MemoirError);
+    await old.raft.close();
+    await propose(await leaderOf(others), 'later');
+
+    const log: string[] = [];
+    // It can end before it has reported its start.
+    await nodes.start(old.raft.id as Id, { onLog: (line) => log.push(line) }).catch(() => undefined);
+    await until(() => expect(log.join()).toContain('an interrupted restore'));
+    for (const { listener } of others) await until(() => expect(listener.texts).toEqual(['kept', 'later']));
+
+    nodes.wipe(old.raft.id as Id);
+    const { listener } = await nodes.start(old.raft.id as Id, { join: [nodes.addresses[others[0].raft.id as Id]] });
+    await until(() => expect(listener.texts).toEqual(['kept', 'later']));
   });
 
   it('that the listener rejects stops its entries but not raftd, and rejects the next start', async () => {
