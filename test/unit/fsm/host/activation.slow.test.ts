@@ -2,7 +2,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 
 import { commandOn } from '../../../../src/entries/commands.js';
@@ -61,17 +61,12 @@ describe.each([false, true])('a release (folders: %s)', (hasFolders) => {
 
   it('lets a node with only this release start, and join', async () => {
     const { nodes, restart, open, cluster } = await halfUpgraded();
+    cluster.elect('n1');
+    const compact = vi.spyOn(nodes[0].consensus, 'compact');
     await (await restart(2)).activate();
-    let isInstalled = false;
-    await expect
-      .poll(async () => {
-        const n4 = await open('n4', v2);
-        isInstalled = n4.status().state !== 'halted';
-        await n4.close();
-        cluster.remove('n4');
-        return isInstalled;
-      })
-      .toBe(true);
+    // A member that joined before this would get the entries of the previous release.
+    const { calls, settledResults } = compact.mock;
+    await expect.poll(() => calls.some(([upTo], i) => upTo > 0 && settledResults[i]?.type === 'fulfilled')).toBe(true);
     const n4 = await open('n4', v2);
     await (await restart(0, v2)).run('grant', 't');
     expect((await hashesOf(...nodes, n4)).size).toBe(1);
