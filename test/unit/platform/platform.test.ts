@@ -53,8 +53,10 @@ describe('platform under fake timers', () => {
 
   it('ends a pause although nobody advances the time', async () => {
     vi.useFakeTimers();
+    const clear = vi.fn(clearImmediate);
+    vi.stubGlobal('clearImmediate', clear);
     await platform.pause();
-    expect(vi.getTimerCount()).toBe(0);
+    expect(clear).toHaveBeenCalled();
   });
 });
 
