@@ -1,5 +1,5 @@
 import type { AnyCommand } from '../commands/command-types.js';
-import { json, MemoirError, type EventSchemas, type Tables } from '../core/facade.js';
+import { json, MemoirError, type Abort, type EventSchemas, type Tables } from '../core/facade.js';
 import { MACHINE, type MachineSettings, type MachineSetup, type Store, type StoreOptions } from '../store/facade.js';
 import { CommandGuard } from './command-guard.js';
 import type { AnyFsmOptions } from './fsm-options.js';
@@ -17,6 +17,8 @@ export interface Hosting {
   readonly isActive: boolean;
   /** Proposes a built-in command from any node, and resolves when this node has applied it. */
   readonly propose: (name: string, input: unknown) => Promise<void>;
+  /** Waits by the timers of the node, which a simulation replaces. */
+  readonly wait: (ms: number, signal?: Abort) => Promise<void>;
 }
 
 /** A state machine whose store is yet to be created or opened. */
@@ -41,7 +43,7 @@ export function planMachine(
     halt: guard.halt.bind(guard),
     // Until a release is active, each node has a random lineage by default, which a command must not see in a token.
     lineage: options.lineage === undefined && !isActive ? 'commands' : undefined,
-    proposeOutbox: hosting && (async (entry) => hosting.propose(OUTBOX, entry)),
+    node: hosting && { propose: async (entry) => hosting.propose(OUTBOX, entry), wait: hosting.wait },
     warnsOfDrops: hosting === undefined && options.drop === undefined,
     isHosted: hosting !== undefined,
     release: isActive ? options[RELEASE] : undefined,

@@ -22,6 +22,8 @@ export interface OutboxHost {
   readonly writer: OutboxLog;
   /** How long `close` waits for running handlers before it tells them to stop, and how long after that, in ms. */
   readonly closeWaits: { readonly finishMs: number; readonly stopMs: number };
+  /** The timer for these waits. Default: that of the platform. */
+  readonly wait?: typeof platform.wait;
 }
 
 /** How long `close` waits for the log to take note that other processes may run the effects, in ms. */
@@ -182,9 +184,9 @@ export class OutboxProcessor implements Listener {
     }
     const finished = Promise.all(this.#effects.map(async ({ runner }) => runner.finish()));
     const { finishMs, stopMs } = this.#host.closeWaits;
-    await settlesWithin(finishMs, finished);
+    await settlesWithin(finishMs, finished, this.#host.wait);
     this.#stop();
-    await settlesWithin(stopMs, finished);
+    await settlesWithin(stopMs, finished, this.#host.wait);
     if (this.#lease !== undefined) await settlesWithin(HANDOVER_MS, this.#lease.close());
     for (const { recorder } of this.#effects) recorder.stop();
     this.#isClosed = true;

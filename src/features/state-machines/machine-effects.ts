@@ -1,5 +1,6 @@
 import type { Meta } from '../../log/batch.js';
 import { MemoirError } from '../../platform/errors.js';
+import type { Platform } from '../../platform/platform.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import { changeOf } from '../../txn/writes/row-change.js';
 import type { StoreEffects } from '../effects/control-types.js';
@@ -14,9 +15,11 @@ export interface OutboxEntry {
   readonly change: OutboxChange;
 }
 
-export interface OutboxProposer {
-  /** Resolves when this node has applied the entry. Only a machine that a node runs has it. */
-  readonly proposeOutbox?: ((entry: OutboxEntry) => Promise<void>) | undefined;
+/** What effects need of the node that runs their machine. */
+export interface EffectsNode {
+  /** Resolves when this node has applied the entry. */
+  readonly propose: (entry: OutboxEntry) => Promise<void>;
+  readonly wait: Platform['wait'];
 }
 
 /**
@@ -35,12 +38,13 @@ export class MachineEffects {
   readonly #reader: OutboxReader;
   readonly #processor: OutboxProcessor;
 
-  constructor(parts: EffectParts, reader: OutboxReader, propose: (entry: OutboxEntry) => Promise<void>) {
+  constructor(parts: EffectParts, reader: OutboxReader, { propose, wait }: EffectsNode) {
     this.#parts = parts;
     this.#reader = reader;
     this.#processor = new OutboxProcessor(parts, reader, {
       owner: 'node',
       closeWaits: CLOSE_WAITS,
+      wait,
       writer: {
         commit: async (effect, change) => propose({ effect, change: change() }),
         isExpected: (error) => error instanceof MemoirError && EXPECTED.includes(error.code),

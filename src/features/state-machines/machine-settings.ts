@@ -7,14 +7,16 @@ import type { Shape } from '../../codecs/shapes/shape.js';
 import { isPlainObject } from '../../codecs/values/plain-data.js';
 import type { Normalize } from '../../codecs/values/validate-and-copy.js';
 import type { HaltCommand } from '../events/stream-state/local-stream.js';
-import type { OutboxProposer } from './machine-effects.js';
+import type { EffectsNode } from './machine-effects.js';
 import type { MachineSetup } from './machine-setup.js';
 
 /** The key of an option that only `memoir/fsm` and its forks pass. Its value is `MachineSettings`. */
 export const MACHINE = Symbol.for('memoir.machine');
 
 /** What a state machine tells its store. */
-export interface MachineSettings extends OutboxProposer {
+export interface MachineSettings {
+  /** Only a machine that a node runs has it. */
+  readonly node?: EffectsNode | undefined;
   readonly halt: HaltCommand;
   /** The lineage in the page tokens of transactions, if that of the log is different on each node. */
   readonly lineage: string | undefined;

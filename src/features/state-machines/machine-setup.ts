@@ -19,14 +19,14 @@ import { LoggedLimits, type NamedLimits } from './logged-limits.js';
 import type { TimerParts } from '../timers/timers-feature.js';
 import { HostedState, type HostedParts } from './hosted-state.js';
 import type { EffectParts } from '../effects/effects-feature.js';
-import { MachineEffects, type OutboxProposer } from './machine-effects.js';
+import { MachineEffects, type EffectsNode } from './machine-effects.js';
 import { MachineTimers } from './machine-timers.js';
 
 type MachineParts = EventParts &
   QuotaParts &
   TimerParts &
   HostedParts &
-  EffectParts & { readonly settings: { readonly machine: OutboxProposer | undefined } };
+  EffectParts & { readonly settings: { readonly machine: { readonly node?: EffectsNode | undefined } | undefined } };
 
 /** The options of a node that must be the same on all of them. */
 interface Settings {
@@ -50,8 +50,8 @@ export class MachineSetup {
     this.#parts = parts;
     this.timers = new MachineTimers(parts);
     this.hosted = new HostedState(parts);
-    const propose = parts.settings.machine?.proposeOutbox;
-    this.effects = parts.outbox && propose && new MachineEffects(parts, parts.outbox, propose);
+    const node = parts.settings.machine?.node;
+    this.effects = parts.outbox && node && new MachineEffects(parts, parts.outbox, node);
     this.#limits = new LoggedLimits(parts);
   }
 

@@ -15,7 +15,7 @@ import type { NodeStatus } from './node-types.js';
 import { noLeader, Proposals } from './proposals.js';
 import { Releases, type ReleaseOptions } from './releases.js';
 import { LeaderClient, respond } from './requests.js';
-import { Deadline, type Runtime } from './runtime.js';
+import { Deadline, sleep, type Runtime } from './runtime.js';
 
 /** The checked options of `openNode`. */
 export interface HostSettings extends Pick<NodeMachinesParts, 'folder'> {
@@ -134,6 +134,7 @@ export class Host {
       using deadline = new Deadline(this.runtime);
       await this.propose(fsm.encode(name, input), deadline, () => release);
     },
+    wait: (ms, signal) => sleep(this.runtime, ms, signal),
   });
 
   status(): NodeStatus {

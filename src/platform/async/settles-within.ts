@@ -2,11 +2,11 @@ import { Cancellation } from './abort.js';
 import { platform } from '../platform.js';
 
 /** Waits for a promise, but not longer than `ms`. Returns whether it has settled. */
-export async function settlesWithin(ms: number, promise: Promise<unknown>): Promise<boolean> {
+export async function settlesWithin(ms: number, promise: Promise<unknown>, wait = platform.wait): Promise<boolean> {
   const ended = new Cancellation();
   const settled = (): boolean => true;
   try {
-    return await Promise.race([promise.then(settled, settled), platform.wait(ms, ended).then(() => false)]);
+    return await Promise.race([promise.then(settled, settled), wait(ms, ended).then(() => false)]);
   } finally {
     // A timer would keep the process alive.
     ended.abort();

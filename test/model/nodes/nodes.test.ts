@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { randomSeed } from '../../support/random/random-seed.js';
 import { deploy, live } from './life.js';
@@ -12,8 +12,12 @@ describe('a simulated cluster of nodes', () => {
     async (seed) => expect((await live(seed)).answered).toBeGreaterThan(20),
   );
 
-  it('runs alike for equal seeds', async () => {
-    expect(await live(randomSeed)).toEqual(await live(randomSeed));
+  it('runs alike for equal seeds, however fast the real time passes', async () => {
+    const first = await live(randomSeed);
+    const real = setTimeout;
+    vi.stubGlobal('setTimeout', (act: () => void) => real(act, 0));
+    onTestFinished(() => void vi.unstubAllGlobals());
+    expect(await live(randomSeed)).toEqual(first);
   });
 
   it('reports the first entry at which a node has diverged', async () => {

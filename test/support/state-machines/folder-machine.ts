@@ -9,11 +9,12 @@ import type { AnyFsmOptions } from '../../../src/fsm/fsm-options.js';
 import type { SnapshotBytes } from '../../../src/fsm/folder/folder-types.js';
 import type { Hosting } from '../../../src/fsm/plan-machine.js';
 import type { ReplicatedFsm } from '../../../src/fsm/replicated-fsm.js';
+import { platform } from '../../../src/platform/platform.js';
 import type { SimulatedDisk } from '../logs/simulated-disk.js';
 import { orders, totals } from '../stores/order-projections.js';
 import { bytesOf } from './row-machine.js';
 
-export const hosting: Hosting = { isActive: true, propose: () => Promise.resolve() };
+export const hosting: Hosting = { isActive: true, propose: () => Promise.resolve(), wait: platform.wait };
 
 const Order = t.strict({ id: t.string, customer: t.string, cents: t.Int });
 const notes = table(t.strict({ id: t.string }), { primaryKey: 'id' });

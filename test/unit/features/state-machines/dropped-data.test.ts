@@ -44,6 +44,6 @@ it.each([
 });
 
 it('the machine of a node does not warn', async () => {
-  const hosting = { isActive: false, commands: () => ({}), propose: () => Promise.resolve() };
+  const hosting = { isActive: false, propose: () => Promise.resolve(), wait: () => Promise.resolve() };
   expect(await warnings({ tables: { jobs } }, hosting)).toEqual([]);
 });

@@ -38,6 +38,7 @@ class Cluster {
     const fsm: ReplicatedFsm = buildFsm(options as unknown as AnyFsmOptions, {
       isActive,
       propose: async (name, input) => this.propose(fsm.encode(name, input)),
+      wait: (ms, signal) => platform.wait(ms, signal),
     });
     onTestFinished(() => fsm.close());
     this.machines.push(fsm);
