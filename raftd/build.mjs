@@ -1,50 +1,59 @@
 #!/usr/bin/env node
 // The command `memoir-raftd`, which builds raftd from the Go source in this folder.
 import { spawnSync } from 'node:child_process';
-import { copyFileSync, existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 
-const USAGE = `usage: memoir-raftd build [--out FILE] [--modules]
-
-Builds raftd for memoir/raft. Needs Go 1.19 or later.
-
-  --out FILE  where to put it, for the option binary; by default where hashicorpRaft looks
-  --modules   download the libraries as Go modules, even if Debian's packages of them are installed`;
-const DEBIAN = '/usr/share/gocode';
 const source = fileURLToPath(new URL('.', import.meta.url));
+const GO_MINOR = Number(/^go 1\.(\d+)/m.exec(readFileSync(join(source, 'go.mod'), 'utf8'))[1]);
+const NEEDS = `raftd needs Go 1.${GO_MINOR} or later, from https://go.dev/dl/`;
 
-function build({ out = join(source, 'bin', process.platform === 'win32' ? 'raftd.exe' : 'raftd'), modules }) {
-  const isInstalled = (name) => existsSync(join(DEBIAN, 'src/github.com/hashicorp', name));
-  const usesDebian = !modules && ['raft', 'raft-boltdb'].every(isInstalled);
-  const mode = usesDebian ? { GO111MODULE: 'off', GOPATH: DEBIAN } : { GO111MODULE: 'on', GOFLAGS: '-mod=mod' };
-  // In a copy, since Go writes go.mod and go.sum, and a package manager may share these files between projects.
-  const cwd = mkdtempSync(join(tmpdir(), 'memoir-raftd-'));
-  try {
-    for (const name of readdirSync(source))
-      if (/\.(go|mod)$/.test(name)) copyFileSync(join(source, name), join(cwd, name));
-    const env = { CGO_ENABLED: '0', ...process.env, ...mode };
-    const { error, status } = spawnSync('go', ['build', '-o', resolve(out), '.'], { cwd, env, stdio: 'inherit' });
-    if (error) console.error(`cannot run go: ${error.message}. Install Go 1.19 or later.`);
-    if (status === 0) console.log(`built ${resolve(out)} with ${usesDebian ? "Debian's packages" : 'Go modules'}`);
-    return status ?? 1;
-  } finally {
-    rmSync(cwd, { recursive: true, force: true });
-  }
+const USAGE = `usage: memoir-raftd build [--out FILE] [--target OS/ARCH]
+
+Builds raftd for memoir/raft, from pinned Go modules. ${NEEDS}
+
+  --out FILE        where to put it, for the option binary; by default where hashicorpRaft looks
+  --target OS/ARCH  build for another system, such as linux/arm64, darwin/arm64 or windows/amd64; needs --out
+  --modules         has no effect`;
+
+function fail(message, status = 1) {
+  console.error(message);
+  process.exit(status);
 }
 
 function parse() {
-  const options = { out: { type: 'string' }, modules: { type: 'boolean' } };
+  const options = { out: { type: 'string' }, target: { type: 'string' }, modules: { type: 'boolean' } };
   try {
     const { positionals, values } = parseArgs({ options, allowPositionals: true });
-    return positionals.join(' ') === 'build' ? values : undefined;
+    return positionals.join(' ') === 'build' ? values : fail(USAGE, 2);
   } catch {
-    return undefined;
+    return fail(USAGE, 2);
   }
 }
 
+function environmentFor({ out, target }) {
+  // A workspace around the project could replace the pinned versions.
+  const env = { CGO_ENABLED: '0', ...process.env, GO111MODULE: 'on', GOWORK: 'off' };
+  if (target === undefined) return env;
+  if (out === undefined || !/^\w+\/\w+$/.test(target)) fail(USAGE, 2);
+  const [GOOS, GOARCH] = target.split('/');
+  return { ...env, GOOS, GOARCH };
+}
+
+/** Asks in the module's folder, where Go 1.21 and later can switch to a newer toolchain (https://go.dev/doc/toolchain). */
+function checkGo(env) {
+  const { error, status, stdout, stderr } = spawnSync('go', ['version'], { cwd: source, env, encoding: 'utf8' });
+  if (status !== 0) fail(`cannot run go: ${error?.message ?? stderr.trim()}\n${NEEDS}`);
+  if (Number(/go1\.(\d+)/.exec(stdout)?.[1]) < GO_MINOR) fail(`found ${stdout.trim()}\n${NEEDS}`);
+}
+
 const values = parse();
-if (values === undefined) console.error(USAGE);
-process.exitCode = values === undefined ? 2 : build(values);
+const env = environmentFor(values);
+const out = resolve(values.out ?? join(source, 'bin', process.platform === 'win32' ? 'raftd.exe' : 'raftd'));
+checkGo(env);
+const args = ['build', '-mod=readonly', '-buildvcs=false', '-trimpath', '-o', out, '.'];
+const { status } = spawnSync('go', args, { cwd: source, env, stdio: 'inherit' });
+if (status === 0) console.log(`built ${out}`);
+process.exitCode = status ?? 1;

@@ -7,7 +7,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// idAt returns the id of the member with an address; empty if there is none.
+// idAt returns the id of the member with an address; empty if there is none. Raft knows the id of a leader only from its
+// requests, and those of memoir 0.5 have none.
 func (n *node) idAt(address raft.ServerAddress) string {
 	if string(address) == n.options.Advertise {
 		return n.options.ID
@@ -34,7 +35,7 @@ func (n *node) announceLeaders() {
 		var address raft.ServerAddress
 		select {
 		case change := <-changes:
-			address = change.Data.(raft.LeaderObservation).Leader
+			address = change.Data.(raft.LeaderObservation).LeaderAddr
 		case <-ticker.C:
 			if address = n.raft.Leader(); len(changes) > 0 {
 				continue
@@ -55,7 +56,7 @@ func (n *node) askLeader(kind byte, data []byte) ([]byte, error) {
 	case n.options.Advertise:
 		return n.answerPeer(kind, data)
 	default:
-		return n.network.ask(leader, n.options.request(), kind, data)
+		return n.network.peer(leader).ask(n.options.request(), kind, data)
 	}
 }
 
@@ -63,15 +64,13 @@ func (n *node) askLeader(kind byte, data []byte) ([]byte, error) {
 func (n *node) answerPeer(kind byte, data []byte) ([]byte, error) {
 	switch {
 	case kind == kindProbe:
-		return append(long(n.raft.LastIndex()), n.options.ID...), nil
+		return n.answerProbe(data)
 	case kind == kindJoin:
 		return n.askLeader(kindAdmit, data)
 	case n.raft.State() != raft.Leader:
 		return nil, classify(raft.ErrNotLeader)
 	case kind == kindRequest:
-		timeout := time.NewTimer(n.options.request())
-		defer timeout.Stop()
-		return n.machine.link.ask(timeout.C, kindRespond, data)
+		return n.machine.link.ask(time.After(n.options.request()), kindRespond, data)
 	default:
 		return n.changeMembers(kind, data)
 	}
@@ -88,68 +87,30 @@ func (n *node) transferLeadership() error {
 	if len(voters) == 0 || n.raft.State() != raft.Leader {
 		return nil
 	}
-	for deadline := time.Now().Add(3 * n.options.election()); time.Now().Before(deadline); time.Sleep(pollPause) {
-		if n.raft.State() == raft.Leader {
-			if err := n.offerLeadership(voters); err != nil {
-				return err
-			}
-		} else if n.idAt(n.raft.Leader()) != "" {
+	// Raft's own choice can be a dead node (pickServer in raft.go), and it takes no entries while it waits for that.
+	since, index := time.Now(), n.raft.LastIndex()
+	for deadline := since.Add(3 * n.options.election()); time.Now().Before(deadline); time.Sleep(pollPause) {
+		if leader := n.idAt(n.raft.Leader()); leader != "" && leader != n.options.ID {
 			return nil
+		}
+		voter, err := n.followers.successor(voters, index, since)
+		if err != nil {
+			return err
+		}
+		if voter != nil {
+			// The outcome shows in who leads next.
+			n.raft.LeadershipTransferToServer(raft.ServerID(voter.ID), raft.ServerAddress(voter.Address)).Error()
+			since, index = time.Now(), n.raft.LastIndex()
 		}
 	}
 	return errors.New("no other voter has taken the leadership")
 }
 
-// offerLeadership names the successor, since Raft's own choice can be a dead node, or one without a vote (pickServer in
-// raft.go). It watches the state, since a candidate never answers the future (runCandidate in raft.go).
-func (n *node) offerLeadership(voters []member) error {
-	voter := n.firstToAnswer(voters)
-	if voter == nil {
-		return errors.New("no other voter answers")
-	}
-	n.offers.Add(1)
-	defer n.offers.Add(-1)
-	n.raft.LeadershipTransferToServer(raft.ServerID(voter.ID), raft.ServerAddress(voter.Address))
-	for deadline := time.Now().Add(n.options.election()); n.raft.State() == raft.Leader && time.Now().Before(deadline); {
-		time.Sleep(pollPause)
-	}
-	return nil
-}
-
-// takesEntries is false during a handover. Raft takes entries again as soon as the successor stands for election
-// (leadershipTransfer in raft.go), which then lacks them, gets no votes, and leaves the cluster without a leader.
-func (n *node) takesEntries() bool {
-	return n.raft.State() == raft.Leader && n.offers.Load() == 0
-}
-
-func (n *node) firstToAnswer(members []member) *member {
-	answers := make(chan *member, len(members))
-	for i := range members {
-		go func(one *member) {
-			// A node without entries has lost its folder.
-			if lastIndex, _, _ := n.probe(one.Address); lastIndex == 0 {
-				one = nil
-			}
-			answers <- one
-		}(&members[i])
-	}
-	for range members {
-		if one := <-answers; one != nil {
-			return one
-		}
-	}
-	return nil
-}
-
 // watchMachine hands over the leadership while Node does not answer, as in an endless loop. Otherwise, this process
 // would keep sending heartbeats for a leader that takes no commands.
 func (n *node) watchMachine() {
-	patience := 5 * n.options.election()
-	if patience < silenceMin {
-		patience = silenceMin
-	}
+	patience := max(5*n.options.election(), silenceMin)
 	for ; ; time.Sleep(n.options.election()) {
-		// In a goroutine, since even sending waits if the pipe is full.
 		answered := make(chan struct{})
 		go func() {
 			n.machine.link.ask(nil, kindPing)

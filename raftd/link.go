@@ -59,7 +59,7 @@ type failure struct {
 
 func (f failure) Unwrap() error { return f.error }
 
-func fail(code byte, format string, values ...interface{}) error {
+func fail(code byte, format string, values ...any) error {
 	return failure{code, fmt.Errorf(format, values...)}
 }
 
@@ -74,23 +74,41 @@ type frame struct {
 	data []byte
 }
 
-// link carries concurrent requests and their replies in both directions, over a pipe or a connection.
+// link carries concurrent requests and their replies in both directions, over a pipe or a connection. Frames that wait
+// together are sent in one write.
 type link struct {
 	in      *bufio.Reader
 	closed  chan struct{}
-	writing sync.Mutex
-	out     *bufio.Writer
+	unsent  *queue[[]byte]
 	mutex   sync.Mutex // for next and waiting
 	next    uint64
 	waiting map[uint64]chan frame
 }
 
+// newLink ignores the errors of out: the caller makes sure that in ends after one.
 func newLink(in io.Reader, out io.Writer) *link {
-	return &link{
+	l := &link{
 		in:      bufio.NewReaderSize(in, 1<<16),
 		closed:  make(chan struct{}),
-		out:     bufio.NewWriterSize(out, 1<<16),
+		unsent:  newQueue[[]byte](),
 		waiting: map[uint64]chan frame{},
+	}
+	buffered := bufio.NewWriterSize(out, 1<<16)
+	go l.unsent.drain(l.closed, func(parts [][]byte) {
+		for _, part := range parts {
+			buffered.Write(part)
+		}
+		buffered.Flush()
+	})
+	return l
+}
+
+func (l *link) isOpen() bool {
+	select {
+	case <-l.closed:
+		return false
+	default:
+		return true
 	}
 }
 
@@ -119,20 +137,15 @@ func (l *link) serve(bytesMax uint32, onRequest func(frame)) {
 	}
 }
 
-func (l *link) send(kind byte, id uint64, parts ...[]byte) error {
+// send queues a frame. The caller must not modify the parts afterwards.
+func (l *link) send(kind byte, id uint64, parts ...[]byte) {
 	length := headerBytes - lengthBytes
 	for _, part := range parts {
 		length += len(part)
 	}
-	l.writing.Lock()
-	defer l.writing.Unlock()
-	l.out.Write(short(uint32(length)))
-	l.out.WriteByte(kind)
-	l.out.Write(long(id))
-	for _, part := range parts {
-		l.out.Write(part)
-	}
-	return l.out.Flush()
+	header := binary.BigEndian.AppendUint32(make([]byte, 0, headerBytes), uint32(length))
+	header = binary.BigEndian.AppendUint64(append(header, kind), id)
+	l.unsent.add(append([][]byte{header}, parts...)...)
 }
 
 // ask sends a request and waits for its reply. A nil timeout never fires.
@@ -144,9 +157,7 @@ func (l *link) ask(timeout <-chan time.Time, kind byte, parts ...[]byte) ([]byte
 	l.waiting[id] = reply
 	l.mutex.Unlock()
 	defer l.forget(id)
-	if err := l.send(kind, id, parts...); err != nil {
-		return nil, err
-	}
+	l.send(kind, id, parts...)
 	select {
 	case f := <-reply:
 		if f.kind == kindError && len(f.data) > 0 {

@@ -1,14 +1,16 @@
 package main
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
+	"runtime"
 	"sync"
 	"time"
 
-	"github.com/boltdb/bolt"
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb"
+	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+	bolt "go.etcd.io/bbolt"
 )
 
 // logFile is the Bolt file with Raft's log and votes. Bolt keeps deleted values in its free pages, and never shrinks
@@ -21,6 +23,7 @@ type logFile struct {
 }
 
 func openLogFile(path string, lockTimeout time.Duration) (*logFile, error) {
+	// Not NoFreelistSync: the Bolt of memoir 0.5 could not open the file after a rollback.
 	f := &logFile{path: path, options: &bolt.Options{Timeout: lockTimeout}}
 	return f, f.open()
 }
@@ -52,42 +55,43 @@ func (f *logFile) replaceByCopy() error {
 	if err := os.RemoveAll(temporary); err != nil {
 		return err
 	}
+	if err := f.copyTo(temporary); err != nil {
+		return errors.Join(err, os.RemoveAll(temporary))
+	}
+	if err := rename(temporary, f.path); err != nil {
+		return err
+	}
+	return syncDir(filepath.Dir(f.path))
+}
+
+// Tests replace it by one that refuses open files, as Windows does.
+var rename = os.Rename
+
+// copyTo closes both files before it returns.
+func (f *logFile) copyTo(path string) error {
 	from, err := bolt.Open(f.path, 0o600, f.options)
 	if err != nil {
 		return err
 	}
 	defer from.Close()
-	to, err := bolt.Open(temporary, 0o600, nil)
+	to, err := bolt.Open(path, 0o600, nil)
 	if err != nil {
 		return err
 	}
-	defer to.Close()
-	if err = copyBuckets(from, to); err != nil {
-		return err
+	const transactionBytes = 64 << 20
+	return errors.Join(bolt.Compact(to, from, transactionBytes), to.Close())
+}
+
+func syncDir(path string) error {
+	if runtime.GOOS == "windows" {
+		return nil // it cannot sync a folder, so Raft does not either (Close in file_snapshot.go)
 	}
-	if err = os.Rename(temporary, f.path); err != nil {
-		return err
-	}
-	dir, err := os.Open(filepath.Dir(f.path))
+	dir, err := os.Open(path)
 	if err != nil {
 		return err
 	}
 	defer dir.Close()
 	return dir.Sync()
-}
-
-func copyBuckets(from, to *bolt.DB) error {
-	return from.View(func(source *bolt.Tx) error {
-		return to.Update(func(target *bolt.Tx) error {
-			return source.ForEach(func(name []byte, bucket *bolt.Bucket) error {
-				copied, err := target.CreateBucket(name)
-				if err != nil {
-					return err
-				}
-				return bucket.ForEach(copied.Put)
-			})
-		})
-	})
 }
 
 // use keeps the file from being rewritten until the function that it returns is called.

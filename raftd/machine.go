@@ -8,21 +8,34 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-const chunkBytes = 1 << 20
+const (
+	chunkBytes    = 1 << 20
+	groupBytesMax = 4 << 20
+)
 
 // machine is the state machine in the process at the other end of the link. Raft calls ApplyBatch, Snapshot and Restore
 // from one goroutine (runFSM in fsm.go).
 type machine struct {
 	link *link
+	// Is called with the newest committed entry, before Node applies it.
+	onCommitted func(*raft.Log)
 	// The index of the newest command that was sent to Node.
 	delivered atomic.Uint64
 	mutex     sync.Mutex
 	source    io.Reader // the snapshot that Node is restoring
 }
 
-func (m *machine) Apply(entry *raft.Log) interface{} { return m.ApplyBatch([]*raft.Log{entry})[0] }
+func (m *machine) Apply(entry *raft.Log) any { return m.ApplyBatch([]*raft.Log{entry})[0] }
 
-func (m *machine) ApplyBatch(entries []*raft.Log) []interface{} {
+func (m *machine) ApplyBatch(entries []*raft.Log) []any {
+	m.onCommitted(entries[len(entries)-1])
+	for _, group := range splitBySize(entries) {
+		m.apply(group)
+	}
+	return make([]any, len(entries))
+}
+
+func (m *machine) apply(entries []*raft.Log) {
 	var parts [][]byte
 	for _, entry := range entries {
 		if entry.Type == raft.LogCommand {
@@ -33,7 +46,19 @@ func (m *machine) ApplyBatch(entries []*raft.Log) []interface{} {
 	if len(parts) > 0 {
 		m.deliver(kindApply, parts...)
 	}
-	return make([]interface{}, len(entries))
+}
+
+// splitBySize returns at least one group. A group has at most groupBytesMax, or a single entry.
+func splitBySize(entries []*raft.Log) (groups [][]*raft.Log) {
+	first, size := 0, 0
+	for i, entry := range entries {
+		if i > first && size+len(entry.Data) > groupBytesMax {
+			groups = append(groups, entries[first:i])
+			first, size = i, 0
+		}
+		size += len(entry.Data)
+	}
+	return append(groups, entries[first:])
 }
 
 // deliver fails only if Node has gone, and then waits for the end of this process. It must not return: Raft would count

@@ -1,6 +1,6 @@
 // raftd is a node of a Raft cluster (hashicorp/raft) whose state machine runs in its parent process. They exchange
 // frames over stdin and stdout, as docs/internals/raft-bridge.md specifies. File names in comments are those of
-// hashicorp/raft 1.1.2.
+// hashicorp/raft 1.8.0.
 package main
 
 import (

@@ -5,11 +5,11 @@ package main
 // added it without a vote. When it has the log up to there, it asks for the vote.
 
 import (
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"sort"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -90,7 +90,8 @@ func (n *node) enter(self []byte) error {
 		isRequired[address] = len(o.Bootstrap) == 0
 	}
 	var founders raft.Configuration
-	for _, id := range sortedKeys(o.Bootstrap) {
+	// Sorted, so that all founders write the same first entry.
+	for _, id := range slices.Sorted(maps.Keys(o.Bootstrap)) {
 		address := o.Bootstrap[id]
 		isRequired[address] = true
 		founders.Servers = append(founders.Servers, raft.Server{ID: raft.ServerID(id), Address: raft.ServerAddress(address)})
@@ -98,12 +99,12 @@ func (n *node) enter(self []byte) error {
 	delete(isRequired, o.Advertise)
 	var silence, refusal error
 	for address := range isRequired {
-		lastIndex, _, err := n.probe(address)
+		other, err := n.network.peer(address).probe()
 		if err != nil && (isRequired[address] || !errors.As(err, &unreachable{})) {
 			silence = fmt.Errorf("%s: %w", address, err)
 		}
 		// Founding writes entry 1 (BootstrapCluster in api.go); only a leader writes more.
-		if lastIndex > 1 {
+		if other.LastIndex > 1 {
 			if err = n.joinAt(address, self); err == nil {
 				return nil
 			}
@@ -122,22 +123,11 @@ func (n *node) enter(self []byte) error {
 }
 
 func (n *node) joinAt(address string, self []byte) error {
-	index, err := n.network.ask(address, n.options.request(), kindJoin, self)
+	index, err := n.network.peer(address).ask(n.options.request(), kindJoin, self)
 	if err != nil {
 		return err
 	}
 	return n.storage.Set(keyAdmitted, index)
-}
-
-func (n *node) probe(address string) (lastIndex uint64, id string, err error) {
-	reply, err := n.network.ask(address, n.options.election(), kindProbe, nil)
-	if err != nil {
-		return 0, "", err
-	}
-	if len(reply) < 8 {
-		return 0, "", errors.New("this is not raftd")
-	}
-	return binary.BigEndian.Uint64(reply), string(reply[8:]), nil
 }
 
 // changeMembers runs on the leader.
@@ -170,20 +160,11 @@ func (n *node) changeMembers(kind byte, data []byte) ([]byte, error) {
 	return nil, fail(refused, "requests of kind %d are not known", kind)
 }
 
-// removeForgetful removes a member whose id a new node has, unless that member is running with its state. Removal also
-// makes the leader forget the old address, which it would keep using (startStopReplication in raft.go).
+// removeForgetful removes a member whose id a new node has, unless that member is running with its state.
 func (n *node) removeForgetful(known member) error {
-	if lastIndex, id, _ := n.probe(known.Address); known.ID == n.options.ID || (id == known.ID && lastIndex > 0) {
+	running, _ := n.network.peer(known.Address).probe()
+	if known.ID == n.options.ID || (running.ID == known.ID && running.LastIndex > 0) {
 		return fail(invalid, "a member with the id %q is running at %s", known.ID, known.Address)
 	}
 	return classify(n.raft.RemoveServer(raft.ServerID(known.ID), 0, n.options.request()).Error())
-}
-
-// sortedKeys gives all founders the same first entry.
-func sortedKeys(addresses map[string]string) (ids []string) {
-	for id := range addresses {
-		ids = append(ids, id)
-	}
-	sort.Strings(ids)
-	return ids
 }

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// The first byte of a connection for frames. Raft's own begin with the type of an RPC, from 0 to 3
+	// The first byte of a connection for frames. Raft's own begin with the type of an RPC, from 0 to 4
 	// (net_transport.go).
 	framesFollow = 'M'
 	// The limit of a request between nodes, and of its reply.
@@ -34,15 +34,6 @@ type network struct {
 	forRaft    chan net.Conn
 	peers      sync.Map // *peer by address
 }
-
-// peer has the connection that all requests to one node share.
-type peer struct {
-	mutex sync.Mutex
-	link  *link
-}
-
-// unreachable says that nothing has accepted a connection.
-type unreachable struct{ error }
 
 func listen(o options, logger hclog.Logger) (w *network, err error) {
 	w = &network{options: o, logger: logger, forRaft: make(chan net.Conn)}
@@ -144,63 +135,17 @@ func (w *network) Accept() (net.Conn, error) { return <-w.forRaft, nil }
 
 func (w *network) Addr() net.Addr { return advertised(w.options.Advertise) }
 
-func (w *network) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	conn, err := net.DialTimeout("tcp", string(address), timeout)
-	if err != nil {
-		return nil, unreachable{err}
-	}
-	if w.tls == nil {
-		return conn, nil
-	}
-	config := w.tls.Clone()
-	config.ServerName, _, _ = net.SplitHostPort(string(address))
-	secured := tls.Client(conn, config)
-	conn.SetDeadline(time.Now().Add(timeout))
-	if err := secured.Handshake(); err != nil {
-		conn.Close()
-		return nil, err
-	}
-	conn.SetDeadline(time.Time{})
-	return secured, nil
+// Dial ignores Raft's timeout, which is that of a whole request.
+func (w *network) Dial(address raft.ServerAddress, _ time.Duration) (net.Conn, error) {
+	return w.peer(string(address)).dial()
 }
 
-// ask sends a request to another node.
-func (w *network) ask(address string, wait time.Duration, kind byte, data []byte) ([]byte, error) {
-	timeout := time.NewTimer(wait)
-	defer timeout.Stop()
-	l, err := w.linkTo(address)
-	if err != nil {
-		return nil, failure{refused, err}
+func (w *network) peer(address string) *peer {
+	found, ok := w.peers.Load(address)
+	if !ok {
+		found, _ = w.peers.LoadOrStore(address, &peer{address: address, options: w.options, tls: w.tls})
 	}
-	return l.ask(timeout.C, kind, data)
-}
-
-func (w *network) linkTo(address string) (*link, error) {
-	stored, _ := w.peers.LoadOrStore(address, &peer{})
-	p := stored.(*peer)
-	// Requests that wait here share one deadline for the dial, rather than wait for each other's.
-	deadline := time.Now().Add(2 * w.options.election())
-	p.mutex.Lock()
-	defer p.mutex.Unlock()
-	if p.link != nil {
-		select {
-		case <-p.link.closed:
-		default:
-			return p.link, nil
-		}
-	}
-	conn, err := w.Dial(raft.ServerAddress(address), time.Until(deadline))
-	if err != nil {
-		return nil, err
-	}
-	l := newLink(conn, timedWriter{conn, w.options.request()})
-	l.out.WriteByte(framesFollow)
-	go func() {
-		l.serve(requestBytesMax, func(frame) {})
-		conn.Close()
-	}()
-	p.link = l
-	return l, nil
+	return found.(*peer)
 }
 
 // timedWriter closes a connection that fails, or takes nothing for too long.

@@ -29,19 +29,21 @@ func (o options) request() time.Duration  { return time.Duration(o.RequestMs) * 
 // The pause between two looks at something that Raft does not announce.
 const pollPause = 20 * time.Millisecond
 
+// The most entries that share a sync, or a request to a follower.
+const groupMax = 512
+
 type node struct {
-	options options
-	logger  hclog.Logger
-	machine *machine
-	storage *storage
-	network *network
-	raft    *raft.Raft
+	options   options
+	logger    hclog.Logger
+	machine   *machine
+	storage   *storage
+	network   *network
+	followers *followers
+	raft      *raft.Raft
 	// Held while a snapshot is taken or the state is replaced.
 	snapshotting sync.Mutex
 	// Held while the leader changes the members.
 	changing sync.Mutex
-	// How many calls are offering the leadership to another node.
-	offers atomic.Int32
 	// Why the last attempt to become a voter has failed.
 	joinProblem atomic.Pointer[string]
 }
@@ -90,26 +92,24 @@ func (n *node) startRaft() (err error) {
 	config.LocalID = raft.ServerID(o.ID)
 	config.Logger = n.logger
 	config.HeartbeatTimeout, config.ElectionTimeout, config.LeaderLeaseTimeout = o.election(), o.election(), o.election()
-	// Followers learn of a commit with the next entry, or after this time (replicate in replication.go). A command
-	// that a follower has forwarded waits for that.
-	config.CommitTimeout = 10 * time.Millisecond
+	// An idle leader confirms the position of each follower at this interval, which a handover waits for.
+	config.CommitTimeout = min(o.election()/10, config.CommitTimeout)
+	config.BatchApplyCh, config.MaxAppendEntries = true, groupMax
+	config.NoLegacyTelemetry = true
 	config.ShutdownOnRemove = false
 	config.TrailingLogs = o.EntriesKept
 	config.SnapshotThreshold = math.MaxUint64 // snapshotRegularly decides
 	config.SnapshotInterval = 24 * time.Hour
-	network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Stream: n.network, Logger: n.logger, MaxPool: 3, Timeout: o.request(),
-	})
-	fsm := trimmingMachine{n.machine, n.storage}
-	n.raft, err = raft.NewRaft(config, fsm, n.storage, n.storage, n.storage, newTransport(network, n.storage))
+	t := newTransport(n.network, n.storage)
+	n.followers, n.machine.onCommitted = t.followers, t.followers.onCommitted
+	n.raft, err = raft.NewRaft(config, trimmingMachine{n.machine, n.storage}, n.storage, n.storage, n.storage, t)
+	t.raft.Store(n.raft)
 	return err
 }
 
 // barrier commits an empty entry, which takes a majority in this term, and waits until all before it are applied.
+// VerifyLeader needs no write, but it counts members without a vote, too (verifyLeader in raft.go).
 func (n *node) barrier() error {
-	if !n.takesEntries() {
-		return classify(raft.ErrNotLeader)
-	}
 	return classify(n.raft.Barrier(0).Error())
 }
 
@@ -137,9 +137,9 @@ func (n *node) member(id string) (member, bool) {
 	return member{}, false
 }
 
-func (n *node) status() map[string]interface{} {
+func (n *node) status() map[string]any {
 	stats := n.raft.Stats()
-	status := map[string]interface{}{"state": stats["state"], "members": n.members(), "pid": os.Getpid()}
+	status := map[string]any{"state": stats["state"], "members": n.members(), "pid": os.Getpid()}
 	for name, stat := range map[string]string{
 		"term": "term", "commitIndex": "commit_index", "snapshotIndex": "last_snapshot_index",
 	} {

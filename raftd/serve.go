@@ -10,31 +10,21 @@ import (
 
 // server executes the requests of Node.
 type server struct {
-	link    *link
-	machine *machine
-	node    atomic.Pointer[node] // nil until it has started
-	// Closed when Raft has the newest ordered proposal.
-	proposed chan struct{}
+	link      *link
+	machine   *machine
+	node      atomic.Pointer[node] // nil until it has started
+	proposals *queue[frame]
 }
 
 func newServer(l *link) *server {
-	s := &server{link: l, machine: &machine{link: l}, proposed: make(chan struct{})}
-	close(s.proposed)
+	s := &server{link: l, machine: &machine{link: l}, proposals: newQueue[frame]()}
+	go s.proposals.drain(l.closed, s.propose)
 	return s
 }
 
 func (s *server) onRequest(f frame) {
-	if f.kind == kindPropose {
-		go s.propose(f, func() {})
-		return
-	}
-	if f.kind == kindProposeInOrder {
-		previous, proposed := s.proposed, make(chan struct{})
-		s.proposed = proposed
-		go func() {
-			<-previous
-			s.propose(f, func() { close(proposed) })
-		}()
+	if f.kind == kindPropose || f.kind == kindProposeInOrder {
+		s.proposals.add(f)
 		return
 	}
 	go func() {
@@ -43,19 +33,18 @@ func (s *server) onRequest(f frame) {
 	}()
 }
 
-// propose calls onPassed when Raft has taken the entry. The leader syncs as one group the entries whose goroutines
-// wait in Apply (leaderLoop in raft.go), so those that wait for each other cost a sync each.
-func (s *server) propose(f frame, onPassed func()) {
-	n := s.node.Load()
-	if !n.takesEntries() {
-		onPassed()
-		s.link.reply(f.id, nil, classify(raft.ErrNotLeader))
-		return
+// propose passes entries to Raft in order. It syncs those that wait together as one group (leaderLoop in raft.go).
+func (s *server) propose(frames []frame) {
+	futures := make([]raft.ApplyFuture, len(frames))
+	for i, f := range frames {
+		futures[i] = s.node.Load().raft.Apply(f.data, 0)
 	}
-	future := n.raft.Apply(f.data, 0)
-	onPassed()
-	err := classify(future.Error())
-	s.link.reply(f.id, long(future.Index()), err)
+	go func() {
+		for i, future := range futures {
+			err := classify(future.Error())
+			s.link.reply(frames[i].id, long(future.Index()), err)
+		}
+	}()
 }
 
 func (s *server) execute(f frame) ([]byte, error) {

@@ -6,9 +6,9 @@ import (
 	"path/filepath"
 	"sync/atomic"
 
-	"github.com/boltdb/bolt"
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+	bolterrors "go.etcd.io/bbolt/errors"
 )
 
 // Snapshots kept by each node, in case the newest is damaged.
@@ -34,7 +34,7 @@ func openStorage(o options, logger hclog.Logger) (s *storage, err error) {
 	}
 	// Long enough for the raftd of a process that has just ended to hand over its leadership.
 	s.logFile, err = openLogFile(filepath.Join(o.Dir, "raft.db"), 3*o.election())
-	if err == bolt.ErrTimeout {
+	if err == bolterrors.ErrTimeout {
 		return nil, fail(locked, "another process is using %s: each node needs a folder of its own", o.Dir)
 	}
 	if err != nil {
@@ -66,7 +66,7 @@ func (s *storage) StoreLogs(entries []*raft.Log) error {
 	return nil
 }
 
-// DeleteRange first notes the newest snapshot, which takes the place of the deleted entries (see transport).
+// DeleteRange first notes the newest snapshot, which takes the place of the deleted entries (see incoming.go).
 func (s *storage) DeleteRange(first, last uint64) error {
 	if snapshots, _ := s.List(); len(snapshots) > 0 && s.leadsTo(snapshots[0]) {
 		s.trimmedFor.Store(snapshots[0])
@@ -133,18 +133,22 @@ func (s *storage) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 
 // trimmingMachine deletes the entries before a restored snapshot, unless they lead to it. Raft keeps them
 // (installSnapshot and restoreUserSnapshot in raft.go), and would send them to a new node, committed or not.
+//
+// Safety: the snapshot is on disk, and replaces these entries. Later entries stay, since this node may have acknowledged
+// them; with a MonotonicLogStore, Raft would delete those, too.
 type trimmingMachine struct {
 	*machine
 	storage *storage
 }
 
 func (t trimmingMachine) Restore(source io.ReadCloser) error {
+	// This panics if a version of Raft passes anything else. To go on without the snapshot's index would not be safe.
+	opened := source.(raft.ReadCloserWrapper).WrappedReadCloser().(openedSnapshot)
 	// The entries last: while a leader restores, it needs its newest entry to reach the followers.
-	err := t.machine.Restore(source)
-	if opened, ok := source.(openedSnapshot); ok && err == nil {
-		return t.storage.trimFor(opened.meta)
+	if err := t.machine.Restore(source); err != nil {
+		return err
 	}
-	return err
+	return t.storage.trimFor(opened.meta)
 }
 
 func (s *storage) trimFor(snapshot *raft.SnapshotMeta) error {

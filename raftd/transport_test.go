@@ -1,51 +1,135 @@
 package main
 
 import (
+	"errors"
+	"io"
+	"net"
+	"os"
 	"reflect"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
 
-// request has an entry of each of the terms after the previous entry.
-func request(previous, previousTerm, commit uint64, terms ...uint64) raft.AppendEntriesRequest {
-	entries := []*raft.Log{}
-	for i, term := range terms {
-		entries = append(entries, &raft.Log{Index: previous + 1 + uint64(i), Term: term})
-	}
-	return raft.AppendEntriesRequest{
-		PrevLogEntry: previous, PrevLogTerm: previousTerm, LeaderCommitIndex: commit, Entries: entries,
+func TestIsElectedByAPeerWithoutPreVote(t *testing.T) {
+	p := start(t, optionsOf(t, 300, newFakePeer(acceptAll)))
+	p.expect(&p.leader, "a")
+}
+
+func TestAsksACurrentPeerForItsPreVote(t *testing.T) {
+	s := startFollower(t)
+	var response raft.RequestPreVoteResponse
+	outdated := raft.RequestPreVoteRequest{RPCHeader: s.header(), Term: 2}
+	check(newTransport(newNetwork(), nil).RequestPreVote("a", raft.ServerAddress(s.options.Address), &outdated, &response))
+	if response.Granted {
+		t.Error("a candidate without entries has got a pre-vote")
 	}
 }
 
-func unchecked(r raft.AppendEntriesRequest) raft.AppendEntriesRequest {
-	r.PrevLogEntry = 0
-	return r
+func TestRedialsWithoutBackoffUntilTheFollowerIsRemoved(t *testing.T) {
+	var attempts atomic.Int32
+	down := newFakePeer(func(command any) error {
+		if r, ok := command.(*raft.AppendEntriesRequest); ok && !isHeartbeat(r) {
+			attempts.Add(1)
+		}
+		return io.EOF
+	})
+	p := startLeader(t, optionsOf(t, 1000, newFakePeer(acceptAll), down))
+	// Raft's own backoff would take a minute for these.
+	until(t, "it has tried 17 times", func() bool { return attempts.Load() >= 17 })
+	must(p.ask(kindRemove, []byte(`{"id":"`+down.address+`"}`)))
+	until(t, "it stops trying", func() bool {
+		before := attempts.Load()
+		time.Sleep(3 * redialPauseMax)
+		return attempts.Load() == before
+	})
 }
 
-var snapshotAt10 = &raft.SnapshotMeta{Index: 10, Term: 3}
+func TestRepeatsASnapshotOnlyWhenTheFollowerIsBack(t *testing.T) {
+	var snapshots, failures atomic.Int32
+	var failuresAtSecond atomic.Int32
+	lagging := newFakePeer(func(command any) error {
+		if _, ok := command.(*raft.InstallSnapshotRequest); ok && snapshots.Add(1) == 2 {
+			failuresAtSecond.Store(failures.Load())
+		}
+		if snapshots.Load() > 0 && failures.Add(1) < 10 {
+			return io.EOF
+		}
+		return nil
+	})
+	p := startLeader(t, optionsOf(t, 1000, newFakePeer(acceptAll), lagging))
+	must(p.ask(kindReplace, long(1), long(100), long(0)))
+	until(t, "it sends the snapshot again", func() bool { return failuresAtSecond.Load() > 0 })
+	if failuresAtSecond.Load() < 10 {
+		t.Error("Raft has seen a second failure, so its backoff grows")
+	}
+}
 
-func TestSkipsCoveredEntries(t *testing.T) {
-	for name, one := range map[string]struct{ given, want raft.AppendEntriesRequest }{
-		"after the snapshot":       {request(11, 3, 12, 3), request(11, 3, 12, 3)},
-		"right after the snapshot": {request(10, 3, 12, 3, 4), unchecked(request(10, 3, 12, 3, 4))},
-		"across the snapshot":      {request(8, 2, 12, 2, 3, 3, 4), unchecked(request(10, 2, 12, 3, 4))},
-		"up to the snapshot":       {request(8, 2, 99, 2, 3), request(0, 2, 10)},
-		"before the snapshot":      {request(0, 0, 99, 1, 1), request(0, 0, 2)},
-	} {
-		if !skipCovered(&one.given, snapshotAt10) || !reflect.DeepEqual(one.given, one.want) {
-			t.Errorf("%s: got %+v, want %+v", name, one.given, one.want)
+func TestSendsALargeRequestInParts(t *testing.T) {
+	parts := make(chan [4]uint64, 10)
+	follower := newFakePeer(func(command any) error {
+		r := command.(*raft.AppendEntriesRequest)
+		parts <- [4]uint64{r.PrevLogEntry, r.PrevLogTerm, uint64(len(r.Entries)), r.LeaderCommitIndex}
+		return nil
+	})
+	large := request(10, 1, 99, 1, 2, 3)
+	large.Term = 3
+	for _, entry := range large.Entries {
+		entry.Data = make([]byte, groupBytesMax/2)
+	}
+	var response raft.AppendEntriesResponse
+	check(newTransport(newNetwork(), nil).AppendEntries("b", raft.ServerAddress(follower.address), &large, &response))
+	for _, want := range [][4]uint64{{10, 1, 2, 12}, {12, 2, 1, 13}} {
+		if got := <-parts; got != want {
+			t.Fatalf("got %v, want %v", got, want)
 		}
 	}
 }
 
-func TestFindsContradictions(t *testing.T) {
-	for name, given := range map[string]raft.AppendEntriesRequest{
-		"a later term before the snapshot": request(7, 3, 9, 4),
-		"another term at the snapshot":     request(9, 2, 11, 2, 4),
-	} {
-		if skipCovered(&given, snapshotAt10) || given.PrevLogEntry == 0 {
-			t.Errorf("%s: got %+v", name, given)
-		}
+func TestClosesConnectionsToASilentPeer(t *testing.T) {
+	silent := must(net.Listen("tcp", "127.0.0.1:0"))
+	defer silent.Close()
+	conn := must((&peer{address: silent.Addr().String(), options: options{RequestMs: 60_000}}).dial())
+	conn.SetDeadline(time.Now().Add(testTimeout))
+	if _, err := conn.Read(make([]byte, 1)); errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Error("the connection has stayed open")
+	}
+}
+
+func TestNotifiesOnlyOfCommitsInTheSameTermThatTheFollowerHas(t *testing.T) {
+	var notified atomic.Pointer[raft.AppendEntriesRequest]
+	follower := newFakePeer(func(command any) error {
+		notified.CompareAndSwap(nil, command.(*raft.AppendEntriesRequest))
+		return nil
+	})
+	fs := newFollowers(newFakePeer(acceptAll))
+	accepted := request(10, 1, 10, 2, 2)
+	accepted.Term = 2
+	fs.onAccepted("b", raft.ServerAddress(follower.address), accepted)
+	fs.onCommitted(&raft.Log{Index: 11, Term: 3})
+	fs.onCommitted(&raft.Log{Index: 20, Term: 2})
+	until(t, "the follower is notified", func() bool { return notified.Load() != nil })
+	want := &raft.AppendEntriesRequest{Term: 2, PrevLogEntry: 12, PrevLogTerm: 2, LeaderCommitIndex: 12}
+	if got := notified.Load(); !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
+func TestChoosesASuccessorThatIsAliveAndUpToDate(t *testing.T) {
+	fs := newFollowers(nil)
+	voters := []member{{ID: "dead"}, {ID: "lagging"}, {ID: "ready"}}
+	fs.onAccepted("dead", "", request(10, 1, 10))
+	since := time.Now()
+	time.Sleep(pollPause)
+	fs.onAccepted("lagging", "", request(9, 1, 9))
+	fs.onAccepted("ready", "", request(10, 1, 10))
+	if got := must(fs.successor(voters, 10, since)); got.ID != "ready" {
+		t.Errorf("got %s", got.ID)
+	}
+	fs.onUnreachable("dead")
+	if _, err := fs.successor(voters[:1], 10, since); err == nil {
+		t.Error("it waits for a dead voter")
 	}
 }

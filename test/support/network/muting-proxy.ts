@@ -8,11 +8,13 @@ export async function mutingProxy(target: string) {
   const { hostname, port } = new URL(`tcp://${target}`);
   const sockets: Socket[] = [];
   let isMuted = false;
+  let trigger: string | undefined;
   const proxy = createServer((client) => {
     const server = connect(Number(port), hostname);
     sockets.push(client, server);
     client.on('error', () => undefined).on('close', () => server.destroy());
     server.on('error', () => undefined).on('close', () => client.end());
+    client.on('data', (data) => (isMuted ||= trigger !== undefined && data.includes(trigger)));
     client.pipe(server);
     server.on('data', (data) => void (isMuted || client.write(data)));
   });
@@ -21,10 +23,16 @@ export async function mutingProxy(target: string) {
   function reset(): void {
     for (const socket of sockets.splice(0)) socket.destroy();
     isMuted = false;
+    trigger = undefined;
   }
   onTestFinished(() => {
     proxy.close();
     reset();
   });
-  return { address: `127.0.0.1:${(proxy.address() as AddressInfo).port}`, mute: () => void (isMuted = true), reset };
+  return {
+    address: `127.0.0.1:${(proxy.address() as AddressInfo).port}`,
+    /** Mutes from the first request that contains a text. */
+    muteAt: (text: string) => void (trigger = text),
+    reset,
+  };
 }

@@ -166,16 +166,21 @@ describe('compact', () => {
     await propose(leader, '0');
     await until(() => expect(follower.listener.texts).toEqual(['0']));
 
-    proxy.mute();
-    const indexes = await Promise.all(['1', '2'].map((text) => propose(leader, text)));
-    await until(() => expect(follower.listener.texts).toEqual(numbers(3)));
+    // The entries are committed while it is down, so that it can apply them without having answered.
+    const logged = leader.log.length;
+    await follower.raft.close();
+    await until(() => expect(leader.log.slice(logged).join()).toContain('cannot reach a follower'));
+    const indexes = await Promise.all(['1', 'unanswered'].map((text) => propose(leader, text)));
+    proxy.muteAt('unanswered');
+    follower = await nodes.start('d', options);
+    await until(() => expect(follower.listener.texts).toEqual(['0', '1', 'unanswered']));
     await follower.raft.compact(indexes[1]!);
     if (restarts) await follower.raft.close();
     proxy.reset();
     if (restarts) follower = await nodes.start('d', options);
 
     await propose(await leaderOf(all), '3');
-    await until(() => expect(follower.listener.texts).toEqual(numbers(4)));
+    await until(() => expect(follower.listener.texts).toEqual(['0', '1', 'unanswered', '3']));
     expect((await follower.raft.status()).firstIndex).toBeGreaterThan(indexes[1]!);
   });
 

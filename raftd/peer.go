@@ -1,0 +1,154 @@
+package main
+
+// A partition closes no connection. TCP retransmits at intervals that double (RFC 6298), so a connection can stay
+// silent long after the network is back. A keepalive therefore probes each peer, and closes all connections to one that
+// does not answer. It has a connection of its own, on which no large request can delay it.
+
+import (
+	"crypto/tls"
+	"net"
+	"sync"
+	"time"
+)
+
+// peer has the outgoing connections to another node.
+type peer struct {
+	address string
+	options options
+	tls     *tls.Config // nil for plain text
+
+	mutex sync.Mutex
+	conns map[net.Conn]bool // nil while no keepalive runs
+
+	linking  sync.Mutex
+	link     *link // shared by all requests
+	failure  error // of the last attempt to open the link
+	failedAt time.Time
+}
+
+// unreachable says that nothing has accepted a connection.
+type unreachable struct{ error }
+
+// patience is how long the peer may take to accept a connection, or to answer the keepalive.
+func (p *peer) patience() time.Duration { return max(p.options.election(), time.Second) }
+
+// connect opens a connection that the keepalive does not close.
+func (p *peer) connect() (net.Conn, error) {
+	host, port, _ := net.SplitHostPort(p.address)
+	// A slow name server must not use up the short timeout of the connection.
+	ips, err := net.LookupHost(host)
+	for _, ip := range ips {
+		var conn net.Conn
+		if conn, err = net.DialTimeout("tcp", net.JoinHostPort(ip, port), p.patience()); err == nil {
+			return p.secure(conn, host)
+		}
+	}
+	return nil, unreachable{err}
+}
+
+func (p *peer) secure(conn net.Conn, host string) (net.Conn, error) {
+	if p.tls == nil {
+		return conn, nil
+	}
+	config := p.tls.Clone()
+	config.ServerName = host
+	secured := tls.Client(conn, config)
+	conn.SetDeadline(time.Now().Add(p.patience()))
+	if err := secured.Handshake(); err != nil {
+		conn.Close()
+		return nil, err
+	}
+	conn.SetDeadline(time.Time{})
+	return secured, nil
+}
+
+// dial opens a connection that is closed when the peer stops answering.
+func (p *peer) dial() (net.Conn, error) {
+	conn, err := p.connect()
+	if err != nil {
+		return nil, err
+	}
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	if p.conns == nil {
+		p.conns = map[net.Conn]bool{}
+		go p.keepAlive()
+	}
+	p.conns[conn] = true
+	return peerConn{conn, p}, nil
+}
+
+func (p *peer) keepAlive() {
+	defer p.closeAll()
+	conn, err := p.connect()
+	if err != nil {
+		return
+	}
+	defer conn.Close()
+	for l := p.linkOn(conn); !isClosedWithin(l.closed, p.patience()/4); {
+		if _, err := l.ask(time.After(p.patience()), kindProbe); err != nil {
+			return
+		}
+	}
+}
+
+func (p *peer) closeAll() {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	for conn := range p.conns {
+		go conn.Close() // with TLS, it writes, and so it can block
+	}
+	p.conns = nil
+}
+
+type peerConn struct {
+	net.Conn
+	peer *peer
+}
+
+func (c peerConn) Close() error {
+	c.peer.mutex.Lock()
+	delete(c.peer.conns, c.Conn)
+	c.peer.mutex.Unlock()
+	return c.Conn.Close()
+}
+
+// ask sends a request, and waits for its reply.
+func (p *peer) ask(wait time.Duration, kind byte, data []byte) ([]byte, error) {
+	timeout := time.After(wait)
+	l, err := p.sharedLink()
+	if err != nil {
+		return nil, failure{refused, err}
+	}
+	return l.ask(timeout, kind, data)
+}
+
+func (p *peer) sharedLink() (*link, error) {
+	calledAt := time.Now()
+	p.linking.Lock()
+	defer p.linking.Unlock()
+	if p.link != nil && p.link.isOpen() {
+		return p.link, nil
+	}
+	// Requests that have waited for an attempt share its failure, rather than wait for one attempt each.
+	if p.failedAt.After(calledAt) {
+		return nil, p.failure
+	}
+	conn, err := p.dial()
+	if err != nil {
+		p.failure, p.failedAt = err, time.Now()
+		return nil, err
+	}
+	p.link = p.linkOn(conn)
+	return p.link, nil
+}
+
+func (p *peer) linkOn(conn net.Conn) *link {
+	l := newLink(conn, timedWriter{conn, p.options.request()})
+	l.unsent.add([]byte{framesFollow})
+	go func() {
+		l.serve(requestBytesMax, func(frame) {})
+		conn.Close()
+	}()
+	return l
+}

@@ -1,0 +1,102 @@
+package main
+
+import (
+	"bytes"
+	"io"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+	bolt "go.etcd.io/bbolt"
+)
+
+// renameClosed refuses a file that Bolt has open, which shows in its lock.
+func renameClosed(from, to string) error {
+	for _, path := range []string{from, to} {
+		db, err := bolt.Open(path, 0o600, &bolt.Options{Timeout: time.Millisecond})
+		if err != nil {
+			return err
+		}
+		db.Close()
+	}
+	return os.Rename(from, to)
+}
+
+func TestDeletingRemovesTheBytesAndRenamesOnlyClosedFiles(t *testing.T) {
+	rename = renameClosed
+	defer func() { rename = os.Rename }()
+	s := must(openStorage(optionsOf(t, 100), hclog.NewNullLogger()))
+	defer func() { s.store.Close() }()
+	secret := []byte("secret")
+	check(s.StoreLogs([]*raft.Log{{Index: 1, Data: bytes.Repeat(secret, 10_000)}, {Index: 2, Data: []byte("kept")}}))
+	check(s.SetUint64(keyTerm, 7))
+	check(s.deleteUpTo(1))
+	if bytes.Contains(must(os.ReadFile(s.path)), secret) {
+		t.Error("the file still has the deleted entry")
+	}
+	var kept raft.Log
+	if check(s.GetLog(2, &kept)); string(kept.Data) != "kept" || must(s.GetUint64(keyTerm)) != 7 {
+		t.Error("the later entry or the term is lost")
+	}
+}
+
+func TestDeletesUnfinishedSnapshots(t *testing.T) {
+	o := optionsOf(t, 100)
+	unfinished := filepath.Join(o.Dir, "snapshots", "2-7-1.tmp")
+	check(os.MkdirAll(unfinished, 0o700))
+	start(t, o)
+	if _, err := os.Stat(unfinished); err == nil {
+		t.Error("it is still there")
+	}
+}
+
+func TestEndsIfItCannotWriteItsLog(t *testing.T) {
+	s := startFollower(t, "sh", "-c", `ulimit -f 1024 && exec "$@"`, "sh")
+	large := request(1, 1, 0, 2)
+	large.Entries[0].Data = make([]byte, 2<<20)
+	s.accepts(2, large)
+	s.expectEnd("cannot write to the log")
+}
+
+func TestAsksAHaltedMachineForSnapshotsAtGrowingIntervals(t *testing.T) {
+	o := optionsOf(t, 10)
+	o.SnapshotEvery = 5
+	p := startLeader(t, o)
+	p.refusesSnapshots.Store(true)
+	begin := time.Now()
+	for range o.SnapshotEvery {
+		must(p.ask(kindPropose, []byte("x")))
+	}
+	until(t, "it has asked 7 times", func() bool { return p.snapshots.Load() >= 7 })
+	if time.Since(begin) < 60*o.election() {
+		t.Error("the intervals have not doubled")
+	}
+}
+
+func TestRepeatsWhatRaftRefusesWhileMembersChange(t *testing.T) {
+	config := raft.DefaultConfig()
+	config.LocalID, config.LogOutput = "a", io.Discard
+	store := raft.NewInmemStore()
+	address, transport := raft.NewInmemTransport("")
+	r := must(raft.NewRaft(config, &raft.MockFSM{}, store, store, raft.NewInmemSnapshotStore(), transport))
+	defer r.Shutdown()
+	check(r.BootstrapCluster(raft.Configuration{Servers: []raft.Server{{ID: "a", Address: address}}}).Error())
+	<-r.LeaderCh()
+	check(r.Barrier(0).Error())
+	check(r.AddNonvoter("b", "b", 0, 0).Error())
+	// This state machine is not given changes of the members, so it passes one only with the next entry.
+	n := node{options: options{ElectionMs: 10, RequestMs: 60_000}}
+	attempts := 0
+	err := n.whenStable(func() error {
+		if attempts++; attempts == 2 {
+			check(r.Barrier(0).Error())
+		}
+		return r.Snapshot().Error()
+	})
+	if err != nil || attempts != 2 {
+		t.Errorf("got %v after %d attempts", err, attempts)
+	}
+}
