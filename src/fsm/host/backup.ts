@@ -29,7 +29,7 @@ export async function restoreBackup(host: Host, backup: Backup, deadline: Abort)
   // A new cluster has activated its release without data.
   if (replaced.since > 0 && active.number < replaced.number && host.settings.leader.activation === 'automatic')
     state.report(activatesAgain(active.number, replaced.number));
-  await host.catchUp(deadline).catch((error: unknown) => Promise.reject(restoreUnknown(error)));
+  await host.reads.catchUp(deadline).catch((error: unknown) => Promise.reject(restoreUnknown(error)));
 }
 
 function activatesAgain(restored: number, newest: number): MemoirError {

@@ -13,6 +13,7 @@ import { NodeState } from './node-state.js';
 import { nodeStore } from './node-store.js';
 import type { NodeStatus } from './node-types.js';
 import { noLeader, Proposals } from './proposals.js';
+import { Reads } from './reads.js';
 import { Releases, type ReleaseOptions } from './releases.js';
 import { LeaderClient, respond } from './requests.js';
 import { Deadline, sleep, type Runtime } from './runtime.js';
@@ -31,9 +32,6 @@ export interface HostSettings extends Pick<NodeMachinesParts, 'folder'> {
 /** How long `close` waits for the answers to commands, and then for another node to lead, in ms. */
 const DRAIN_MS = 3000;
 
-/** How long a read waits for the lineage that the leader has named, before it asks again, in ms. */
-const LINEAGE_MS = 200;
-
 /** Connects the parts of a node with its consensus library, and starts and stops them. */
 export class Host {
   readonly runtime: Runtime;
@@ -43,6 +41,7 @@ export class Host {
   store!: ReturnType<typeof nodeStore>;
   consensus!: Consensus;
   client!: LeaderClient;
+  reads!: Reads;
   /** Undefined unless this node leads. */
   leader: Leader | undefined;
   readonly settings: HostSettings;
@@ -86,6 +85,7 @@ export class Host {
     }
     const { consensus } = this;
     this.client = new LeaderClient({ consensus, state, runtime, leader: () => this.leader });
+    this.reads = new Reads({ client: this.client, machines, state, runtime });
     this.#background = new Background({
       consensus,
       client: this.client,
@@ -189,25 +189,6 @@ export class Host {
       throw new MemoirError('LogRefused', message + advice, { reason: 'ReleaseInactive' });
     };
     return (await this.#proposals.propose({ payload, release, send: (entry) => client.send(entry) }, deadline))!;
-  }
-
-  /** Resolves when this node has applied all entries that were committed before the call. */
-  async catchUp(deadline: Abort, what = 'the read has failed'): Promise<void> {
-    const { state, machines, client, runtime } = this;
-    while (!deadline.aborted) {
-      const { lineage, index } = await client.askUntil({ kind: 'read' }, deadline, what);
-      const isSameLog = (): boolean => machines.current.fsm.store.lineage === lineage;
-      // After a restore, this node or the leader may be the first to have the new state.
-      using patience = new Deadline(runtime, { timeoutMs: LINEAGE_MS });
-      await state.until(isSameLog, patience);
-      await state.until(() => !isSameLog() || machines.current.fsm.appliedIndex >= index, deadline);
-      if (state.isReplacing || !isSameLog() || machines.current.fsm.appliedIndex < index) continue;
-      const wasStarting = !state.freshness.hasStarted;
-      state.freshness.confirm();
-      if (wasStarting) state.changed.notify();
-      return;
-    }
-    throw noLeader(what, undefined);
   }
 
   close(): Promise<void> {

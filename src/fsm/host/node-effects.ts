@@ -14,7 +14,7 @@ export function nodeEffects(host: Host): StoreEffects {
   /** The caller may know of a delivery from another node. */
   const upToDate = async (): Promise<StoreEffects | undefined> => {
     using deadline = new Deadline(runtime);
-    await host.catchUp(deadline, 'the outbox cannot be read');
+    await host.reads.catchUp(deadline, 'the outbox cannot be read');
     return control();
   };
   const changeable = async (): Promise<StoreEffects> => {

@@ -104,7 +104,7 @@ export class Node {
 
   read<A>(query: (view: View) => A, options: RequestOptions = {}): Promise<A> {
     return this.#request(options, async (deadline) => {
-      await this.#host.catchUp(deadline);
+      await this.#host.reads.catchUp(deadline);
       return this.#fsm.store.read(query);
     });
   }
@@ -156,7 +156,7 @@ export class Node {
     if (!(since > this.appliedIndex && options.timeoutMs > 0)) return false;
     using deadline = new Deadline(this.#host.runtime, options);
     // Without a leader, the node waits for the index.
-    const [caughtUp] = await Promise.allSettled([this.#host.catchUp(deadline)]);
+    const [caughtUp] = await Promise.allSettled([this.#host.reads.catchUp(deadline)]);
     return caughtUp.status === 'fulfilled' && since > this.appliedIndex;
   }
 
@@ -164,8 +164,7 @@ export class Node {
     const { client, releases } = this.#host;
     const { number } = releases.newest;
     return this.#request({ timeoutMs: SLOW_MS, ...options }, async (deadline) => {
-      const what = `release ${number} was not activated`;
-      await client.askUntil({ kind: 'activate', release: number }, deadline, what, options.timeoutMs ?? MEMBERS_MS);
+      await client.activate(number, deadline, options.timeoutMs ?? MEMBERS_MS);
       if (await this.#host.state.until(() => this.#fsm.setup.hosted.release.number >= number, deadline)) return;
       throw new MemoirError('WaitAborted', `release ${number} is active, but this node has yet to convert its state`);
     });
@@ -174,7 +173,7 @@ export class Node {
   deleteHistory(before: number, options: RequestOptions = {}): Promise<void> {
     const { state, machines } = this.#host;
     return this.#request({ timeoutMs: SLOW_MS, ...options }, async (deadline) => {
-      await this.#host.catchUp(deadline);
+      await this.#host.reads.catchUp(deadline);
       if (!Number.isSafeInteger(before) || before < 0 || before > this.appliedIndex)
         throw new MemoirError('OffsetInvalid', `the index must be from 0 to ${this.appliedIndex}, got ${before}`);
       const control = { kind: 'delete-history', before, offset: this.#fsm.findOffset(before) ?? -1 } as const;

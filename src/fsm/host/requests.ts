@@ -65,7 +65,9 @@ export interface LeaderClientParts {
 }
 
 /** The pause before a request is sent again, in ms. */
-const RETRY_MS = 50;
+export const RETRY_MS = 50;
+
+export const NO_ANSWER = 'the leader has not answered in time';
 
 /** Sends requests to the leader, which may be this node. */
 export class LeaderClient {
@@ -84,32 +86,32 @@ export class LeaderClient {
     return (await this.#exchange(toJson(request))) as ResultOf<R>;
   }
 
+  /** Sends a request once. Resolves with undefined if the leader changes, or the signal aborts, before the answer. */
+  async attempt<R extends Request>(request: R, signal: Abort): Promise<PromiseSettledResult<ResultOf<R>> | undefined> {
+    const { state } = this.#parts;
+    const { leader } = state;
+    const outcomes: PromiseSettledResult<ResultOf<R>>[] = [];
+    void Promise.allSettled([this.ask(request)])
+      .then((settled) => outcomes.push(...settled))
+      .finally(() => state.changed.notify());
+    await state.until(() => outcomes.length > 0 || state.leader !== leader, signal);
+    return outcomes[0];
+  }
+
   /**
-   * Repeats a request until a leader answers it. A request that hangs is given up when the leader changes.
+   * Asks for the activation of a release, until a leader answers.
    *
-   * @param what has not happened if the time is up
    * @param retryMs for how long a refused request is repeated
-   * @throws (rejects) `LogRefused`, `OutcomeUnknown`; an error of the leader that repeating does not mend
+   * @throws (rejects) `LogRefused`, `OutcomeUnknown`, `SchemaIncompatible`
    */
-  async askUntil<R extends Request>(
-    request: R,
-    deadline: Abort,
-    what: string,
-    retryMs = Infinity,
-  ): Promise<ResultOf<R>> {
-    const { state, runtime } = this.#parts;
+  async activate(release: number, deadline: Abort, retryMs: number): Promise<void> {
+    const { runtime } = this.#parts;
     const end = runtime.elapsed() + retryMs;
-    let failure: unknown = refused('the leader has not answered in time');
+    let failure: unknown = refused(NO_ANSWER);
     let mayHaveArrived = false;
     while (!deadline.aborted) {
-      const { leader } = state;
-      const outcomes: PromiseSettledResult<ResultOf<R>>[] = [];
-      void Promise.allSettled([this.ask(request)])
-        .then((settled) => outcomes.push(...settled))
-        .finally(() => state.changed.notify());
-      await state.until(() => outcomes.length > 0 || state.leader !== leader, deadline);
-      const [outcome] = outcomes;
-      if (outcome?.status === 'fulfilled') return outcome.value;
+      const outcome = await this.attempt({ kind: 'activate', release }, deadline);
+      if (outcome?.status === 'fulfilled') return;
       mayHaveArrived ||= !isRefusal(outcome?.reason);
       if (outcome === undefined) continue;
       failure = outcome.reason;
@@ -117,8 +119,8 @@ export class LeaderClient {
       if (runtime.elapsed() > end) break;
       await sleep(runtime, RETRY_MS, deadline);
     }
-    if (!mayHaveArrived || request.kind !== 'activate') throw noLeader(what, failure);
-    const message = `release ${request.release} may have been activated, or may still be: ${messageOf(failure)}`;
+    if (!mayHaveArrived) throw noLeader(`release ${release} was not activated`, failure);
+    const message = `release ${release} may have been activated, or may still be: ${messageOf(failure)}`;
     throw new MemoirError('OutcomeUnknown', `${message}. Check node.status().release before you go back`);
   }
 

@@ -30,11 +30,16 @@ export interface Frame {
 }
 
 const LENGTH_BYTES = 4;
+const KIND_AT = 4;
+const ID_AT = 5;
 const HEADER_BYTES = 13;
+const EMPTY_HEADER = new Uint8Array(HEADER_BYTES);
 
 export function frameOf(kind: number, id: number, parts: readonly Uint8Array[]): Buffer {
-  const frame = Buffer.concat([Buffer.of(0, 0, 0, 0, kind), long(id), ...parts]);
+  const frame = Buffer.concat([EMPTY_HEADER, ...parts]);
   frame.writeUInt32BE(frame.length - LENGTH_BYTES);
+  frame[KIND_AT] = kind;
+  writeLong(frame, ID_AT, id);
   return frame;
 }
 
@@ -50,17 +55,17 @@ export class FrameReader {
     this.#bytes += chunk.length;
     if (this.#bytes < this.#bytesNeeded) return [];
     const frames: Frame[] = [];
-    let rest = Buffer.concat(this.#chunks);
+    const bytes = this.#chunks.length === 1 ? chunk : Buffer.concat(this.#chunks);
+    let at = 0;
     for (;;) {
-      const end = LENGTH_BYTES + (rest.length < LENGTH_BYTES ? 0 : rest.readUInt32BE());
-      this.#bytesNeeded = end;
-      if (rest.length < end) break;
-      const data = rest.subarray(HEADER_BYTES, end);
-      frames.push({ kind: rest[LENGTH_BYTES]!, id: longAt(rest, LENGTH_BYTES + 1), data });
-      rest = rest.subarray(end);
+      this.#bytes = bytes.length - at;
+      this.#bytesNeeded = LENGTH_BYTES + (this.#bytes < LENGTH_BYTES ? 0 : bytes.readUInt32BE(at));
+      if (this.#bytes < this.#bytesNeeded) break;
+      const data = bytes.subarray(at + HEADER_BYTES, at + this.#bytesNeeded);
+      frames.push({ kind: bytes[at + KIND_AT]!, id: longAt(bytes, at + ID_AT), data });
+      at += this.#bytesNeeded;
     }
-    this.#chunks = [rest];
-    this.#bytes = rest.length;
+    this.#chunks = this.#bytes === 0 ? [] : [bytes.subarray(at)];
     return frames;
   }
 }
@@ -68,10 +73,15 @@ export class FrameReader {
 /** Encodes a number in eight bytes. */
 export function long(value: number): Buffer {
   const bytes = Buffer.alloc(8);
-  bytes.writeBigUInt64BE(BigInt(value));
+  writeLong(bytes, 0, value);
   return bytes;
 }
 
+function writeLong(bytes: Buffer, at: number, value: number): void {
+  bytes.writeUInt32BE(Math.floor(value / 2 ** 32), at);
+  bytes.writeUInt32BE(value >>> 0, at + 4);
+}
+
 export function longAt(bytes: Buffer, at: number): number {
-  return Number(bytes.readBigUInt64BE(at));
+  return bytes.readUInt32BE(at) * 2 ** 32 + bytes.readUInt32BE(at + 4);
 }

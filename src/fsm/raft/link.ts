@@ -1,6 +1,6 @@
 import type { Readable, Writable } from 'node:stream';
 
-import { MemoirError, messageOf, type ErrorCode } from '../../core/facade.js';
+import { MemoirError, messageOf, platform, type ErrorCode } from '../../core/facade.js';
 import { frameOf, FrameReader, Kind, type Frame } from './frames.js';
 
 /** By the first byte of an error. */
@@ -9,7 +9,10 @@ const CODES: readonly ErrorCode[] = ['Defect', 'LogRefused', 'OutcomeUnknown', '
 /** Answers a request of raftd. Requests run concurrently. */
 export type Responder = (kind: number, data: Buffer) => Promise<Uint8Array | void>;
 
-/** Requests and replies in both directions, over the pipes of raftd. */
+/**
+ * Requests and replies in both directions, over the pipes of raftd. The frames of one turn of the event loop share a
+ * write, so raftd gets their entries together, and syncs them together.
+ */
 export class Link {
   readonly #output: Writable;
   readonly #respond: Responder;
@@ -55,7 +58,13 @@ export class Link {
   }
 
   #send(kind: number, id: number, ...parts: readonly Uint8Array[]): void {
-    if (this.isOpen) this.#output.write(frameOf(kind, id, parts));
+    const output = this.#output;
+    if (!this.isOpen) return;
+    if (output.writableCorked === 0) {
+      output.cork();
+      void platform.pause().then(() => output.uncork());
+    }
+    output.write(frameOf(kind, id, parts));
   }
 
   async #answer({ kind, id, data }: Frame): Promise<void> {
