@@ -12,6 +12,7 @@ const RUNS = new Map([
   ['nodes', { sizes: { MEMOIR_SEEDS: 500 }, args: '--project model model/nodes' }],
   ['tabs', { sizes: { MEMOIR_SEEDS: 1000 }, args: '--project structures client/tabs' }],
   ['cluster', { sizes: { MEMOIR_SECONDS: 300 }, args: '--project integration store/shared-store' }],
+  ['raft', { sizes: { MEMOIR_SECONDS: 600 }, args: '--project cluster faults' }],
   ['consumers', { sizes: { MEMOIR_BATCHES: 10_000_000 }, args: '--project slow consume.slow --testTimeout 900000' }],
   [
     'crash',

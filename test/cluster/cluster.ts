@@ -7,7 +7,8 @@ import { expect, inject, onTestFailed, onTestFinished, vi } from 'vitest';
 import { freePorts } from '../support/databases/database-cluster.js';
 import { certificate } from '../support/network/certificate.js';
 import type * as Client from './client.js';
-import { NodeProcess, type Ending, type Report } from './node-process.js';
+import { Network } from './network.js';
+import { NodeProcess, type Ending, type Report, type Version } from './node-process.js';
 import type { Order } from './program.js';
 
 export const { allNotes, connectTo } = (await import(join(inject('installed'), 'client.js'))) as typeof Client;
@@ -21,6 +22,13 @@ export const ENTRIES_KEPT = 1000;
 /** The time limit only ends a test that hangs. */
 export const until = <A>(check: () => A | Promise<A>) => vi.waitFor(check, { timeout: 90_000, interval: 25 });
 
+/** Prints how long a step takes, which nothing asserts. */
+export async function timed(what: string, step: () => Promise<unknown>): Promise<void> {
+  const start = performance.now();
+  await step();
+  console.log(`${what}: ${Math.round(performance.now() - start)} ms`);
+}
+
 /** Processes of the installed package on loopback, with mutual TLS. They end with the test. */
 export class Cluster {
   readonly folder = mkdtempSync(join(tmpdir(), 'memoir-cluster-'));
@@ -28,6 +36,9 @@ export class Cluster {
   /** Those that are open, by id. */
   readonly nodes = new Map<string, NodeProcess>();
   readonly reports: Report[] = [];
+  /** Has an effect only with `hasProxies`. */
+  readonly network = new Network();
+  readonly #proxyPorts = new Map<string, number>();
   readonly #started: NodeProcess[] = [];
   readonly #ports: readonly number[];
   readonly #tls = certificate(this.folder, 'cluster');
@@ -42,9 +53,10 @@ export class Cluster {
   }
 
   /** Starts three nodes of the first release. */
-  static async found(): Promise<Cluster> {
+  static async found({ hasProxies, version }: { hasProxies?: boolean; version?: Version } = {}): Promise<Cluster> {
     const cluster = new Cluster(await freePorts(2 * IDS.length));
-    await Promise.all(FOUNDERS.map((id) => cluster.start(id, [1])));
+    if (hasProxies === true) await cluster.#startProxies();
+    await Promise.all(FOUNDERS.map((id) => cluster.start(id, [1], version)));
     await cluster.untilActive(1);
     return cluster;
   }
@@ -63,16 +75,24 @@ export class Cluster {
     return client;
   }
 
-  async start(id: string, releases: Order['releases']): Promise<void> {
+  async start(id: string, releases: Order['releases'], version?: Version): Promise<void> {
     const founders = Object.fromEntries(FOUNDERS.map((one) => [one, this.#address(one)]));
     const entrance =
       id in founders ? { bootstrap: founders } : { join: [...this.nodes.keys()].map((one) => this.#address(one)) };
     const limits = { snapshotEvery: 100, entriesKept: ENTRIES_KEPT };
-    const raft = { id, address: this.#address(id), tls: this.#tls, ...entrance, ...limits };
+    const raft = {
+      id,
+      address: `127.0.0.1:${this.#raftPort(id)}`,
+      advertise: this.#address(id),
+      tls: this.#tls,
+      ...entrance,
+      ...limits,
+    };
     const order = { releases, raft, dir: join(this.folder, id), port: this.#httpPort(id), inbox: this.inbox };
-    const node = new NodeProcess(order, (report) => this.reports.push(report));
+    const node = new NodeProcess(order, (report) => this.reports.push(report), version);
     this.#started.push(node);
     await node.opened;
+    this.network.pids.set(id, (await node.call('raftStatus')).pid);
     this.nodes.set(id, node);
   }
 
@@ -114,8 +134,20 @@ export class Cluster {
     });
   }
 
+  async #startProxies(): Promise<void> {
+    const ports = await freePorts(IDS.length);
+    for (const [i, id] of IDS.entries()) {
+      this.#proxyPorts.set(id, ports[i]!);
+      await this.network.forward(id, ports[i]!, this.#raftPort(id));
+    }
+  }
+
   #address(id: string): string {
-    return `127.0.0.1:${this.#ports[IDS.indexOf(id)]}`;
+    return `127.0.0.1:${this.#proxyPorts.get(id) ?? this.#raftPort(id)}`;
+  }
+
+  #raftPort(id: string): number {
+    return this.#ports[IDS.indexOf(id)]!;
   }
 
   #httpPort(id: string): number {

@@ -1,27 +1,10 @@
-import { readdirSync, readFileSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 
 import { expect, it } from 'vitest';
 
 import { allNotes, Cluster, FOUNDERS, until } from './cluster.js';
-
-/** A running node can delete a file at any time. */
-function bytesOf(path: string): Buffer {
-  try {
-    return readFileSync(path);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return Buffer.of();
-    throw error;
-  }
-}
-
-function filesWith(text: string, folder: string): string[] {
-  return readdirSync(folder, { recursive: true, withFileTypes: true })
-    .filter((file) => file.isFile())
-    .map((file) => join(file.parentPath, file.name))
-    .filter((path) => bytesOf(path).includes(text))
-    .map((path) => relative(folder, path));
-}
+import { filesWith } from './files.js';
 
 async function notesOf(cluster: Cluster): Promise<string[]> {
   return (await cluster.all('rows')).map(({ notes }) => notes.map(({ id }) => id).join());

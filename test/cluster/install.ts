@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 
@@ -30,6 +30,29 @@ export function setup(project: TestProject): () => void {
   // Without the paths of tsconfig.json, which lead to the sources.
   const options = { bundle: true, format: 'esm', packages: 'external', tsconfigRaw: {} } as const;
   buildSync({ ...options, entryPoints, outdir: folder });
+  buildReleased('7e9f0c6d', join(folder, '0.5'));
   project.provide('installed', folder);
   return () => rmSync(folder, { recursive: true });
+}
+
+/** Builds the raftd of an earlier commit, and program.ts with the sources of that commit. */
+function buildReleased(commit: string, folder: string): void {
+  mkdirSync(folder);
+  const archive = join(folder, 'sources.tar');
+  execFileSync('git', ['archive', '--output', archive, commit, 'src', 'raftd', 'tsconfig.json'], { cwd: root });
+  execFileSync('tar', ['-xf', archive], { cwd: folder });
+  execFileSync(process.execPath, ['raftd/build.mjs', 'build', '--modules'], { cwd: folder });
+  buildSync({
+    entryPoints: [join(import.meta.dirname, 'program.ts')],
+    outdir: folder,
+    tsconfig: join(folder, 'tsconfig.json'),
+    bundle: true,
+    format: 'esm',
+    platform: 'node',
+    target: 'node20',
+    nodePaths: [join(root, 'node_modules')],
+    // avsc calls `require`.
+    banner: { js: "const require = process.getBuiltinModule('node:module').createRequire(import.meta.url);" },
+    external: ['fp-ts', 'io-ts', 'rxjs'],
+  });
 }

@@ -17,6 +17,8 @@ export interface Report {
 /** A signal for the node alone, whose raftd then hands over the leadership; or SIGKILL for both. */
 export type Ending = 'SIGTERM' | 'SIGKILL' | 'a crash';
 
+export type Version = Readonly<Record<'memoir' | 'raftd', 'current' | '0.5'>>;
+
 interface Message {
   readonly call: number;
   readonly value?: unknown;
@@ -35,10 +37,12 @@ export class NodeProcess {
   readonly #waiting = new Map<number, (message: Omit<Message, 'call'>) => void>();
   #calls = 0;
 
-  constructor(order: Order, onReport: (report: Report) => void) {
-    const program = join(inject('installed'), 'program.js');
+  constructor(order: Order, onReport: (report: Report) => void, version?: Version) {
+    const installed = inject('installed');
+    const program = join(installed, version?.memoir === '0.5' ? '0.5/program.js' : 'program.js');
+    const raft = { ...order.raft, ...(version?.raftd === '0.5' && { binary: join(installed, '0.5/raftd/bin/raftd') }) };
     // In a process group of its own, with its raftd.
-    this.#child = fork(program, [JSON.stringify(order)], { execArgv: [], silent: true, detached: true });
+    this.#child = fork(program, [JSON.stringify({ ...order, raft })], { execArgv: [], silent: true, detached: true });
     this.#child.stderr!.on('data', (chunk: Buffer) => (this.output += chunk.toString()));
     this.#child.on('message', ({ call, report, ...answer }: Message) =>
       report ? onReport(report) : this.#waiting.get(call)!(answer),
@@ -58,11 +62,15 @@ export class NodeProcess {
 
   /** Resolves with the exit code. */
   async stop(ending: Ending): Promise<number | null> {
-    const { pid, exitCode, signalCode } = this.#child;
+    const { exitCode, signalCode } = this.#child;
     if (ending !== 'a crash') this.#child.kill(ending);
-    else if (exitCode === null && signalCode === null) process.kill(-pid!, 'SIGKILL');
+    else if (exitCode === null && signalCode === null) this.signalWithRaftd('SIGKILL');
     await this.#closed;
     return this.#child.exitCode;
+  }
+
+  signalWithRaftd(signal: NodeJS.Signals): void {
+    process.kill(-this.#child.pid!, signal);
   }
 
   #answerTo(call: number): Promise<unknown> {

@@ -2,20 +2,13 @@ import { readFileSync } from 'node:fs';
 
 import { expect, it } from 'vitest';
 
-import { Cluster, until } from './cluster.js';
+import { Cluster, timed, until } from './cluster.js';
 import type { Ending } from './node-process.js';
 import type { Order } from './program.js';
 import { Writers } from './writers.js';
 
 const REFUSED = ['LogRefused', 'StoreClosed', 'Unwanted'];
 const UNKNOWN = ['OutcomeUnknown', 'Ended'];
-
-/** Prints how long a step takes, which nothing asserts. */
-async function timed(what: string, step: () => Promise<unknown>): Promise<void> {
-  const start = performance.now();
-  await step();
-  console.log(`${what}: ${Math.round(performance.now() - start)} ms`);
-}
 
 /** Stops a node, and starts it again once another one has taken a command. */
 async function restart(cluster: Cluster, id: string, ending: Ending, releases: Order['releases']): Promise<void> {

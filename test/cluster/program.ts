@@ -50,12 +50,16 @@ createServer(nodeHandler(handler)).listen(port, '127.0.0.1');
 const calls = {
   status: () => node.status(),
   raftStatus: () => node.consensus.status(),
+  transferLeadership: () => node.consensus.transferLeadership(),
   remove: (id: string) => node.consensus.remove(id),
   run: (name: keyof typeof noteCommands, id: string) => node.run(name, id, { timeoutMs: 60_000 }),
   add(id: string, timeoutMs: number) {
     const [release, number] = node.previous ? [node.previous, releases[1]] : [node, releases[0]];
     return release.run('add', (number === 1 ? id : { id, weight: 2 }) as never, { timeoutMs });
   },
+  increment: async (id: string, timeoutMs = 60_000) => (await node.run('note', id, { timeoutMs })).value,
+  count: (id: string, timeoutMs: number) => node.read((db) => db.notes.get(id)?.runs ?? 0, { timeoutMs }),
+  localCount: (id: string) => node.store.read((db) => db.notes.get(id)?.runs ?? 0),
   rows: () => node.read((db) => ({ jobs: [...db.jobs.scan()], notes: [...db.notes.scan()] }), { timeoutMs: 60_000 }),
   hash: () => ({ index: node.appliedIndex, hash: node.stateHash() }),
   jobsAt: (index: number) => [...node.store.asOf(node.offsetOf(index)).jobs.scan()],

@@ -13,7 +13,7 @@ const onNotes = commandOn({ notes }, events);
 
 /** The same in all releases. */
 export const noteCommands = {
-  note: onNotes(t.string, (tx, id) => void tx.notes.put({ id, runs: (tx.notes.get(id)?.runs ?? 0) + 1 })),
+  note: onNotes(t.string, (tx, id) => tx.notes.put({ id, runs: (tx.notes.get(id)?.runs ?? 0) + 1 }).runs),
   forget: onNotes(t.string, (tx, id) => void tx.notes.delete(id)),
   reject: onNotes(t.string, (tx, id) => {
     tx.notes.put({ id, runs: 1 });

@@ -1,0 +1,79 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import { expect, it } from 'vitest';
+
+import { Cluster, FOUNDERS, timed } from './cluster.js';
+import { History } from './history.js';
+
+/** For how long random faults follow the fixed ones. `npm run test:long -- raft` sets it. */
+const SECONDS = Number(process.env['MEMOIR_SECONDS'] ?? 0);
+
+const othersThan = (id: string) => FOUNDERS.filter((other) => other !== id);
+
+const FAULTS = {
+  'a partition': ({ network }, id) => {
+    network.cut([id], othersThan(id));
+    network.cut(othersThan(id), [id]);
+  },
+  'no way out': ({ network }, id) => network.cut([id], othersThan(id)),
+  'no way in': ({ network }, id) => network.cut(othersThan(id), [id]),
+  'a pause': (cluster, id) => cluster.node(id).signalWithRaftd('SIGSTOP'),
+  'a crash': (cluster, id) => cluster.stop(id, 'a crash'),
+} satisfies Record<string, (cluster: Cluster, id: string) => unknown>;
+
+type Fault = keyof typeof FAULTS;
+const NAMES = Object.keys(FAULTS) as Fault[];
+
+async function recover(cluster: Cluster, id: string): Promise<void> {
+  cluster.network.heal();
+  if (cluster.nodes.has(id)) cluster.node(id).signalWithRaftd('SIGCONT');
+  else await cluster.start(id, [1]);
+}
+
+const pick = <A>(items: readonly A[]) => items[Math.floor(Math.random() * items.length)]!;
+
+it('is linearizable under partitions, pauses and crashes', { timeout: 600_000 + 1000 * SECONDS }, async () => {
+  const cluster = await Cluster.found({ hasProxies: true });
+  const history = new History(cluster);
+  async function suffer(fault: Fault, id: string, during = () => history.untilAnswered(othersThan(id))) {
+    history.key = `${history.operations.length}: ${fault} of ${id}`;
+    await history.untilAnswered(FOUNDERS);
+    await FAULTS[fault](cluster, id);
+    await during();
+    if (fault === 'a partition') await history.call('node.store', id);
+    // A paused leader finds this read when it continues, and does not know yet that it is deposed.
+    const read = fault === 'a pause' ? history.call('node.read', id) : undefined;
+    await recover(cluster, id);
+    await read;
+    await history.untilAnswered(FOUNDERS);
+  }
+
+  for (const fault of NAMES) await suffer(fault, await cluster.leader());
+  for (const end = Date.now() + 1000 * SECONDS; Date.now() < end;)
+    await suffer(pick(NAMES), pick([...FOUNDERS, await cluster.leader()]), () => sleep(Math.random() * 5000));
+  await history.stop();
+
+  console.log(`${history.operations.length} operations`);
+  expect(history.violationWith('node.read')).toBeUndefined();
+  expect(history.violationWith('node.store')).toBeDefined();
+  expect(await cluster.hashes()).toHaveLength(1);
+  for (const { reason } of cluster.reports) expect(reason).toBeOneOf(['NodeStale', 'HistoryIncomplete']);
+});
+
+it('holds no election for a follower that returns', async () => {
+  const cluster = await Cluster.found({ hasProxies: true });
+  for (const fault of ['a partition', 'a crash'] as const) {
+    const leader = await cluster.leader();
+    const follower = othersThan(leader)[0]!;
+    const { term } = await cluster.node(leader).call('raftStatus');
+    await FAULTS[fault](cluster, follower);
+    await cluster.node(leader).call('increment', fault);
+    // Several election timeouts. By then, Raft's own backoff is at 5 s.
+    await sleep(6500);
+    await recover(cluster, follower);
+    await timed(`from the end of ${fault} to a read on the follower`, async () => {
+      expect(await cluster.node(follower).call('count', fault, 60_000)).toBe(1);
+    });
+    expect(await cluster.all('raftStatus')).toMatchObject(FOUNDERS.map(() => ({ term, leader })));
+  }
+});
