@@ -1,8 +1,9 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 
+import { buildGo, goVersions } from '../harness/go.js';
 import { build, ROOT } from '../harness/launch.js';
-import { buildGo, hasGo, output, run, versionIn } from '../peers/prepare.js';
+import { run, versionIn } from '../peers/prepare.js';
 import { KINDS } from './kinds.js';
 import { BBOLT, HERE } from './places.js';
 
@@ -16,17 +17,12 @@ function installCommand(packages: readonly string[]): string {
   return packages.includes('better-sqlite3') ? `${install} && ${compile}` : install;
 }
 
-const GO_PACKAGE = 'golang-github-coreos-bbolt-dev';
-
 /** Installs and builds the peers. Returns their versions. */
 export function prepare(peers: readonly string[]): Readonly<Record<string, string>> {
   const versions: Record<string, string> = {};
   if (peers.includes('bbolt')) {
-    if (!hasGo('go.etcd.io/bbolt'))
-      throw new Error(`bbolt needs apt-get install --no-install-recommends golang-go ${GO_PACKAGE}`);
     buildGo(join(HERE, 'go'), BBOLT);
-    versions['bbolt'] = output('dpkg-query', ['-W', '-f', '${Version}', GO_PACKAGE]);
-    versions['go'] = output('go', ['version']);
+    Object.assign(versions, goVersions(BBOLT, { bbolt: 'go.etcd.io/bbolt' }));
   }
   const packages = KINDS.flatMap(({ name, package: needed }) => (peers.includes(name) ? (needed ?? []) : []));
   if (!packages.every(isInstalled)) run('sh', ['-c', installCommand(packages)], ROOT);

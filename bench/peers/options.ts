@@ -19,7 +19,6 @@ export interface Options {
   readonly builds: readonly Build[];
   readonly lockstep: boolean;
   readonly smoke: boolean;
-  readonly install: boolean;
 }
 
 export const USAGE = `npm run bench -- peers [options]
@@ -30,8 +29,7 @@ export const USAGE = `npm run bench -- peers [options]
   --only W1,W5hit            some of ${WORKLOADS.join(', ')}
   --memoir [name=]path       dist/index.js of another build, to compare as memoir@name; can be repeated
   --lockstep                 time each workload on one peer right after the other; for memoir and go-memdb
-  --smoke                    1,000 rows, one round, with memoir, native-map and, if Go is installed, go-memdb
-  --install                  install Go and go-memdb with apt-get, as root`;
+  --smoke                    1,000 rows, one round, with memoir, native-map and, if Go is installed, go-memdb`;
 
 /** The workloads that memoir and go-memdb have in common. */
 const IN_LOCKSTEP = WORKLOADS.filter((name) => !name.startsWith('W12json'));
@@ -50,11 +48,10 @@ export function readOptions(args: readonly string[]): Options {
       only: text,
       lockstep: flag,
       smoke: flag,
-      install: flag,
       memoir: { type: 'string', multiple: true },
     },
   });
-  const { lockstep, smoke, install } = values;
+  const { lockstep, smoke } = values;
   const builds = (values.memoir ?? []).map(buildOf);
   const all = ['memoir', 'memoir-default', 'go-memdb', ...kindNames()];
   const usual = smoke ? ['memoir', 'go-memdb', 'native-map'] : all;
@@ -68,7 +65,6 @@ export function readOptions(args: readonly string[]): Options {
     builds,
     lockstep,
     smoke,
-    install,
   };
 }
 

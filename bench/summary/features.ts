@@ -77,7 +77,7 @@ export const snapshots: Group = {
 const MACHINES = ['memoir', 'memoir, default mode', 'go-memdb'];
 
 export const fsm: Group = {
-  prepare: () => ({ go: prepareGo()['go']! }),
+  prepare: prepareGo,
   measure({ usual }, round) {
     const orders = MACHINES.map((peer) => ({ part: 'apply', rows: usual / 2, heap, peer, group: 1 }));
     const samples = inTurn('fsm', orders, round);

@@ -38,7 +38,7 @@ async function measurePeers(
 }
 
 function preparePeers(peers: readonly string[], rows: number): Readonly<Record<string, string>> {
-  return versionsOf(prepare({ peers, rows, smoke: false, install: false }).peers);
+  return versionsOf(prepare({ peers, rows, smoke: false }).peers);
 }
 
 /** How many times as fast as go-memdb a peer is. */

@@ -1,7 +1,7 @@
 // A state machine as programs with hashicorp/raft have it: entries in msgpack, applied to go-memdb. It does the work of
-// ../machine.ts on the same rows and indexes, and prints what it measured as one line of JSON. rows.go of
-// bench/durable, indexers.go and rows.go of bench/peers, and link.go and machine.go of raftd, are built
-// with it.
+// ../machine.ts on the same rows and indexes, and prints what it measured as one line of JSON.
+//
+// The files that it shares with bench/durable, bench/peers and raftd are symbolic links.
 package main
 
 import (
@@ -14,7 +14,7 @@ import (
 	"time"
 
 	memdb "github.com/hashicorp/go-memdb"
-	"github.com/hashicorp/go-msgpack/codec"
+	"github.com/hashicorp/go-msgpack/v2/codec"
 	"github.com/hashicorp/raft"
 )
 
@@ -230,13 +230,6 @@ func (b *bench) checks() map[string]int {
 		sum += row.(*Row).Priority
 	}
 	return map[string]int{"rows": count, "sum": sum, "rejected": b.rejected}
-}
-
-func min(a, b int) int {
-	if a < b {
-		return a
-	}
-	return b
 }
 
 func main() {

@@ -111,7 +111,7 @@ func milliseconds(took time.Duration) float64 { return float64(took.Nanoseconds(
 // program. The files of dir contain the entries, each preceded by its length. The measurements are written there.
 func bridged(dir string) {
 	l := newLink(os.Stdin, os.Stdout)
-	m := &machine{link: l}
+	m := &machine{link: l, onCommitted: func(*raft.Log) {}}
 	go func() {
 		l.serve(math.MaxUint32, func(f frame) {
 			go func() {

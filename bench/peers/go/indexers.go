@@ -54,8 +54,7 @@ func (statusIndexer) FromObject(object interface{}) (bool, []byte, error) {
 
 func (statusIndexer) FromArgs(args ...interface{}) ([]byte, error) { return key(args[0].(string)), nil }
 
-// Big-endian integers have the right order, unlike those of go-memdb's IntFieldIndex, so both variants use this
-// indexer.
+// Priorities are not negative, so their big-endian bytes have the right order.
 type priorityIndexer struct{}
 
 func bigEndian(value int, room int) []byte {
@@ -84,6 +83,7 @@ func schema(std bool) *memdb.DBSchema {
 		indexes["id"].Indexer = field("ID")
 		indexes["name"].Indexer = &memdb.CompoundIndex{Indexes: []memdb.Indexer{field("Namespace"), field("Name")}}
 		indexes["status"].Indexer = field("Status")
+		indexes["priority"].Indexer = &memdb.IntFieldIndex{Field: "Priority"}
 	}
 	return &memdb.DBSchema{Tables: map[string]*memdb.TableSchema{"tasks": {Name: "tasks", Indexes: indexes}}}
 }

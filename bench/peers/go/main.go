@@ -369,7 +369,7 @@ func (r *Run) deletes() {
 }
 
 func (r *Run) serialise(write, restore string, format *Format) {
-	if format == nil || !(r.wants(write) || r.wants(restore)) {
+	if !r.wants(write) && !r.wants(restore) {
 		return
 	}
 	var buffer bytes.Buffer
@@ -407,7 +407,7 @@ func (r *Run) all() {
 	}{
 		{"W1", r.load}, {"W5hit", r.lookUp}, {"W7", r.ranges}, {"W8", r.scans}, {"W2", r.insertAndUpdate},
 		{"W11ref", r.hold}, {"W10a", r.deletes},
-		{"W12", func() { r.serialise("W12", "W12restore", msgpack) }},
+		{"W12", func() { r.serialise("W12", "W12restore", &asMsgpack) }},
 		{"W12json", func() { r.serialise("W12json", "W12jsonRestore", &asJSON) }},
 	}
 	position, last := map[string]int{}, 0

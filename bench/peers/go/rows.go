@@ -2,7 +2,6 @@ package main
 
 import (
 	"bufio"
-	"bytes"
 	"encoding/json"
 	"os"
 )
@@ -15,25 +14,6 @@ type Row struct {
 	Priority  int      `json:"priority" codec:"priority"`
 	CreatedAt int64    `json:"createdAt" codec:"createdAt"`
 	Tags      []string `json:"tags" codec:"tags"`
-}
-
-// Format encodes and decodes rows. The one for msgpack exists if its package is installed.
-type Format struct {
-	encoder func(*bytes.Buffer) func(*Row) error
-	decoder func(*bytes.Reader) func(*Row) error
-}
-
-var msgpack *Format
-
-var asJSON = Format{
-	encoder: func(buffer *bytes.Buffer) func(*Row) error {
-		encoder := json.NewEncoder(buffer)
-		return func(row *Row) error { return encoder.Encode(row) }
-	},
-	decoder: func(reader *bytes.Reader) func(*Row) error {
-		decoder := json.NewDecoder(reader)
-		return func(row *Row) error { return decoder.Decode(row) }
-	},
 }
 
 // Equal strings share their memory, as in the other peers.

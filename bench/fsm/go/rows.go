@@ -1,0 +1,1 @@
+../../peers/go/rows.go
