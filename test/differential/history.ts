@@ -94,7 +94,7 @@ function boundsOf(table: TableName, form: IndexForm): fc.Arbitrary<AnyRange> {
   const prefixWidths = form.any ? widths.filter((width) => isText(form, width)) : form.cut;
   if (!form.any) {
     return fc.oneof(
-      ...(form.all ? [fc.constant({})] : []),
+      fc.constant({}),
       ...some('prefix', form.exact, key),
       ...some('startsWith', prefixWidths, stringPrefix),
       ...some('gte', form.from, key),
@@ -141,7 +141,7 @@ const fullScan: fc.Arbitrary<Query> = fc
   .map(({ table, form }) => ({
     method: 'scan',
     table,
-    index: form.all ? form.name : 'id',
+    index: form.name,
     range: {},
   }));
 

@@ -1,5 +1,5 @@
 /**
- * Cases in which go-memdb 1.2.1 behaves differently from memoir. Each test runs the case on both, and compares memoir's
+ * Cases in which go-memdb behaves differently from memoir. Each test runs the case on both, and compares memoir's
  * result with a simple model. README.md lists the cases with the issues of go-memdb.
  */
 import * as t from 'io-ts';
@@ -13,7 +13,6 @@ const Item = t.readonly(
     id: t.string,
     name: t.string,
     other: t.string,
-    age: t.number,
     tags: t.readonlyArray(t.string),
     marks: t.record(t.string, t.string),
   }),
@@ -24,7 +23,6 @@ const item = (id: string, fields: Partial<Item> = {}): Item => ({
   id,
   name: '',
   other: '',
-  age: 0,
   tags: [],
   marks: {},
   ...fields,
@@ -79,27 +77,6 @@ describe('unlike go-memdb, memoir', () => {
     const model = [item('1', { name: 'ada' })];
     expect([...store.now().items.scan()]).toEqual(model);
     expect([...store.now().items.scan('byName', { prefix: ['ada'] })]).toEqual(model);
-    store.check();
-  });
-
-  it('returns the rows from the creation of an iterator, even if they are deleted during the scan', () => {
-    expect(memdb('iterator')).toEqual({
-      seen: ['a', 'c', 'e', 'g', 'i'], // every second row is skipped
-      fault: { panic: 'runtime error: invalid memory address or nil pointer dereference' },
-      left: ['b', 'd', 'f', 'h'],
-    });
-    const store = createStore({ tables: { items: table(Item, { primaryKey: 'id' }) } });
-    const model = [...'abcdefghi'].map((id) => item(id));
-    const scanned: string[] = [];
-    store.transact((tx) => {
-      for (const row of model) tx.items.insert(row);
-      for (const { id } of tx.items.scan()) {
-        scanned.push(id);
-        tx.items.delete(id);
-      }
-      expect(tx.items.size).toBe(0);
-    });
-    expect(scanned).toEqual(ids(model));
     store.check();
   });
 
@@ -159,20 +136,6 @@ describe('unlike go-memdb, memoir', () => {
     store.check();
   });
 
-  it('accepts writes after all rows were deleted', () => {
-    // The next transaction panics.
-    expect(memdb('delete by prefix after a write')).toEqual({ panic: 'close of closed channel' });
-    const store = createStore({ tables: { items: table(Item, { primaryKey: 'id' }) } });
-    store.transact((tx) => {
-      tx.items.insert(item('1'));
-      expect(tx.items.deleteRange({ startsWith: [''] })).toBe(1);
-    });
-    store.transact((tx) => tx.items.insert(item('2')));
-    const model = [item('1'), item('2')].filter(({ id }) => id !== '1');
-    expect([...store.now().items.scan()]).toEqual(model);
-    store.check();
-  });
-
   it('omits changes that have no effect', () => {
     expect(memdb('changes')).toEqual(['1', '2']); // 1 was written unchanged; 2 was changed and reverted
     const store = createStore({ tables: { items: table(Item, { primaryKey: 'id' }) } });
@@ -187,18 +150,14 @@ describe('unlike go-memdb, memoir', () => {
     store.check();
   });
 
-  it('sorts integers by value', () => {
-    expect(memdb('integers')).toEqual({
-      ages: [0, -1, 1, -2, 2, 63, 64, -300, 300, 127],
-      from1: [1, -2, 2, 63, 64, -300, 300, 127],
-    });
-    const ages = [-300, -2, -1, 0, 1, 2, 63, 64, 127, 300];
-    const items = table(Item, { primaryKey: 'id', indexes: { byAge: ['age'] } });
+  it('includes the bound of a reverse scan in an index that is not unique', () => {
+    expect(memdb('reverse bound')).toEqual(['1']); // the row named "b" is missing
+    const items = table(Item, { primaryKey: 'id', indexes: { byName: ['name'] } });
     const store = createStore({ tables: { items } });
-    store.transact((tx) => ages.forEach((age, i) => tx.items.insert(item(`${9 - i}`, { age }))));
-    const { items: reader } = store.now();
-    expect([...reader.scan('byAge')].map(({ age }) => age)).toEqual(ages);
-    expect([...reader.scan('byAge', { gte: [1] })].map(({ age }) => age)).toEqual(ages.filter((age) => age >= 1));
+    const model = [item('1', { name: 'a' }), item('2', { name: 'b' }), item('3', { name: 'c' })];
+    store.transact((tx) => model.forEach((row) => tx.items.insert(row)));
+    const expected = model.filter(({ name }) => name <= 'b').toReversed();
+    expect([...store.now().items.scan('byName', { lte: ['b'], reverse: true })]).toEqual(expected);
   });
 
   it('treats the empty string as a value', () => {
@@ -235,17 +194,6 @@ describe('unlike go-memdb, memoir', () => {
     store.transact((tx) => model.forEach((row) => tx.items.insert(row)));
     const tagged = model.filter(({ tags }) => tags.some((tag) => tag.startsWith('a')));
     expect([...store.now().items.scan('byTag', { startsWith: ['a'] })]).toEqual(tagged);
-  });
-
-  it('finds a row by each entry of a map', () => {
-    expect(memdb('compound of many')).toEqual({ x: [], y: [], z: ['1'] });
-    const items = table(Item, { primaryKey: 'id', indexes: { byMark: { entries: 'marks' } } });
-    const store = createStore({ tables: { items } });
-    const marks = { abc: 'x', abd: 'y', abe: 'z' };
-    store.transact((tx) => tx.items.insert(item('1', { marks })));
-    for (const [name, value] of Object.entries(marks)) {
-      expect(ids(store.now().items.scan('byMark', { prefix: [name, value] }))).toEqual(['1']);
-    }
   });
 
   it('distinguishes a complete key part from a string prefix', () => {

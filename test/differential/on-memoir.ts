@@ -217,9 +217,7 @@ function nextRows(iterators: readonly Iterator<Row>[], nth: number, rows: number
   return read;
 }
 
-const INDEXES = (['stock', 'own'] as const).flatMap((table) =>
-  forms[table].filter(({ all }) => all).map(({ name }) => ({ table, name })),
-);
+const INDEXES = (['stock', 'own'] as const).flatMap((table) => forms[table].map(({ name }) => ({ table, name })));
 
 /** The primary keys of all rows in the order of each index. */
 function dump(db: Reader): string[] {

@@ -108,8 +108,6 @@ export interface IndexForm {
   readonly unique: boolean;
   /** All ranges. If false, the following properties apply. */
   readonly any: boolean;
-  /** Whether the whole index can be scanned. */
-  readonly all: boolean;
   /** The possible numbers of parts in `prefix`. */
   readonly exact: readonly number[];
   /** The possible numbers of parts in `startsWith`. */
@@ -132,7 +130,6 @@ function native(name: string, parts: readonly PartName[], options: Options = {})
     parts,
     unique: false,
     any: false,
-    all: true,
     exact: whole,
     cut,
     from: whole,
@@ -157,7 +154,7 @@ export const forms: Readonly<Record<TableName, readonly IndexForm[]>> = {
     native('nick', ['nick'], unique),
     native('badge', ['badge']),
     native('owner', ['owner']),
-    native('rank', ['rank'], { all: false, cut: [], from: [] }),
+    native('rank', ['rank'], { cut: [] }),
     native('done', ['done']),
     native('nickSet', ['flag']),
     native('high', ['flag']),

@@ -13,7 +13,6 @@ type Item struct {
 	ID    string
 	Name  string
 	Other string
-	Age   int
 	Tags  []string
 	Marks map[string]string
 }
@@ -32,17 +31,10 @@ var differences = map[string]func() interface{}{
 		err := txn.Insert("items", &Item{ID: "1", Name: ""})
 		return object{"error": err.Error(), "rows": len(ids(txn, "id")), "byName": ids(txn, "name")}
 	},
-	"integers": func() interface{} {
-		txn := items(index("age", false, false, &memdb.IntFieldIndex{Field: "Age"})).Txn(true)
-		ages := []int{-300, -2, -1, 0, 1, 2, 63, 64, 127, 300}
-		for i, age := range ages {
-			put(txn, &Item{ID: string(rune('a' + i)), Age: age})
-		}
-		iter, err := txn.LowerBound("items", "age", 1)
-		must(err)
-		all, err := txn.Get("items", "age")
-		must(err)
-		return object{"ages": agesOf(all), "from1": agesOf(iter)}
+	"reverse bound": func() interface{} {
+		txn := items(index("name", false, false, text("Name"))).Txn(true)
+		put(txn, &Item{ID: "1", Name: "a"}, &Item{ID: "2", Name: "b"}, &Item{ID: "3", Name: "c"})
+		return idsOf(txn.ReverseLowerBound("items", "name", "b"))
 	},
 	"empty string": func() interface{} {
 		strict := items(index("name", false, false, text("Name"))).Txn(true)
@@ -58,23 +50,6 @@ var differences = map[string]func() interface{}{
 		).Txn(true)
 		put(txn, &Item{ID: "1", Name: "a\x00b", Other: "c"}, &Item{ID: "2", Name: "a", Other: "b\x00c"})
 		return object{"named a": ids(txn, "name", "a"), "both": ids(txn, "both")}
-	},
-	"iterator": func() interface{} {
-		txn := items().Txn(true)
-		for i := 0; i < 9; i++ {
-			put(txn, &Item{ID: string(rune('a' + i))})
-		}
-		iter, err := txn.Get("items", "id")
-		must(err)
-		seen := []string{}
-		fault := attempt(func() interface{} {
-			for found := iter.Next(); found != nil; found = iter.Next() {
-				seen = append(seen, found.(*Item).ID)
-				must(txn.Delete("items", found))
-			}
-			return nil
-		})
-		return object{"seen": seen, "fault": fault, "left": ids(txn, "id")}
 	},
 	"changes": func() interface{} {
 		db := items()
@@ -107,20 +82,6 @@ var differences = map[string]func() interface{}{
 		})
 		return object{"fault": fault, "rows": ids(txn, "id"), "named": ids(txn, "name")}
 	},
-	"delete by prefix after a write": func() interface{} {
-		db := items()
-		txn := db.Txn(true)
-		put(txn, &Item{ID: "1"})
-		_, err := txn.DeletePrefix("items", "id_prefix", "")
-		must(err)
-		txn.Commit()
-		return attempt(func() interface{} {
-			txn := db.Txn(true)
-			put(txn, &Item{ID: "2"})
-			txn.Commit()
-			return nil
-		})
-	},
 	"delete all of many": func() interface{} {
 		txn := items(index("tags", false, true, &memdb.StringSliceFieldIndex{Field: "Tags"})).Txn(true)
 		put(txn, &Item{ID: "1", Tags: []string{"a", "b"}}, &Item{ID: "2", Tags: []string{"c"}})
@@ -131,15 +92,6 @@ var differences = map[string]func() interface{}{
 		txn := items(index("tags", false, true, &memdb.StringSliceFieldIndex{Field: "Tags"})).Txn(true)
 		put(txn, &Item{ID: "1", Tags: []string{"a", "ab"}}, &Item{ID: "2", Tags: []string{"aa"}})
 		return ids(txn, "tags_prefix", "a")
-	},
-	"compound of many": func() interface{} {
-		txn := items(index("named", false, true, &memdb.CompoundMultiIndex{Indexes: []memdb.Indexer{
-			text("Name"), &memdb.StringSliceFieldIndex{Field: "Tags"},
-		}})).Txn(true)
-		put(txn, &Item{ID: "1", Name: "abc", Tags: []string{"x", "y", "z"}})
-		return object{
-			"x": ids(txn, "named", "abc", "x"), "y": ids(txn, "named", "abc", "y"), "z": ids(txn, "named", "abc", "z"),
-		}
 	},
 	"row changed in place": func() interface{} {
 		txn := items(index("name", false, false, text("Name"))).Txn(true)
@@ -214,19 +166,14 @@ func put(txn *memdb.Txn, items ...*Item) {
 
 // ids returns the primary key of every entry that Get returns.
 func ids(txn *memdb.Txn, index string, args ...interface{}) []string {
-	iter, err := txn.Get("items", index, args...)
+	return idsOf(txn.Get("items", index, args...))
+}
+
+func idsOf(iter memdb.ResultIterator, err error) []string {
 	must(err)
 	found := []string{}
 	for item := iter.Next(); item != nil; item = iter.Next() {
 		found = append(found, item.(*Item).ID)
-	}
-	return found
-}
-
-func agesOf(iter memdb.ResultIterator) []int {
-	found := []int{}
-	for item := iter.Next(); item != nil; item = iter.Next() {
-		found = append(found, item.(*Item).Age)
 	}
 	return found
 }

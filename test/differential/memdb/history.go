@@ -162,8 +162,7 @@ func (r *run) transact(step Step) interface{} {
 	for _, s := range step.Statements {
 		switch s.Do {
 		case "openIterator":
-			// An iterator of the transaction becomes invalid with the next write; one of its snapshot does not.
-			iterators = append(iterators, openIterator(txn.Snapshot(), s.Query))
+			iterators = append(iterators, openIterator(txn, s.Query))
 			results = append(results, nil)
 		case "next":
 			results = append(results, nextRows(iterators, s.Nth, s.Rows))

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"slices"
 
 	memdb "github.com/hashicorp/go-memdb"
 )
@@ -33,17 +34,12 @@ func from(index *Index, parts []interface{}) []byte {
 	return key
 }
 
-// scan returns the rows of a range, each once. go-memdb finds the start with LowerBound, a prefix index or an exact
-// key; the rest of the range is applied by filtering the keys of the entries.
+// scan returns the rows of a range, each once. go-memdb finds the start with a bound, a prefix index or an exact key,
+// and iterates in the direction of the range. The rest of the range is applied by filtering the keys of the entries.
 func scan(txn *memdb.Txn, table *Table, index *Index, r Range) []*Row {
 	seen := map[*Row]bool{}
 	rows := []*Row{}
-	found := seek(txn, table, index, r)
-	for i := range found {
-		row := found[i]
-		if r.Reverse {
-			row = found[len(found)-1-i]
-		}
+	for _, row := range seek(txn, table, index, r) {
 		if r.Limit != nil && len(rows) == *r.Limit {
 			break
 		}
@@ -55,35 +51,45 @@ func scan(txn *memdb.Txn, table *Table, index *Index, r Range) []*Row {
 	return rows
 }
 
-// seek returns the row of every entry in a range, in order.
+// seek returns the row of every entry in a range, in the direction of the range.
 func seek(txn *memdb.Txn, table *Table, index *Index, r Range) []*Row {
 	var iter memdb.ResultIterator
 	var err error
-	var within func(key []byte) bool
+	var within func(entry []byte) bool
 	low := r.Gte
 	if low == nil {
 		low = r.Gt
 	}
+	get := txn.Get
+	if r.Reverse {
+		get = txn.GetReverse
+	}
 	switch {
-	case len(low) > 0:
+	// Lte cannot start here: ReverseLowerBound skips the entries that extend its bound by more parts or a primary key.
+	case r.Reverse && len(r.Lt) > 0:
+		bound := from(index, r.Lt)
+		iter, err = txn.ReverseLowerBound(table.Name, index.Name, argsOf(index, r.Lt)...)
+		within = func(entry []byte) bool { return bytes.Compare(entry, bound) <= 0 }
+	case !r.Reverse && len(low) > 0:
 		bound := from(index, low)
 		iter, err = txn.LowerBound(table.Name, index.Name, argsOf(index, low)...)
-		within = func(key []byte) bool { return bytes.Compare(key, bound) >= 0 }
+		within = func(entry []byte) bool { return bytes.Compare(entry, bound) >= 0 }
 	case len(r.StartsWith) > 0:
 		prefix, fault := index.Indexer.(memdb.PrefixIndexer).PrefixFromArgs(r.StartsWith...)
 		must(fault)
-		iter, err = txn.Get(table.Name, index.Name+"_prefix", r.StartsWith...)
-		within = func(key []byte) bool { return bytes.HasPrefix(key, prefix) }
+		iter, err = get(table.Name, index.Name+"_prefix", r.StartsWith...)
+		within = func(entry []byte) bool { return bytes.HasPrefix(entry, prefix) }
 	case len(r.Prefix) > 0:
 		prefix := from(index, r.Prefix)
-		iter, err = txn.Get(table.Name, index.Name, argsOf(index, r.Prefix)...)
-		within = func(key []byte) bool { return bytes.HasPrefix(key, prefix) }
+		iter, err = get(table.Name, index.Name, argsOf(index, r.Prefix)...)
+		within = func(entry []byte) bool { return bytes.HasPrefix(entry, prefix) }
 	default:
-		iter, err = txn.Get(table.Name, index.Name)
+		iter, err = get(table.Name, index.Name)
 		within = func([]byte) bool { return true }
 	}
 	must(err)
-	if table != &own || index.Native {
+	// A range of a native index has one condition. The iterator applies it, except for the low end of a reverse scan.
+	if isNative := table != &own || index.Native; isNative && (!r.Reverse || low == nil) {
 		return drain(iter)
 	}
 	return filtered(iter, table, index, within, r)
@@ -98,34 +104,41 @@ func drain(iter memdb.ResultIterator) []*Row {
 }
 
 // filtered returns the rows whose entries are in a range. Iterators do not return keys, but every entry in order. So
-// the key of an entry is the smallest key of its row that is in the iterated range and greater than the previous key.
+// an entry is the first one of its row that is in the iterated range and comes after the previous entry.
 func filtered(iter memdb.ResultIterator, table *Table, index *Index, within func([]byte) bool, r Range) []*Row {
 	inRange := bounds(index, r)
+	direction := 1
+	if r.Reverse {
+		direction = -1
+	}
 	rows := []*Row{}
 	var last []byte
-	for object := iter.Next(); object != nil; object = iter.Next() {
-		row := object.(*Row)
-		var next []byte
-		for _, key := range keysOf(index, row) {
-			whole := key
-			if !index.Unique {
-				whole = append(append([]byte{}, key...), keysOf(&table.Indexes[0], row)[0]...)
-			}
-			if within(key) && (last == nil || bytes.Compare(whole, last) > 0) {
-				if next == nil {
-					next = whole
-					if inRange(key) {
-						rows = append(rows, row)
-					}
-				}
-			}
+	for _, row := range drain(iter) {
+		keys := keysOf(index, row)
+		if r.Reverse {
+			slices.Reverse(keys)
 		}
-		if next == nil {
+		i := slices.IndexFunc(keys, func(key []byte) bool {
+			entry := entryOf(table, index, row, key)
+			return within(entry) && (last == nil || bytes.Compare(entry, last) == direction)
+		})
+		if i < 0 {
 			panic("an entry that does not match its row")
 		}
-		last = next
+		if inRange(keys[i]) {
+			rows = append(rows, row)
+		}
+		last = entryOf(table, index, row, keys[i])
 	}
 	return rows
+}
+
+// entryOf returns a key as go-memdb stores it: followed by the primary key, unless the index is unique.
+func entryOf(table *Table, index *Index, row *Row, key []byte) []byte {
+	if index.Unique {
+		return key
+	}
+	return slices.Concat(key, keysOf(&table.Indexes[0], row)[0])
 }
 
 // bounds returns a function that checks if a key is in a range. A bound applies only to as many parts as it has.

@@ -29,8 +29,6 @@ type Index struct {
 	Unique  bool
 	Missing bool // rows without a value are allowed, and are not in the index
 	Indexer memdb.Indexer
-	// Unordered indexes have encoded keys whose order is not that of their values.
-	Unordered bool
 	// Native indexes support only the ranges of go-memdb, which need no filter.
 	Native bool
 }
@@ -64,7 +62,7 @@ var stock = Table{
 		{Name: "nick", Unique: true, Missing: true, Indexer: text("Nick")},
 		{Name: "badge", Missing: true, Indexer: text("Badge")},
 		{Name: "owner", Indexer: text("Owner")},
-		{Name: "rank", Unordered: true, Indexer: &memdb.IntFieldIndex{Field: "Rank"}},
+		{Name: "rank", Indexer: &memdb.IntFieldIndex{Field: "Rank"}},
 		{Name: "done", Indexer: &memdb.BoolFieldIndex{Field: "Done"}},
 		{Name: "nickSet", Indexer: &memdb.FieldSetIndex{Field: "Nick"}},
 		{Name: "high", Indexer: &memdb.ConditionalIndex{

@@ -131,7 +131,7 @@ func removeRange(txn *memdb.Txn, table *Table, index *Index, r Range) interface{
 	text, isText := index.Indexer.(*memdb.StringFieldIndex)
 	_, isMulti := index.Indexer.(memdb.MultiIndexer)
 	switch {
-	case plain && isText && !text.Lowercase && len(r.StartsWith) == 1 && r.StartsWith[0] != "":
+	case plain && isText && !text.Lowercase && len(r.StartsWith) == 1:
 		any, err := txn.DeletePrefix(table.Name, index.Name+"_prefix", r.StartsWith[0].(string))
 		must(err)
 		if any != (len(rows) > 0) {
@@ -221,9 +221,6 @@ func dump(txn *memdb.Txn) []string {
 	for _, table := range tables {
 		for i := range table.Indexes {
 			index := &table.Indexes[i]
-			if index.Unordered {
-				continue
-			}
 			line := table.Name + "." + index.Name
 			for _, row := range scan(txn, table, index, Range{}) {
 				line += " " + row.Group + "/" + row.ID
