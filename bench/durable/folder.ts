@@ -7,14 +7,14 @@ import { FOLDER } from './places.js';
 const TMPFS = 0x01021994;
 
 /** Gives the processes that `body` starts a folder on the disk to measure, and removes it afterwards. */
-export async function inFolder(dir: string, body: () => void | Promise<void>): Promise<void> {
+export async function inFolder(dir: string, body: (folder: string) => void | Promise<void>): Promise<void> {
   mkdirSync(dir, { recursive: true });
   if (statfsSync(dir).type === TMPFS)
     console.error(`${dir} is in memory, where syncs have no effect: choose a folder on a disk with --dir`);
   const folder = mkdtempSync(join(dir, 'durable-'));
   process.env[FOLDER] = folder;
   try {
-    await body();
+    await body(folder);
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }

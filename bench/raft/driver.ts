@@ -1,0 +1,77 @@
+// A node of memoir with its callers. It answers the requests of member.ts until stdin ends.
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+
+import * as t from 'io-ts';
+
+import { table } from 'memoir';
+import { commandOn } from 'memoir/commands';
+import { openNode } from 'memoir/fsm';
+import { fileLog } from 'memoir/log/file';
+import { hashicorpRaft } from 'memoir/raft';
+
+import type { Load, State, Timing } from './member.js';
+
+interface NodeOrder {
+  readonly id: string;
+  readonly dir: string;
+  readonly binary: string;
+  readonly bootstrap: Readonly<Record<string, string>>;
+}
+
+const VALUE_BYTES = 100;
+
+const { id, dir, binary, bootstrap } = JSON.parse(process.argv[2]!) as NodeOrder;
+const Pair = t.strict({ key: t.string, value: t.string });
+const tables = { pairs: table(Pair, { primaryKey: 'key' }) };
+const node = await openNode({
+  tables,
+  commands: { put: commandOn(tables)(Pair, (tx, pair) => void tx.pairs.put(pair)) },
+  mode: 'production',
+  log: fileLog({ dir: join(dir, 'state') }),
+  consensus: hashicorpRaft({ id, dir: join(dir, 'raft'), address: bootstrap[id]!, bootstrap, binary }),
+});
+
+function write(key: string, n: number): Promise<unknown> {
+  return node.run('put', { key, value: `${key} ${n}`.padEnd(VALUE_BYTES, 'x') });
+}
+
+async function read(key: string): Promise<void> {
+  const pair = await node.read((db) => db.pairs.get(key));
+  if (pair?.value.startsWith(`${key} `) !== true) throw new Error(`a read of ${key} returned ${JSON.stringify(pair)}`);
+}
+
+async function run({ work, callers, seconds, least, first, keys }: Load): Promise<Timing> {
+  const call = work === 'write' ? write : read;
+  const latencies: number[] = [];
+  const begin = performance.now();
+  let started = 0;
+  async function caller(): Promise<void> {
+    let now = performance.now();
+    while (now - begin < seconds * 1000 || started < least) {
+      const before = now;
+      const n = first + started++;
+      await call(`k${n % keys}`, n);
+      now = performance.now();
+      latencies.push(now - before);
+    }
+  }
+  await Promise.all(Array.from({ length: callers }, caller));
+  const perSecond = (latencies.length * 1000) / (performance.now() - begin);
+  const sorted = Float64Array.from(latencies).toSorted();
+  const at = (share: number) => sorted[Math.ceil(sorted.length * share) - 1]!;
+  return { calls: latencies.length, perSecond, p50: at(0.5), p99: at(0.99) };
+}
+
+async function state(): Promise<State> {
+  const keys = await node.read((db) => db.pairs.size);
+  const { leader, term } = await node.consensus.status();
+  return { isLeader: leader === id, term, keys, revision: node.store.head };
+}
+
+await node.waitForRelease();
+for await (const line of createInterface({ input: process.stdin })) {
+  const { load } = JSON.parse(line) as { readonly load?: Load };
+  console.log(JSON.stringify(await (load === undefined ? state() : run(load))));
+}
+await node.close();

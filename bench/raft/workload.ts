@@ -1,0 +1,59 @@
+import type { Load, Member, State, Timing } from './member.js';
+
+/** A row of the report. */
+export interface Case extends Pick<Load, 'work' | 'callers'> {
+  readonly role: 'leader' | 'follower';
+}
+
+export interface Sizes {
+  readonly keys: number;
+  /** Duration of each measurement. */
+  readonly seconds: number;
+  /** Seconds of load before the first case. */
+  readonly warmup: number;
+}
+
+const MANY = 256;
+/** The share of the warm-up on each of the two members. Writes run more code, so V8 needs longer to compile it. */
+const WARMUP_SHARES = { write: 0.4, read: 0.1 };
+/** Each case first runs untimed for this share of its duration. */
+const LEAD_IN = 0.2;
+
+export const CASES: readonly Case[] = (['write', 'read'] as const).flatMap((work) =>
+  [MANY, 1].flatMap((callers) => (['leader', 'follower'] as const).map((role) => ({ work, callers, role }))),
+);
+
+/** Warms a new cluster up, and returns a timing for each of `CASES`. Throws if a check fails. */
+export async function measureCases(members: readonly Member[], { keys, seconds, warmup }: Sizes): Promise<Timing[]> {
+  const states = () => Promise.all(members.map((member) => member.state()));
+  const initial = await states();
+  const leaders = members.filter((_, i) => initial[i]!.isLeader);
+  if (leaders.length !== 1) throw new Error(`the cluster has ${leaders.length} leaders`);
+  const byRole = { leader: leaders[0]!, follower: members.find((member) => member !== leaders[0])! };
+
+  let writes = 0;
+  async function run({ work, callers, role }: Case, duration: number): Promise<Timing> {
+    // The first load writes every key, so that all reads find a value.
+    const least = writes === 0 ? keys : 1;
+    const timing = await byRole[role].run({ work, callers, seconds: duration, least, first: writes, keys });
+    if (work === 'write') writes += timing.calls;
+    for (const [i, state] of (await states()).entries()) check(state, initial[i]!, writes, keys);
+    return timing;
+  }
+
+  for (const one of CASES) if (one.callers === MANY) await run(one, warmup * WARMUP_SHARES[one.work]);
+  const timings: Timing[] = [];
+  for (const one of CASES) {
+    await run(one, seconds * LEAD_IN);
+    timings.push(await run(one, seconds));
+  }
+  return timings;
+}
+
+function check(state: State, initial: State, writes: number, keys: number): void {
+  if (state.term !== initial.term || state.isLeader !== initial.isLeader)
+    throw new Error(`the leader of term ${initial.term} did not stay: run the benchmark on an idle machine`);
+  const applied = state.revision - initial.revision;
+  if (applied !== writes) throw new Error(`a member has applied ${applied} writes, but ${writes} were answered`);
+  if (state.keys !== keys) throw new Error(`a member has ${state.keys} keys instead of ${keys}`);
+}
