@@ -8,6 +8,7 @@ import (
 	"math"
 	"os"
 	"os/signal"
+	"runtime"
 	"syscall"
 	"time"
 )
@@ -22,6 +23,9 @@ func main() {
 	}
 	// Signals for the process group are Node's business: raftd ends when its stdin closes, and still needs time then.
 	signal.Ignore(syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGPIPE)
+	// Go collects garbage whenever the heap has doubled, which for a few MB is after every group of entries. These bytes
+	// count as heap, but are never touched, so the system gives them no memory.
+	defer runtime.KeepAlive(make([]byte, 16<<20))
 	s := newServer(newLink(os.Stdin, os.Stdout))
 	s.link.serve(math.MaxUint32, s.onRequest)
 	if n := s.node.Load(); n != nil {

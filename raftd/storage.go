@@ -21,6 +21,7 @@ var keyPurged = []byte("memoir.purged")
 type storage struct {
 	*logFile
 	*raft.FileSnapshotStore
+	cache        entryCache
 	snapshotsDir string
 	logger       hclog.Logger
 	// The snapshot that the log was last trimmed for.
@@ -63,7 +64,16 @@ func (s *storage) StoreLogs(entries []*raft.Log) error {
 		s.logger.Error("cannot write to the log", "error", err)
 		os.Exit(1)
 	}
+	s.cache.add(entries)
 	return nil
+}
+
+func (s *storage) GetLog(index uint64, entry *raft.Log) error {
+	if cached, isFound := s.cache.get(index); isFound {
+		*entry = cached
+		return nil
+	}
+	return s.logFile.GetLog(index, entry)
 }
 
 // DeleteRange first notes the newest snapshot, which takes the place of the deleted entries (see incoming.go).
@@ -71,6 +81,7 @@ func (s *storage) DeleteRange(first, last uint64) error {
 	if snapshots, _ := s.List(); len(snapshots) > 0 && s.leadsTo(snapshots[0]) {
 		s.trimmedFor.Store(snapshots[0])
 	}
+	s.cache.clear()
 	return s.logFile.DeleteRange(first, last)
 }
 

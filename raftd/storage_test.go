@@ -43,6 +43,16 @@ func TestDeletingRemovesTheBytesAndRenamesOnlyClosedFiles(t *testing.T) {
 	}
 }
 
+func TestReadsNoDeletedEntryFromTheCache(t *testing.T) {
+	s := must(openStorage(optionsOf(t, 100), hclog.NewNullLogger()))
+	defer s.store.Close()
+	check(s.StoreLogs(request(0, 0, 0, 1, 1).Entries))
+	check(s.DeleteRange(2, 2))
+	if err := s.GetLog(2, &raft.Log{}); err != raft.ErrLogNotFound {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestDeletesUnfinishedSnapshots(t *testing.T) {
 	o := optionsOf(t, 100)
 	unfinished := filepath.Join(o.Dir, "snapshots", "2-7-1.tmp")

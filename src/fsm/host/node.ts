@@ -11,7 +11,7 @@ import { nodeEffects } from './node-effects.js';
 import { NODE, type NodeInternals } from './node-internals.js';
 import type { Committed, NodeStatus, RequestOptions } from './node-types.js';
 import type { NodeRelease } from './releases.js';
-import { Deadline } from './runtime.js';
+import { Deadline, Deadlines } from './runtime.js';
 
 /** Implements `ClusterNode`, without its type parameters. */
 export class Node {
@@ -19,12 +19,14 @@ export class Node {
   readonly effects: StoreEffects;
   readonly [NODE]: NodeInternals;
   readonly #host: Host;
+  readonly #deadlines: Deadlines;
   readonly #previous: object | undefined;
 
   constructor(host: Host) {
     const { machines, releases } = host;
     const { newest, previous } = releases;
     this.#host = host;
+    this.#deadlines = new Deadlines(host.runtime);
     this.store = host.store;
     this.effects = nodeEffects(host);
     this.#previous = previous && {
@@ -95,18 +97,15 @@ export class Node {
       const active = machines.current.release;
       return active.digests[`command.${name}`] === release.digests[`command.${name}`] ? active : release;
     };
-    const answer = await this.#request(options, async (deadline) => {
-      await state.until(() => suited() === machines.current.release || !this.#host.expects(release), deadline);
-      return this.#host.propose(data, deadline, suited);
-    });
-    return committed(answer);
+    using deadline = this.#deadline(options);
+    await state.until(() => suited() === machines.current.release || !this.#host.expects(release), deadline);
+    return committed(await this.#host.propose(data, deadline, suited));
   }
 
-  read<A>(query: (view: View) => A, options: RequestOptions = {}): Promise<A> {
-    return this.#request(options, async (deadline) => {
-      await this.#host.reads.catchUp(deadline);
-      return this.#fsm.store.read(query);
-    });
+  async read<A>(query: (view: View) => A, options: RequestOptions = {}): Promise<A> {
+    using deadline = this.#deadline(options);
+    await this.#host.reads.catchUp(deadline);
+    return this.#fsm.store.read(query);
   }
 
   async waitFor(index: number, options: WaitOptions = {}): Promise<void> {
@@ -209,9 +208,13 @@ export class Node {
   }
 
   async #request<A>(options: RequestOptions, work: (deadline: Abort) => Promise<A>): Promise<A> {
-    checkOptions('the call', options, ['timeoutMs', 'signal']);
-    using deadline = new Deadline(this.#host.runtime, options);
+    using deadline = this.#deadline(options);
     return await work(deadline);
+  }
+
+  #deadline(options: RequestOptions): Deadline {
+    checkOptions('the call', options, ['timeoutMs', 'signal']);
+    return this.#deadlines.start(options);
   }
 }
 

@@ -28,6 +28,7 @@ const TIMEOUT_MS = 10_000;
 /** Aborts when the time of a call is up, or its caller aborts it. */
 export class Deadline extends Cancellation implements Disposable {
   readonly #stops: readonly (() => void)[];
+  #users = 1;
 
   constructor(runtime: Runtime, { timeoutMs = TIMEOUT_MS, signal }: RequestOptions = {}) {
     super();
@@ -37,8 +38,35 @@ export class Deadline extends Cancellation implements Disposable {
     this.#stops = [runtime.after(timeoutMs, () => this.abort()), onAbort(signal, () => this.abort())];
   }
 
+  /** Adds a user, which must dispose it, too. Returns false if it has ended. */
+  share(): boolean {
+    if (this.aborted || this.#users === 0) return false;
+    this.#users++;
+    return true;
+  }
+
   [Symbol.dispose](): void {
-    for (const stop of this.#stops) stop();
+    if (--this.#users === 0) for (const stop of this.#stops) stop();
+  }
+}
+
+/** Gives one deadline, and so one timer, to calls of the same millisecond with the same timeout and no signal. */
+export class Deadlines {
+  readonly #runtime: Runtime;
+  #last: { readonly deadline: Deadline; readonly at: number; readonly timeoutMs: number | undefined } | undefined;
+
+  constructor(runtime: Runtime) {
+    this.#runtime = runtime;
+  }
+
+  start(options: RequestOptions): Deadline {
+    const { timeoutMs, signal } = options;
+    if (signal !== undefined) return new Deadline(this.#runtime, options);
+    const at = Math.floor(this.#runtime.elapsed());
+    const last = this.#last;
+    if (last?.at === at && last.timeoutMs === timeoutMs && last.deadline.share()) return last.deadline;
+    this.#last = { deadline: new Deadline(this.#runtime, options), at, timeoutMs };
+    return this.#last.deadline;
   }
 }
 
