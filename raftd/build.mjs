@@ -42,7 +42,7 @@ function environmentFor({ out, target }) {
   return { ...env, GOOS, GOARCH };
 }
 
-/** Asks in the module's folder, where Go 1.21 and later can switch to a newer toolchain (https://go.dev/doc/toolchain). */
+/** Asks in the module's folder, where Go can switch to a newer toolchain (https://go.dev/doc/toolchain). */
 function checkGo(env) {
   const { error, status, stdout, stderr } = spawnSync('go', ['version'], { cwd: source, env, encoding: 'utf8' });
   if (status !== 0) fail(`cannot run go: ${error?.message ?? stderr.trim()}\n${NEEDS}`);

@@ -42,7 +42,8 @@ export interface RaftOptions {
   readonly entriesKept?: number;
   /**
    * How long a leader can be silent before an election, in ms. If the process of a leader hangs for five times as long,
-   * and at least 5 s, raftd hands over. If it ends, raftd hands over and ends within twice this time. Default: 1,000.
+   * and at least 5 s, raftd hands over. If it ends, raftd hands over and ends within twice this time. Connections to
+   * a peer that is silent for this time, and at least 1 s, are opened again. Default: 1,000.
    */
   readonly electionMs?: number;
   /** How long a request to another node can take, in ms. Default: 30,000. */
