@@ -34,8 +34,12 @@ func (t *transport) receive() {
 			if !skipCovered(request, snapshot) {
 				t.haltUnlessOutdated(request)
 			}
+		case *raft.RequestVoteRequest:
+			t.presentAsVoter(&request.RPCHeader)
+		case *raft.RequestPreVoteRequest:
+			t.presentAsVoter(&request.RPCHeader)
 		case *raft.InstallSnapshotRequest:
-			if snapshot != nil && request.LastLogIndex < snapshot.Index && request.LastLogTerm <= snapshot.Term {
+			if snapshot != nil && request.LastLogIndex <= snapshot.Index && request.LastLogTerm <= snapshot.Term {
 				go t.skipSnapshot(rpc, request)
 				continue
 			}
@@ -72,12 +76,26 @@ func (t *transport) haltUnlessOutdated(request *raft.AppendEntriesRequest) {
 	}
 }
 
-// skipSnapshot acknowledges a snapshot that is older than this node's own. Raft would install it, and then panic, since
-// the entries after it are deleted (installSnapshot and processLogs in raft.go).
+// skipSnapshot acknowledges a snapshot that this node's own covers. Raft would go back to its members, and panic if the
+// entries after it are deleted (installSnapshot and processLogs in raft.go).
 func (t *transport) skipSnapshot(rpc raft.RPC, request *raft.InstallSnapshotRequest) {
 	io.Copy(io.Discard, rpc.Reader)
 	term, err := t.storage.GetUint64(keyTerm)
 	rpc.Respond(&raft.InstallSnapshotResponse{Term: term, Success: request.Term >= term}, err)
+}
+
+// presentAsVoter gives a candidate the id of a known voter. Raft refuses any other (requestVote and requestPreVote in
+// raft.go), so a majority could elect nobody if one of its nodes has missed the promotion of another.
+//
+// Safety: Raft uses the id for nothing else, and records a vote by the address. The algorithm has a node vote without
+// consulting its configuration (Ongaro, "Consensus: Bridging Theory and Practice", section 4.1).
+func (t *transport) presentAsVoter(candidate *raft.RPCHeader) {
+	for _, server := range t.raft.Load().GetConfiguration().Configuration().Servers {
+		if server.Suffrage == raft.Voter {
+			candidate.ID = []byte(server.ID)
+			return
+		}
+	}
 }
 
 // SetHeartbeatHandler lets a heartbeat bypass Raft's main loop only if it changes neither the term nor the state. The

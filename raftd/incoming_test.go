@@ -60,6 +60,26 @@ func TestAcknowledgesAnOlderSnapshot(t *testing.T) {
 	s.expect(&s.state, "2223")
 }
 
+func TestDoesNotInstallASnapshotTwice(t *testing.T) {
+	s := startFollower(t)
+	s.install(2, 3, "22")
+	s.install(2, 3, "again")
+	s.expect(&s.state, "22")
+}
+
+func TestVotesForAMemberWhosePromotionItHasMissed(t *testing.T) {
+	s := startFollower(t)
+	address, header := raft.ServerAddress(s.options.Address), s.header()
+	header.ID = []byte("promoted")
+	var preVote raft.RequestPreVoteResponse
+	var vote raft.RequestVoteResponse
+	check(s.peer.RequestPreVote("a", address, &raft.RequestPreVoteRequest{RPCHeader: header, Term: 3, LastLogTerm: 2}, &preVote))
+	check(s.peer.RequestVote("a", address, &raft.RequestVoteRequest{RPCHeader: header, Term: 3, LastLogTerm: 2}, &vote))
+	if !preVote.Granted || !vote.Granted {
+		t.Errorf("pre-vote: %v, vote: %v", preVote.Granted, vote.Granted)
+	}
+}
+
 func TestReplacesUncommittedEntriesAroundASnapshot(t *testing.T) {
 	s := startFollower(t)
 	s.append(2, request(1, 1, 0, 2, 2, 2, 2))

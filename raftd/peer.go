@@ -29,29 +29,21 @@ type peer struct {
 // unreachable says that nothing has accepted a connection.
 type unreachable struct{ error }
 
-// patience is how long the peer may take to accept a connection, or to answer the keepalive.
+// patience is how long the peer may take to answer a handshake or a probe.
 func (p *peer) patience() time.Duration { return max(p.options.election(), time.Second) }
 
 // connect opens a connection that the keepalive does not close.
 func (p *peer) connect() (net.Conn, error) {
-	host, port, _ := net.SplitHostPort(p.address)
-	// A slow name server must not use up the short timeout of the connection.
-	ips, err := net.LookupHost(host)
-	for _, ip := range ips {
-		var conn net.Conn
-		if conn, err = net.DialTimeout("tcp", net.JoinHostPort(ip, port), p.patience()); err == nil {
-			return p.secure(conn, host)
-		}
+	// Long enough for TCP to repeat a lost SYN once, and short enough that its backoff does not grow.
+	conn, err := net.DialTimeout("tcp", p.address, 2*p.patience())
+	if err != nil {
+		return nil, unreachable{err}
 	}
-	return nil, unreachable{err}
-}
-
-func (p *peer) secure(conn net.Conn, host string) (net.Conn, error) {
 	if p.tls == nil {
 		return conn, nil
 	}
 	config := p.tls.Clone()
-	config.ServerName = host
+	config.ServerName, _, _ = net.SplitHostPort(p.address)
 	secured := tls.Client(conn, config)
 	conn.SetDeadline(time.Now().Add(p.patience()))
 	if err := secured.Handshake(); err != nil {

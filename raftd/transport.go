@@ -22,13 +22,16 @@ type transport struct {
 	raft      atomic.Pointer[raft.Raft] // nil until it has started
 }
 
+// Idle connections kept for each peer: for entries, heartbeats and commits.
+const poolSize = 3
+
 func newTransport(w *network, s *storage) *transport {
 	t := &transport{network: w, storage: s, logger: w.logger, incoming: make(chan raft.RPC)}
 	// Without a pipeline, entries gather while a follower writes, and all of them pass through AppendEntries below.
 	t.NetworkTransport = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Stream: w, Logger: w.logger, MaxPool: 3, MaxRPCsInFlight: 1, Timeout: w.options.request(),
+		Stream: w, Logger: w.logger, MaxPool: poolSize, MaxRPCsInFlight: 1, Timeout: w.options.request(),
 	})
-	t.followers = newFollowers(t.NetworkTransport)
+	t.followers = newFollowers(t.NetworkTransport, s)
 	go t.receive()
 	return t
 }
@@ -135,8 +138,25 @@ func (t *transport) RequestPreVote(
 		return err
 	}
 	if voter.HasPreVote {
-		return t.NetworkTransport.RequestPreVote(id, address, request, response)
+		return pastClosedConns(func() error { return t.NetworkTransport.RequestPreVote(id, address, request, response) })
 	}
 	response.Term, response.Granted = request.Term, true
 	return nil
+}
+
+func (t *transport) RequestVote(
+	id raft.ServerID, address raft.ServerAddress, request *raft.RequestVoteRequest, response *raft.RequestVoteResponse,
+) error {
+	return pastClosedConns(func() error { return t.NetworkTransport.RequestVote(id, address, request, response) })
+}
+
+// pastClosedConns repeats a request until it has had a new connection. Raft's pool keeps closed ones (getPooledConn in
+// net_transport.go), and each would cost a round of the election.
+func pastClosedConns(send func() error) (err error) {
+	for range poolSize + 1 {
+		if err = send(); err == nil || errors.As(err, &unreachable{}) {
+			break
+		}
+	}
+	return err
 }

@@ -104,7 +104,7 @@ func TestNotifiesOnlyOfCommitsInTheSameTermThatTheFollowerHas(t *testing.T) {
 		notified.CompareAndSwap(nil, command.(*raft.AppendEntriesRequest))
 		return nil
 	})
-	fs := newFollowers(newFakePeer(acceptAll))
+	fs := newFollowers(newFakePeer(acceptAll), &storage{})
 	accepted := request(10, 1, 10, 2, 2)
 	accepted.Term = 2
 	fs.onAccepted("b", raft.ServerAddress(follower.address), accepted)
@@ -117,13 +117,41 @@ func TestNotifiesOnlyOfCommitsInTheSameTermThatTheFollowerHas(t *testing.T) {
 	}
 }
 
+func TestNotifiesOfNoEntryBeforeARestore(t *testing.T) {
+	fs := newFollowers(newFakePeer(acceptAll), &storage{})
+	fs.storage.trimmedFor.Store(snapshotAt10)
+	fs.onCommitted(&raft.Log{Index: 12, Term: 3})
+	discarded := request(8, 3, 8, 3)
+	discarded.Term = 3
+	fs.onAccepted("b", raft.ServerAddress(newFakePeer(acceptAll).address), discarded)
+	if sent := fs.byID["b"].position.LeaderCommitIndex; sent != 8 {
+		t.Errorf("the follower was told to apply entry %d", sent)
+	}
+}
+
+func TestAsksForAVoteAlthoughThePooledConnectionIsClosed(t *testing.T) {
+	voter := newFakePeer(acceptAll)
+	candidate := newTransport(newNetwork(), nil)
+	for range 2 {
+		var response raft.RequestVoteResponse
+		if err := candidate.RequestVote("b", raft.ServerAddress(voter.address), &raft.RequestVoteRequest{}, &response); err != nil {
+			t.Fatal(err)
+		}
+		candidate.network.peer(voter.address).closeAll()
+		time.Sleep(pollPause)
+	}
+}
+
 func TestChoosesASuccessorThatIsAliveAndUpToDate(t *testing.T) {
-	fs := newFollowers(nil)
+	fs := newFollowers(nil, nil)
 	voters := []member{{ID: "dead"}, {ID: "lagging"}, {ID: "ready"}}
 	fs.onAccepted("dead", "", request(10, 1, 10))
 	since := time.Now()
 	time.Sleep(pollPause)
 	fs.onAccepted("lagging", "", request(9, 1, 9))
+	if got := must(fs.successor(voters, 10, since)); got != nil {
+		t.Errorf("got %s", got.ID)
+	}
 	fs.onAccepted("ready", "", request(10, 1, 10))
 	if got := must(fs.successor(voters, 10, since)); got.ID != "ready" {
 		t.Errorf("got %s", got.ID)
