@@ -15,21 +15,24 @@ const USAGE = `usage: memoir-raftd build [--out FILE] [--target OS/ARCH]
 Builds raftd for memoir/raft, from pinned Go modules. ${NEEDS}
 
   --out FILE        where to put it, for the option binary; by default where hashicorpRaft looks
-  --target OS/ARCH  build for another system, such as linux/arm64, darwin/arm64 or windows/amd64; needs --out
+  --target OS/ARCH  build for another system, such as linux/amd64, darwin/arm64 or windows/amd64; needs --out
   --modules         has no effect`;
 
-function fail(message, status = 1) {
-  console.error(message);
+function exit(message, status = 1) {
+  console[status === 0 ? 'log' : 'error'](message);
   process.exit(status);
 }
 
 function parse() {
-  const options = { out: { type: 'string' }, target: { type: 'string' }, modules: { type: 'boolean' } };
+  const text = { type: 'string' };
+  const flag = { type: 'boolean' };
+  const options = { out: text, target: text, modules: flag, help: flag };
   try {
     const { positionals, values } = parseArgs({ options, allowPositionals: true });
-    return positionals.join(' ') === 'build' ? values : fail(USAGE, 2);
-  } catch {
-    return fail(USAGE, 2);
+    if (values.help) exit(USAGE, 0);
+    return positionals.join(' ') === 'build' ? values : exit(USAGE, 2);
+  } catch (error) {
+    return exit(`${error.message}\n\n${USAGE}`, 2);
   }
 }
 
@@ -37,7 +40,7 @@ function environmentFor({ out, target }) {
   // A workspace around the project could replace the pinned versions.
   const env = { CGO_ENABLED: '0', ...process.env, GO111MODULE: 'on', GOWORK: 'off' };
   if (target === undefined) return env;
-  if (out === undefined || !/^\w+\/\w+$/.test(target)) fail(USAGE, 2);
+  if (out === undefined || !/^\w+\/\w+$/.test(target)) exit(`--target needs OS/ARCH, and --out\n\n${USAGE}`, 2);
   const [GOOS, GOARCH] = target.split('/');
   return { ...env, GOOS, GOARCH };
 }
@@ -45,8 +48,8 @@ function environmentFor({ out, target }) {
 /** Asks in the module's folder, where Go can switch to a newer toolchain (https://go.dev/doc/toolchain). */
 function checkGo(env) {
   const { error, status, stdout, stderr } = spawnSync('go', ['version'], { cwd: source, env, encoding: 'utf8' });
-  if (status !== 0) fail(`cannot run go: ${error?.message ?? stderr.trim()}\n${NEEDS}`);
-  if (Number(/go1\.(\d+)/.exec(stdout)?.[1]) < GO_MINOR) fail(`found ${stdout.trim()}\n${NEEDS}`);
+  if (status !== 0) exit(`cannot run go: ${error?.message ?? stderr.trim()}\n${NEEDS}`);
+  if (Number(/go1\.(\d+)/.exec(stdout)?.[1]) < GO_MINOR) exit(`found ${stdout.trim()}\n${NEEDS}`);
 }
 
 const values = parse();

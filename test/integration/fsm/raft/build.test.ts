@@ -1,0 +1,33 @@
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { expect, it, onTestFinished } from 'vitest';
+
+import { root } from '../../../support/repository/repository.js';
+
+/** Runs the command with a Go that only prints its version, its environment and its arguments. */
+function build(version: string | undefined, ...args: string[]) {
+  const PATH = mkdtempSync(join(tmpdir(), 'memoir-go-'));
+  onTestFinished(() => rmSync(PATH, { recursive: true }));
+  const script = `#!/bin/sh\necho "go${version} $GOOS $GOARCH $GOWORK $*"`;
+  if (version !== undefined) writeFileSync(join(PATH, 'go'), script, { mode: 0o755 });
+  return spawnSync(process.execPath, [join(root, 'raftd/build.mjs'), 'build', ...args], {
+    env: { PATH },
+    encoding: 'utf8',
+  });
+}
+
+it.each([undefined, '1.19.8'])('names the version of Go that it needs, if it finds %s', (version) => {
+  expect(build(version)).toMatchObject({ status: 1, stderr: expect.stringContaining('needs Go 1.26') });
+});
+
+it('builds the pinned modules for a target', () => {
+  const { stdout } = build('1.26.0', '--modules', '--target', 'windows/arm64', '--out', '/raftd.exe');
+  expect(stdout).toMatch(/windows arm64 off build -mod=readonly .* -o \/raftd.exe/);
+});
+
+it('does not replace its own raftd by that of a target', () => {
+  expect(build('1.26.0', '--target', 'windows/arm64')).toMatchObject({ status: 2, stdout: '' });
+});
