@@ -3,6 +3,7 @@ import type { Hosting } from '../plan-machine.js';
 import type { Answer } from '../types.js';
 import { Background } from './background.js';
 import { checkConversion } from './check-conversion.js';
+import { CommandWindow } from './command-window.js';
 import type { Consensus, ConsensusListener, ConsensusPlan } from './consensus.js';
 import { Leader } from './leader/leader.js';
 import type { LeaderSettings } from './leader/leader-parts.js';
@@ -15,7 +16,7 @@ import type { NodeStatus } from './node-types.js';
 import { noLeader, Proposals } from './proposals.js';
 import { Reads } from './reads.js';
 import { Releases, type ReleaseOptions } from './releases.js';
-import { LeaderClient, respond } from './requests.js';
+import { LeaderClient, NO_LEADER, respond } from './requests.js';
 import { Deadline, sleep, type Runtime } from './runtime.js';
 
 /** The checked options of `openNode`. */
@@ -46,6 +47,7 @@ export class Host {
   leader: Leader | undefined;
   readonly settings: HostSettings;
   readonly #proposals: Proposals;
+  readonly #window: CommandWindow;
   #applier!: LogApplier;
   #background: Background | undefined;
   #closed: Promise<void> | undefined;
@@ -56,6 +58,7 @@ export class Host {
     this.runtime = settings.runtime;
     this.state = new NodeState(this.runtime, settings.onError);
     this.#proposals = new Proposals(this.state, this.runtime);
+    this.#window = new CommandWindow(this.#proposals, this.state, this.runtime);
     this.releases = new Releases(settings.newest, settings.previous, this.hosting(true));
   }
 
@@ -177,7 +180,7 @@ export class Host {
     // A node that lags would learn only much later that the term or the release has changed.
     const isSettled = state.freshness.hasStarted && !state.isReplacing;
     if (!isSettled && !(await state.until(() => state.freshness.hasStarted, deadline))) {
-      const why = state.leader === undefined ? 'this node knows of no leader' : state.leaderNotReady;
+      const why = state.leader === undefined ? NO_LEADER : state.leaderNotReady;
       throw noLeader('the command was not run', why);
     }
     const release = (): number => {
@@ -188,7 +191,7 @@ export class Host {
       const advice = number > active ? '. Use node.previous until all members have the new one' : '';
       throw new MemoirError('LogRefused', message + advice, { reason: 'ReleaseInactive' });
     };
-    return (await this.#proposals.propose({ payload, release, send: (entry) => client.send(entry) }, deadline))!;
+    return (await this.#window.propose({ payload, release, send: (entry) => client.send(entry) }, deadline))!;
   }
 
   close(): Promise<void> {
@@ -200,7 +203,7 @@ export class Host {
     const { state, machines, consensus } = this;
     await machines.current.fsm.setup.effects?.close();
     this.#isDraining = true;
-    await this.#waitUntil(() => this.#proposals.size === 0);
+    await this.#waitUntil(() => this.#proposals.size === 0 && this.#window.waiting === 0);
     const hasSuccessor = state.members.some(
       ({ id, isVoter, isReachable }) => id !== consensus.id && isVoter && isReachable,
     );

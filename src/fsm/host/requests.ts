@@ -67,6 +67,7 @@ export interface LeaderClientParts {
 /** The pause before a request is sent again, in ms. */
 export const RETRY_MS = 50;
 
+export const NO_LEADER = 'this node knows of no leader';
 export const NO_ANSWER = 'the leader has not answered in time';
 
 /** Sends requests to the leader, which may be this node. */
@@ -126,7 +127,7 @@ export class LeaderClient {
 
   async #exchange(request: Uint8Array): Promise<unknown> {
     const { consensus, state, leader } = this.#parts;
-    if (state.leader === undefined) throw refused('this node knows of no leader');
+    if (state.leader === undefined) throw refused(NO_LEADER);
     const own = leader();
     const response = await (own === undefined ? consensus.requestLeader(request) : respond(own, request));
     const { result, error } = fromJson(response) as Response;
