@@ -1,8 +1,9 @@
 import { effects, openStore } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { replay } from 'memoir/replay';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 
+import { eventually } from '../../test/support/async/eventually.js';
 import { commands, events, recordedShop, sender, tables } from '../../test/support/servers/recorded-shop.js';
 import { memoir, memoirIn, scratch, valuesIn } from './support/memoir.js';
 import * as next from './support/next-shop.js';
@@ -62,7 +63,7 @@ it('reaches the state of a folder with its deliveries and generated ids', async 
     retain: 'all',
     keep: { batches: 2 },
   });
-  await vi.waitFor(() => expect(store.head).toBeGreaterThan(6));
+  await eventually(() => expect(store.head).toBeGreaterThan(6));
   using onto = await store.fork({ at: 0 });
   const { verdict, to } = await replay(store, { onto, commands });
   expect([verdict, onto.stateHash()]).toEqual(['same', store.stateHash(to)]);

@@ -3,6 +3,7 @@ import * as z from 'zod';
 
 import { createStore, decideOn, decider, readSnapshot, type FactOf } from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
+import { eventually } from '../../../support/async/eventually.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import {
   dataIn,
@@ -196,7 +197,7 @@ describe('two releases on a shared log', () => {
     await put('users', { id: '2', state: 'b' })(newer);
     const append = vi.spyOn(medium, 'append');
     const refused = expect(put('users', { id: '3', state: 'a' })(older)).rejects.toThrow('cannot be read');
-    await vi.waitFor(() => expect(append).toHaveBeenCalled());
+    await eventually(() => expect(append).toHaveBeenCalled());
     wake.mockRestore();
     medium.wake();
     await refused;

@@ -2,8 +2,9 @@ import { cpSync } from 'node:fs';
 
 import { createStore, openStore } from 'memoir';
 import { fileLog } from 'memoir/log/file';
-import { expect, it, vi } from 'vitest';
+import { expect, it } from 'vitest';
 
+import { eventually } from '../../../support/async/eventually.js';
 import {
   compactFiles,
   insert,
@@ -140,7 +141,7 @@ it('a waiting consumer whose filter skips every batch stays at the head', async 
   const items = store.follow({ hold: true, name: 'export', kinds: ['delete'] });
   void items.next();
   await insert(store, 1, 20);
-  await vi.waitFor(() => expect(store.consumers()).toMatchObject([{ offset: 20, status: 'held' }]));
+  await eventually(() => expect(store.consumers()).toMatchObject([{ offset: 20, status: 'held' }]));
 });
 
 it('a named consumer with markers continues after a restore, and holds the new history', async () => {

@@ -8,9 +8,10 @@ import { event, json, openStore, projection, readLog, table } from 'memoir';
 import { avro } from 'memoir/avro';
 import { fileLog, type FileLogOptions } from 'memoir/log/file';
 import { sharedLog } from 'memoir/log/shared';
-import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 
 import { goldenTables, inMemory } from '../../../golden/history.js';
+import { eventually } from '../../../support/async/eventually.js';
 import { fastDisk } from '../../../support/logs/fast-disk.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { root } from '../../../support/repository/repository.js';
@@ -157,7 +158,7 @@ describe('a reader that follows the log', () => {
     await store.erase({ table: 'people', key: 'p3' }, { fields: { email: 'nobody@example.org' } });
     await store.erase({ table: 'people', key: 'p4' });
     await store.transact((tx) => tx.people.update('p5', { age: 0 }));
-    await vi.waitFor(() => expect(reader.head).toBe(43), 8000);
+    await eventually(() => expect(reader.head).toBe(43));
     expect(seen).toEqual(Array.from({ length: 43 }, (_, i) => i + 1));
     expect(sizes).toEqual([10, 9]);
     for (let offset = 1; offset <= 43; offset++) expect(reader.batch(offset)).toEqual(store.batch(offset));
@@ -186,13 +187,13 @@ describe('what reads the log meanwhile', () => {
       const batches = readLog({ ...definitions, log: logOf(), follow: true, signal: stopped.signal });
       for await (const { offset } of batches) seen.push(offset);
     })();
-    await vi.waitFor(() => expect(seen).toHaveLength(40), 5000);
+    await eventually(() => expect(seen).toHaveLength(40));
     const to = `${dir}-copies`;
     onTestFinished(() => rmSync(to, { recursive: true, force: true }));
     const copies = [0, 1, 2].map(async (i) => logOf().backup(join(to, String(i))));
     for (const key of ['p1', 'p2', 'p3']) await store.erase({ table: 'people', key });
     for (const report of await Promise.all(copies)) expect(report.isWhole).toBe(true);
-    await vi.waitFor(() => expect(seen).toEqual(Array.from({ length: 43 }, (_, i) => i + 1)), 5000);
+    await eventually(() => expect(seen).toEqual(Array.from({ length: 43 }, (_, i) => i + 1)));
     stopped.abort();
     await reading;
   });

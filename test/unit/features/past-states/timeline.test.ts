@@ -16,6 +16,7 @@ import { addIntervals, nextBoundary, parseInterval } from '../../../../src/featu
 import { BlockLog } from '../../../../src/log/blocks/block-log.js';
 import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
 import { errorOf } from '../../../support/assertions/thrown-errors.js';
+import { eventually } from '../../../support/async/eventually.js';
 import { fakeMinutes } from '../../../support/async/fake-time.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { LedgerFolder } from '../../../support/stores/ledger.js';
@@ -77,17 +78,17 @@ describe.each(KINDS)('timeline on a store in a %s', (kind) => {
     const { store, model, fill } = await openShop(kind, 300);
     const seen = collect(timeline(store, mixed));
     await fill(100);
-    await vi.waitFor(() => expect(seen.points).toEqual(changesOf(model, mixed, 1, 400)));
+    await eventually(() => expect(seen.points).toEqual(changesOf(model, mixed, 1, 400)));
     await store.close();
-    await vi.waitFor(() => expect(seen.end).toBe('complete'));
+    await eventually(() => expect(seen.end).toBe('complete'));
   });
 
   it('ends at an erasure', async () => {
     const { store } = await openShop(kind, 100);
     const seen = collect(timeline(store, email));
-    await vi.waitFor(() => expect(seen.points.at(-1)?.offset).toBe(90));
+    await eventually(() => expect(seen.points.at(-1)?.offset).toBe(90));
     await store.erase({ table: 'customers', key: 'c2' });
-    await vi.waitFor(() => expect(seen.end).toMatchObject({ code: 'LineageChanged', reason: 'HistoryErased' }));
+    await eventually(() => expect(seen.end).toMatchObject({ code: 'LineageChanged', reason: 'HistoryErased' }));
     expect([seen.points.at(-1)?.offset, store.holders()]).toEqual([90, []]);
   });
 });
@@ -101,16 +102,16 @@ describe('timeline', () => {
     void write(store as never);
     const seen = collect(timeline(store, size));
     await store.restore(empty, { lineage: 'another' });
-    await vi.waitFor(() => expect(seen.end).toMatchObject({ code: 'LineageChanged' }));
+    await eventually(() => expect(seen.end).toMatchObject({ code: 'LineageChanged' }));
   });
 
   it('holds the batches of a burst that is longer than the window, and nothing once it is unsubscribed', async () => {
     const store = createStore({ tables, keep: { batches: 2 } });
     const seen = collect(timeline(store, (db) => db.customers.size));
     for (let n = 0; n < 100; n++) void write(store as never);
-    await vi.waitFor(() => expect(seen.points.map(({ offset }) => offset)).toEqual([0, 10, 20, 30, 40, 50, 60, 70]));
+    await eventually(() => expect(seen.points.map(({ offset }) => offset)).toEqual([0, 10, 20, 30, 40, 50, 60, 70]));
     seen.subscription.unsubscribe();
-    await vi.waitFor(() => expect(store.holders()).toEqual([]));
+    await eventually(() => expect(store.holders()).toEqual([]));
   });
 
   it('emits a live point when its time has passed, with or without batches', async () => {
@@ -133,7 +134,7 @@ describe('timeline', () => {
     const { store, errors } = await openShop('folder', 100);
     store.compact(50);
     expect((await all(timeline(store, size, { to: 100 })))[0]?.offset).toBe(50);
-    await vi.waitFor(() => expect(errors).toMatchObject([{ reason: 'HistoryIncomplete', path: 'timeline' }]));
+    await eventually(() => expect(errors).toMatchObject([{ reason: 'HistoryIncomplete', path: 'timeline' }]));
     await expect(all(timeline(store, size, { from: 10, to: 100 }))).rejects.toMatchObject({ code: 'OffsetCompacted' });
   });
 
@@ -143,9 +144,9 @@ describe('timeline', () => {
     const range = { from: new Date(START), to: new Date(START + 96 * HOUR), every: '1d' } as const;
     expect((await all(timeline(fork, size, range))).map(({ offset }) => offset)).toEqual([0, 24, 24, 24, 24]);
     const seen = collect(timeline(fork, size, { from: 24 }));
-    await vi.waitFor(() => expect(seen.points).toHaveLength(1));
+    await eventually(() => expect(seen.points).toHaveLength(1));
     fork.close();
-    await vi.waitFor(() => expect(seen.end).toBe('complete'));
+    await eventually(() => expect(seen.end).toBe('complete'));
   });
 
   it.each(['folder', 'shared log'])('notices in a %s where a projection was out of date', async (kind) => {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 
 import * as t from 'io-ts';
 import { BigIntFromString, DateFromISOString, NonEmptyString, nonEmptyArray, optionFromNullable } from 'io-ts-types';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
 
 import { avro } from '../../../../src/entries/avro.js';
@@ -19,6 +19,7 @@ import {
   table,
 } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
+import { eventually } from '../../../support/async/eventually.js';
 import { CUSTOM_CODECS, MARCH } from '../../../support/codecs/io-ts-types.js';
 
 const ISO = MARCH.toISOString();
@@ -107,7 +108,7 @@ describe('a codec that has changed', () => {
     expect((await planRelease({ ...options, onError: () => undefined })).warnings).toHaveLength(1);
     await using _store = await openStore(options);
     expect(warnings).toHaveLength(atOpening);
-    await vi.waitFor(() => expect(warnings).toMatchObject([{ key: ['m0'] }]));
+    await eventually(() => expect(warnings).toMatchObject([{ key: ['m0'] }]));
   });
 
   it('is reported by the plan for the last of many events', async () => {
@@ -193,7 +194,7 @@ describe('a codec that has changed', () => {
     const snapshot = await readSnapshot(await reader.snapshot().toBytes());
     const { log: _, ...options } = optionsFor(DateFromISOString);
     createStore({ ...options, snapshot }).close();
-    await vi.waitFor(() => expect(warnings).toMatchObject([{ table: 'users' }, { event: 'Seen', offset: 1 }]));
+    await eventually(() => expect(warnings).toMatchObject([{ table: 'users' }, { event: 'Seen', offset: 1 }]));
   });
 });
 

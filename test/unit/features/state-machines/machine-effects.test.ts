@@ -10,6 +10,7 @@ import type { ReplicatedFsm } from '../../../../src/fsm/replicated-fsm.js';
 import { lineageOfCopy } from '../../../../src/log/lineage.js';
 import { platform } from '../../../../src/platform/platform.js';
 import { createStore } from '../../../../src/store/facade.js';
+import { eventually } from '../../../support/async/eventually.js';
 
 const tables = { notes: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
 const events = { Said: t.strict({ text: t.string }) };
@@ -98,7 +99,7 @@ describe('deliveries', () => {
     };
     former.effects.setActive(true);
     cluster.run('say', 'a');
-    await vi.waitUntil(() => refused.length === 3, { interval: 1 });
+    await eventually(() => expect(refused).toHaveLength(3));
     cluster.propose = propose;
     const next = cluster.join((_, key) => keys.push(key));
     await next.fsm.restore(former.fsm.snapshot().persist());

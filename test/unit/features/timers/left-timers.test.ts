@@ -1,8 +1,9 @@
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
 import { listTimers, openStore, projection, schedule } from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
+import { eventually } from '../../../support/async/eventually.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 import { rowsWith } from '../../../support/stores/releases.js';
@@ -28,7 +29,7 @@ async function parked(count: number) {
 describe('a timer that a release has parked for lack of its event type', () => {
   it('fires and repeats when a release with that type is back', async () => {
     await using store = await openStore({ ...newer, log: await parked(300) });
-    await vi.waitFor(() => expect(store.stream('s').head).toBe(300), 8000);
+    await eventually(() => expect(store.stream('s').head).toBe(300));
     expect(store.stats().timers).toMatchObject({ waiting: 300, parked: 0 });
   });
 

@@ -244,8 +244,10 @@ it('does not say that a release was not activated while it may be', async () => 
     },
   );
   await node.run('count', null);
-  held = new Promise((resolve) => setTimeout(resolve, 1500));
+  let release!: () => void;
+  held = new Promise((resolve) => (release = resolve));
   await expect(node.activate({ timeoutMs: 600 })).rejects.toMatchObject({ code: 'OutcomeUnknown' });
+  release();
   await node.waitForRelease();
 });
 

@@ -6,6 +6,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { projection, readAt, timeline } from '../../../../src/entries/index.js';
 import { queryOn } from '../../../../src/entries/query.js';
 import { HISTOGRAMS, internalsOf } from '../../../../src/store/facade.js';
+import { eventually } from '../../../support/async/eventually.js';
 import { fakeNode, tables } from '../../../support/state-machines/replaced-machines.js';
 
 const copyOfNotes = projection({
@@ -38,8 +39,7 @@ function acked(message: Item & { ack(): void }): unknown {
   return shown(message);
 }
 
-const becomes = (seen: unknown, expected: unknown): Promise<void> =>
-  vi.waitFor(() => expect(seen).toEqual(expected), { interval: 1 });
+const becomes = (seen: unknown, expected: unknown): Promise<void> => eventually(() => expect(seen).toEqual(expected));
 
 type Node = ReturnType<typeof fakeNode>;
 
@@ -119,7 +119,7 @@ describe.each(Object.entries(FORMS))('%s of the store of a node', (form, subscri
     const seen = subscribe(node, {});
     node.run('task', 'x');
     await node.installAhead(isSame);
-    await vi.waitFor(() => expect(failure(node, seen)).toBe(code), { interval: 1 });
+    await eventually(() => expect(failure(node, seen)).toBe(code));
   });
 });
 
@@ -219,7 +219,7 @@ describe('the store of a node', () => {
     node.run('task', 'a', 'b', 'c');
     await node.activate();
     node.run('note', 'a');
-    await vi.waitFor(() => expect(seen.at(-1)).toBe(4), { interval: 1 });
+    await eventually(() => expect(seen.at(-1)).toBe(4));
     expect(after).toHaveBeenCalledOnce();
   });
 

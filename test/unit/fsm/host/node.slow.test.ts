@@ -106,9 +106,11 @@ describe('commands', () => {
         cluster.member('n2').start({ ...listener, apply: (entries) => held.then(() => listener.apply(entries)) }),
     });
     await n2.run('count', null);
-    held = new Promise((resolve) => setTimeout(resolve, 150));
+    let release!: () => void;
+    held = new Promise((resolve) => (release = resolve));
     await n1.run('add', { id: 'a', name: 'web' });
     expect(n2.store.now().jobs.size).toBe(0);
+    setTimeout(release, 150);
     expect(await idsOf(n2)).toEqual(['a']);
   });
 });

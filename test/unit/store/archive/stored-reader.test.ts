@@ -1,7 +1,8 @@
 import { firstValueFrom, map, take as takeFirst, toArray } from 'rxjs';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 
 import { nodeHost } from '../../../../src/log/file/host/node-host.js';
+import { eventually } from '../../../support/async/eventually.js';
 import { compactFiles, insert, offsets, take, taskFolder } from '../../../support/stores/task-folder.js';
 
 const { open } = taskFolder();
@@ -131,9 +132,9 @@ describe('streams that begin before the batches in memory', () => {
     await new Promise((resolve) => {
       const consumer: { close(): void } = store.consume(() => resolve(consumer.close()), { from: 1, policy: 'latest' });
     });
-    await vi.waitFor(() => expect(files.size).toBe(before));
+    await eventually(() => expect(files.size).toBe(before));
     await store.close();
-    await vi.waitFor(() => expect(files.size).toBe(0));
+    await eventually(() => expect(files.size).toBe(0));
   });
 });
 

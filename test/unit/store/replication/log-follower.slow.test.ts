@@ -4,12 +4,13 @@ import { join } from 'node:path';
 
 import * as t from 'io-ts';
 import { fileLog, type FileLogOptions } from 'memoir/log/file';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 import { createStore, openStore, table } from '../../../../src/entries/index.js';
 import type { FollowingStore, LogPlan, MemoirError } from '../../../../src/entries/index.js';
 import type { Disk } from '../../../../src/entries/log-file.js';
 import { systemDisk } from '../../../../src/log/file/host/node-host.js';
+import { eventually } from '../../../support/async/eventually.js';
 import { fastDisk } from '../../../support/logs/fast-disk.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 
@@ -43,7 +44,7 @@ async function fill(store: Writer, count: number): Promise<void> {
 
 /** Waits until the reader has caught up with the writer, and compares their rows and batches. */
 async function expectSameState(reader: Reader, writer: Writer): Promise<void> {
-  await vi.waitFor(() => expect([reader.lineage, reader.head]).toEqual([writer.lineage, writer.head]), 5000);
+  await eventually(() => expect([reader.lineage, reader.head]).toEqual([writer.lineage, writer.head]));
   expect([...reader.now().items.scan('byN')]).toEqual([...writer.now().items.scan('byN')]);
   for (let offset = Math.max(reader.floor, writer.floor); offset <= reader.head; offset++)
     expect(reader.batch(offset)).toEqual(writer.batch(offset));
@@ -255,7 +256,7 @@ describe('a read-only store', () => {
     const segments = readdirSync(dir).filter((name) => name.startsWith('log-'));
     writeFileSync(join(dir, 'log-0000000000000010.avro'), new Uint8Array(100));
     expect(segments.length).toBeGreaterThan(1);
-    await vi.waitFor(() => expect(seen).toEqual(['end']), 5000);
+    await eventually(() => expect(seen).toEqual(['end']));
     expect(errors.splice(0)).toMatchObject([{ code: expect.stringMatching(/Damaged|FormatUnknown/) as string }]);
     expect([reader.head, reader.now().items.size]).toEqual([9, 7]);
     await reader.close();
@@ -268,7 +269,7 @@ describe('a read-only store', () => {
     const reader = await read();
     const seen = received(reader);
     rmSync(dir, { recursive: true });
-    await vi.waitFor(() => expect(seen).toEqual(['end']), 5000);
+    await eventually(() => expect(seen).toEqual(['end']));
     expect(errors.splice(0)).toMatchObject([{ code: 'LineageChanged' }]);
     expect([reader.head, reader.now().items.size]).toEqual([3, 3]);
     await reader.close();
@@ -287,7 +288,7 @@ describe('a read-only store', () => {
     const bytes = readFileSync(path);
     bytes[bytes.length - 30]! ^= 1;
     writeFileSync(path, bytes);
-    await vi.waitFor(() => expect(seen).toEqual(['end']), 5000);
+    await eventually(() => expect(seen).toEqual(['end']));
     expect(errors.splice(0)).toMatchObject([{ code: 'Damaged' }]);
     expect([reader.head, reader.now().items.size]).toEqual([3, 3]);
     await reader.close();
@@ -304,7 +305,7 @@ describe('a read-only store', () => {
     const [marked, plain] = [received(reader, { markers: true }), received(reader)];
     renameSync(dir, `${dir}-old`);
     renameSync(`${dir}-other`, dir);
-    await vi.waitFor(() => expect([marked, plain]).toEqual([['caughtUp 3', 'reset 9'], ['LineageChanged']]), 5000);
+    await eventually(() => expect([marked, plain]).toEqual([['caughtUp 3', 'reset 9'], ['LineageChanged']]));
     expect(reader.now().items.size).toBe(7);
     await reader.close();
     rmSync(`${dir}-old`, { recursive: true });

@@ -73,6 +73,7 @@ it.skipIf('location' in globalThis)('says that a relative url works only in a br
   expect(client.status.problem).toMatchObject({ path: 'url' });
   await expect(client.query(all)).rejects.toThrow(/only in a browser/);
   client.run('vote', 't1').catch(() => {});
+  await expect.poll(() => [fetch.mock.calls.length, errors.length]).toEqual([3, 1]);
   await new Promise((resolve) => setTimeout(resolve, 150));
   expect([fetch.mock.calls.length, client.status.connection, errors.length]).toEqual([3, 'offline', 1]);
 });

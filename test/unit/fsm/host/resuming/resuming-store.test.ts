@@ -3,12 +3,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import * as t from 'io-ts';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 
 import { openStore, table, type CheckableStore } from '../../../../../src/entries/index.js';
 import { fileLog } from '../../../../../src/entries/log-file.js';
 import { resumingStore } from '../../../../../src/fsm/host/resuming/resuming-store.js';
 import { StoreSwitch, type Generation } from '../../../../../src/fsm/host/resuming/store-switch.js';
+import { eventually } from '../../../../support/async/eventually.js';
 
 const tables = { tasks: table(t.strict({ id: t.number }), { primaryKey: 'id' }) };
 
@@ -28,7 +29,7 @@ it('continues streams that were reading old batches from a folder when it was op
   };
   const first = await open();
   await Promise.all(Array.from({ length: 30 }, (_, id) => first.store.transact((tx) => tx.tasks.insert({ id }))));
-  await vi.waitFor(() => expect(first.store.floor).toBeGreaterThan(20));
+  await eventually(() => expect(first.store.floor).toBeGreaterThan(20));
   const stores = new StoreSwitch(first.generation);
   const store = resumingStore(stores, {}) as unknown as CheckableStore<typeof tables>;
 
@@ -41,7 +42,7 @@ it('continues streams that were reading old batches from a folder when it was op
     if (offset <= 3) unacked.push(ack);
     else ack();
   });
-  await vi.waitFor(() => expect(unacked).toHaveLength(3));
+  await eventually(() => expect(unacked).toHaveLength(3));
   store.changes({ from: 1 }).subscribe(({ offset }) => seen.changes.push(offset));
   store.consume(({ offset }) => Promise.resolve(seen.consume.push(offset)), { from: 1, policy: { buffer: 5 } });
 
@@ -55,7 +56,7 @@ it('continues streams that were reading old batches from a folder when it was op
   for await (const { offset } of follower) if (seen.follow.push(offset) === 31) break;
 
   const all = Array.from({ length: 31 }, (_, i) => i + 1);
-  await vi.waitFor(() => expect(seen).toEqual({ changes: all, named: all, consume: all, follow: all }));
+  await eventually(() => expect(seen).toEqual({ changes: all, named: all, consume: all, follow: all }));
   await second.store.close();
   expect(errors).toEqual([]);
 });
