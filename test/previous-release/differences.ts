@@ -1,0 +1,11 @@
+/** The commit of the previous release, 0.5. When you move it to a newer release, empty the list below. */
+export const PREVIOUS_RELEASE = '7e9f0c6d';
+
+export interface Difference {
+  /** The name of a test or an example, as `npm run test:previous` prints it after `BROKEN`. */
+  readonly name: string;
+  readonly reason: string;
+}
+
+/** What fails on purpose with the current package. If users must act, docs/reference/upgrading.md says how. */
+export const DIFFERENCES: readonly Difference[] = [];
