@@ -21,6 +21,9 @@ const slow = ['{test,cli/test}/**/*.slow.test.ts'];
 /** Integration tests that load the sources a second time, or with mocked modules, which only Vitest's loader can do. */
 const reloading = ['test/integration/two-copies.test.ts', 'test/integration/log/file/blocking-writes.test.ts'];
 
+/** Integration tests of what differs between Chromium, Firefox and WebKit. */
+const webdriver = ['test/integration/browsers/*.test.ts'];
+
 /** The tests in a folder that reach no `node:` module, not even through what they import: they run anywhere. */
 function portable(folder: string): string[] {
   if (!existsSync(join(root, folder))) return [];
@@ -209,11 +212,12 @@ export default defineConfig({
       project('quota', { include: ['test/browser/quota/*.test.ts'], testTimeout: 120_000, browser: inChromium() }),
       compiled('integration', {
         include: ['test/integration/**/*.test.ts'],
-        exclude: reloading,
+        exclude: [...reloading, ...webdriver],
         globalSetup: ['test/support/setup/build-inspector-page.ts'],
         setupFiles: ['test/support/setup/check-stores.ts'],
         testTimeout: 60_000,
       }),
+      compiled('webdriver', { include: webdriver, testTimeout: 60_000 }),
       project('reloading', {
         include: reloading,
         setupFiles: ['test/support/setup/check-stores.ts'],

@@ -1,19 +1,20 @@
 // Installs memoir in an empty folder from its tarball, and uses it as its users do: in plain Node, by import and
 // require(), under the type checker, libraries' types included, and with Jest, esbuild, Bun, Deno and Fastify.
 // It also installs the last commit: from git, and by the README's commands (see smoke-install.mjs).
-// The argument is a tarball; without one, it builds and packs.
+// The argument is a tarball; without one, it builds and packs. With --node-only, it stops after Node and the types.
 import { execFile, execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { promisify } from 'node:util';
+import { parseArgs, promisify } from 'node:util';
 
 import { checkInstalling } from './smoke-install.mjs';
 import { checkTools, TOOLS } from './smoke-tools.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+const { values, positionals } = parseArgs({ options: { 'node-only': { type: 'boolean' } }, allowPositionals: true });
 
 // valid as JavaScript and as TypeScript
 const CONSUMER = `import { either } from 'fp-ts';
@@ -256,26 +257,33 @@ function checkBundle() {
   });
 }
 
-// npm installs all development dependencies in a clone and builds there, which takes as long as the other checks.
-const fromGit = createProject('from-git');
-const repository = `git+${pathToFileURL(root).href.replace(/\/$/, '')}`;
-const gitFailure = promisify(execFile)('npm', [...INSTALL, repository, ...peers], { cwd: fromGit }).then(
-  () => undefined,
-  (error) => error,
-);
-try {
+function checkTarball() {
   folder = createProject('project');
   check('installs from its tarball, for production', () => {
     const pack = () => join(folder, run('npm', ['pack', '--silent', '--pack-destination', folder], root));
-    run('npm', [...INSTALL, process.argv.length > 2 ? resolve(process.argv[2]) : pack(), ...peers]);
+    run('npm', [...INSTALL, positionals.length > 0 ? resolve(positionals[0]) : pack(), ...peers]);
   });
   checkParts();
   checkBundle();
-  // The binaries are in packages for each platform. Install scripts would only copy them.
-  check('the tools install', () => run('npm', [...INSTALL, '--ignore-scripts', ...TOOLS]));
-  checkTools({ folder, elsewhere, check, write, run, expectOutput });
-  const program = () => readFileSync(join(folder, 'readme.js'), 'utf8');
-  checkInstalling({ root, elsewhere, program, check, run, expectOutput });
+}
+
+async function checkToolsAndInstalling() {
+  // npm installs all development dependencies in a clone and builds there, which takes as long as the other checks.
+  const fromGit = createProject('from-git');
+  const repository = `git+${pathToFileURL(root).href.replace(/\/$/, '')}`;
+  const gitFailure = promisify(execFile)('npm', [...INSTALL, repository, ...peers], { cwd: fromGit }).then(
+    () => undefined,
+    (error) => error,
+  );
+  try {
+    // The binaries are in packages for each platform. Install scripts would only copy them.
+    check('the tools install', () => run('npm', [...INSTALL, '--ignore-scripts', ...TOOLS]));
+    checkTools({ folder, elsewhere, check, write, run, expectOutput });
+    const program = () => readFileSync(join(folder, 'readme.js'), 'utf8');
+    checkInstalling({ root, elsewhere, program, check, run, expectOutput });
+  } finally {
+    await gitFailure;
+  }
 
   const failure = await gitFailure;
   folder = fromGit;
@@ -283,8 +291,12 @@ try {
     if (failure !== undefined) throw failure;
   });
   checkParts();
+}
+
+try {
+  checkTarball();
+  if (!values['node-only']) await checkToolsAndInstalling();
 } finally {
-  await gitFailure;
   rmSync(elsewhere, { recursive: true, force: true });
 }
 process.exitCode = failures === 0 ? 0 : 1;

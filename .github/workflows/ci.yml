@@ -23,11 +23,26 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [check, package, windows, site, quick, slow, browsers, integration, programs]
+        # The stages of `.ci/run all`.
+        stage:
+          - check
+          - package
+          - quick
+          - slow
+          - browser
+          - integration
+          - cluster
+          - programs
+          - hosts
+          - tools
+          - windows
+          - site
+          - benchmarks
+          - previous
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # `npm start` reads the history
+          fetch-depth: 0 # `npm start` reads the history, and tests check out the previous release
       - run: git config --global --add safe.directory '*'
       - uses: mamba-org/setup-micromamba@v2
         with:

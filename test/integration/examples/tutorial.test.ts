@@ -152,11 +152,7 @@ describe.each(BROWSERS)('in %s', { timeout: 120_000 }, (name) => {
 });
 
 // A browser opens at most six connections to a host over HTTP/1.1.
-it.each([
-  ['tab', 'Chromium'],
-  ['window', 'Firefox'],
-  ['window', 'WebKit'],
-] as const)(
+it.each(BROWSERS.map((name) => [name === 'Chromium' ? 'tab' : 'window', name] as const))(
   'loads, updates and runs commands in seven %ss of %s',
   async (type, name) => {
     const { proxy, open } = await start(name);

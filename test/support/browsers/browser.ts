@@ -3,7 +3,10 @@ import type { Session } from './webdriver.js';
 
 export type BrowserName = keyof typeof LAUNCHERS;
 
-export const BROWSERS = Object.keys(LAUNCHERS) as readonly BrowserName[];
+const only = process.env['MEMOIR_BROWSER'];
+
+/** All browsers, unless MEMOIR_BROWSER names one. */
+export const BROWSERS = (only === undefined ? Object.keys(LAUNCHERS) : [only]) as readonly BrowserName[];
 
 /** A real browser with one profile. Await each call of it and of its tabs before the next. */
 export class Browser {
