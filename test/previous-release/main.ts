@@ -11,7 +11,7 @@ import { isPublicTest } from './release.js';
 import type { Outcome } from './reporter.js';
 
 /** The examples, and projects of the release's vitest.config.ts. */
-const PARTS = 'examples types quick slow structures browser quota integration nextjs cluster'.split(' ');
+const PARTS = 'examples types quick slow browser quota integration nextjs cluster'.split(' ');
 
 /** The release's tests run the other examples, except inspector.ts, which never ends and is only compiled. */
 const EXAMPLES = [

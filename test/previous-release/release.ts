@@ -74,8 +74,10 @@ export function isPublicTest(test: string, { files, publicNames }: Release): boo
       if (typeOnly && !test.endsWith('.test-d.ts')) continue;
       if (/^(memoir|src\/entries)\/internal/.test(specifier)) return false;
       const isEntry = /^(memoir$|memoir\/|src\/entries\/)/.test(specifier);
-      if (isEntry || (names.length > 0 && names.every((name) => publicNames.get(specifier)?.has(name))))
-        usesMemoir = true;
+      // An entry can export a class only as a type.
+      const kinds = names.map((name) => publicNames.get(specifier)?.get(name)?.kind);
+      const isPublic = kinds.length > 0 && kinds.every((kind) => kind === 'value' || (typeOnly && kind === 'type'));
+      if (isEntry || isPublic) usesMemoir = true;
       else reached.add(specifier);
     }
   }
