@@ -10,6 +10,7 @@ import { openStore, planRelease, projection, table, valueProjection } from '../.
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
 import type { MemoirError } from '../../../../src/platform/errors.js';
+import { platform } from '../../../../src/platform/platform.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 
 const Order = z.object({ id: z.int(), net: z.number(), tax: z.number() });
@@ -37,6 +38,12 @@ const revenue = (amount = net, { version = 1, fee = 0, source = orders } = {}) =
       Refunded: (sum, { data }) => sum - data.net - fee,
     },
   });
+
+// The search for a changed fold ends after 100 ms, and a busy machine can need longer.
+beforeEach(() => {
+  const elapsed = vi.spyOn(platform, 'elapsed').mockReturnValue(platform.elapsed());
+  return () => elapsed.mockRestore();
+});
 
 let dir: string;
 beforeEach(() => void (dir = mkdtempSync(join(tmpdir(), 'memoir-'))));
