@@ -216,6 +216,7 @@ export default defineConfig({
         globalSetup: ['test/support/setup/build-inspector-page.ts'],
         setupFiles: ['test/support/setup/check-stores.ts'],
         testTimeout: 60_000,
+        hookTimeout: 60_000, // hooks start servers
       }),
       compiled('webdriver', { include: webdriver, testTimeout: 60_000 }),
       project('reloading', {
