@@ -1,6 +1,7 @@
 import { Rejection } from '../../commands/rejection.js';
 import { checkOptions, MemoirError, type Abort, type LogPlan, type Tables } from '../../core/facade.js';
 import type { ReadableStore, StoreEffects } from '../../store/facade.js';
+import { checkIndex } from '../entry-indexes.js';
 import type { Answer, WaitOptions, Watched, WatchOptions } from '../types.js';
 import type { View } from '../watch.js';
 import { restoreBackup } from './backup.js';
@@ -111,8 +112,7 @@ export class Node {
   async waitFor(index: number, options: WaitOptions = {}): Promise<void> {
     checkOptions('waitFor', options, ['signal']);
     const { signal } = options;
-    if (!Number.isSafeInteger(index) || index < 0)
-      throw new MemoirError('OffsetInvalid', `an index must be a whole number from 0, got ${index}`);
+    checkIndex(index);
     if (await this.#host.state.until(() => this.appliedIndex >= index, signal)) return;
     throw new MemoirError('WaitAborted', `the wait for index ${index} was aborted`);
   }
@@ -131,6 +131,7 @@ export class Node {
     checkOptions('watch', options, ['since', 'timeoutMs', 'signal']);
     const { state, machines, runtime } = this.#host;
     const { since, signal } = options;
+    checkIndex(since);
     const start = runtime.elapsed();
     const isGone = await this.#isUnknownIndex(options);
     for (;;) {
@@ -139,8 +140,9 @@ export class Node {
       // The past is read under the present release, so it does not tell what the caller saw before the activation.
       const isOver = isGone || since < fsm.setup.hosted.release.since;
       const leftMs = options.timeoutMs > 0 ? Math.max(0, options.timeoutMs - (runtime.elapsed() - start)) : undefined;
+      const wait = isOver ? { since: fsm.appliedIndex, timeoutMs: 0 } : { timeoutMs: leftMs ?? options.timeoutMs };
       try {
-        const watched = await fsm.watch(query, { ...options, timeoutMs: isOver ? 0 : (leftMs ?? options.timeoutMs) });
+        const watched = await fsm.watch(query, { ...options, ...wait });
         // The state of a halted node stands still, which is no answer.
         state.checkRunning();
         return watched;

@@ -107,10 +107,12 @@ describe.each([false, true])('a release (folders: %s)', (hasFolders) => {
   it('is not held up by a row that was corrected last, and ends the waits of `watch`', async () => {
     const step = (job: { name: string }) => (job.name === 'bad' ? expect.unreachable() : { ...job, urgent: true });
     const next = { ...upgrading, migrate: { jobs: { 2: step } }, activation: 'manual' };
-    const { restart } = await halfUpgraded(next, 'bad');
+    const { cluster, restart } = await halfUpgraded(next, 'bad');
     const n3 = await restart(2);
     await expect(n3.activate()).rejects.toMatchObject({ code: 'SchemaIncompatible' });
     const { index: since } = await n3.previous!.run('remove', 'b');
+    // An election leaves a gap in the indexes, so a search for `since` would read the batch with the bad row.
+    cluster.elect(cluster.leader);
     const watch = () => n3.watch((db) => db.jobs.get('a')!.urgent, { since, timeoutMs: Infinity });
     const waiting = watch();
     await n3.activate();
