@@ -1,0 +1,70 @@
+import { readFileSync, readlinkSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { hostname } from 'node:os';
+import { threadId } from 'node:worker_threads';
+
+import { hasCode } from './disk.js';
+import type { Owner } from './host.js';
+
+let thisProcess: Omit<Owner, 'host'> | undefined;
+
+/** This thread, as a lock file describes it. Only the host name can change while it runs. */
+export function thisOwner(): Owner {
+  thisProcess ??= describeProcess();
+  return { ...thisProcess, host: hostname() };
+}
+
+function describeProcess(): Omit<Owner, 'host'> {
+  const start = statOf(textOf(`/proc/${process.pid}/stat`))?.start;
+  const boot = textOf('/proc/sys/kernel/random/boot_id')?.trim();
+  const pidNamespace = quietly(() => readlinkSync('/proc/self/ns/pid'));
+  return {
+    pid: process.pid,
+    thread: threadId,
+    ...(boot !== undefined && { boot }),
+    ...(start !== undefined && { start }),
+    ...(pidNamespace !== undefined && { pidNamespace }),
+  };
+}
+
+/** Whether the process of an owner is running; undefined if its id does not tell. */
+export async function isAlive(owner: Owner, me: Owner): Promise<boolean | undefined> {
+  const isOther = (mine?: string, theirs?: string): boolean =>
+    mine !== undefined && theirs !== undefined && mine !== theirs;
+  if (isOther(me.boot, owner.boot) || isOther(me.pidNamespace, owner.pidNamespace)) return undefined;
+  const stat = statOf(await readFile(`/proc/${owner.pid}/stat`, 'utf8').catch(() => undefined));
+  if (stat !== undefined) {
+    // A zombie has ended; its parent has not asked for its exit code yet.
+    if ('ZX'.includes(stat.state) || (owner.start !== undefined && owner.start !== stat.start)) return false;
+    if (owner.start !== undefined) return true;
+  }
+  try {
+    process.kill(owner.pid, 0);
+  } catch (error) {
+    if (hasCode(error, 'ESRCH')) return false;
+  }
+  // Without the time when it started, it may be another process that has the same id now.
+  return undefined;
+}
+
+/**
+ * State and start time of a process: the 3rd and 22nd field of /proc/PID/stat, see proc_pid_stat(5). They are counted
+ * from behind the name, which may contain anything.
+ */
+function statOf(line: string | undefined): { readonly state: string; readonly start: string } | undefined {
+  if (line === undefined) return undefined;
+  const fields = line.slice(line.lastIndexOf(')') + 2).split(' ');
+  return { state: fields[0]!, start: fields[19]! };
+}
+
+function textOf(path: string): string | undefined {
+  return quietly(() => readFileSync(path, 'utf8'));
+}
+
+function quietly<A>(read: () => A): A | undefined {
+  try {
+    return read();
+  } catch {
+    return undefined;
+  }
+}
