@@ -15,6 +15,12 @@ const effort = Math.max(1, Number(process.env['MEMOIR_RUNS'] ?? 100) / 100);
 /** Whether each property test has the same seed every time: see test/support/setup/runs.ts. */
 const hasUsualSeed = (process.env['MEMOIR_RUNS'] ?? process.env['MEMOIR_SEED']) === undefined;
 
+/**
+ * On Node 20, V8 spends a seventh of a run on optimizing code that a test is about to finish with. This makes it wait
+ * fifteen times as long. Newer versions lack the flag.
+ */
+const lateOptimization = process.versions.node.startsWith('20.') ? ['--interrupt-budget=2000000'] : [];
+
 /** Test files that take seconds, or count timers. Each runs with a fresh process state. */
 const slow = ['{test,cli/test}/**/*.slow.test.ts'];
 
@@ -140,6 +146,7 @@ export default defineConfig({
         include: [...unitTests, ...propertyTests, ...cliTests],
         exclude: slow,
         isolate: false,
+        execArgv: lateOptimization,
         globalSetup: ['test/support/setup/build-inspector-page.ts'],
         setupFiles: [
           'test/support/setup/runs.ts',
@@ -159,7 +166,7 @@ export default defineConfig({
       compiled('slow', {
         include: slow,
         globalSetup: ['test/support/setup/build-inspector-page.ts'],
-        setupFiles: ['test/support/setup/check-stores.ts'],
+        setupFiles: ['test/support/setup/check-stores.ts', 'test/support/setup/check-warnings.ts'],
         testTimeout: 240_000, // only to end a test that hangs: a busy machine takes five times as long
         hookTimeout: 60_000, // large stores take long to check
       }),
@@ -213,10 +220,11 @@ export default defineConfig({
       compiled('integration', {
         include: ['test/integration/**/*.test.ts'],
         exclude: [...reloading, ...webdriver],
-        globalSetup: ['test/support/setup/build-inspector-page.ts'],
+        execArgv: lateOptimization,
+        globalSetup: ['test/support/setup/build-inspector-page.ts', 'test/differential/sql/install.ts'],
         setupFiles: ['test/support/setup/check-stores.ts'],
-        testTimeout: 60_000,
-        hookTimeout: 60_000, // hooks start servers
+        testTimeout: 240_000,
+        hookTimeout: 120_000, // hooks start servers
       }),
       compiled('webdriver', { include: webdriver, testTimeout: 60_000 }),
       project('reloading', {
@@ -248,15 +256,17 @@ export default defineConfig({
       compiled('structures', {
         include: ['test/structures/**/*.test.ts'],
         setupFiles: ['test/support/setup/check-stores.ts'],
-        testTimeout: 120_000,
+        testTimeout: 240_000,
       }),
       compiled('model', {
         include: ['test/model/**/*.test.ts'],
+        execArgv: lateOptimization,
+        globalSetup: ['test/differential/sql/install.ts'],
         testTimeout: 0, // each step of a program has a time limit
       }),
       compiled('differential', {
         include: ['test/differential/**/*.test.ts'],
-        globalSetup: ['test/differential/build.ts'],
+        globalSetup: ['test/differential/build.ts', 'test/differential/sql/install.ts'],
         setupFiles: ['test/support/setup/runs.ts', 'test/support/setup/check-stores.ts'],
         testTimeout: 120_000 * effort,
       }),

@@ -3,7 +3,7 @@
 import * as t from 'io-ts';
 import { createStore, date, table } from 'memoir';
 import { queryOn } from 'memoir/query';
-import { beforeAll, expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 
 import { randomSeed } from '../../support/random/random-seed.js';
 import { TestRandom } from '../../support/random/test-random.js';
@@ -60,8 +60,6 @@ function randomPost(random: TestRandom, id: number) {
   const tags = Array.from({ length: random.below(4) }, () => random.pick(['a', 'b', 'c']));
   return { id, n: random.pick([null, 0, 1, 2]), at: new Date(ms), ms, text, tags };
 }
-
-beforeAll(() => openSqlite().close(), 900_000);
 
 it(`gives the groups and totals of SQLite (seed ${randomSeed})`, () => {
   const random = new TestRandom(randomSeed);

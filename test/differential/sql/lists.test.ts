@@ -1,6 +1,6 @@
 import { queryOnView } from 'memoir/internal';
 import type { Query } from 'memoir/query';
-import { beforeAll, expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 
 import { randomSeed } from '../../support/random/random-seed.js';
 import { TestRandom } from '../../support/random/test-random.js';
@@ -27,8 +27,6 @@ const TERMS = {
 };
 
 const OPERATORS = { eq: 'is', ne: 'is not', lt: '<', gte: '>=' };
-
-beforeAll(() => openSqlite().close(), 900_000);
 
 /** The options of a query, and the same as a statement that lacks its limit. */
 function drawList(random: TestRandom) {

@@ -1,4 +1,4 @@
-import { beforeAll, expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 
 import { prepare } from '../../../cli/src/sql/prepare.js';
 import { randomSeed } from '../../support/random/random-seed.js';
@@ -10,8 +10,6 @@ import { openSqlite } from './sqlite.js';
 
 const STORES = runs(1000);
 const STATEMENTS_PER_STORE = 40;
-
-beforeAll(() => openSqlite().close(), 900_000);
 
 /** A form in which 1, 1n and true are equal. Numbers are compared with all their digits. */
 function comparable(rows: Iterable<readonly unknown[]>, by: RandomSelect['comparedBy']): unknown {

@@ -4,7 +4,6 @@ type Connection = Omit<Sqlite, 'prepare'> & {
   prepare(sql: string): ReturnType<Sqlite['prepare']> & { all(): unknown[] };
 };
 
-// At import, since the first call in a checkout compiles SQLite, which takes longer than a test may.
 const Database = openSqlite().constructor as new (path: string) => Connection;
 
 /** Opens a database with the better-sqlite3 of the differential tests. */

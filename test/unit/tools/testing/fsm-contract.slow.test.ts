@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 
 import fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
@@ -149,7 +150,7 @@ describe('the contract fails if', () => {
         create: createMachine,
         commands,
         seed: 7,
-        otherProcess: { ...otherProcess, module, name },
+        otherProcess: { module, name },
       });
       expect(await messageOf(checks.find((check) => check.name === IN_OTHER_PROCESS)!)).toContain(
         'the state after entry',
@@ -252,7 +253,7 @@ describe('the contract fails if', () => {
     const checks = fsmContract({
       create: createWithPid,
       commands,
-      otherProcess: { ...otherProcess, name: 'createWithPid' },
+      otherProcess: { module: await bundleScript(fileURLToPath(otherProcess.module), dir), name: 'createWithPid' },
       runs: 12,
       // Few logs are tested, and with some seeds they contain no accepted command.
       seed: 7,

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 
+import '../../../support/setup/runs.js';
 import type { View } from '../../../../src/entries/core.js';
 import type { Query } from '../../../../src/entries/query.js';
 import { query, servedDesk, ticket, watch, type deskTables, type Link } from '../../../support/servers/synced-desk.js';
