@@ -13,6 +13,8 @@ export interface Owner {
    * pid.
    */
   readonly start?: string;
+  /** The same as `ps` prints it, on a system without /proc. */
+  readonly psStart?: string;
   /** The namespace of its process id. In another container, the same id means another process. */
   readonly pidNamespace?: string;
   /** The worker thread; 0 is the main thread. */

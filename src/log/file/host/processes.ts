@@ -1,10 +1,14 @@
+import { execFile, execFileSync, type ExecFileSyncOptionsWithStringEncoding } from 'node:child_process';
 import { readFileSync, readlinkSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
+import { promisify } from 'node:util';
 import { threadId } from 'node:worker_threads';
 
 import { hasCode } from './disk.js';
 import type { Owner } from './host.js';
+
+const PS_TIMEOUT_MS = 5000;
 
 let thisProcess: Omit<Owner, 'host'> | undefined;
 
@@ -16,6 +20,8 @@ export function thisOwner(): Owner {
 
 function describeProcess(): Omit<Owner, 'host'> {
   const start = statOf(textOf(`/proc/${process.pid}/stat`))?.start;
+  const needsPs = start === undefined && process.platform !== 'win32';
+  const psStart = needsPs ? quietly(() => startIn(execFileSync(...ps(process.pid)))) : undefined;
   const boot = textOf('/proc/sys/kernel/random/boot_id')?.trim();
   const pidNamespace = quietly(() => readlinkSync('/proc/self/ns/pid'));
   return {
@@ -23,6 +29,7 @@ function describeProcess(): Omit<Owner, 'host'> {
     thread: threadId,
     ...(boot !== undefined && { boot }),
     ...(start !== undefined && { start }),
+    ...(psStart !== undefined && { psStart }),
     ...(pidNamespace !== undefined && { pidNamespace }),
   };
 }
@@ -43,8 +50,28 @@ export async function isAlive(owner: Owner, me: Owner): Promise<boolean | undefi
   } catch (error) {
     if (hasCode(error, 'ESRCH')) return false;
   }
-  // Without the time when it started, it may be another process that has the same id now.
-  return undefined;
+  // Unless it has started at the same time, it may be another process that has the same id now.
+  return owner.psStart !== undefined && owner.psStart === (await psStartOf(owner.pid)) ? true : undefined;
+}
+
+async function psStartOf(pid: number): Promise<string | undefined> {
+  try {
+    return startIn((await promisify(execFile)(...ps(pid))).stdout);
+  } catch {
+    return undefined;
+  }
+}
+
+/** The call that prints state and start time. In ps(1) of macOS, `lstart` is `%c` of strftime(3): a local time. */
+function ps(pid: number): [string, string[], ExecFileSyncOptionsWithStringEncoding] {
+  const args = ['-o', 'state=', '-o', 'lstart=', '-p', String(pid)];
+  const env = { PATH: `${process.env['PATH'] ?? '/usr/bin'}:/bin`, LC_ALL: 'C', TZ: 'UTC' };
+  return ['ps', args, { env, encoding: 'utf8', stdio: 'pipe', timeout: PS_TIMEOUT_MS }];
+}
+
+/** Undefined for a zombie. */
+function startIn(output: string): string | undefined {
+  return /^[^Z]\S*\s+(.+)$/.exec(output.trim())?.[1];
 }
 
 /**

@@ -1,16 +1,16 @@
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 
 import { fileLog } from 'memoir/log/file';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import { TestProcesses } from '../../../../support/processes/test-processes.js';
+import { TestProcess, TestProcesses } from '../../../../support/processes/test-processes.js';
 
 let processes: TestProcesses;
 beforeAll(async () => {
   processes = await TestProcesses.open('test/support/processes/file-log-writer.ts');
-}, 60_000);
+});
 afterAll(() => processes.remove());
 
 describe('the writer lock', () => {
@@ -26,7 +26,7 @@ describe('the writer lock', () => {
     await (await plan.open()).close();
   });
 
-  it('of a killed process is taken over by exactly one of several processes', { timeout: 60_000 }, async () => {
+  it('of a killed process is taken over by exactly one of several processes', async () => {
     for (let round = 0; round < 6; round++) {
       const owner = processes.start('contended', 'hold');
       expect(await owner.opened()).toBe('open 0');
@@ -53,5 +53,38 @@ describe('the writer lock', () => {
     const first = await fileLog({ dir, host: { me: { pid: 1, host: 'elsewhere' } } }).open();
     await expect(fileLog({ dir }).open()).rejects.toThrow(/in process 1 on "elsewhere": close it there/);
     await first.close();
+  });
+});
+
+describe('the lock of a paused writer, without /proc,', () => {
+  const preload = new URL('../../../../support/processes/without-proc.mjs', import.meta.url).href;
+  function start(log: string, env = {}) {
+    const started = new TestProcess(['--import', preload, processes.script, join(processes.dir, log), 'hold'], env);
+    onTestFinished(() => started.kill());
+    return started;
+  }
+  async function pausedOn(log: string) {
+    const owner = start(log);
+    expect(await owner.opened()).toBe('open 0');
+    owner.signal('SIGSTOP');
+    return owner;
+  }
+
+  it('is kept until it is killed, whatever time zone the next one has', async () => {
+    const owner = await pausedOn('paused');
+    expect(await start('paused', { TZ: 'JST-9' }).opened()).toBe('refused LogLocked');
+    await owner.kill();
+    expect(await start('paused').opened()).toBe('open 0');
+  });
+
+  it('is taken over if the process with its id has started at another time', async () => {
+    await pausedOn('later');
+    const dir = join(processes.dir, 'later');
+    const lock = join(
+      dir,
+      readdirSync(dir).find((name) => name.startsWith('lock'))!,
+    );
+    writeFileSync(lock, readFileSync(lock, 'utf8').replace(/"psStart":"\w{3}/, '"psStart":"Old'));
+    expect(await start('later').opened()).toBe('open 0');
   });
 });
