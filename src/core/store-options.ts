@@ -40,6 +40,12 @@ export interface CoreOptions<S extends Tables> extends Partial<Limits> {
    * arguments of a fold or a stream's `where`. The other parts of a batch are copies.
    */
   readonly mode?: 'development' | 'production';
+  /**
+   * Which copy of the row the callback of `update` gets. It may modify a `deep` copy at any depth. A `shallow` one
+   * shares its nested objects with earlier reads, so `===` and `indexOf` find them; they are frozen in both modes.
+   * Tables with a field for Dates, bytes or untyped data always give a deep copy. Default: `deep`.
+   */
+  readonly updateCopy?: 'deep' | 'shallow';
   /** Returns milliseconds since 1970. Default: `Date.now`. Commit times never go back, even if the clock does. */
   readonly clock?: () => number;
   /** The lineage of the log: the id that distinguishes its offsets from those of other logs. Default: a random id. */

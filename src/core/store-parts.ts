@@ -107,7 +107,6 @@ export function createStoreParts<P>(init: StorePartsInit, addFeatures: (parts: S
     clock,
     development,
     metadata: pending,
-    limits: settings,
     deliverWarnings: settings.deliverWarnings,
     lineage: init.tokenLineage,
     trackReads: readTracker({ ...shared, liveQueries }, classes),

@@ -27,6 +27,7 @@ export const CORE_OPTIONS = [
   'keep',
   'strict',
   'mode',
+  'updateCopy',
   'clock',
   'lineage',
   'onError',
@@ -46,9 +47,11 @@ export function checkOptionNames(options: unknown, known: readonly string[], adv
 
 /** Checks the options other than `tables`, and fills in defaults. @throws `DefinitionInvalid` */
 export function coreSettings(options: CoreOptions<Tables>): Omit<StoreSettings, 'definitions'> {
-  const { mode = 'development', keep = DEFAULT_KEEP } = options;
+  const { mode = 'development', updateCopy = 'deep', keep = DEFAULT_KEEP } = options;
   if (!['development', 'production'].includes(mode))
     throw invalid('mode', `must be 'development' or 'production', got ${show(mode)}`);
+  if (!['deep', 'shallow'].includes(updateCopy))
+    throw invalid('updateCopy', `must be 'deep' or 'shallow', got ${show(updateCopy)}`);
   checkKeep(keep);
   const { filterRows } = strictSettings(options.strict);
   const { clock = platform.clock, onError = platform.onError, lineage = platform.lineage() } = options;
@@ -64,6 +67,7 @@ export function coreSettings(options: CoreOptions<Tables>): Omit<StoreSettings, 
     history: { batches: Infinity },
     filterRows,
     development: mode === 'development',
+    updateCopy,
     clock,
     lineage,
     onError: report,

@@ -22,7 +22,7 @@ import type { StoreMetadata } from './metadata/store-metadata.js';
 import { UnrecordedIds } from './metadata/unrecorded-ids.js';
 import type { Committer } from './commit/committer.js';
 import { OpenTransaction, type PublicTransaction } from './transaction.js';
-import type { Limits } from './writes/write-context.js';
+import type { WriteSettings } from './writes/write-context.js';
 
 export interface TransactionRunnerParts {
   readonly deliverWarnings: () => void;
@@ -31,7 +31,7 @@ export interface TransactionRunnerParts {
   readonly retained: RetainedLog;
   readonly committer: Committer;
   readonly retention: Retention;
-  readonly limits: Limits;
+  readonly settings: WriteSettings;
   readonly metadata: StoreMetadata;
   readonly development: boolean;
   readonly clock: () => number;
@@ -251,11 +251,11 @@ export class TransactionRunner {
 
   /** Runs `work` in a transaction of the engine, and rolls that back if anything is thrown. */
   #run<A>(work: (tx: OpenTransaction) => A, { id, meta }: BatchLabels, at = this.now()): A {
-    const { engine, log, committer, limits, development, lineage = log.lineage } = this.#parts;
+    const { engine, log, committer, settings, development, lineage = log.lineage } = this.#parts;
     engine.begin();
     const tx = new OpenTransaction({
       engine,
-      limits,
+      settings,
       sequences: this.#parts.metadata.sequences,
       hooks: this.hooks,
       development,

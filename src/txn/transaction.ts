@@ -9,13 +9,13 @@ import { RESERVED_PREFIX } from './metadata/reserved-sequences.js';
 import { seededRandom } from './seeded-random.js';
 import type { BatchEvents, TransactionHooks } from './transaction-hooks.js';
 import { UntypedTableWriter } from './writes/table-writer.js';
-import type { ConstraintChecks, Limits, RowHooks, WriteContext } from './writes/write-context.js';
+import type { ConstraintChecks, Limits, RowHooks, WriteContext, WriteSettings } from './writes/write-context.js';
 
 type BodyHook = 'rows' | 'checkTable' | 'onDerivedTable' | 'openEvents';
 
 export interface TransactionStart {
   readonly engine: Engine;
-  readonly limits: Limits;
+  readonly settings: WriteSettings;
   readonly sequences: ReadonlyMap<string, number>;
   /** Undefined if it only writes rows. */
   readonly hooks: Partial<Pick<TransactionHooks<OpenTransaction>, BodyHook>> | undefined;
@@ -40,6 +40,7 @@ export class OpenTransaction implements WriteContext {
   readonly meta: Meta;
   readonly engine: Engine;
   readonly development: boolean;
+  readonly updateCopy: WriteContext['updateCopy'];
   limits: Limits;
   /** The new values of sequences that this transaction has changed. */
   changedSequences: Map<string, number> | undefined;
@@ -66,9 +67,10 @@ export class OpenTransaction implements WriteContext {
   #open = true;
 
   constructor(start: TransactionStart) {
-    const { engine, limits, sequences, hooks, development, lineage, offset, at, id, meta } = start;
+    const { engine, settings, sequences, hooks, development, lineage, offset, at, id, meta } = start;
     this.engine = engine;
-    this.limits = limits;
+    this.limits = settings;
+    this.updateCopy = settings.updateCopy;
     this.#sequences = sequences;
     this.#hooks = hooks;
     this.rowHooks = hooks?.rows;

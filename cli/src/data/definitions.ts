@@ -37,6 +37,7 @@ export interface Definitions {
   readonly events?: Events;
   readonly projections?: readonly Projection[];
   readonly migrate?: Migrate<Tables>;
+  readonly updateCopy?: NonNullable<StoreOptions<Tables>['updateCopy']>;
 }
 
 /** What it needs to write, too. */
@@ -57,7 +58,7 @@ export const OWN_LIBRARY: Library = {
   loadReplay: () => import('memoir/replay'),
 };
 
-const NAMES = ['tables', 'events', 'projections', 'migrate'] as const;
+const NAMES = ['tables', 'events', 'projections', 'migrate', 'updateCopy'] as const;
 const NAMES_TO_WRITE = ['upgrades', 'limits', 'rowBytesMax'] as const;
 /** What else decides how a release opens a log, and whether it can fire its timers. */
 const NAMES_TO_PLAN = ['drop', 'effects', 'streamsAsState', 'repeats'] as const;

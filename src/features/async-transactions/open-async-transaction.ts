@@ -269,7 +269,7 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
     const hooks = { openEvents: (open: OpenTransaction) => new TransactionEvents(open, events) };
     const tx = new OpenTransaction({
       engine: own,
-      limits: settings,
+      settings,
       sequences: parts.pending.sequences,
       hooks,
       development,

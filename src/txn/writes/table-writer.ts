@@ -6,7 +6,7 @@ import { prefixInterval } from '../../codecs/keys/key-range.js';
 import { compareKeys, toKey, type Key } from '../../codecs/keys/key.js';
 import { toMemoirError, ValueError } from '../../codecs/bytes/value-error.js';
 import { refuseHiddenData } from '../../codecs/values/hidden-data.js';
-import { cloneData, isPlainObject } from '../../codecs/values/plain-data.js';
+import { isPlainObject } from '../../codecs/values/plain-data.js';
 import { PRIMARY } from '../../codecs/definitions/check-index.js';
 import { checkOutput } from '../../codecs/standard-schema/run-schema.js';
 import { blameDepth, TraversalLimits } from '../../codecs/values/traversal-limits.js';
@@ -14,7 +14,7 @@ import { UntypedTableReader } from '../../projections/views/table-reader.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 import type { WriteContext } from './write-context.js';
 import { deleteRows, removeRow, uniqueViolation, writeRow } from './write-row.js';
-import { reuseUnchanged, warnOfRestoredDefaults } from './updated-row.js';
+import { copyToUpdate, reuseUnchanged, warnOfRestoredDefaults } from './updated-row.js';
 import { DEFER_CONSTRAINTS, type DefersConstraints } from './defer-constraints.js';
 
 /**
@@ -80,7 +80,7 @@ export class UntypedTableWriter extends UntypedTableReader implements DefersCons
     const before = (slot < 0 ? undefined : this.table.rows.at(slot)) ?? this.notFound(PRIMARY, own);
     const { definition, name } = this.table;
     const isFunction = typeof change === 'function';
-    const given = isFunction ? (change as (row: Row) => unknown)(this.#copyOf(before)) : change;
+    const given = isFunction ? (change as (row: Row) => unknown)(copyToUpdate(before, definition, this.#tx)) : change;
     const normal = isFunction ? this.#normalForm(given, before) : this.#patched(before, given);
     this.#checkSameKey(own, before, normal);
     if (isFunction && !definition.isFlat) reuseUnchanged(before, normal);
@@ -89,11 +89,6 @@ export class UntypedTableWriter extends UntypedTableReader implements DefersCons
     if (definition.validate !== definition.normalize)
       warnOfRestoredDefaults(this.#tx.warn, name, given as Row, before, stored);
     return stored;
-  }
-
-  /** The row for the function of an update, which may modify it at any depth. */
-  #copyOf(row: Row): Row {
-    return this.table.definition.isFlat ? { ...row } : cloneData(row);
   }
 
   #delete(key: unknown): boolean {

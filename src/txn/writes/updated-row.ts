@@ -1,7 +1,17 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
+import type { TableDefinition } from '../../codecs/definitions/table.js';
 import { equalPlain } from '../../codecs/values/equality.js';
-import { getOwn, setOwn } from '../../codecs/values/plain-data.js';
+import { cloneData, freezePlain, getOwn, setOwn } from '../../codecs/values/plain-data.js';
 import type { Warn } from '../../platform/warnings.js';
+import type { WriteContext } from './write-context.js';
+
+/** The argument of the callback of `update`. The stored row cannot be modified through it. */
+export function copyToUpdate(row: Row, table: TableDefinition, { updateCopy }: WriteContext): Row {
+  if (table.isFlat) return { ...row };
+  if (updateCopy === 'deep' || table.hasMutableValues) return cloneData(row);
+  for (const name in row) freezePlain(row[name]);
+  return { ...row };
+}
 
 /** Gives a row that is not stored yet the objects of its predecessor where they are equal, to keep each only once. */
 export function reuseUnchanged(before: Row, after: Row): void {

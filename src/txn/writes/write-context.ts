@@ -34,12 +34,18 @@ export interface RowHooks {
   afterDelete(tx: WriteContext, table: TableState, keys: readonly Key[]): void;
 }
 
+/** The options of a store that its statements follow. */
+export interface WriteSettings extends Limits {
+  readonly updateCopy: 'deep' | 'shallow';
+}
+
 /** What statements need of their transaction. */
 export interface WriteContext extends ReadContext {
   readonly engine: Engine;
   readonly limits: Limits;
   /** If true, stored rows are frozen, and written rows must not have accessors. */
   readonly development: boolean;
+  readonly updateCopy: WriteSettings['updateCopy'];
   readonly rowHooks: RowHooks | undefined;
   constraintChecks: ConstraintChecks;
   /** The errors of all refused statements, including those that the body caught. */

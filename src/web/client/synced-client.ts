@@ -60,7 +60,7 @@ export class SyncedClient {
   #closed: Promise<void> | undefined;
 
   constructor(options: AnyOptions) {
-    const { url, tables, user, lingerMs = 5000, mode = 'development' } = options;
+    const { url, tables, user, lingerMs = 5000, mode = 'development', updateCopy = 'deep' } = options;
     this.#tables = tables;
     const onError = (this.#onError = (error: unknown): void => void detached(() => report(error, options.onError)));
     this.#warn = warnOnce(onError).warn;
@@ -68,7 +68,7 @@ export class SyncedClient {
     const queue = this.#queue;
     const commands = (this.#commands = new ClientCommands((options.commands ?? {}) as Commands<Tables>, user));
     const replica = (this.#replica = new ClientReplica({
-      options: { tables, mode, onError },
+      options: { tables, mode, updateCopy, onError },
       queue,
       commands,
       selectionOf: (query) => this.#subscriptions.selectionOf(query),

@@ -63,13 +63,13 @@ function replaceIn(
   loaded: LoadedState,
   projection: StandaloneProjection,
   projector: Projector,
-  limits: Settings,
+  settings: Settings,
 ): void {
   const { engine, head: offset, at, rows, sequences } = loaded;
-  const { development } = limits;
+  const { development } = settings;
   engine.begin();
   const labels = { offset, at, id: undefined, meta: {}, lineage: '' };
-  const tx = new OpenTransaction({ engine, limits, sequences, hooks: undefined, development, ...labels });
+  const tx = new OpenTransaction({ engine, settings, sequences, hooks: undefined, development, ...labels });
   for (const { table, before, after } of replaceTables(tx, projection, projector)) {
     if (before !== undefined) rows?.remove(tableLabel(table), before);
     if (after !== undefined) rows?.add(tableLabel(table), after);

@@ -9,13 +9,13 @@ import type { TableState } from '../../../projections/tables/table-state.js';
 import { changeOf } from '../../../txn/writes/row-change.js';
 import { Projector, type ProjectorSettings } from '../projector.js';
 import { OpenTransaction } from '../../../txn/transaction.js';
-import type { Limits } from '../../../txn/writes/write-context.js';
+import type { WriteSettings } from '../../../txn/writes/write-context.js';
 
 export interface StandaloneProjectionParts {
   /** Has the projection's tables and, if its folds read them, its sources. */
   readonly engine: Engine;
   readonly definition: ProjectionDefinition;
-  readonly settings: Limits & ProjectorSettings;
+  readonly settings: WriteSettings & ProjectorSettings;
 }
 
 /** Receives the changes of a batch while it can still be rolled back. If this throws, it is. */
@@ -140,7 +140,7 @@ export function transactionFor(
   // No spread: one of several objects takes longer than a fold (measured on Node 20).
   return new OpenTransaction({
     engine,
-    limits: settings,
+    settings,
     sequences: NO_SEQUENCES,
     hooks: undefined,
     development: settings.development,

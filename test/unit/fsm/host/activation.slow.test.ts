@@ -148,6 +148,7 @@ describe('the definitions of the active release', () => {
     ['the command set has changed', { commands: { set: set(['pending', 'running', 'failed']) } }],
     ['the command set is missing', { commands: { other: active.commands.set } }],
     ['the option idWindow has changed', { idWindow: 5 }],
+    ['the option updateCopy is new', { updateCopy: 'shallow' }],
   ])('are checked at the start: %s', async (reason, change) => {
     const { open, root } = testCluster({ hasFolders: true });
     const node = await open('n1', active);
