@@ -55,7 +55,7 @@ export type WarningReason =
   | 'EffectFailing' | 'EffectHanging' | 'EffectMissing' | 'WriteNotAwaited' | 'ConsumerHanging'
   | 'OverdueRunDropped' | 'RunPostponed' | 'FailuresIgnored' | 'JobFinished'
   // stored values and events
-  | 'CodecChanged' | 'EventsSkipped'
+  | 'CodecChanged' | 'EventsSkipped' | 'MigratedRowInvalid' | 'StepLosesField' | 'StepAmbiguous'
   // copies
   | 'EnvironmentDiffers' | 'CopyOutdated'
   // state machines

@@ -1,3 +1,4 @@
+import { printError } from './print-error.js';
 import { detached } from './async/async-context.js';
 import { onAbort, type Abort } from './async/abort.js';
 
@@ -44,13 +45,7 @@ export const platform: Platform = {
   steadyClock: () => timeOrigin() + performance.now(),
   lineage: randomIds(),
   random: () => Math.random(),
-  onError(error) {
-    const isWarning = (error as { readonly isWarning?: unknown } | undefined)?.isWarning === true;
-    console.error(
-      isWarning ? 'memoir: warning:' : 'memoir: unhandled error in a callback or in background work:',
-      error,
-    );
-  },
+  onError: printError,
   reclaimer: createReclaimer(),
   elapsed: () => performance.now(),
   pause,

@@ -42,6 +42,9 @@ const CODES: Readonly<Record<WarningReason, ErrorCode>> = {
   FailuresIgnored: 'OptionInvalid',
   JobFinished: 'OptionInvalid',
   CodecChanged: 'SchemaIncompatible',
+  MigratedRowInvalid: 'SchemaIncompatible',
+  StepLosesField: 'SchemaIncompatible',
+  StepAmbiguous: 'SchemaIncompatible',
   EventsSkipped: 'EventUnknown',
   EnvironmentDiffers: 'LineageChanged',
   CopyOutdated: 'SchemaIncompatible',
@@ -112,10 +115,21 @@ export function warnOnce(onError: (error: unknown) => void): Warnings {
   const warn: Warn = (reason, fields, message) => {
     if (!isNew(reason, warningKey(reason, fields))) return;
     // Created now, so that its stack shows the call. Delivered later, so that `onError` can use the store.
-    waiting.push(new MemoirError(CODES[reason], message(), { ...fields, reason, isWarning: true }));
+    waiting.push(createWarning(reason, fields, message()));
     void Promise.resolve().then(deliverWarnings);
   };
   return { warn, deliverWarnings };
+}
+
+/** V8 records ten frames by default, which can all be memoir's. */
+const FRAMES_MIN = 50;
+
+function createWarning(reason: WarningReason, fields: ErrorFields, message: string): MemoirError {
+  const limit: unknown = Reflect.get(Error, 'stackTraceLimit');
+  const isRaised = typeof limit === 'number' && Reflect.set(Error, 'stackTraceLimit', Math.max(limit, FRAMES_MIN));
+  const warning = new MemoirError(CODES[reason], message, { ...fields, reason, isWarning: true });
+  if (isRaised) Reflect.set(Error, 'stackTraceLimit', limit);
+  return warning;
 }
 
 export function isWarning(error: unknown): error is MemoirError {

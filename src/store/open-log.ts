@@ -42,6 +42,8 @@ export function settingsWith(
   const { codec = plan.codec, keep = plan.keep } = options;
   const resolved = resolveStoreOptions({ ...options, codec, ...(keep !== undefined && { keep }) }, isReadOnly);
   const settings = withReleaseOrder(resolved, plan);
+  const isSingleStore = !('join' in plan) && settings.releaseOrder === undefined && settings.machine === undefined;
+  if (isSingleStore) settings.releases!.isSingleStore = true;
   if (retain === undefined) return { ...settings, retain: typeof keep === 'object' ? 'window' : keep };
   checkKeep(retain, 'retain');
   return { ...settings, retain: retain === 'all' ? retain : { ...retain }, keep: narrower(settings.keep, retain) };

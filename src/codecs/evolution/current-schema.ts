@@ -56,6 +56,15 @@ export interface CurrentSchema {
   readonly releases?: Releases | undefined;
   /** If set, stored rows of all other tables are left out. */
   readonly loadedTables?: ReadonlySet<string> | undefined;
+  readonly codecCheck?: StepObserver | undefined;
+}
+
+/** Is told what migration steps do. */
+export interface StepObserver {
+  /** Steps have converted a stored row or event. */
+  noteMigrated(now: CurrentRowSchema): void;
+  /** The result of the step to a version depends on which names of a field are in its source text. */
+  noteAmbiguous(now: CurrentRowSchema, version: number, oldName: string): void;
 }
 
 /** What the definition of an event type says about its data. */
@@ -78,6 +87,7 @@ export interface StoreDefinitions {
   readonly unknownFields?: TablesWithUnknownFields;
   readonly releases?: Releases | undefined;
   readonly loadedTables?: CurrentSchema['loadedTables'];
+  readonly codecCheck?: StepObserver | undefined;
   readonly projections?: readonly { readonly tables: ReadonlyMap<string, unknown> }[];
 }
 
@@ -90,6 +100,7 @@ export function currentSchema({
   unknownFields,
   releases,
   loadedTables,
+  codecCheck,
   projections = [],
 }: StoreDefinitions): CurrentSchema {
   if (!isObject(migrate)) throw invalid('migrate', `must be { table: { 2: (row) => … } }, got ${show(migrate)}`);
@@ -104,7 +115,16 @@ export function currentSchema({
   for (const { name, row } of tables) notesOf(row, `tables.${name}`);
   for (const { name, row } of types ?? []) notesOf(row, `events.${name}`);
   const tableOrder = [...definitions.keys()];
-  return { tables: tables.sort(byName), events: types, tableOrder, drop, unknownFields, releases, loadedTables };
+  return {
+    tables: tables.sort(byName),
+    events: types,
+    tableOrder,
+    drop,
+    unknownFields,
+    releases,
+    loadedTables,
+    codecCheck,
+  };
 }
 
 function eventsToday(events: StoreDefinitions['events']): readonly CurrentRowSchema[] | undefined {

@@ -207,7 +207,7 @@ class Converters {
   }
 }
 
-function valueOf(object: Row, ids: readonly string[]): unknown {
+export function valueOf(object: Row, ids: readonly string[]): unknown {
   for (const id of ids) {
     const value = getOwn(object, id);
     if (value !== undefined) return value;

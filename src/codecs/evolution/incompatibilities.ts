@@ -1,20 +1,21 @@
 import { MemoirError } from '../../platform/errors.js';
 import type { PlacedDefinition } from '../schema-history/placed-definition.js';
 import type { Position } from '../schema-history/position.js';
+import type { Releases } from '../schema-history/releases.js';
 import type { RowSchema, TableSchema } from '../schema/store-schema.js';
 import type { CurrentRowSchema, CurrentTableSchema } from './current-schema.js';
-import type { SchemaMapping } from './schema-mapping.js';
+import { SchemaMapping } from './schema-mapping.js';
 import { shapeIncompatibilities, type FieldMatcher } from './schema-resolution.js';
 import { hasUnknownField } from './unknown-fields.js';
 
+type IsIgnored = (table: TableSchema) => boolean;
+
 /** All reasons why data of the stored schema cannot be read under the current one; empty if they may be. */
-export function schemaIncompatibilities(mapping: SchemaMapping): readonly string[] {
+export function schemaIncompatibilities(mapping: SchemaMapping, isIgnored?: IsIgnored): readonly string[] {
   const { tables, events = [] } = mapping.written;
-  const inTables = tables.flatMap((table) => {
-    const now = mapping.tableOf(table.name);
-    if (now === undefined || now.isDerived === true) return [];
-    return tableFaults(mapping, table, now).map((fault) => `${table.name}: ${fault}`);
-  });
+  const inTables = tables.flatMap((table) =>
+    isIgnored?.(table) === true ? [] : faultsOf(mapping, table).map((fault) => `${table.name}: ${fault}`),
+  );
   const inEvents = events.flatMap((event) => {
     const now = mapping.eventOf(event.name);
     return now === undefined ? [] : rowFaults(mapping, event, now).map((fault) => `event ${event.name}: ${fault}`);
@@ -23,10 +24,11 @@ export function schemaIncompatibilities(mapping: SchemaMapping): readonly string
 }
 
 /** @param what names the stored data @throws `SchemaIncompatible` with all reasons */
-export function checkReadable(mapping: SchemaMapping, what: string): void {
-  const reasons = schemaIncompatibilities(mapping);
+export function checkReadable(mapping: SchemaMapping, what: string, isIgnored?: IsIgnored): void {
+  const reasons = schemaIncompatibilities(mapping, isIgnored);
   if (reasons.length === 0) return;
-  const { tables, events = [] } = mapping.written;
+  const { events = [] } = mapping.written;
+  const tables = mapping.written.tables.filter((table) => isIgnored?.(table) !== true);
   const isTooOld =
     tables.some(({ name, version }) => version > (mapping.tableOf(name)?.version ?? Infinity)) ||
     events.some(({ name, version }) => version > (mapping.eventOf(name)?.version ?? Infinity));
@@ -36,6 +38,24 @@ export function checkReadable(mapping: SchemaMapping, what: string): void {
     : `${what} cannot be read under these definitions: ${reasons.join('; ')}. Change them, or use \`migrate\`. If ` +
       'the data are from a newer release, deploy that one again';
   throw new MemoirError('SchemaIncompatible', message, { reasons, ...(isTooOld && { reason: 'ReleaseTooOld' }) });
+}
+
+/** The stored tables that fail `checkReadable`. */
+export function unreadableTables(mapping: SchemaMapping): readonly TableSchema[] {
+  return mapping.written.tables.filter((table) => faultsOf(mapping, table).length > 0);
+}
+
+/** True if such a table is refused only when one of its rows is read. */
+export function mayBeEmpty(mapping: SchemaMapping, table: TableSchema): boolean {
+  const { written, today } = mapping;
+  return (
+    today.releases?.ignoresEmptyTables(written) === true || isInherited(mapping, table, mapping.tableOf(table.name)!)
+  );
+}
+
+function faultsOf(mapping: SchemaMapping, table: TableSchema): readonly string[] {
+  const now = mapping.tableOf(table.name);
+  return now === undefined || now.isDerived === true ? [] : tableFaults(mapping, table, now);
 }
 
 /** True if a table of a projection was written with rows that its definition cannot read. */
@@ -73,8 +93,42 @@ function rowFaults(mapping: SchemaMapping, written: RowSchema, now: CurrentRowSc
   // Going back to before a drop uses the name again, often without a value.
   const reusesName = [writer, reader].some(({ ids }) => Object.keys(ids).length > 0);
   const isCheckedByRow = writer.release >= reader.release || hasUnknownField(written.row) || reusesName;
-  if (isCheckedByRow && (now as CurrentTableSchema).isDerived !== true) return [];
-  return typeFaults({ writer, reader }, 'primaryKey' in now ? 'row' : 'data');
+  const isDerived = (now as CurrentTableSchema).isDerived === true;
+  if (isCheckedByRow && !isDerived) return [];
+  const faults = typeFaults({ writer, reader }, 'primaryKey' in now ? 'row' : 'data');
+  if (faults.length === 0 || isDerived) return faults;
+  // Types tell the mistakes of a new definition. One that the log has accepted is not refused for them later.
+  const isAccepted = reader.release < (releasesOf(mapping)?.storedCount ?? -1);
+  return isAccepted || isInherited(mapping, written, now) ? [] : faults;
+}
+
+/** Undefined for a state machine: its nodes must refuse the same releases, whatever their version of memoir. */
+function releasesOf({ today: { releases } }: SchemaMapping): Releases | undefined {
+  return releases?.own.nodeRelease === undefined ? releases : undefined;
+}
+
+/** True if a definition is a compatible patch of one that the stored one does not fit either, as after a rollback. */
+function isInherited(mapping: SchemaMapping, written: RowSchema, now: CurrentRowSchema): boolean {
+  const stored = { schema: written, placed: mapping.asWritten(written) };
+  const patch = { schema: now, placed: mapping.asDefined(now) };
+  return (releasesOf(mapping)?.predecessors ?? []).some((predecessor) => {
+    const before = SchemaMapping.of(predecessor, mapping.today);
+    const schema = before.storedAs(now);
+    if (schema?.version !== now.version || written.version !== now.version) return false;
+    const base = { schema, placed: before.asWritten(schema) };
+    return fits(base, patch) && !fits(stored, base);
+  });
+}
+
+interface Side {
+  readonly schema: Partial<TableSchema>;
+  readonly placed: PlacedDefinition;
+}
+
+function fits(from: Side, to: Side): boolean {
+  const sides = { writer: from.placed, reader: to.placed };
+  const hasSameKey = isSameKey(sides, from.schema.primaryKey ?? [], to.schema.primaryKey ?? []);
+  return hasSameKey && typeFaults(sides, '').length === 0;
 }
 
 type Sides = Readonly<Record<'writer' | 'reader', PlacedDefinition>>;

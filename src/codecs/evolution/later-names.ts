@@ -18,17 +18,21 @@ interface Renamed {
 /** A migration step. */
 interface Step {
   readonly run: (row: Row) => Row;
-  /** Its source text. */
-  readonly text: string;
+  /** True if a copy of its row is to have the later name of a field. */
+  readonly expectsLaterName: (name: string, later: string) => boolean;
+}
+
+/** Only if the source text lacks the old name, since a step that copies its row may read that from the copy. */
+export function textExpectsLaterName(text: string, name: string, later: string): boolean {
+  return mentions(text, later) && !mentions(text, name);
 }
 
 /**
- * Runs a step on a row that also has the later names of its fields. Such a name is enumerable only if the text of the
- * step has it and not the old one, since a step that copies its row may read the old name from the copy.
+ * Runs a step on a row that also has the later names of its fields. Such a name is enumerable only if it expects it.
  *
  * @param copy returns an equal argument, on which the step is tried
  */
-export function runWithLaterNames({ run, text }: Step, row: Row, table: Identity, copy: () => Row): Row {
+export function runWithLaterNames({ run, expectsLaterName }: Step, row: Row, table: Identity, copy: () => Row): Row {
   const all = lackingLaterNames(row, table);
   if (all.length === 0) return run(row);
   const readByOldName = fieldsReadBy(run, copy(), table);
@@ -38,7 +42,7 @@ export function runWithLaterNames({ run, text }: Step, row: Row, table: Identity
     const value = object[name];
     for (const later of laterNames) {
       hide(object, later, () => value);
-      if (!mentions(text, later) || mentions(text, name)) continue;
+      if (!expectsLaterName(name, later)) continue;
       object[later] = value;
       replaced.set(field, name);
     }

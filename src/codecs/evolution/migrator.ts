@@ -3,12 +3,13 @@ import { MemoirError, showOutline } from '../../platform/errors.js';
 import { ValueError } from '../bytes/value-error.js';
 import type { Row } from '../definitions/index-definition.js';
 import { PlacedDefinition } from '../schema-history/placed-definition.js';
-import type { Identity, RootIdentity } from '../schema-history/schema-history.js';
+import { findNamed, type Identity, type RootIdentity } from '../schema-history/schema-history.js';
 import { cloneData, isPlainObject } from '../values/plain-data.js';
 import { TraversalLimits } from '../values/traversal-limits.js';
+import { AmbiguityCheck, type ChooseName } from './ambiguity-check.js';
 import type { CurrentRowSchema } from './current-schema.js';
 import { fromIds, type ConvertedRow } from './from-ids.js';
-import { runWithLaterNames } from './later-names.js';
+import { runWithLaterNames, textExpectsLaterName } from './later-names.js';
 import type { EventOrigin, MigrationStep } from './migration-steps.js';
 import type { SchemaMapping } from './schema-mapping.js';
 import { asStored, stepInput } from './step-input.js';
@@ -32,17 +33,20 @@ export function migrator(mapping: SchemaMapping, writer: PlacedDefinition, now: 
     const version = writer.version + i;
     const source = i === 0 ? writer : resultOf(identity, version);
     const input = source === undefined ? asStored : stepInput(mapping.history, source, i === 0);
-    return { run: guarded(step, now, version + 1), text: String(step), input };
+    return { run: guarded(step, now, version + 1), text: String(step), version: version + 1, input };
   });
   const finish = finisher(resultOf(identity, now.version)!, reader, now);
-  const migrate = (stored: ConvertedRow, origin: EventOrigin | undefined, isAsStored: boolean): ConvertedRow => {
+  const migrate = (stored: ConvertedRow, origin: EventOrigin | undefined, choose?: ChooseName): ConvertedRow => {
+    const isAsStored = choose === undefined;
     let { row, unknown } = stored;
-    for (const { run, text, input } of steps) {
+    for (const { run, text, version, input } of steps) {
       const given = (isAsStored ? asStored : input)({ row, unknown });
       // The step may change its argument.
       const before = given.unknown.length === 0 ? undefined : cloneData(given.row);
       const copy = (): Row => input({ row, unknown }).row;
-      const step = { run: (one: Row) => run(one, origin), text };
+      const expectsLaterName = (name: string, later: string): boolean =>
+        choose!({ version, name }, textExpectsLaterName(text, name, later));
+      const step = { run: (one: Row) => run(one, origin), expectsLaterName };
       const hasNames = hasFieldHistory && !isAsStored;
       const result = hasNames ? runWithLaterNames(step, given.row, identity!, copy) : step.run(given.row);
       row = without(result, given.extras);
@@ -50,13 +54,16 @@ export function migrator(mapping: SchemaMapping, writer: PlacedDefinition, now: 
     }
     return finish({ row, unknown });
   };
-  const hasHistory = mapping.today.releases !== undefined;
+  const { releases, codecCheck } = mapping.today;
+  if (releases === undefined) return (row, unknown, origin) => migrate({ row, unknown }, origin);
+  const ambiguity = new AmbiguityCheck(({ version, name }) => codecCheck?.noteAmbiguous(now, version, name));
   return (row, unknown, origin) => {
+    codecCheck?.noteMigrated(now);
     try {
-      return migrate({ row, unknown }, origin, !hasHistory);
+      return ambiguity.run((choose) => migrate({ row, unknown }, origin, choose));
     } catch (error) {
-      if (!hasHistory || mapping.written.record !== undefined) throw error;
-      return migrate({ row, unknown }, origin, true);
+      if (mapping.written.record !== undefined) throw error;
+      return migrate({ row, unknown }, origin);
     }
   };
 }
@@ -92,9 +99,22 @@ function finisher(result: PlacedDefinition, reader: PlacedDefinition, now: Curre
       const normal = normalize(converted.row, new TraversalLimits('SchemaIncompatible')) as Row;
       return { row: normal, unknown: converted.unknown };
     } catch (error) {
-      throw incompatible(`\`migrate\` returned an invalid row of ${name}, ${showRow(row, now)}`, error);
+      throw incompatible(
+        `\`migrate\` returned an invalid row of ${name}, ${showRow(row, now)}`,
+        error,
+        adviceOn(error, reader),
+      );
     }
   };
+}
+
+/** For a stored field that a step has passed on, as one that was kept for a newer release. */
+function adviceOn(error: unknown, { identity, version }: PlacedDefinition): string {
+  const names = error instanceof ValueError ? error.path.filter((step) => !/^\d+$/.test(String(step))) : [];
+  let field: Identity | undefined = identity;
+  for (const name of names) field = findNamed(field?.fields ?? [], String(name));
+  if (field === undefined || field.version >= version) return '';
+  return `. The log has values of ${field.name}, which are lost if the step leaves it out. To keep them, define it`;
 }
 
 /** By its key, if it has one: messages are logged. */
@@ -118,8 +138,8 @@ function guarded(step: MigrationStep, now: CurrentRowSchema, version: number) {
   };
 }
 
-function incompatible(what: string, cause: unknown): MemoirError {
+function incompatible(what: string, cause: unknown, advice = ''): MemoirError {
   const says = cause instanceof ValueError ? `${cause.path.join('.')} ${cause.message}` : messageOf(cause);
   const reason = `${what}: ${says}`;
-  return new MemoirError('SchemaIncompatible', reason, { reasons: [reason], cause });
+  return new MemoirError('SchemaIncompatible', reason + advice, { reasons: [reason], cause });
 }

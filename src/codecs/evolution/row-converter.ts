@@ -1,9 +1,10 @@
-import { MemoirError } from '../../platform/errors.js';
+import { MemoirError, showOutline, type ErrorFields } from '../../platform/errors.js';
 import { ValueError } from '../bytes/value-error.js';
 import type { Row } from '../definitions/index-definition.js';
+import type { Key } from '../keys/key.js';
 import type { PlacedDefinition } from '../schema-history/placed-definition.js';
-import type { CurrentRowSchema } from './current-schema.js';
-import { fromIds, type ConvertedRow } from './from-ids.js';
+import type { CurrentRowSchema, CurrentTableSchema } from './current-schema.js';
+import { fromIds, valueOf, type ConvertedRow } from './from-ids.js';
 import { migrator } from './migrator.js';
 import type { EventOrigin } from './migration-steps.js';
 import type { SchemaMapping } from './schema-mapping.js';
@@ -23,24 +24,44 @@ export function rowConverter(mapping: SchemaMapping, writer: PlacedDefinition, n
     try {
       return second(first(row, unknown));
     } catch (error) {
-      throw error instanceof ValueError ? misfitError(error, now, writer.release >= reader.release) : error;
+      if (!(error instanceof ValueError)) throw error;
+      throw misfitError(error, now.name, keyOf(first(row, unknown), reader, now), writer.release >= reader.release);
     }
   };
 }
 
-function misfitError({ path, message }: ValueError, now: CurrentRowSchema, isOlder: boolean): MemoirError {
-  const isTable = 'primaryKey' in now;
-  const reason = `${isTable ? '' : 'event '}${now.name}: ${path.join('.')} ${message}`;
+/** @param row with ids as names @returns undefined for the data of an event */
+function keyOf(row: Row, reader: PlacedDefinition, { primaryKey }: Partial<CurrentTableSchema>): Key | undefined {
+  return primaryKey?.map((name) => valueOf(row, reader.idsAt(reader.root.fields.get(name)!))) as Key | undefined;
+}
+
+const CORRECT_ROW =
+  'Only to open the log, it is enough to correct or delete the row with the release that wrote it, unless that is ' +
+  'done, and then to call `saveSnapshot()`. Erasures, and readers of that part of the past, still fail then';
+
+function misfitError({ path, message }: ValueError, name: string, key: Key | undefined, isOlder: boolean): MemoirError {
+  const isTable = key !== undefined;
+  const reason = `${isTable ? '' : 'event '}${name}: ${path.join('.')} ${message}`;
   const problem = isOlder
     ? `this release is older than the data, and cannot read one of their ${isTable ? 'rows' : 'events'}`
     : `a stored ${isTable ? 'row' : 'event'} cannot be read under these definitions`;
   const advice = isOlder
     ? 'Deploy the newer release again, or let this one allow the value'
-    : 'Change them, give the field a default in the option `fields`, or use `migrate`';
-  return new MemoirError('SchemaIncompatible', `${problem}: ${reason}. ${advice}`, {
+    : 'If the field was renamed, give its `aliases` in the option `fields`. Otherwise change the definitions, give ' +
+      'the field a default in the option `fields`, or use `migrate`';
+  const rest = isTable ? `, in the row ${key.map(showOutline).join(', ')}. ${advice}. ${CORRECT_ROW}` : `. ${advice}`;
+  return new MemoirError('SchemaIncompatible', `${problem}: ${reason}${rest}`, {
     reasons: [reason],
     path: path.join('.'),
-    ...(isTable ? { table: now.name } : { event: now.name }),
+    ...(isTable ? { table: name, key } : { event: name }),
     ...(isOlder && { reason: 'ReleaseTooOld' }),
   });
+}
+
+/** The error for a stored row with a value that its table does not allow. */
+export type RowMisfit = MemoirError & Required<Pick<ErrorFields, 'table' | 'key' | 'path' | 'reasons'>>;
+
+export function isRowMisfit(error: unknown): error is RowMisfit {
+  if (!(error instanceof MemoirError)) return false;
+  return error.code === 'SchemaIncompatible' && error.key !== undefined && error.path !== undefined;
 }

@@ -64,6 +64,12 @@ export class SchemaMapping {
     return this.#defined.get(this.identityOf('events', stored));
   }
 
+  /** The stored definition of a table or an event type that is defined now. */
+  storedAs(now: CurrentRowSchema): RowSchema | undefined {
+    const kind = kindOf(now);
+    return this.written[kind]?.find(({ name }) => this.#defined.get(this.identityOf(kind, name)) === now);
+  }
+
   /** The event type with an id. */
   eventWithId(id: string): CurrentRowSchema | undefined {
     return this.#defined.get(findIdentity(this.history.events, id));
@@ -79,6 +85,11 @@ export class SchemaMapping {
 
   identityOf(kind: Kind, stored: string): RootIdentity | undefined {
     return rootIdentityOf(stored, kind, this.#ofWriter);
+  }
+
+  /** The same for all names that a table has had. */
+  firstIdOf(stored: string): string {
+    return this.identityOf('tables', stored)?.ids[0] ?? this.storedId('tables', stored);
   }
 
   isDropped(kind: Kind, stored: string): boolean {

@@ -5,7 +5,7 @@ import { eventNamespace, type RowSchema, type StoreSchema, type TableSchema } fr
 import type { CurrentSchema, CurrentTableSchema } from './current-schema.js';
 import { eventRowConverter, hasSameEvents } from './event-rows.js';
 import type { ConvertedRow } from './from-ids.js';
-import { checkReadable, isOutdated } from './incompatibilities.js';
+import { checkReadable, isOutdated, mayBeEmpty, unreadableTables } from './incompatibilities.js';
 import type { EventOrigin } from './migration-steps.js';
 import { isUnchanged } from './is-unchanged.js';
 import { rowConverter } from './row-converter.js';
@@ -58,9 +58,12 @@ export function migratingReaders(
   what: string,
 ): SchemaReaders {
   const mapping = SchemaMapping.of(written, today);
-  checkReadable(mapping, what);
+  const empty = new Set(unreadableTables(mapping).filter((table) => mayBeEmpty(mapping, table)));
+  checkReadable(mapping, what, (table) => empty.has(table));
+  const refusing = (table: TableSchema): TableReader =>
+    readingOf(mapping.tableOf(table.name)!.name, table, () => checkReadable(mapping, what));
   return {
-    tables: written.tables.map((table) => tableReader(codec, mapping, table)),
+    tables: written.tables.map((table) => (empty.has(table) ? refusing(table) : tableReader(codec, mapping, table))),
     events: written.events?.map((event) => eventReader(codec, mapping, event)),
   };
 }

@@ -97,13 +97,19 @@ class SchemaResolution {
   }
 
   #fields(from: RecordShape, to: RecordShape, path: string, match: FieldMatcher): string[] {
-    return to.fields.flatMap((field) => {
+    const matches = to.fields.map((field) => match(field, from, to));
+    const matched = new Set(matches.map(({ written }) => written));
+    const removed = from.fields.filter((field) => !matched.has(field));
+    return to.fields.flatMap((field, i) => {
       const at = `${path}.${field.name}`;
-      const { written, hasDefault, inner = byName } = match(field, from, to);
+      const { written, hasDefault, inner = byName } = matches[i]!;
       const isSpared = field.optional || hasDefault;
       const advice = `give it a default in the option \`fields\`: { ${pathInOptions(at)}: { default: … } }`;
-      if (written === undefined)
-        return isSpared ? [] : [`${at}: is required but missing in the stored rows: make it optional, or ${advice}`];
+      if (written === undefined) {
+        if (isSpared) return [];
+        const first = aliasAdvice(at, removed);
+        return [`${at}: is required but missing in the stored rows: ${first}make it optional, or ${advice}`];
+      }
       const may =
         written.optional && !isSpared ? [`${at}: is required but may be missing in the stored rows: ${advice}`] : [];
       return [...may, ...this.faults(written.shape, field.shape, at, inner)];
@@ -122,6 +128,14 @@ class SchemaResolution {
     const lost = from.values.map(fromEnumValue).filter((value) => !matchesShape(to, value, this.readers));
     return lost.length === 0 ? [] : [`${path}: may be ${lost.join(', ')}, which the current definition does not allow`];
   }
+}
+
+/** It goes before other advice, since a default would hide all stored values of a renamed field. */
+function aliasAdvice(path: string, removed: readonly FieldShape[]): string {
+  if (removed.length === 0) return '';
+  const names = removed.map(({ name }) => name);
+  const option = `{ ${pathInOptions(path)}: { aliases: [${names.length === 1 ? `'${names[0]}'` : '…'}] } }`;
+  return `if it was called ${names.join(' or ')}, say so in the option \`fields\`: ${option}. If it is new, `;
 }
 
 /** The key of a field in the option `fields`, given its path in a reason. */

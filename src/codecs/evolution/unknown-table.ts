@@ -26,7 +26,7 @@ export interface UnknownTable {
 
 export function unknownTable(mapping: SchemaMapping, stored: TableSchema): UnknownTable {
   const writer = mapping.asWritten(stored);
-  const id = writer.identity?.ids[0] ?? mapping.storedId('tables', stored.name);
+  const id = mapping.firstIdOf(stored.name);
   const name = mapping.spareName('tables', id);
   const { '': _, ...fieldIds } = writer.ids;
   const { version, identity, release } = writer;

@@ -31,6 +31,8 @@ export interface CaughtUpHistory {
   readonly ahead?: SchemaHistory | undefined;
   /** For a script: the releases of the program. Their effects get the script's events, too. */
   readonly program?: readonly Release[];
+  /** The releases that the program has gone back to, which the log may have missed. */
+  readonly rollbacks?: readonly StoreSchema[];
 }
 
 /** Adds the releases that a log has missed to its history. */
@@ -61,6 +63,10 @@ export class Releases {
   #isOpen = false;
   /** Increased whenever stored data are to be read or written in another way. */
   version = 0;
+  /** True for a single store with one writer, so that no other release can add rows while this one writes. */
+  isSingleStore = false;
+  /** The number of releases that the data had when they were opened. */
+  #countAtStart = 0;
 
   constructor(own: OwnRelease) {
     this.own = own;
@@ -75,6 +81,18 @@ export class Releases {
     return this.#found.history.releases.length;
   }
 
+  /** The releases that this one may be a patch of. */
+  get predecessors(): readonly StoreSchema[] {
+    return [this.#found.newest ?? [], this.#stored.rollbacks ?? []].flat();
+  }
+
+  /** True if a table of stored data need not fit its definition as long as it has no rows there. See ADR 075. */
+  ignoresEmptyTables({ record }: StoreSchema): boolean {
+    const releases = record?.history.releases ?? [];
+    const isOfNode = releases.at(-1)?.number !== undefined;
+    return this.isSingleStore && !isOfNode && releases.length <= this.#countAtStart;
+  }
+
   /** For a log that other releases would have opened if it had been in use. */
   catchUpBy(catchUp: CatchUp): void {
     this.#catchUp = catchUp;
@@ -84,12 +102,13 @@ export class Releases {
   /** Begins with the history that the schemas of a log or a snapshot have, oldest first. */
   start(schemas: readonly StoreSchema[]): void {
     const recorded = Math.max(0, ...schemas.map(({ record }) => record?.history.releases.length ?? 0));
+    this.#countAtStart = recorded;
     this.#use({ history: inferHistory(schemas), recorded, newest: schemas.at(-1) });
   }
 
   /** The same release, for other data: `start` it, and `adopt` it together with them. */
   fork(): Releases {
-    const forked = new Releases(this.own);
+    const forked = this.#forSameLog(this.own);
     forked.#isOpen = this.#isOpen;
     forked.#catchUp = this.#catchUp;
     return forked;
@@ -112,7 +131,7 @@ export class Releases {
    * @param catchUp for definitions of a release that the log has missed
    */
   forReader(definitions: Definitions, catchUp?: CatchUp): Releases {
-    const reader = new Releases({ ...definitions, drop: [] });
+    const reader = this.#forSameLog({ ...definitions, drop: [] });
     reader.#found = this.#found;
     reader.catchUpBy((found) => {
       const { history } = catchUp?.(found) ?? (found === this.#found ? this.#stored : found);
@@ -123,6 +142,7 @@ export class Releases {
   }
 
   adopt(other: Releases): void {
+    this.#countAtStart = other.#countAtStart;
     this.#use(other.#found, other.#stored);
   }
 
@@ -177,6 +197,13 @@ export class Releases {
       placed.history.releases.slice(placed.release + 1).concat(program),
     );
     return this.#newerEffects;
+  }
+
+  #forSameLog(own: OwnRelease): Releases {
+    const other = new Releases(own);
+    other.isSingleStore = this.isSingleStore;
+    other.#countAtStart = this.#countAtStart;
+    return other;
   }
 
   #use(found: FoundHistory, stored = this.#catchUp(found)): void {

@@ -3,6 +3,7 @@ import {
   byName,
   currentSchema,
   type CurrentSchema,
+  type StepObserver,
   type StoreDefinitions,
 } from '../../codecs/evolution/current-schema.js';
 import { TablesWithUnknownFields } from '../../codecs/evolution/unknown-fields.js';
@@ -47,7 +48,7 @@ export interface EncodingSettings extends StoreDefinitions {
   readonly releases: Releases | undefined;
   readonly skippedEvents: SkippedEvents;
   /** Sees each batch that is read from a stored log. */
-  readonly codecCheck?: { checkBatch(batch: AnyBatch, isSampled: boolean): void } | undefined;
+  readonly codecCheck?: (StepObserver & { checkBatch(batch: AnyBatch, isSampled: boolean): void }) | undefined;
   readonly stateHash: boolean;
   /** Set for a state machine. It must be able to take a snapshot of every state that it has accepted. */
   readonly machine?: object | undefined;

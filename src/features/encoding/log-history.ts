@@ -5,7 +5,7 @@ import type { Releases } from '../../codecs/schema-history/releases.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { ByteLog, ReadableLog, WrittenSchema } from '../../log/byte-log.js';
 import { SCHEMA_NOTE, schemaInNotes, WRITER_NOTE } from '../../log/format/schema-notes.js';
-import type { IndexableLog } from '../../log/indexed-log.js';
+import type { IndexableLog, SchemaRange } from '../../log/indexed-log.js';
 
 type Log = ReadableLog & IndexableLog;
 
@@ -25,17 +25,15 @@ export async function loadHistory(releases: Releases | undefined, log: Log): Pro
   }
 }
 
-/** Records a new release or writer note, unless the log is empty or can only do that with a batch. */
+/** Records a new release, a rollback or a writer note, unless the log is empty or can only do that with a batch. */
 export async function recordRelease(log: ByteLog, schema: WrittenSchema): Promise<void> {
   const newest = await log.newestSchema?.();
   if (newest === undefined && log.head === 0) return;
-  const added = releasesIn(schema) - releasesIn(newest);
-  const isOtherWriter = schema.notes[WRITER_NOTE] !== newest?.notes[WRITER_NOTE];
+  const own = schemaInNotes(schema.notes).record;
+  const stored = newest && schemaInNotes(newest.notes).record;
+  const added = (own?.history.releases.length ?? 0) - (stored?.history.releases.length ?? 0);
+  const isOtherWriter = own?.release !== stored?.release || schema.notes[WRITER_NOTE] !== newest?.notes[WRITER_NOTE];
   if (added > 0 || (added === 0 && isOtherWriter)) await log.recordSchema?.(schema);
-}
-
-function releasesIn(schema: WrittenSchema | undefined): number {
-  return (schema && schemaInNotes(schema.notes).record?.history.releases.length) ?? 0;
 }
 
 /** The schema of the release that has written to a log, or opened it, last. */
@@ -66,12 +64,17 @@ export async function olderSchemas(log: Log): Promise<readonly StoreSchema[]> {
     .map(({ schema }) => schema);
 }
 
-async function schemasAfter(log: ReadableLog, offset: number) {
-  const found: { readonly from: number; readonly schema: WrittenSchema }[] = [];
+/** The schemas of the entries after an offset. */
+export async function schemasAfter(log: Log, offset: number): Promise<readonly SchemaRange[]> {
   const first = Math.max(offset + 1, log.floor);
-  if (first > log.head) return found;
-  for await (const { offset: from, schema } of log.read(first))
-    if (schema.fingerprint !== found.at(-1)?.schema.fingerprint) found.push({ from, schema });
+  if (first > log.head) return [];
+  if (log.schemas !== undefined) return log.schemas().filter(({ from, to }) => to >= Math.max(from, first));
+  const found: { readonly from: number; to: number; readonly schema: WrittenSchema }[] = [];
+  for await (const { offset: to, schema } of log.read(first)) {
+    const last = found.at(-1);
+    if (schema.fingerprint === last?.schema.fingerprint) last.to = to;
+    else found.push({ from: to, to, schema });
+  }
   return found;
 }
 

@@ -1,4 +1,5 @@
 import { isSameKey, typeFaults } from '../../codecs/evolution/incompatibilities.js';
+import { definedPart } from '../../codecs/schema-history/digests.js';
 import { PlacedDefinition, rootIdentityOf } from '../../codecs/schema-history/placed-definition.js';
 import type { Position } from '../../codecs/schema-history/position.js';
 import type {
@@ -19,6 +20,12 @@ export interface RecordedDefinition extends RowSchema, Partial<Pick<TableSchema,
   readonly dropped: ReadonlyMap<number, readonly string[]>;
 }
 
+/** A table or an event type in one file. */
+interface Stored {
+  readonly schema: Pick<RecordedVersion, 'version' | 'row' | 'primaryKey' | 'bare'>;
+  readonly writer: PlacedDefinition;
+}
+
 /** A definition that fits the data in some files. @throws `SchemaIncompatible` if a step has changed the primary key */
 export function fittingDefinition(
   identity: RootIdentity,
@@ -26,24 +33,24 @@ export function fittingDefinition(
   history: SchemaHistory,
   files: readonly StoreSchema[],
 ): RecordedDefinition {
-  const stored = files.flatMap((file) => {
+  const all = files.flatMap((file): Stored[] => {
     const record = { ids: {}, release: -1, ...file.record, history };
     const own = (file[kind] ?? []).filter(({ name }) => rootIdentityOf(name, kind, record) === identity);
     return own.map((schema) => ({ schema, writer: PlacedDefinition.of(schema, kind, record) }));
   });
-  const last = lastVersion(identity);
+  const newest = new Map(all.map((one) => [one.schema.version, one]));
+  // Within a version, only a table without rows can get another key.
+  const stored = all.filter((one) => hasSameKey(one, newest.get(one.schema.version)!));
+  const last = lastVersion(identity, newest);
   const reader = new PlacedDefinition({ ...last, identity, release: Infinity });
-  const otherKey = stored.find(
-    ({ schema, writer }) =>
-      kind === 'tables' && !isSameKey({ writer, reader }, (schema as TableSchema).primaryKey, last.primaryKey!),
-  );
+  const otherKey = stored.find((one) => !hasSameKey(one, { schema: last, writer: reader }));
   if (otherKey !== undefined) {
-    const [from, to] = [(otherKey.schema as TableSchema).primaryKey, last.primaryKey!].map((key) => key.join(', '));
+    const [from, to] = [otherKey.schema.primaryKey!, last.primaryKey!].map((key) => key.join(', '));
     throw needsProgramError(identity.name, `its primary key changed from (${from}) to (${to})`);
   }
-  const fits = ({ writer }: (typeof stored)[number]): boolean =>
+  const fits = ({ writer }: Stored): boolean =>
     writer.version === last.version && (writer.release < 0 || typeFaults({ writer, reader }, 'row').length === 0);
-  return recordedDefinition(identity, stored.every(fits));
+  return recordedDefinition(identity, last, stored.every(fits));
 }
 
 export function needsProgramError(name: string, what: string): MemoirError {
@@ -52,8 +59,18 @@ export function needsProgramError(name: string, what: string): MemoirError {
   return new MemoirError('SchemaIncompatible', message, { table: name, reasons: [reason] });
 }
 
-function lastVersion({ versions }: RootIdentity): RecordedVersion {
-  return versions.reduce((a, b) => (a.version > b.version ? a : b));
+function hasSameKey(older: Stored, newer: Stored): boolean {
+  const sides = { writer: older.writer, reader: newer.writer };
+  return isSameKey(sides, older.schema.primaryKey ?? [], newer.schema.primaryKey ?? []);
+}
+
+/** @param newest by version. It counts if it has another key, since a new key alone is no new release. */
+function lastVersion(identity: RootIdentity, newest: ReadonlyMap<number, Stored>): RecordedVersion {
+  const last = identity.versions.reduce((a, b) => (a.version > b.version ? a : b));
+  const stored = newest.get(last.version);
+  const recorded = { schema: last, writer: new PlacedDefinition({ ...last, identity, release: Infinity }) };
+  if (stored === undefined || hasSameKey(stored, recorded)) return last;
+  return { ...last, ...stored.schema, row: definedPart(stored.schema.row), ids: stored.writer.ids };
 }
 
 /**
@@ -61,8 +78,7 @@ function lastVersion({ versions }: RootIdentity): RecordedVersion {
  *
  * @param isTyped false if older data do not fit these types, so that all but the key is read as plain data
  */
-function recordedDefinition(identity: RootIdentity, isTyped: boolean): RecordedDefinition {
-  const last = lastVersion(identity);
+function recordedDefinition(identity: RootIdentity, last: RecordedVersion, isTyped: boolean): RecordedDefinition {
   const { version, row, primaryKey, bare } = last;
   const dropped = new Map(identity.versions.map((one) => [one.version, droppedFields(identity, one)]));
   const about = { name: identity.name, version, dropped, ...(primaryKey && { primaryKey, bare: bare! }) };

@@ -1,7 +1,7 @@
 import { invalidDefinition } from '../../platform/errors.js';
 import { toMemoirError, ValueError } from '../../codecs/bytes/value-error.js';
 import type { Migrate } from '../../codecs/evolution/current-schema.js';
-import { joinRows } from '../../codecs/evolution/schema-resolution.js';
+import { isSameShape, joinRows } from '../../codecs/evolution/schema-resolution.js';
 import { readSchema, type RowSchema, type StoreSchema, type TableSchema } from '../../codecs/schema/store-schema.js';
 import { codecFromShape } from '../../codecs/shapes/codec-from-shape.js';
 import { joinFields } from '../../codecs/shapes/join-fields.js';
@@ -40,7 +40,7 @@ const storedTables = new WeakSet<Table>();
  *
  * @param schemas the text that `describeSchema` returns, or the `files` that a log's `inspect` reports. Given several,
  *   oldest first, the definitions fit the data of all of them. Only files record renames and drops.
- * @throws `Damaged` if a text is not a schema; `SchemaIncompatible` if the primary key of a table has changed
+ * @throws `Damaged` if a text is not a schema; `SchemaIncompatible` if a step has changed a primary key
  *
  * @example
  * ```ts
@@ -59,7 +59,9 @@ const storedTables = new WeakSet<Table>();
 export function storedDefinitions(schemas: string | readonly (string | StoredFile)[]): StoredDefinitions {
   try {
     const all = (typeof schemas === 'string' ? [schemas] : schemas).flatMap(schemaOf);
-    if (all.every(({ record }) => record === undefined)) return joinedDefinitions(all);
+    const isOfLog = typeof schemas !== 'string' && schemas.every((one) => typeof one !== 'string');
+    if (all.every(({ record }) => record === undefined))
+      return joinedDefinitions(isOfLog ? all.map(withoutFormerKeys) : all);
     const history = inferHistory(all);
     const definitionsOf = (kind: Kind): readonly RecordedDefinition[] =>
       history[kind]
@@ -84,6 +86,14 @@ function schemaOf(file: string | StoredFile): readonly StoreSchema[] {
   const { schema, history } = typeof file === 'string' ? { schema: file, history: undefined } : file;
   if (schema === undefined) return [];
   return [{ ...readSchema(schema), record: history === undefined ? undefined : recordFromJson(history) }];
+}
+
+/** A table whose primary key has changed later, and nothing else, had no rows. */
+function withoutFormerKeys(schema: StoreSchema, i: number, all: readonly StoreSchema[]): StoreSchema {
+  const newest = i === all.length - 1 ? [] : all.at(-1)!.tables;
+  const isReplaced = (old: TableSchema): boolean =>
+    newest.some(({ name, version, row }) => name === old.name && version === old.version && isSameShape(old.row, row));
+  return { ...schema, tables: schema.tables.filter((table) => !isReplaced(table)) };
 }
 
 function joinedDefinitions(all: readonly StoreSchema[]): StoredDefinitions {

@@ -16,16 +16,18 @@ export interface Opening {
   readonly written: StoreSchema | undefined;
   /** The tables and fields that its upgrades read. */
   readonly upgraded: readonly string[];
+  /** The releases that the team has gone back to. */
+  readonly rollbacks?: readonly StoreSchema[];
 }
 
 /** True if a log with this history would have refused a release for its definitions, and so stayed as it was. */
 export function isRefused(
   release: ListedRelease,
   stored: SchemaHistory,
-  { data, written, upgraded }: Opening,
+  { data, written, upgraded, rollbacks = [] }: Opening,
 ): boolean {
   const releases = new Releases(release);
-  releases.catchUpBy(() => ({ history: stored }));
+  releases.catchUpBy(() => ({ history: stored, rollbacks }));
   // Comparing schemas calls none of the functions that a current schema has.
   const today = { ...release, tableOrder: [], releases } as unknown as CurrentSchema;
   const isAccepted = unlessIncompatible(() => {

@@ -21,7 +21,12 @@ export function withReleaseOrder<S extends ReleaseOrderSettings>(settings: S, lo
   const releaseOrder = new ReleaseOrder(listedReleases, describeRelease(settings));
   settings.releases!.catchUpBy((found) => {
     const { history, ahead } = releaseOrder.catchUp(found);
-    return { history, ahead, program: releaseOrder.programIn(ahead ?? history) };
+    return {
+      history,
+      ahead,
+      program: releaseOrder.programIn(ahead ?? history),
+      rollbacks: releaseOrder.rollbacksIn(history),
+    };
   });
   return { ...settings, releaseOrder };
 }

@@ -87,10 +87,13 @@ export class ReleaseOrder {
       return previous;
     // A script has written it, or a release that the team has gone back from.
     const program = newestIn(followed, history);
-    if (program === undefined) return undefined;
-    const release = history.releases.findLastIndex((one) => isRecordOf(program, one));
-    const record = { history: emptyHistory(), release, ids: history.releases[release]!.ids ?? {} };
-    return { schema: { ...program, record }, history: history };
+    return program && { schema: placedIn(history, program), history };
+  }
+
+  /** The releases that the team has gone back to. */
+  rollbacksIn(history: SchemaHistory): readonly StoreSchema[] {
+    const abandoned = this.listed.map((one) => this.#isAbandoned(one));
+    return this.listed.filter((_, i) => !abandoned[i] && abandoned[i + 1]).map((one) => placedIn(history, one));
   }
 
   /** The number of the release that has introduced an upgrade. */
@@ -120,7 +123,8 @@ export class ReleaseOrder {
       const isNew = (upgrade: string): boolean => this.releaseOf(upgrade) === release.number;
       if (isNewer && release.upgrades.some(isNew)) stopped ??= { ...result, waitsFor: release };
       const upgraded = release.reads.filter((_, i) => isNew(release.upgrades[i]!)).flat();
-      if (isRefused(release, result.history, { data: found.newest, written, upgraded })) continue;
+      const rollbacks = this.rollbacksIn(result.history);
+      if (isRefused(release, result.history, { data: found.newest, written, upgraded, rollbacks })) continue;
       const isTakenBack = this.#isAbandoned(release) || release.wasRefused === true;
       // Going back must not itself destroy data. Nor may an import, whose data can be newer than any listed release.
       const sparesOwn = hasData && (isNewer || isTakenBack || !isOfSet);
@@ -176,6 +180,12 @@ export class ReleaseOrder {
 export function newestIn(listed: readonly ListedRelease[], { releases }: SchemaHistory): ListedRelease | undefined {
   const firsts = new Set(releases.map((one) => listed.find((it) => isRecordOf(it, one))));
   return listed.findLast((one) => firsts.has(one));
+}
+
+/** The schema of a listed release, with the ids that its names have in a history. */
+function placedIn({ releases }: SchemaHistory, listed: ListedRelease): StoreSchema {
+  const release = releases.findLastIndex((one) => isRecordOf(listed, one));
+  return { ...listed, record: { history: emptyHistory(), release, ids: releases[release]?.ids ?? {} } };
 }
 
 function isRecordOf(listed: ListedRelease, recorded: Release): boolean {

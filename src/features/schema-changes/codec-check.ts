@@ -1,7 +1,7 @@
 import type { ValueError } from '../../codecs/bytes/value-error.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { TableDefinition } from '../../codecs/definitions/table.js';
-import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
+import type { CurrentRowSchema, CurrentSchema, StepObserver } from '../../codecs/evolution/current-schema.js';
 import { systemTableOf } from '../../codecs/schema/table-roles.js';
 import { tupleOf, type AnyBatch } from '../../log/batch.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
@@ -15,6 +15,8 @@ import type { ProjectionParts } from '../derived-tables/projections-feature.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
 import type { EventDefinition } from '../events/event.js';
 import { customFieldTests, type FieldTest } from './custom-fields.js';
+import { checkMigratedRows } from './migrated-rows.js';
+import { fieldsOf } from './name-warnings.js';
 import { transformTests } from './transformed-fields.js';
 
 type Parts = EncodingParts & ProjectionParts;
@@ -42,8 +44,9 @@ const SAMPLES_MAX = 1024;
 /**
  * Warns of stored values that the codec of their field refuses, once for each field. Present rows are checked when a
  * store opens, and batches whenever they are read from a log, since opening reads only those after the newest snapshot.
+ * Migrated rows are checked with their whole schema, too, unless the log already has the release.
  */
-export class CodecCheck {
+export class CodecCheck implements StepObserver {
   readonly #today: CurrentSchema;
   /** Without those of projections, whose past a rebuild leaves as it is. */
   readonly #tables: ReadonlyMap<string, TableDefinition>;
@@ -54,12 +57,27 @@ export class CodecCheck {
   readonly #eventTests = new Map<string, Set<FieldTest>>();
   /** By the tests of a table or an event type, the number of samples so far. */
   readonly #sampled = new Map<Set<FieldTest>, number>();
+  /** The tables with rows that steps have converted, and that are still to be checked. */
+  readonly #migrated = new Set<string>();
 
   constructor(today: CurrentSchema, { definitions, derivedTables, events }: Definitions, warn: Warn) {
     this.#today = today;
     this.#tables = new Map([...definitions].filter(([name]) => !derivedTables.has(name)));
     this.#events = events;
     this.#warn = warn;
+  }
+
+  noteMigrated(now: CurrentRowSchema): void {
+    if ('primaryKey' in now) this.#migrated.add(now.name);
+  }
+
+  noteAmbiguous(now: CurrentRowSchema, version: number, oldName: string): void {
+    const message =
+      `step ${version} of ${now.name} gives different results for the old and the new name of ${oldName}, and its ` +
+      `source text decides which it gets. Read the field from the step's argument itself, as in row.${oldName}, and ` +
+      'not from a copy';
+    const fields = fieldsOf('primaryKey' in now ? 'tables' : 'events', now.name, `.${oldName}`);
+    this.#warn('StepAmbiguous', fields, () => message);
   }
 
   /**
@@ -70,16 +88,23 @@ export class CodecCheck {
     const { releases } = parts.settings;
     const isNewRelease = releases !== undefined && releases.of().history.releases.length > releases.storedCount;
     if (isNewRelease) return this.checkAllRows(parts);
-    for (const _ of this.checkRows(parts, 0, ROWS_PER_STEP));
-    void this.#checkWhenIdle(this.checkRows(parts, ROWS_PER_STEP), parts.feed);
+    for (const _ of this.#checkSlots(parts, 0, ROWS_PER_STEP));
+    void this.#checkWhenIdle(this.#checkSlots(parts, ROWS_PER_STEP), parts.feed);
   }
 
   async checkAllRows(parts: Parts): Promise<void> {
     for await (const _ of inSlices(this.checkRows(parts), SLICE_MS, platform));
   }
 
+  /** Checks all present rows. Yields before each step. */
+  *checkRows(parts: Parts): Generator<undefined> {
+    yield* this.#checkSlots(parts, 0);
+    for (const table of parts.engine.tables.values())
+      if (this.#migrated.delete(table.name)) yield* checkMigratedRows(table, this.#warn);
+  }
+
   /** Checks a range of slots in all tables but those that wait for a rebuild. Yields before each step. */
-  *checkRows(parts: Parts, from = 0, to = Infinity): Generator<undefined> {
+  *#checkSlots(parts: Parts, from: number, to = Infinity): Generator<undefined> {
     const kept = keptProjections(parts);
     for (const table of parts.engine.tables.values()) {
       const check = this.#rowCheck(table, kept.find(({ tables }) => tables.has(table.name))?.name);

@@ -6,6 +6,7 @@ import {
   findIdentity,
   findNamed,
   hasName,
+  nameOfId,
   type Identity,
   type Kind,
   type SchemaHistory,
@@ -14,7 +15,7 @@ import type { ErrorFields } from '../../platform/errors.js';
 
 /** Something in a release that looks like a mistake. */
 export interface ReleaseWarning {
-  readonly reason: 'LikelyRename' | 'NameSuspicious';
+  readonly reason: 'LikelyRename' | 'NameSuspicious' | 'StepLosesField';
   /** Only `plan` shows a `hint`: it is normal in some logs, such as one that began after a rename. */
   readonly level: 'hint' | 'warning' | 'refusal';
   /** The table, event type or field, as `drop` would name it. */
@@ -124,6 +125,8 @@ class NameCheck {
           path,
           `${what} was removed, and the alias ${alias} brings its old data back: drop it first`,
         );
+      const former = path === '' || isDropped ? undefined : replacedAlias(name, aliases, alias, siblings);
+      if (former !== undefined) this.#add('warning', path, replacedMessage(what, former, alias));
       if (!siblings.some((sibling) => hasName(sibling, alias)))
         this.#add('hint', path, `the alias ${alias} of ${what} matches nothing in the log`, true);
     }
@@ -134,6 +137,21 @@ class NameCheck {
     const fields = fieldsOf(this.#kind, name, field);
     this.#warnings.push({ reason: 'NameSuspicious', level, path: name + field, fields, message, isUnmatched });
   }
+}
+
+/** A former name of a field that is no longer among its aliases, if an alias now adds the values of another field. */
+function replacedAlias(name: string, aliases: readonly string[], alias: string, siblings: readonly Identity[]) {
+  const own = findNamed(siblings, name);
+  if ((findNamed(siblings, alias) ?? own) === own) return undefined;
+  return own?.ids.map(nameOfId).find((former) => former !== name && !aliases.includes(former));
+}
+
+function replacedMessage(field: string, former: string, alias: string): string {
+  return (
+    `an earlier release gave ${field} the alias ${former}, which still applies: rows that had both fields show the ` +
+    `value of ${former}, not of ${alias}. If that is meant, list both aliases. To correct an alias, give the field ` +
+    'a new name, in a log or a backup that this release has not opened'
+  );
 }
 
 function returnsMessage(field: string): string {

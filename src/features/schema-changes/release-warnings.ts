@@ -2,6 +2,7 @@ import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { allPositions, type Position } from '../../codecs/schema-history/position.js';
 import type { Kind, SchemaHistory } from '../../codecs/schema-history/schema-history.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
+import { lostFieldWarnings } from './lost-fields.js';
 import { isSameOrWider } from './member-types.js';
 import { fieldsOf, nameWarnings, type ReleaseWarning } from './name-warnings.js';
 import { releaseChanges, type Member, type Removed, type Turnover } from './release-changes.js';
@@ -49,7 +50,7 @@ export function releaseWarnings(mapping: SchemaMapping, { stored, upgraded, past
       else if (others.length > 0) warnings.add({ ...likelyRename(turnover, removed, others, []), level: 'hint' });
     }
   }
-  return [...warnings];
+  return [...warnings, ...lostFieldWarnings(mapping)];
 }
 
 /** For each earlier release: its removals that are dropped by now, and its additions that are still defined. */

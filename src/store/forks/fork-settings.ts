@@ -36,6 +36,7 @@ export function forkSettings(parent: FullParts, given: GivenOptions, clock: () =
   const skippedEvents = new SkippedEvents(settings.skippedEvents);
   if (given.tables !== undefined) {
     warnOfOmitted(settings, given, own.warn);
+    if (settings.releases?.isSingleStore === true) own.releases!.isSingleStore = true;
     return { ...own, skippedEvents };
   }
   // Indexes and projections may have changed since the parent was opened.

@@ -2,6 +2,8 @@ import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import { newestStoredSchema, olderSchemas } from '../../features/encoding/log-history.js';
+import { withoutEmptyTables } from '../../features/schema-changes/empty-tables.js';
+import type { ReleaseWarning } from '../../features/schema-changes/name-warnings.js';
 import { releaseWarnings, type PastReleases } from '../../features/schema-changes/release-warnings.js';
 import { pendingUpgrades } from '../../features/upgrades/pending-upgrades.js';
 import type { UpgradeDefinition } from '../../features/upgrades/upgrade.js';
@@ -17,7 +19,8 @@ export async function checkNewRelease(parts: FullParts, log: ReadableLog): Promi
   const written = await newestStoredSchema(log);
   if (written === undefined) return;
   const past = parts.settings.releases!.own.drop === 'all' ? await pastReleases(parts, log) : undefined;
-  checkRelease(parts.settings, written, pendingUpgrades(parts), past);
+  const { mapping, found } = compare(parts.settings, written, pendingUpgrades(parts), past);
+  report(parts.settings, await withoutEmptyTables(found, mapping, log, parts.settings.codec));
 }
 
 /** Of an upgrade that has left the list, the log knows only the tables. */
@@ -43,11 +46,22 @@ export function checkRelease(
   settings: FullSettings,
   written: StoreSchema,
   upgrades: readonly UpgradeDefinition[],
-  past?: PastReleases,
 ): void {
-  if (!isNew(settings)) return;
+  if (isNew(settings)) report(settings, compare(settings, written, upgrades).found);
+}
+
+function compare(
+  settings: FullSettings,
+  written: StoreSchema,
+  upgrades: readonly UpgradeDefinition[],
+  past?: PastReleases,
+) {
   const { mapping, stored } = comparisonOf(settings, written);
-  const found = releaseWarnings(mapping, { stored, upgraded: upgrades.flatMap(({ reads }) => reads), past });
+  const upgraded = upgrades.flatMap(({ reads }) => reads);
+  return { mapping, found: releaseWarnings(mapping, { stored, upgraded, past }) };
+}
+
+function report(settings: FullSettings, found: readonly ReleaseWarning[]): void {
   const refusals = found.filter(({ level }) => level === 'refusal');
   if (refusals.length > 0) {
     const reasons = refusals.map(({ message }) => message);

@@ -1,6 +1,7 @@
 import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
+import { isRowMisfit, type RowMisfit } from '../../codecs/evolution/row-converter.js';
 import { loadHistory, newestStoredSchema } from '../../features/encoding/log-history.js';
 import { entryDecoder, logReadOptions } from '../../features/encoding/stored-batches.js';
 import { forEachInSlices } from '../../features/erasure/storage/history.js';
@@ -8,6 +9,7 @@ import type { Projection } from '../../features/derived-tables/definition/projec
 import { codecChanges } from '../../features/schema-changes/codec-changes.js';
 import { constraintChanges } from '../../features/schema-changes/constraint-changes.js';
 import { effectChanges } from '../../features/schema-changes/effect-changes.js';
+import { emptyTableChanges } from '../../features/schema-changes/empty-tables.js';
 import {
   changeOf,
   releaseChanges,
@@ -18,7 +20,7 @@ import { releaseWarnings } from '../../features/schema-changes/release-warnings.
 import type { LogPlan, ReadableLog } from '../../log/byte-log.js';
 import { skippedBefore, skippedField, type Skipped } from '../../log/skipped.js';
 import { messageOf } from '../../platform/error-message.js';
-import { invalidDefinition as invalid, MemoirError, show } from '../../platform/errors.js';
+import { invalidDefinition as invalid, MemoirError, show, showOutline } from '../../platform/errors.js';
 import { isWarning } from '../../platform/warnings.js';
 import type { FullSettings } from '../full-settings.js';
 import { checkPlan, settingsWith } from '../open-log.js';
@@ -108,6 +110,9 @@ class Rehearsal {
   readonly #warnings: Set<string>;
   readonly #changes: ReleaseChange[] = [];
   readonly #tried = { rows: 0, batches: 0, events: 0 };
+  /** The changes that are refused unless their tables are empty. */
+  #ofEmptyTables: readonly ReleaseChange[] = [];
+  #hasOpened = false;
 
   constructor(settings: FullSettings, plan: LogPlan, source: ReadableLog, warnings: Set<string>) {
     this.#settings = settings;
@@ -146,6 +151,7 @@ class Rehearsal {
       ...codecChanges(mapping, releases!.own.writer!.codecs!),
       ...effectChanges(releases!.of(), mapping.written.record?.release ?? 0),
     );
+    if (releases!.ignoresEmptyTables(written)) this.#ofEmptyTables = emptyTableChanges(mapping);
     // Only opening finds out which upgrades have run. It adds what these seem to explain, and the refusals.
     const found = releaseWarnings(mapping, { stored, upgraded: upgrades.flatMap(({ reads }) => reads) });
     for (const { level, message } of found) if (level !== 'refusal') this.#warnings.add(message);
@@ -153,6 +159,8 @@ class Rehearsal {
 
   async #open(): Promise<void> {
     const { parts, writer } = await prepareStore(this.#settings, this.#log, { plan: this.#plan });
+    this.#hasOpened = true;
+    this.#changes.push(...this.#ofEmptyTables);
     const now = this.#settings.clock();
     for (const [name, table] of parts.engine.tables) {
       this.#tried.rows += table.rowCountAt(Infinity);
@@ -204,7 +212,15 @@ class Rehearsal {
     if (!(error instanceof MemoirError)) return void this.#problems.add(messageOf(error));
     if (['Damaged', 'FormatUnknown', 'OffsetCompacted', 'LineageChanged', 'LogRefused'].includes(error.code))
       throw error;
+    if (isRowMisfit(error)) return this.#noteRow(error);
     for (const problem of error.reasons ?? [error.message]) this.#problems.add(problem);
+  }
+
+  /** Only the first row has the advice. */
+  #noteRow({ message, reasons, key }: RowMisfit): void {
+    const row = `${reasons[0]}, in the row ${key.map(showOutline).join(', ')}`;
+    if (this.#hasOpened) this.#problems.add(`the release opens the log, but cannot read a part of its past: ${row}`);
+    else if (!this.#problems.has(message)) this.#problems.add(this.#problems.size === 0 ? message : row);
   }
 }
 

@@ -38,6 +38,8 @@ import type { FullSettings } from '../full-settings.js';
 import type { SnapshotSchedule } from '../writers/snapshot-schedule.js';
 import { recentBatches } from './recent-batches.js';
 import { StoredSchemas } from './stored-schemas.js';
+import { decodeOrSkip } from './unreadable-past.js';
+import { checkChangedTables } from '../../features/schema-changes/empty-tables.js';
 import { loadHistory } from '../../features/encoding/log-history.js';
 
 /** Recovered batches after which retention is applied. */
@@ -122,6 +124,7 @@ export async function recoverStore(options: RecoverOptions): Promise<Recovery> {
   const [metadata, pending = metadata] = allMetadata;
   if (options.isHistoryLoaded !== true) await loadHistory(settings.releases, durableLog);
   const today = currentSchema(settings);
+  await checkChangedTables(durableLog, today, settings.codec);
   const schemas = new StoredSchemas(today);
   const gaps = new ProjectionGaps(settings.projections);
   const recovery = {
@@ -162,9 +165,8 @@ export async function recoverStore(options: RecoverOptions): Promise<Recovery> {
     createCommitter: (feed, retention, written) =>
       createCommitter({ log, retained, metadata, feed, retention, written }),
   });
-  const { retention } = parts;
   const archive = new LogArchive(parts, durableLog);
-  retention.isLogComplete = isLogComplete(options);
+  parts.retention.isLogComplete = isLogComplete(options);
   consumers?.attach(parts);
   await replay(parts, batches, snapshotHead, head);
   if (options.fitsAnyLog !== true) schemas.checkOwner(settings.upgrades);
@@ -172,8 +174,8 @@ export async function recoverStore(options: RecoverOptions): Promise<Recovery> {
   markChangedProjections(parts, schemas.newest(head > snapshotHead), today);
   if (pending !== metadata) pending.reset({ head: log.head, ...metadata.capture() });
   checkUniqueKeys(engine);
-  retention.startAt(Math.max(snapshotHead, firstKept - 1));
-  retention.trim();
+  parts.retention.startAt(Math.max(snapshotHead, firstKept - 1));
+  parts.retention.trim();
   parts.feed.reset();
   if (options.checksFolds === true) await reportChangedFolds(parts, recentBatches(parts, archive, schemas));
   return { parts, archive, schemas: schemas.list(snapshotHead) };
@@ -193,11 +195,12 @@ function markChangedProjections(parts: FullParts, written: StoreSchema | undefin
 
 /** Adds batches to the log in memory, and applies those that a snapshot does not have. */
 async function replay(
-  { engine, log, metadata, gaps, retention, settings }: FullParts,
+  parts: FullParts,
   batches: AsyncIterable<StoredBatch>,
   snapshotHead: number,
   head: number,
 ): Promise<void> {
+  const { engine, log, metadata, gaps, retention, settings } = parts;
   const needsAll = needsDecoded(settings);
   for await (const stored of batches) {
     // The newest batch is read most often.
@@ -206,7 +209,8 @@ async function replay(
       retention.recordBatch(engine.version, stored.body.length);
       continue;
     }
-    const batch = stored.decode();
+    const batch = stored.offset <= snapshotHead ? decodeOrSkip(parts, stored) : stored.decode();
+    if (batch === undefined) continue;
     if (batch.offset > snapshotHead) {
       const hashed = metadata.hash && withReplacedRows(engine, batch);
       applyBatch(engine, batch);

@@ -42,6 +42,24 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     expect(errors).toEqual([]);
   });
 
+  it('opens with the patches of a release that the team has gone back to', async () => {
+    const { deploy } = deployer(newLogs());
+    const release = (fields: z.ZodRawShape) => ({ tables: { customers: rowsWith({ street: z.string(), ...fields }) } });
+    await deploy(release({}), BOTH);
+    await deploy(release({ street: text }), BOTH, addAda);
+    await deploy(release({}), ['busy']);
+    await deploy(release({ note: text }), ['busy']);
+    const rows = await deploy(release({ note: text, tel: text }), BOTH, rowsOf('customers'));
+    expect(rows).toEqual(twice([{ id: 'ada', street: 'Mill Lane' }]));
+  });
+
+  it('refuses an incompatible change even if the table is empty', async () => {
+    const { deploy } = deployer(newLogs());
+    await deploy({ tables: { ...withStreets, tools: rowsWith() } }, BOTH, addAda);
+    const changed = deploy({ tables: { ...withStreets, tools: rowsWith({ label: z.string() }) } }, BOTH);
+    await expect(changed).rejects.toThrow('row.label: is required');
+  });
+
   it('shows a later step the names of that release', async () => {
     const { deploy } = deployer(newLogs());
     await deploy({ tables: withStreets }, BOTH, addAda);

@@ -1,9 +1,11 @@
 // The moves that start and stop releases.
+import { expectTrue } from '../harness/match.js';
 import { attemptAsync } from '../harness/outcome.js';
 import { changes } from './changes.js';
-import { describe, dropListOf, type Release } from './definitions.js';
+import { define, describe, dropListOf, nameOf, type Release } from './definitions.js';
 import type { Dice } from './dice.js';
 import { Draft } from './draft.js';
+import { tablesOf } from './model.js';
 import type { Process, World } from './world.js';
 
 /** A change that waits for the next deployment. */
@@ -41,14 +43,41 @@ export async function deploy(world: World, dice: Dice, planned: readonly Planned
     draft.mark(changed);
     made.push(name);
   }
+  await startDraft(world, dice, draft, made);
+}
+
+async function startDraft(world: World, dice: Dice, draft: Draft, made: readonly string[]): Promise<boolean> {
   const known = equalRelease(world, draft);
-  if (known !== undefined) return void (await start(world, dice, known));
+  if (known !== undefined) return start(world, dice, known);
   const release = { number: world.newest.number + 1, root: draft.root };
   const before = world.newest.root.fields.map(describe);
   const lines = draft.root.fields.map(describe).filter((line) => !before.includes(line));
   world.trace.push(`release ${release.number}: ${made.join(', ')}; drop [${dropListOf(draft.root).join(', ')}]`);
   world.trace.push(...lines.map((line) => `  ${line}`));
-  await start(world, dice, release, made);
+  return start(world, dice, release, made);
+}
+
+/** Gives a table that never had a row a required field without a default, which only a folder accepts. */
+export async function redefineEmptyTable(world: World, dice: Dice): Promise<void> {
+  const bound = world.preview(world.newest);
+  if (bound === undefined || world.setup.log !== 'folder') return;
+  const empty = tablesOf(bound).filter((table) => world.model.writesOf(table).length === 0);
+  const draft = new Draft(world.newest.root);
+  const place = draft.take(dice, ({ path }) => empty.some(({ definition }) => definition.name === nameOf(path)));
+  if (place === undefined) return;
+  place.definition.fields.push(define(`r${dice.step}`, 'text'));
+  await startDraft(world, dice, draft, ['redefine an empty table']);
+}
+
+/** Goes back by one release, and then adds an optional field to each of its tables and event types. */
+export async function patchAfterRollback(world: World, dice: Dice): Promise<void> {
+  const base = world.releases.at(-2);
+  if (base === undefined || !(await start(world, dice, base))) return;
+  const draft = new Draft(base.root);
+  for (const { fields, isFixed } of draft.root.fields)
+    if (!isFixed) fields.push(define(`p${dice.step}`, 'text', { isOptional: true }));
+  const hasOpened = await startDraft(world, dice.for('patch'), draft, ['patch after a rollback']);
+  expectTrue('a patch is refused, although its release has opened the log', hasOpened, base.number);
 }
 
 export async function goBack(world: World, dice: Dice): Promise<void> {

@@ -24,7 +24,17 @@ const MOVES = {
   'open a tab': 2,
 };
 
-export type Move = keyof typeof MOVES;
+export type Move = keyof typeof MOVES | 'redefine an empty table' | 'patch after a rollback';
+
+const EMPTY_TABLE = ['add a table', 'deploy', 'emit an event', 'redefine an empty table'];
+const PATCH = [
+  'add an enum value',
+  'widen an integer',
+  'add a field',
+  'deploy',
+  'write a row',
+  'patch after a rollback',
+];
 
 /** A release writes, an older one takes over and writes too, and the newer one returns. */
 const ROLLBACK: readonly Move[] = [
@@ -57,7 +67,7 @@ const PAIRS = LEVELS.flatMap((level) => [
   [`drop ${level}`, `reuse the name of ${level}`],
 ]);
 
-export function drawLife(seed: number): Life {
+export function drawLife(seed: number, { isOfSet = false } = {}): Life {
   const random = new TestRandom(seed);
   const setup: Setup = {
     log: random.pick(['folder', 'one writer', 'many writers']),
@@ -82,5 +92,9 @@ export function drawLife(seed: number): Life {
     names.push(...Array.from({ length: random.below(9) }, () => random.pick(moves)));
   }
   names.push('go forward');
+  if (!isOfSet) {
+    names.push(...(setup.log === 'folder' && random.bool(0.6) ? EMPTY_TABLE : PATCH));
+    names.push(...Array.from({ length: 4 }, () => random.pick(moves)));
+  }
   return { seed, setup, steps: names.map((name, i) => [i + 1, name]) };
 }

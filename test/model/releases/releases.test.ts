@@ -21,6 +21,8 @@ const REQUIRED = [
   'save a snapshot',
   'go back',
   'go forward',
+  'redefine an empty table',
+  'patch after a rollback',
   'run two releases',
   'stop one of two',
   'erase a row',

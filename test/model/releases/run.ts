@@ -5,7 +5,16 @@ import { changes } from './changes.js';
 import { checkPast, checkPresent } from './checks.js';
 import { decide } from './decisions.js';
 import { describe } from './definitions.js';
-import { deploy, goBack, goForward, saveSnapshot, stopOne, type Planned } from './deployments.js';
+import {
+  deploy,
+  goBack,
+  goForward,
+  patchAfterRollback,
+  redefineEmptyTable,
+  saveSnapshot,
+  stopOne,
+  type Planned,
+} from './deployments.js';
 import { Dice } from './dice.js';
 import { erase } from './erasures.js';
 import { lacksDefault } from './history.js';
@@ -43,6 +52,8 @@ class Run {
     'go back': goBack,
     'go forward': goForward,
     'stop one of two': stopOne,
+    'redefine an empty table': redefineEmptyTable,
+    'patch after a rollback': patchAfterRollback,
     erase,
     'open a tab': (_, dice) => this.#openTab(dice),
   };

@@ -127,6 +127,7 @@ export class World {
       ...optionsOf(release, mirror),
       ...(streamsAsState && { streamsAsState }),
       ...(keepsLittle && { keep: { batches: 3 } }),
+      updateCopy: release.number % 2 === 0 ? 'shallow' : 'deep',
       retain: 'all',
       log: this.site.log(),
       clock: () => this.now,

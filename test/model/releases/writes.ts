@@ -32,6 +32,9 @@ export function acknowledge(
   expectMatch('the offset of a transaction', offset, world.model.head);
 }
 
+const unchangedIn = (row: Data, after: Data) =>
+  Object.fromEntries(Object.entries(row).filter(([name, value]) => matches(value, after[name])));
+
 /** The calls that turn a row into another one. */
 function callsFor(how: string, key: string, before: Data | undefined, after: Data): [keyof Writer, ...unknown[]][] {
   if (before === undefined) return [['insert', after]];
@@ -42,6 +45,7 @@ function callsFor(how: string, key: string, before: Data | undefined, after: Dat
       ['delete', key],
       ['insert', after],
     ];
+  if (how === 'update by function') return [['update', key, (row: Data) => ({ ...after, ...unchangedIn(row, after) })]];
   const changed = Object.keys({ ...before, ...after }).filter((name) => !matches(before[name], after[name]));
   return [['update', key, Object.fromEntries(changed.map((name) => [name, after[name]]))]];
 }
@@ -55,7 +59,9 @@ export async function writeRow(world: World, dice: Dice): Promise<void> {
   const before = world.model.row(table, key);
   const after = before ? editData(definition, before, dice) : { ...drawData(definition, dice), id: key };
   if (matches(before, after)) return;
-  const how = before ? dice.oneOf('how', ['update', 'update', 'update', 'put', 'put', 'delete', 'insert again']) : '';
+  const how = before
+    ? dice.oneOf('how', ['update', 'update', 'update by function', 'put', 'put', 'delete', 'insert again'])
+    : '';
   const calls = callsFor(how, key, before, after);
   world.trace.push(`release ${process.release.number} writes ${definition.name}: ${show(calls)}`);
   const outcome = await attemptAsync(() =>
@@ -63,7 +69,7 @@ export async function writeRow(world: World, dice: Dice): Promise<void> {
       calls.forEach(([call, ...args]) => tx[definition.name]![call](...(args as [never, never]))),
     ),
   );
-  const old = how === 'update' || how === 'put' ? inVersionOf(table, world.model.stored(table, key)!) : {};
+  const old = how.startsWith('update') || how === 'put' ? inVersionOf(table, world.model.stored(table, key)!) : {};
   if (outcome.code === 'SchemaIncompatible' && replacesItem(table, after, old))
     return world.noteRefusal('a write is refused: it replaces an item');
   if (world.isRefused('a write', process, outcome)) return world.noteRefusal('a process stops: at a write');

@@ -8,7 +8,7 @@ const MOVES = { 'use a tenant': 5, 'add a tenant': 2, 'run a reader': 2, 'run a 
 export type SetMove = keyof typeof MOVES | 'deploy' | 'go back' | 'go forward' | 'use all tenants';
 
 export function drawSetLife(seed: number): Life {
-  const { setup, steps } = drawLife(seed);
+  const { setup, steps } = drawLife(seed, { isOfSet: true });
   const random = new TestRandom(seed + 1);
   const savesSnapshots = random.bool(0.5);
   const hasUpgrades = random.bool(0.5);

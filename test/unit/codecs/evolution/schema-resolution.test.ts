@@ -36,8 +36,9 @@ describe('reading rows with another codec', () => {
       'row.f.id: was written as string, which cannot be read as int',
       'row.f.n: was written as number, which cannot be read as int',
       'row.f.list.item: was written as string, which cannot be read as boolean',
-      'row.f.more: is required but missing in the stored rows: make it optional, or give it a default in the option ' +
-        "`fields`: { 'f.more': { default: … } }",
+      'row.f.more: is required but missing in the stored rows: if it was called gone, say so in the option ' +
+        "`fields`: { 'f.more': { aliases: ['gone'] } }. If it is new, make it optional, or give it a default in the " +
+        "option `fields`: { 'f.more': { default: … } }",
     ]);
   });
 

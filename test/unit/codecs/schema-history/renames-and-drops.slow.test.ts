@@ -4,6 +4,9 @@ import * as z from 'zod';
 import { event, projection, upgrade } from '../../../../src/entries/index.js';
 import { dataIn, emit, put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/stores/releases.js';
 import type { Row, Store, Tx } from '../../../model/harness/store-types.js';
+import { allowWarnings } from '../../../support/assertions/warnings.js';
+
+allowWarnings('LikelyRename', 'NameSuspicious');
 
 const users = (fields: z.ZodRawShape, options?: object) => ({ tables: { users: rowsWith(fields, options) } });
 const aliases = (...names: string[]) => ({ aliases: names });

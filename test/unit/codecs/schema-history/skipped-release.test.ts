@@ -5,6 +5,9 @@ import * as z from 'zod';
 import { upgrade } from '../../../../src/entries/index.js';
 import { put, releaseFolder, rowsOf, rowsWith } from '../../../support/stores/releases.js';
 import type { Row } from '../../../model/harness/store-types.js';
+import { allowWarnings } from '../../../support/assertions/warnings.js';
+
+allowWarnings('StepAmbiguous');
 
 const amount = z.number().optional();
 const plans = (fields: z.ZodRawShape, options?: object) => ({ tables: { plans: rowsWith(fields, options) } });

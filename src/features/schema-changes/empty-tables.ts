@@ -1,0 +1,74 @@
+// A single store accepts any change to a table that has no current or retained row. See ADR 075.
+
+import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
+import { checkReadable, unreadableTables } from '../../codecs/evolution/incompatibilities.js';
+import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
+import { hasName } from '../../codecs/schema-history/schema-history.js';
+import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
+import type { StoreSchema } from '../../codecs/schema/store-schema.js';
+import type { ReadableLog } from '../../log/byte-log.js';
+import { schemaInNotes } from '../../log/format/schema-notes.js';
+import { schemasAfter, snapshotSchema } from '../encoding/log-history.js';
+import type { ReleaseWarning } from './name-warnings.js';
+import { changeOf, type ReleaseChange } from './release-changes.js';
+import { withoutRows, type TableSearch } from './row-search.js';
+
+/**
+ * Checks that the tables which do not fit the schemas of the present state had no rows until these were replaced. Reads
+ * nothing if this release has opened the log last.
+ *
+ * @throws `SchemaIncompatible` with the reasons of the tables that had rows
+ */
+export async function checkChangedTables(log: ReadableLog, today: CurrentSchema, codec: ByteCodec): Promise<void> {
+  if (today.releases?.isSingleStore !== true || hasOpenedLast(today)) return;
+  const stored = await schemasOfState(log, today);
+  const search: TableSearch = new Map();
+  for (const { mapping, to } of stored)
+    for (const { name } of unreadableTables(mapping)) search.set(mapping.firstIdOf(name), to);
+  const empty = await withoutRows({ log, today, codec }, search);
+  for (const { mapping, what } of stored)
+    checkReadable(mapping, what, ({ name }) => empty.has(mapping.firstIdOf(name)));
+}
+
+function hasOpenedLast(today: CurrentSchema): boolean {
+  const { newest } = today.releases!.found;
+  if (newest === undefined) return true;
+  // Releases that differ only in a primary key are one release to the history.
+  const isSameRelease = (newest.record?.release ?? 0) === today.releases!.of().release;
+  return isSameRelease && unreadableTables(SchemaMapping.of(newest, today)).length === 0;
+}
+
+/** Those of the newest snapshot and of the batches after it, each with the last offset that it was used for. */
+async function schemasOfState(log: ReadableLog, today: CurrentSchema) {
+  const use = (schema: StoreSchema, to: number, what: string) => ({
+    mapping: SchemaMapping.of(schema, today),
+    to,
+    what,
+  });
+  const snapshot = await snapshotSchema(log);
+  const ranges = await schemasAfter(log, snapshot?.offset ?? 0);
+  const ofBatches = ranges.map(({ schema, to }) => use(schemaInNotes(schema.notes), to, 'the log'));
+  return snapshot === undefined ? ofBatches : [use(snapshot.schema, snapshot.offset, 'the snapshot'), ...ofBatches];
+}
+
+/** Leaves out the refusals of `drop: 'all'` that protect no row. */
+export async function withoutEmptyTables(
+  found: readonly ReleaseWarning[],
+  { written, today, history }: SchemaMapping,
+  log: ReadableLog,
+  codec: ByteCodec,
+): Promise<readonly ReleaseWarning[]> {
+  if (!today.releases!.ignoresEmptyTables(written)) return found;
+  const idsOf = ({ level, fields: { table } }: ReleaseWarning): string[] =>
+    level === 'refusal' && table !== undefined
+      ? history.tables.filter((one) => hasName(one, table)).map(({ ids }) => ids[0]!)
+      : [];
+  const empty = await withoutRows({ log, today, codec }, new Map(found.flatMap(idsOf).map((id) => [id, log.head])));
+  return found.filter((one) => idsOf(one).length === 0 || idsOf(one).some((id) => !empty.has(id)));
+}
+
+/** For the plan of a release that can open the log. */
+export function emptyTableChanges(mapping: SchemaMapping): ReleaseChange[] {
+  const note = 'a row that one release writes can make the log refuse the other; so can rows in other logs';
+  return unreadableTables(mapping).map(({ name }) => changeOf(`redefines the empty table ${name}`, 'limited', note));
+}

@@ -1,0 +1,38 @@
+// A step gets its row as the last recorded definition shows it. After a rollback, that is the newer one, so a step
+// that was written for the older one gets fields that it does not know, and does not return them.
+
+import type { CurrentRowSchema } from '../../codecs/evolution/current-schema.js';
+import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
+import { PlacedDefinition } from '../../codecs/schema-history/placed-definition.js';
+import { allPositions, type Position } from '../../codecs/schema-history/position.js';
+import { fieldsOf, type ReleaseWarning } from './name-warnings.js';
+
+/** Warns of each field whose values the previous release has kept for a newer one, and that a new step loses. */
+export function lostFieldWarnings(mapping: SchemaMapping): ReleaseWarning[] {
+  return (['tables', 'events'] as const).flatMap((kind) =>
+    (mapping.today[kind] ?? []).flatMap((now) =>
+      lostFields(mapping, now).map(({ path: field }): ReleaseWarning => {
+        const path = now.name + field;
+        const message =
+          `the \`migrate\` step of ${now.name} loses the values of ${path}, which were kept for a newer release. To ` +
+          `keep them, define the field, and return it from the step. If they are not needed, name ${path} in \`drop\``;
+        return { reason: 'StepLosesField', level: 'warning', path, fields: fieldsOf(kind, now.name, field), message };
+      }),
+    ),
+  );
+}
+
+function lostFields(mapping: SchemaMapping, now: CurrentRowSchema): readonly Position[] {
+  const old = mapping.storedAs(now);
+  if (old === undefined || old.version >= now.version) return [];
+  const sides = [mapping.asWritten(old), mapping.asDefined(now)];
+  const { identity } = sides[0]!;
+  const last = identity?.versions.find(({ version }) => version === old.version);
+  if (last === undefined) return [];
+  const input = new PlacedDefinition({ ...last, identity, release: Infinity });
+  const defined = new Set(sides.flatMap((side) => allPositions(side.root).map((one) => side.identityAt(one))));
+  return allPositions(input.root).filter((position) => {
+    const field = input.identityAt(position);
+    return !defined.has(field) && field?.dropped === undefined && defined.has(input.identityAt(position.parent!));
+  });
+}

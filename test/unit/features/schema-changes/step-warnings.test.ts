@@ -1,0 +1,97 @@
+import { describe, expect, it } from 'vitest';
+import * as z from 'zod';
+
+import { planRelease, type MemoirError } from '../../../../src/entries/index.js';
+import type { Row } from '../../../model/harness/store-types.js';
+import { put, releaseFolder, rowsOf, rowsWith, text, type Release } from '../../../support/stores/releases.js';
+
+const rooms = (shape: z.ZodRawShape, fields = {}) => ({ tables: { rooms: rowsWith(shape, { fields }) } });
+const step = (convert: (row: Row) => unknown) => ({ migrate: { rooms: { 2: convert } } });
+
+function folder() {
+  const { run, log } = releaseFolder();
+  /** Opens a release, whose plan must have had the same warnings. */
+  async function deploy(release: Release) {
+    const plan = await planRelease({ ...release, log } as never);
+    const warnings: MemoirError[] = [];
+    const rows = await run({ ...release, onError: (error: MemoirError) => warnings.push(error) }, rowsOf('rooms'));
+    expect(plan).toMatchObject({ problems: [], warnings: warnings.map(({ message }) => message) });
+    return { rows, warnings };
+  }
+  return { run, deploy };
+}
+
+it('warns once for each field in which migrated rows fail their schema, and changes none', async () => {
+  const { run, deploy } = folder();
+  const stored = ['4', '0', '-1'].map((seats, i) => ({ id: `r${i}`, seats, name: ' x ' }));
+  await run(rooms({ seats: z.string(), name: z.string() }), put('rooms', ...stored));
+  const toNumber = (row: Row) => ({ ...row, seats: Number(row['seats']) });
+  const next = { ...rooms({ seats: z.number().min(1), name: z.string().trim() }), ...step(toNumber) };
+  expect(await deploy(next)).toMatchObject({
+    rows: stored.map(toNumber),
+    warnings: [{ reason: 'MigratedRowInvalid', table: 'rooms', key: ['r1'], path: 'seats' }],
+  });
+  // Without `onError`, a warning would fail the test.
+  await run(next);
+});
+
+describe('a step after a rollback', () => {
+  const picking = step(({ id, seats }) => ({ id, seats: Number(seats) }));
+  const spreading = step((row) => ({ ...row, seats: Number(row['seats']) }));
+
+  it.each([
+    ['loses', { ...rooms({ seats: z.number() }), ...picking }, [{ reason: 'StepLosesField', path: 'note' }]],
+    ['drops', { ...rooms({ seats: z.number() }), ...picking, drop: ['rooms.note'] }, []],
+    ['returns', { ...rooms({ seats: z.number(), note: text }), ...spreading }, []],
+  ])('that %s a kept field', async (_, next, warnings) => {
+    const { run, deploy } = folder();
+    await run(rooms({ seats: z.string() }), put('rooms', { id: 'a', seats: '4' }));
+    await run(rooms({ seats: z.string(), note: text }), put('rooms', { id: 'a', seats: '4', note: 'key' }));
+    await run(rooms({ seats: z.string() }));
+    await expect(run({ ...rooms({ seats: z.number() }), ...spreading })).rejects.toThrow(
+      'values of note, which are lost',
+    );
+    expect(await deploy(next)).toMatchObject({ warnings });
+  });
+});
+
+describe('a step in the release of a rename', () => {
+  it.each([
+    ['the old name', (row: Row) => ({ ...row, copy: row['tel'] }), []],
+    ['the new name', (row: Row) => ({ ...row, copy: row['phone'] }), []],
+    [
+      'a copy',
+      (row: Row) => ({ ...row, copy: structuredClone(row)['phone'] }),
+      [{ reason: 'StepAmbiguous', path: 'tel' }],
+    ],
+  ])('that reads %s', async (_, convert, warnings) => {
+    const { run, deploy } = folder();
+    await run(rooms({ tel: text }), put('rooms', { id: 'a', tel: '12' }));
+    const next = { ...rooms({ phone: text, copy: text }, { phone: { aliases: ['tel'] } }), ...step(convert) };
+    expect(await deploy(next)).toMatchObject({ rows: [{ phone: '12', copy: '12' }], warnings });
+  });
+});
+
+it.each([
+  [
+    'in place',
+    rooms({ phone: text }, { phone: { aliases: ['tel'] } }),
+    { phone: 'FAX' },
+    ['alias fax, which still applies'],
+  ],
+  ['by a new name', rooms({ number: text }, { number: { aliases: ['tel'] } }), { number: 'TEL' }, []],
+])('an alias that is corrected %s', async (_, next, row, texts) => {
+  const { run, deploy } = folder();
+  await run(rooms({ tel: text, fax: text }), put('rooms', { id: 'a', tel: 'TEL', fax: 'FAX' }));
+  await run(rooms({ phone: text }, { phone: { aliases: ['fax'] } }));
+  const { rows, warnings } = await deploy(next);
+  expect(rows).toMatchObject([row]);
+  const ofAliases = warnings.map(({ message }) => message).filter((message) => message.includes('alias'));
+  expect(ofAliases).toEqual(texts.map((one) => expect.stringContaining(one)));
+});
+
+it('advises an alias before a default if a required field may have been renamed', async () => {
+  const { run } = folder();
+  await run(rooms({ subject: z.string() }), put('rooms', { id: 'a', subject: 'Attic' }));
+  await expect(run(rooms({ title: z.string() }))).rejects.toThrow(/{ title: { aliases: \['subject'] } }.*default/);
+});
