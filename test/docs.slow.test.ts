@@ -66,7 +66,7 @@ describe.skipIf(blocks.length === 0)('the code in the documentation', () => {
 
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-  it('compiles, with each block as a separate module', { timeout: 200_000 }, () => {
+  it('compiles, with each block as a separate module', () => {
     const tsc = join(root, 'node_modules/typescript/bin/tsc');
     const { stdout } = spawnSync(process.execPath, [tsc, '-p', folder, '--pretty', 'false'], {
       encoding: 'utf8',

@@ -59,7 +59,7 @@ function instantiations(source: string): number {
   return Number(/Instantiations:\s+(\d+)/.exec(stdout)?.[1]);
 }
 
-it('a table with 4 indexes stays within the budget of type instantiations', { timeout: 60_000 }, () => {
+it('a table with 4 indexes stays within the budget of type instantiations', () => {
   // The library itself takes some, whatever the number of tables is.
   const count = (instantiations(program(42)) - instantiations(program(2))) / 40;
   console.log(`${Math.round(count)} type instantiations for a table with 4 indexes; ${INSTANTIATIONS_MAX} are allowed`);
@@ -67,7 +67,7 @@ it('a table with 4 indexes stays within the budget of type instantiations', { ti
   expect(count).toBeLessThan(INSTANTIATIONS_MAX);
 });
 
-it('a wrong name in a query is an error of one line that names it', { timeout: 60_000 }, () => {
+it('a wrong name in a query is an error of one line that names it', () => {
   const { stdout } = compile(`import { query } from ${JSON.stringify(join(root, 'test/support/queries/tracker.js'))};
 query('issues', { where: { id: 1, stauts: 'open' } });
 query('issues', { where: { points: { gt: 1, below: 3 } } });
@@ -80,7 +80,7 @@ query('issues', { with: { comments: { with: { issue: true, author: true } } } })
   for (const line of errors) expect(line.length).toBeLessThan(450);
 });
 
-it('the first 200 characters of an error name the field and the problem', { timeout: 120_000 }, () => {
+it('the first 200 characters of an error name the field and the problem', () => {
   const lines = readFileSync(join(root, 'test/types/mistakes.test-d.ts'), 'utf8').split('\n');
   const errors = compile(lines.join('\n').replaceAll('@ts-expect-error', '')).stdout.split(/\n(?=\S)/);
   const mistakes = lines.flatMap((line, i) => {

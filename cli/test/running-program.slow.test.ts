@@ -165,7 +165,7 @@ describe('a control socket', () => {
     expect(await askProgram(program.dir, ping)).toEqual({ offset: 3, changes: 0, lineage: expect.any(String) });
   });
 
-  it('says that a request is too large', { timeout: 60_000 }, async () => {
+  it('says that a request is too large', async () => {
     await using program = await opened();
     await using _control = await openControlSocket(program.store, program);
     const sent = post({ socketPath: join(program.dir, 'control.sock'), method: 'POST' });

@@ -31,7 +31,7 @@ async function studio(dir: string, ...options: readonly string[]) {
 
 const SOON = { timeout: 30_000, interval: 200 };
 
-it('memoir studio shows a folder, follows its program, and learns of new tables', { timeout: 60_000 }, async () => {
+it('memoir studio shows a folder, follows its program, and learns of new tables', async () => {
   const dir = join(scratch(), 'data');
   await writeTasks(dir);
   const { url, headers, get, stop } = await studio(dir);
@@ -71,7 +71,7 @@ it('memoir studio --keep shows only the newest batches', async () => {
   expect(await stop()).toMatchObject({ code: 0 });
 });
 
-it('memoir studio goes on with a folder that a backup has replaced', { timeout: 60_000 }, async () => {
+it('memoir studio goes on with a folder that a backup has replaced', async () => {
   const dir = join(scratch(), 'data');
   await writeTasks(dir);
   await memoir('backup', dir, `${dir}-backup`);
@@ -87,7 +87,7 @@ it('memoir studio goes on with a folder that a backup has replaced', { timeout: 
   expect(await stop()).toMatchObject({ code: 0 });
 });
 
-it('memoir studio keeps the history when values are erased', { timeout: 60_000 }, async () => {
+it('memoir studio keeps the history when values are erased', async () => {
   const dir = join(scratch(), 'data');
   await writeTasks(dir);
   const store = await openTasks(dir);
@@ -98,7 +98,7 @@ it('memoir studio keeps the history when values are erased', { timeout: 60_000 }
   await store.close();
 });
 
-it('memoir studio answers SQL at any moment', { timeout: 60_000 }, async () => {
+it('memoir studio answers SQL at any moment', async () => {
   const dir = join(scratch(), 'data');
   await writeTasks(dir);
   const { get, stop } = await studio(dir);
@@ -115,7 +115,7 @@ it('memoir studio says what is wrong with a folder', async () => {
   expect(await memoir('studio', scratch())).toMatchObject({ code: 3 });
 });
 
-it('memoir studio refuses a projection during a rollback that it has followed', { timeout: 60_000 }, async () => {
+it('memoir studio refuses a projection during a rollback that it has followed', async () => {
   const dir = scratch();
   const orders = table(t.strict({ id: t.number }), { primaryKey: 'id' });
   const totals = groupBy({ name: 'totals', of: { orders }, by: 'id', measures: { n: count() } });

@@ -26,7 +26,7 @@ beforeAll(async () => {
     `create role reader login password '${SECRET}';
     alter default privileges grant select on tables to reader`,
   );
-}, 60_000);
+});
 afterAll(() => server.stop());
 
 const on = (name: string, command: string, ...args: string[]) => memoir(command, server.url, ...args, '--log', name);

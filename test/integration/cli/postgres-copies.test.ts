@@ -17,7 +17,7 @@ import { PostgresServer, sql } from '../../support/databases/postgres-server.js'
 let server: PostgresServer;
 beforeAll(async () => {
   server = await PostgresServer.start();
-}, 60_000);
+});
 afterAll(() => server.stop());
 
 const inPostgres = (name: string) => postgresLog({ connectionString: server.url, name, codec: avro });

@@ -28,4 +28,4 @@ it('replays commands that read old streams from PostgreSQL, with a role that may
   const ended = await memoir('replay', server.urlOf('reader', 'secret'), ...args);
   expect(valuesIn(ended)).toMatchObject([{ differences: [], merged: [], counts: { replayed: 20 } }]);
   expect(ended).toMatchObject({ code: 0, err: '' });
-}, 60_000);
+});

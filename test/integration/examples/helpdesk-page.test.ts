@@ -52,7 +52,7 @@ it('lets an agent work offline, takes back what the other has done first, and sh
   await expect.poll(() => ada.locator('h4').allTextContents()).toEqual(['Invoice sent twice']);
   await ada.getByRole('slider').press('End');
   await card(ada, 'closed', 'Invoice sent twice').waitFor();
-}, 120_000);
+});
 
 it('shows the tickets of each company to its own agents only', async () => {
   const { url } = await start();
@@ -72,4 +72,4 @@ it('shows the tickets of each company to its own agents only', async () => {
     headers: { 'x-agent': 'bob' },
   });
   await expect(bob.query(board)).rejects.toMatchObject({ problem: { status: 403 } });
-}, 120_000);
+});

@@ -27,4 +27,4 @@ it('the saga of the shop ends in the same way, at whichever point its process is
   }
   // Ten batches of the saga, six points in the provider, and the batches that record deliveries.
   expect(point).toBeGreaterThan(17);
-}, 180_000);
+});

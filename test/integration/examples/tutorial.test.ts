@@ -40,7 +40,7 @@ beforeAll(async () => {
     format: 'esm',
     external: ['esbuild', 'avsc'],
   });
-}, 120_000);
+});
 
 afterAll(() => rmSync(cwd, { recursive: true, force: true }));
 
@@ -70,9 +70,9 @@ it('has no type errors in its files', () => {
   const tsc = join(root, 'node_modules/typescript/bin/tsc');
   const { stdout, status } = spawnSync(process.execPath, [tsc], { cwd, encoding: 'utf8' });
   expect({ stdout, status }).toEqual({ stdout: '', status: 0 });
-}, 120_000);
+});
 
-describe.each(BROWSERS)('in %s', { timeout: 120_000 }, (name) => {
+describe.each(BROWSERS)('in %s', (name) => {
   it('behaves as its steps say', async () => {
     const { open } = await start(name);
     const ada = await open('ada');

@@ -50,7 +50,7 @@ const [IN_SNAPSHOT, SMALL, IN_BLOCKS] = [5, 100, 24];
 const tables = { notes: table(t.strict({ id: t.number, text: t.string }), { primaryKey: 'id' }) };
 
 describe.concurrent.each(engines)('a log in $name', ({ start, log, bytesPerByte }) => {
-  it('is opened, followed and written over a slow link', { timeout: 180_000 }, async ({ expect, onTestFinished }) => {
+  it('is opened, followed and written over a slow link', async ({ expect, onTestFinished }) => {
     const database = await start();
     const proxy = await SlowProxy.start(database.urls[0]!, LINK);
     onTestFinished(async () => void (await Promise.all([proxy.stop(), database.stop()])));

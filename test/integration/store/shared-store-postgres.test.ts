@@ -26,7 +26,7 @@ let primary: PostgresServer;
 beforeAll(async () => {
   primary = await PostgresServer.start();
   script = await bundleScript('test/support/sharing/counting-process.ts', dir);
-}, 120_000);
+});
 afterAll(async () => {
   await primary.stop();
   rmSync(dir, { recursive: true });

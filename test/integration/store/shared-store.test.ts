@@ -29,7 +29,7 @@ describe.each(['etcd', 'jetstream'] as const)('processes that share a log in %s'
   beforeAll(async () => {
     cluster = await DatabaseCluster.start(servers[engine]);
     script = await bundleScript('test/support/sharing/counting-process.ts', cluster.dir);
-  }, 60_000);
+  });
   afterAll(async () => {
     await cluster.stop();
     rmSync(script, { force: true });

@@ -15,7 +15,7 @@ let dir: string;
 beforeAll(async () => {
   processes = await TestProcesses.open('test/support/processes/store-writer.ts');
   dir = join(processes.dir, 'log');
-}, 60_000);
+});
 afterAll(() => processes.remove());
 
 /** Runs a writer for some time, kills it, and returns the transactions that were acknowledged. */

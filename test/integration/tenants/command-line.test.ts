@@ -14,7 +14,7 @@ import { until } from '../../support/stores/teams.js';
 let server: PostgresServer;
 beforeAll(async () => {
   server = await PostgresServer.start();
-}, 60_000);
+});
 afterAll(() => server.stop());
 
 const NAME = '../Acme \u202e';

@@ -116,6 +116,8 @@ describe.each(kinds)('a script on stores in %s', (_kind, newLogs) => {
     await deploy({ tables, events, wake: false }, ['other']);
     const teams = await start(release);
     await until(() => expect(sent).toEqual(['Due a']));
+    // A store delivers events before it counts as opened.
+    await teams.use('a', () => undefined);
     expect(teams.stats().opened).toBe(1);
   });
 

@@ -12,7 +12,7 @@ import { openTeams, until } from '../../support/stores/teams.js';
 let server: PostgresServer;
 beforeAll(async () => {
   server = await PostgresServer.start();
-}, 60_000);
+});
 afterAll(() => server.stop());
 
 describe.each([

@@ -20,7 +20,7 @@ let pool: pg.Pool;
 beforeAll(async () => {
   server = await PostgresServer.start();
   pool = new pg.Pool({ connectionString: server.url, max: 3 });
-}, 60_000);
+});
 afterAll(async () => {
   await pool.end();
   await server.stop();

@@ -23,12 +23,12 @@ beforeAll(async () => {
   processes = await TestProcesses.open('test/support/processes/stores-process.ts');
   server = await PostgresServer.start();
   pool = new pg.Pool({ connectionString: server.url });
-}, 120_000);
+});
 afterAll(async () => {
   await processes.remove();
   await pool.end();
   await server.stop();
-}, 60_000);
+});
 
 const until = <A>(check: () => A | Promise<A>) => vi.waitFor(check, { timeout: 30_000, interval: 50 });
 const urlOf = ({ lines }: TestProcess): string => lines[0]!;
@@ -192,7 +192,7 @@ it(`loses, repeats and mixes up nothing while processes on PostgreSQL fail (seed
     expect(notes).toEqual(acknowledged.toSorted().map((id) => ({ id, runs: 1 })));
   }
   expect(printed('error', started).filter((line) => !line.includes('cannot be forwarded'))).toEqual([]);
-}, 180_000);
+});
 
 it('goes on with timers and effects of stores in folders that were open when their process was killed', async () => {
   const first = processes.start('folders', 'hold');

@@ -15,7 +15,7 @@ import { openTeams } from '../../support/stores/teams.js';
 let server: PostgresServer;
 beforeAll(async () => {
   server = await PostgresServer.start();
-}, 60_000);
+});
 afterAll(() => server.stop());
 
 describe.each([

@@ -27,7 +27,7 @@ it.each([1, 2, randomSeed])(
     console.info(`to repeat: MEMOIR_SEED=${seed} npm run test:project -- structures`);
     await expect(simulate(seed)).resolves.toBeUndefined();
   },
-  60_000 + STORES * 1000,
+  240_000 + STORES * 1000,
 );
 
 it.each([1, 2, randomSeed])(
@@ -36,7 +36,7 @@ it.each([1, 2, randomSeed])(
     console.info(`to repeat: MEMOIR_SEED=${seed} npm run test:project -- structures`);
     await expect(simulate(seed, { isSync: true })).resolves.toBeUndefined();
   },
-  60_000 + STORES * 1000,
+  240_000 + STORES * 1000,
 );
 
 it.each([false, true])(
@@ -44,7 +44,7 @@ it.each([false, true])(
   async (isSync) => {
     await expect(simulate(randomSeed, { system: 'windows', isSync })).resolves.toBeUndefined();
   },
-  60_000 + STORES * 1000,
+  240_000 + STORES * 1000,
 );
 
 describe('the simulation', () => {

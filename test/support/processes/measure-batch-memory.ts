@@ -70,7 +70,7 @@ async function measure(open: () => Promise<AnyStore>): Promise<void> {
   console.log(JSON.stringify({ heapBytes, avroBytes }));
 }
 
-/** Appends batches, and waits until old ones are encoded: from then on, each read decodes a new object. */
+/** Appends batches, and waits until old ones are encoded: from then on, each read decodes a new row. */
 async function fill(store: AnyStore, from: number, to: number): Promise<void> {
   for (let i = from; i < to; i += GROUP) {
     const group = Array.from({ length: GROUP }, (_, j) =>
@@ -79,8 +79,8 @@ async function fill(store: AnyStore, from: number, to: number): Promise<void> {
     await Promise.all(group);
     await new Promise<void>((resolve) => void setTimeout(resolve, 0));
   }
-  const old = to - 4 * SEGMENT;
-  while (store.batch(old) === store.batch(old)) await new Promise((resolve) => void setTimeout(resolve, 10));
+  const oldRow = () => store.batch(to - 4 * SEGMENT).changes[0]!.after;
+  while (oldRow() === oldRow()) await new Promise((resolve) => void setTimeout(resolve, 10));
 }
 
 // A snapshot that is being written would add its memory.

@@ -71,7 +71,7 @@ describe('the helpdesk', () => {
     expect(desk.now().messages.get([1, 1])).toEqual({ ticket: 1, no: 1, by: 'customer', text: 'It burns' });
   });
 
-  it('prints this output in the demo, and goes on where it has ended', { timeout: 30_000 }, async () => {
+  it('prints this output in the demo, and goes on where it has ended', async () => {
     const lines: string[] = [];
     await runDemo(dir, (line) => lines.push(line));
     const isMail = (line: string) => line.startsWith('mail');

@@ -17,7 +17,7 @@ describe('the programs of the recipes', () => {
     ['permissions', () => import('../../../examples/recipes/permissions.js')],
     ['presence', () => import('../../../examples/recipes/presence.js')],
     ['statecharts', () => import('../../../examples/recipes/statecharts.js')],
-  ])('print the output in their comments: %s', { timeout: 60_000 }, async (name, run) => {
+  ])('print the output in their comments: %s', async (name, run) => {
     const lines: string[] = [];
     const log = vi.spyOn(console, 'log').mockImplementation((...values) => void lines.push(format(...values)));
     onTestFinished(() => log.mockRestore());

@@ -30,7 +30,7 @@ let main: string;
 beforeAll(async () => {
   await fixtureRepository(folder('odd'));
   main = await bundleScript('examples/git-time-machine/main.ts', folder('bundle'));
-}, 60_000);
+});
 
 interface Outcome {
   readonly out: Buffer;

@@ -13,7 +13,7 @@ let receiver: EventReceiver;
 beforeAll(async () => {
   processes = await TestProcesses.open('test/support/processes/effect-process.ts');
   receiver = await EventReceiver.listen(join(processes.dir, 'log.socket'));
-}, 60_000);
+});
 afterAll(async () => {
   receiver.close();
   await processes.remove();

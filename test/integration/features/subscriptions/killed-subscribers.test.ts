@@ -28,7 +28,7 @@ let server: PostgresServer;
 beforeAll(async () => {
   processes = await TestProcesses.open('test/support/processes/subscriber-process.ts');
   return () => processes.remove();
-}, 60_000);
+});
 beforeAll(async () => {
   server = await PostgresServer.start();
   await sql(
@@ -38,7 +38,7 @@ beforeAll(async () => {
     insert into positions values ('folder', 0), ('postgres', 0)`,
   );
   return () => server.stop();
-}, 60_000);
+});
 
 /** Resolves when both subscriptions of a process have handled these messages. */
 function untilHandled(subscriber: TestProcess, { kind, count }: Handled): Promise<void> {
@@ -117,7 +117,6 @@ it.concurrent.each([
   { log: 'postgres', moments: ['loading', 'hanging', 'working'] },
 ] as const)(
   `killed subscribers lose nothing, and repeat nothing with \`after\`: $log, seed ${randomSeed}`,
-  { timeout: 180_000 },
   async ({ log, moments }) => {
     const survivor = await killSubscribers(log, moments);
     const { rows, eventCount } = await stopWriting(survivor);

@@ -54,28 +54,24 @@ async function backUp(isShortened = false): Promise<void> {
   await logIn('data').backup(path('backup'));
 }
 
-it.each([false, true])(
-  'notices every subset that lacks data; shortened: %s',
-  { timeout: 120_000 },
-  async (isShortened) => {
-    await backUp(isShortened);
-    mkdirSync(path('empty'));
-    const needed = namesIn('backup').filter((name) => (isShortened ? /avro$/ : /^log-/).test(name));
-    for (const names of mixtures('empty', 'backup')) {
-      const isIntact = (await memoir('verify', path('copy'))).code === 0;
-      const results = await restoreBothWays();
-      // Without the record, it is a data folder: what passes must open.
-      const rows = isIntact ? (await idsIn(logIn('whole'))).length : results[0];
-      expect([names, rows]).toEqual([names, results[0]]);
-      if (!names.includes('backup-of')) continue;
-      const isWhole = needed.every((name) => names.includes(name));
-      results.push(await outcome(update('copy')));
-      expect([names, isIntact, ...new Set(results)]).toEqual([names, isWhole, isWhole ? 3 : 'Damaged']);
-    }
-  },
-);
+it.each([false, true])('notices every subset that lacks data; shortened: %s', async (isShortened) => {
+  await backUp(isShortened);
+  mkdirSync(path('empty'));
+  const needed = namesIn('backup').filter((name) => (isShortened ? /avro$/ : /^log-/).test(name));
+  for (const names of mixtures('empty', 'backup')) {
+    const isIntact = (await memoir('verify', path('copy'))).code === 0;
+    const results = await restoreBothWays();
+    // Without the record, it is a data folder: what passes must open.
+    const rows = isIntact ? (await idsIn(logIn('whole'))).length : results[0];
+    expect([names, rows]).toEqual([names, results[0]]);
+    if (!names.includes('backup-of')) continue;
+    const isWhole = needed.every((name) => names.includes(name));
+    results.push(await outcome(update('copy')));
+    expect([names, isIntact, ...new Set(results)]).toEqual([names, isWhole, isWhole ? 3 : 'Damaged']);
+  }
+});
 
-it('never takes a mixture of files from before and after an erasure for a backup', { timeout: 120_000 }, async () => {
+it('never takes a mixture of files from before and after an erasure for a backup', async () => {
   await backUp();
   cpSync(path('backup'), path('earlier'), { recursive: true });
   await using program = await openPeople(logIn('data'));

@@ -58,4 +58,4 @@ it('keeps a backup of PostgreSQL up to date through a restart and an erasure, an
     expect(await memoir(...args, '--later-releases', choice)).toMatchObject({ code: 0 });
     expect(await idsIn(logOf(choice))).toEqual(ids);
   }
-}, 60_000);
+});

@@ -40,4 +40,4 @@ it('has a whole copy off site after an interrupted upload, and no erased value a
   expect(upload()).toEqual([0, 0]);
   expect(await restored('a')).toEqual([2, 3]);
   expect(textIn(path('a')) + textIn(path('b'))).not.toContain('Person 1.');
-}, 60_000);
+});

@@ -21,7 +21,7 @@ beforeAll(async () => {
     DatabaseCluster.start('etcd', { args: ['--auth-token-ttl', String(TOKEN_SECONDS)] }),
     DatabaseCluster.start('etcd', { isSecure: true }),
   ]);
-}, 60_000);
+});
 afterAll(() => Promise.all([cluster.stop(), secure.stop()]));
 
 function open(options: Partial<EtcdOptions>): EtcdBlockStore {

@@ -17,7 +17,7 @@ beforeEach(async () => {
   cluster = await DatabaseCluster.start('etcd', { nodes: 1, args: ['--bcrypt-cost', '4'] });
   onTestFinished(() => cluster.stop()); // after the stores have closed
   headers = {};
-}, 60_000);
+});
 
 const ask = <A>(path: string, body: object = {}) => askEtcd<A>(cluster.urls[0]!, path, body, headers);
 

@@ -15,7 +15,7 @@ import { TestProcesses } from '../../../support/processes/test-processes.js';
 let processes: TestProcesses;
 beforeAll(async () => {
   processes = await TestProcesses.open('test/support/processes/file-log-writer.ts');
-}, 60_000);
+});
 afterAll(() => processes.remove());
 
 /** A machine in which the process ids of this one mean nothing. */
@@ -23,7 +23,7 @@ const elsewhere = { me: { pid: 1, host: 'elsewhere', boot: 'another', pidNamespa
 
 const openIn = (name: string, host = {}) => fileLog({ dir: join(processes.dir, name), host }).open();
 
-describe('a writer', { timeout: 40_000 }, () => {
+describe('a writer', () => {
   it('that is stopped, taken over and continued loses nothing that it or the next one acknowledged', async () => {
     const writer = processes.start('stopped', 'write');
     await writer.until(() => writer.have > 20);

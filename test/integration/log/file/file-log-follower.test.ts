@@ -10,7 +10,7 @@ import { TestProcesses } from '../../../support/processes/test-processes.js';
 let processes: TestProcesses;
 beforeAll(async () => {
   processes = await TestProcesses.open('test/support/processes/file-log-writer.ts');
-}, 60_000);
+});
 afterAll(() => processes.remove());
 
 describe('a follower', () => {

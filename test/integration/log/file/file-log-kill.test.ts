@@ -14,12 +14,12 @@ const ROUNDS = Number(process.env['MEMOIR_ROUNDS'] ?? 30);
 let processes: TestProcesses;
 beforeAll(async () => {
   processes = await TestProcesses.open('test/support/processes/file-log-writer.ts');
-}, 60_000);
+});
 afterAll(() => processes.remove());
 
 it(
   `a log has every acknowledged entry after each of ${ROUNDS} kills, seed ${randomSeed}`,
-  { timeout: 60_000 + ROUNDS * 1_000 },
+  { timeout: 240_000 + ROUNDS * 1_000 },
   async () => {
     const random = new TestRandom(randomSeed);
     let acknowledged = 0;

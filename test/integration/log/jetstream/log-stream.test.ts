@@ -15,7 +15,7 @@ beforeAll(async () => {
   server = await DatabaseCluster.start('nats', { nodes: 1 });
   operator = await connect({ servers: [...server.urls] });
   ({ streams } = await jetstreamManager(operator));
-}, 60_000);
+});
 afterAll(async () => {
   await operator.close();
   await server.stop();

@@ -19,7 +19,7 @@ beforeAll(async () => {
   const types = { getTypeParser: () => () => 'parsed' } as pg.CustomTypesConfig;
   const options = '-c bytea_output=escape -c default_transaction_isolation=serializable';
   pool = new pg.Pool({ connectionString: server.url, max: 1, types, options });
-}, 120_000);
+});
 afterAll(async () => {
   await pool.end();
   await Promise.all([bouncer.stop(), server.stop()]);

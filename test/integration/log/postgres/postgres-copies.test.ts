@@ -23,7 +23,7 @@ beforeAll(async () => {
   const store = await openStore({ tables, events, effects: [down], log: logIn(urlOf('live')) });
   await store.transact((tx) => tx.emit('Opened', { id: 'due' }));
   await store.close();
-}, 120_000);
+});
 afterAll(() => server.stop());
 
 async function open(url: string, options: Partial<PostgresLogOptions> = {}) {

@@ -12,14 +12,14 @@ let dir: string;
 beforeAll(async () => {
   processes = await TestProcesses.open('test/support/processes/store-writer.ts');
   dir = join(processes.dir, 'log');
-}, 60_000);
+});
 afterAll(() => processes.remove());
 
 const errors: unknown[] = [];
 const openReadOnly = () =>
   openStore({ tables: crashTables, log: fileLog({ dir }), readOnly: true, onError: (error) => errors.push(error) });
 
-it('a read-only store has every batch of a writer that is killed and restarted', { timeout: 120_000 }, async () => {
+it('a read-only store has every batch of a writer that is killed and restarted', async () => {
   const expected = new ExpectedStates();
   const follower = await openReadOnly();
   const offsets: number[] = [];

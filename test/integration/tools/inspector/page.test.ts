@@ -21,7 +21,7 @@ beforeAll(async () => {
     executablePath: process.env['CHROMIUM'] ?? '/usr/bin/chromium',
     args: ['--disable-gpu', '--disable-quic', '--disable-background-networking', '--disable-component-update'],
   });
-}, 120_000);
+});
 
 afterAll(async () => browser.close());
 
@@ -49,7 +49,7 @@ const rowOf = (page: Page, id: string) => page.locator('tbody tr').filter({ has:
 
 /** Waits until a text is there. */
 async function see(page: Page, text: string | RegExp): Promise<void> {
-  await page.getByText(text).first().waitFor({ timeout: 10_000 });
+  await page.getByText(text).first().waitFor();
 }
 
 describe('the page', () => {
@@ -134,6 +134,8 @@ describe('the page', () => {
     const { page, store } = await open({ allowUndo: true });
     store.transact((tx) => tx.tasks.update('t0000', { title: 'Changed' }), { meta: { actor: 'carl' } });
     await rowOf(page, 'Changed').waitFor();
+    // The link comes from another request than the rows, and leads to the batch before until that is answered.
+    await page.locator('.time .line', { hasText: 'carl' }).waitFor();
     await page.getByRole('button', { name: 'Open batch' }).click();
     await page.getByRole('button', { name: 'Undo' }).click();
     await see(page, 'Undone by batch 5');
@@ -253,7 +255,7 @@ describe('the page', () => {
     await see(page, 'and 21 more columns');
     await page.locator('tbody tr').click();
     await see(page, 'field59');
-    await page.getByRole('button', { name: 'Open batch' }).click({ timeout: 5000 });
+    await page.getByRole('button', { name: 'Open batch' }).click();
     await see(page, 'Batch #1');
   });
 

@@ -33,7 +33,7 @@ let processes: TestProcesses;
 beforeAll(async () => {
   server = await PostgresServer.start();
   processes = await TestProcesses.open('test/support/processes/mirror-process.ts');
-}, 60_000);
+});
 afterAll(() => Promise.all([server.stop(), processes.remove()]));
 
 describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s', (kind) => {

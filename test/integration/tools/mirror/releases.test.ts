@@ -16,7 +16,7 @@ let dir: string;
 beforeAll(async () => {
   server = await PostgresServer.start();
   dir = await mkdtemp(join(tmpdir(), 'memoir-mirror-'));
-}, 60_000);
+});
 afterAll(() => Promise.all([server.stop(), rm(dir, { recursive: true })]));
 
 describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s, across releases', (kind) => {

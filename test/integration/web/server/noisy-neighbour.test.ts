@@ -21,10 +21,10 @@ describe.each([4500, 45_000])('a server with %i tickets', (tickets) => {
   beforeAll(async () => {
     neighbours = await startNeighbours(tickets, HEAP_MB);
     baseline = await neighbours.server.ask('memory');
-  }, 120_000);
+  });
   afterAll(() => neighbours.stop());
 
-  it.each(Object.keys(NOISE))('serves a quiet user beside one who sends %s', { timeout: 180_000 }, async (name) => {
+  it.each(Object.keys(NOISE))('serves a quiet user beside one who sends %s', async (name) => {
     const { server, noisy } = neighbours;
     const waits = await neighbours.observe(name, NOISE_MS, async () => {
       await expect.poll(() => noisy.ask('answers'), { interval: 100, timeout: 150_000 }).not.toEqual({});

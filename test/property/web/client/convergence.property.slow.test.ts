@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 
-import '../../../support/setup/runs.js';
+import { runs } from '../../../support/setup/runs.js';
 import type { View } from '../../../../src/entries/core.js';
 import type { Query } from '../../../../src/entries/query.js';
 import { query, servedDesk, ticket, watch, type deskTables, type Link } from '../../../support/servers/synced-desk.js';
@@ -79,6 +79,6 @@ it('any interleaving of commands, batches and reconnects converges, and runs eac
       await Promise.all(clients.map((client) => client.close()));
       handler.close();
     }),
-    { numRuns: 40 },
+    { numRuns: runs(400) },
   );
 });

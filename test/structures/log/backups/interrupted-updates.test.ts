@@ -49,7 +49,7 @@ describe.each(CASES)('an update that finds %s, on %s', (situation, system) => {
   // On Windows, an update has more steps. These failures stop it between any two of them.
   const failures = Object.entries(FAILURES).filter(([name]) => system === 'linux' || /kill|keeps names/.test(name));
 
-  it.each(failures)('survives %s at every step', { timeout: 120_000 }, async (_, [fault, restart]) => {
+  it.each(failures)('survives %s at every step', async (_, [fault, restart]) => {
     const prepared = await prepare(situation, system);
     const undisturbed = withReader(prepared.copy());
     await update(undisturbed);
@@ -99,7 +99,6 @@ it.each(['new batches', 'an erasure'] as const)(
       expect([2, head]).toContain(report.head);
     }
   },
-  120_000,
 );
 
 it('refuses to verify a backup whose replacement was interrupted', async () => {

@@ -56,11 +56,7 @@ async function testLogs(seed: number): Promise<void> {
   }
 }
 
-it.each([1, 2, randomSeed])(
-  'a file log is valid after random actions, crashes and faults, seed %i',
-  { timeout: 120_000 },
-  async (seed) => {
-    console.info(`to repeat: MEMOIR_SEED=${seed} npm run test:project -- structures`);
-    await expect(testLogs(seed)).resolves.toBeUndefined();
-  },
-);
+it.each([1, 2, randomSeed])('a file log is valid after random actions, crashes and faults, seed %i', async (seed) => {
+  console.info(`to repeat: MEMOIR_SEED=${seed} npm run test:project -- structures`);
+  await expect(testLogs(seed)).resolves.toBeUndefined();
+});

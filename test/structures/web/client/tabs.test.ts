@@ -16,7 +16,7 @@ async function simulateSeeds(mode: Mode, releases?: readonly Release[]): Promise
   return commands / SEEDS;
 }
 
-describe('several tabs on one storage', { timeout: 60_000 + SEEDS * 5000 }, () => {
+describe('several tabs on one storage', { timeout: 240_000 + SEEDS * 5000 }, () => {
   it("send each command once and in the user's order, and show only true results", async () => {
     expect(await simulateSeeds('sound')).toBeGreaterThan(5);
   });

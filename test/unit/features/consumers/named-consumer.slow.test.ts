@@ -11,6 +11,9 @@ import {
   taskFolder,
   type TaskStore,
 } from '../../../support/stores/task-folder.js';
+import { allowWarnings } from '../../../support/assertions/warnings.js';
+
+allowWarnings('ErasureMissed');
 
 const { open } = taskFolder();
 

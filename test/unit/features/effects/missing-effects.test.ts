@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 
 import { openStore } from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
@@ -39,6 +39,8 @@ describe.each([
 
   it('are reported beside other writers only when none of them runs it', async () => {
     const pass = fakeMinutes();
+    // A writer may have to wait for its turn, also while it opens or closes.
+    vi.setTimerTickMode('interval');
     const log = shared('many');
     const errors: unknown[] = [];
     await using worker = await openStore({ ...old, log });

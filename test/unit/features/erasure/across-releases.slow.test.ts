@@ -4,6 +4,9 @@ import * as z from 'zod';
 import { event } from '../../../../src/entries/index.js';
 import { dataIn, emit, put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/stores/releases.js';
 import type { Row, Store } from '../../../model/harness/store-types.js';
+import { allowWarnings } from '../../../support/assertions/warnings.js';
+
+allowWarnings('ErasureIncomplete');
 
 const users = (fields: z.ZodRawShape, options?: object) => ({ tables: { users: rowsWith(fields, options) } });
 const erase = (options?: object) => (store: Store) => store.erase({ table: 'users', key: 'u1' }, options);

@@ -15,6 +15,9 @@ import { eventually } from '../../../support/async/eventually.js';
 import { fastDisk } from '../../../support/logs/fast-disk.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { root } from '../../../support/repository/repository.js';
+import { allowWarnings } from '../../../support/assertions/warnings.js';
+
+allowWarnings('ErasureIncomplete', 'CheckSkipped');
 
 const people = table(t.strict({ id: t.string, email: t.string, age: t.Int }), { primaryKey: 'id' });
 const events = { Greeted: t.strict({ email: t.string }) };

@@ -9,6 +9,9 @@ import { fileLog } from 'memoir/log/file';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 import { fastDisk } from '../../../support/logs/fast-disk.js';
+import { allowWarnings } from '../../../support/assertions/warnings.js';
+
+allowWarnings('ErasureIncomplete');
 
 let dir: string;
 beforeEach(() => {

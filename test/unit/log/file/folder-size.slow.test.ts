@@ -50,7 +50,6 @@ describe('a new folder', () => {
         rows,
       ]);
     },
-    60_000,
   );
 });
 

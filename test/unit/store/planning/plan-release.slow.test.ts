@@ -15,6 +15,9 @@ import {
   text,
   type Release,
 } from '../../../support/stores/releases.js';
+import { allowWarnings } from '../../../support/assertions/warnings.js';
+
+allowWarnings('EffectMissing', 'StreamsNotRetained');
 
 const Paid = z.object({ sum: z.int() });
 const fields = { tel: text, name: z.string(), state: z.enum(['a', 'b']), home: z.object({ zip: text }) };

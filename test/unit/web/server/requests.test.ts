@@ -177,9 +177,13 @@ describe('a stream', () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date'] });
     const login = { user: { id: 1 }, expires: Date.now() + 2 ** 32 };
     const handler = servedStream(waiting, { authenticate: () => login, reauthenticateMs: Infinity });
-    const text = (await handler(get())).text();
-    await vi.advanceTimersByTimeAsync(2 ** 32);
-    expect(await text).toBe('a b LoginExpired');
+    const reader = (await handler(get())).body!.pipeThrough(new TextDecoderStream()).getReader();
+    expect((await reader.read()).value).toBe('a b ');
+    const last = reader.read();
+    // Synchronously, so that no periodic work of another store in this process runs for 50 days.
+    vi.advanceTimersByTime(2 ** 32);
+    expect([(await last).value, (await reader.read()).done]).toEqual(['LoginExpired', true]);
+    handler.close();
   });
 
   it('ends when the handler closes, which then refuses requests', async () => {

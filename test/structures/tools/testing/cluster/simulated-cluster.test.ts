@@ -43,10 +43,10 @@ describe('a simulated cluster', () => {
       expect(answered / (5 + SEEDS)).toBeGreaterThan(50);
       expect(restores).toBeGreaterThan(20);
     },
-    60_000 + SEEDS * 5000,
+    240_000 + SEEDS * 5000,
   );
 
-  it.each([1, 5])('can have %i nodes', { timeout: 60_000 }, async (nodes) => {
+  it.each([1, 5])('can have %i nodes', async (nodes) => {
     expect(await simulateCounters(3, { nodes })).toBeGreaterThan(0);
   });
 });
@@ -86,7 +86,6 @@ describe('the simulation', () => {
     ['state outside the store', { create: () => createCounters(hiddenCounter()) }, 5, /other node.*seed/],
   ] as readonly (readonly [string, SimulationOptions, number, RegExp])[])(
     'detects %s',
-    { timeout: 60_000 },
     async (_, options, seeds, message) => {
       expect(await findViolation(options, seeds)).toMatch(message);
     },

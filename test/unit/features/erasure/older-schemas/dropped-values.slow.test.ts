@@ -4,6 +4,9 @@ import * as z from 'zod';
 import { event, table } from '../../../../../src/entries/index.js';
 import type { Row, Store } from '../../../../model/harness/store-types.js';
 import { dataIn, emit, put, releaseFolder, rowsOf, rowsWith, text } from '../../../../support/stores/releases.js';
+import { allowWarnings } from '../../../../support/assertions/warnings.js';
+
+allowWarnings('ErasureIncomplete', 'LikelyRename');
 
 const events = { Noted: z.object({ note: z.string() }) };
 const users = (fields: z.ZodRawShape, options?: object) => ({ tables: { users: rowsWith(fields, options) }, events });

@@ -4,6 +4,9 @@ import * as z from 'zod';
 import { createStore, effects, event, projection, readSnapshot, table } from '../../../../../src/entries/index.js';
 import { emit, put, releaseFolder, rowsOf, rowsWith, text } from '../../../../support/stores/releases.js';
 import type { Store } from '../../../../model/harness/store-types.js';
+import { allowWarnings } from '../../../../support/assertions/warnings.js';
+
+allowWarnings('ErasureIncomplete', 'EffectMissing');
 
 const users = table(z.object({ id: z.string(), mail: z.string() }), { primaryKey: 'id' });
 const ada = put('users', { id: 'u1', mail: 'SECRET@example.org' });
