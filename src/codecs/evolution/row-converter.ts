@@ -35,9 +35,10 @@ function keyOf(row: Row, reader: PlacedDefinition, { primaryKey }: Partial<Curre
   return primaryKey?.map((name) => valueOf(row, reader.idsAt(reader.root.fields.get(name)!))) as Key | undefined;
 }
 
+/** A snapshot includes its last batch, with the rows that it replaced. So the correction must not be that batch. */
 const CORRECT_ROW =
-  'Only to open the log, it is enough to correct or delete the row with the release that wrote it, unless that is ' +
-  'done, and then to call `saveSnapshot()`. Erasures, and readers of that part of the past, still fail then';
+  'To open the log anyway, use the release that wrote the row: correct or delete it if you have not yet, commit one ' +
+  'more write, and call `saveSnapshot()`. Erasures, and reads that reach the old value, will still fail';
 
 function misfitError({ path, message }: ValueError, name: string, key: Key | undefined, isOlder: boolean): MemoirError {
   const isTable = key !== undefined;

@@ -3,11 +3,10 @@ import { ByteReader, readBranch } from '../../codecs/bytes/byte-reader.js';
 import { readBlocks, readHead, type ContainerBlock } from '../../codecs/bytes/avro-container.js';
 import { crc32c } from '../../codecs/bytes/crc32c.js';
 import { ValueError } from '../../codecs/bytes/value-error.js';
-import { isRowMisfit } from '../../codecs/evolution/row-converter.js';
-import { unconvertedReaders, type SchemaReaders, type TableReader } from '../../codecs/evolution/schema-readers.js';
+import type { TableReader, SchemaReaders } from '../../codecs/evolution/schema-readers.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { AnyBatch, RememberedId } from '../batch.js';
-import { BatchDecoder, NO_EVENTS, readSequences } from './batch-coder.js';
+import { BatchDecoder, readSequences } from './batch-coder.js';
 import { DEPENDENCIES_NOTE, readDependencyNote } from './dependency-sequences.js';
 import { footerBranch, SNAPSHOT_FORMAT } from './snapshot-layout.js';
 import { schemaInNotes } from './schema-notes.js';
@@ -126,7 +125,7 @@ export function* decodeSnapshot(file: SnapshotFile, readings: SchemaReaders, sin
       else if (isSkipped[branch] === true) rows[branch - 1]!.read(data);
       else if (branch <= tables) sink.row(rows[branch - 1]!.read(data) as Row, rows[branch - 1]!);
       else if (branch === footer) return;
-      else if (branch === tables + 1) passBatch(file, yield* readBatch(file, batches, data), sink);
+      else if (branch === tables + 1) passBatch(file, yield* batches.readInSteps(data), sink);
       else sink.rememberedId({ id: data.string(), offset: data.long(), at: data.long() });
       if (data.at < stopAt) continue;
       stopAt = data.at + STEP_BYTES;
@@ -149,19 +148,6 @@ function* withoutSkipped(blocks: Iterable<ContainerBlock>, isSkipped: readonly b
     previous = block;
   }
   if (previous !== undefined) yield previous;
-}
-
-/** A batch also has the rows that it has replaced. The state does not need them, so they need not fit the tables. */
-function* readBatch(file: SnapshotFile, batches: BatchDecoder, data: ByteReader): Generator<undefined, AnyBatch> {
-  const start = data.at;
-  try {
-    return yield* batches.readInSteps(data);
-  } catch (error) {
-    if (!isRowMisfit(error)) throw error;
-    data.at = start;
-    const batch = yield* new BatchDecoder(unconvertedReaders(file.codec, file.schema)).readInSteps(data);
-    return { ...batch, changes: [], events: NO_EVENTS };
-  }
 }
 
 /** In format 1, each batch stands for its id, and the newest batch is there if its id is remembered. */

@@ -26,6 +26,10 @@ const newer = release({ status: z.enum(['open', 'repair']) });
 const attic = { id: 'attic', status: 'open' };
 const correct = put('rooms', attic);
 const spoil = put('rooms', { ...attic, status: 'repair' });
+const writeMore: Work = async (store) => {
+  await put('rooms', { ...attic, id: 'shed' })(store);
+  await store.transact((tx) => tx['rooms']!.delete('shed'));
+};
 const save: Work = (store) => store.saveSnapshot();
 
 function shared(): LogPlan {
@@ -60,35 +64,39 @@ describe.each([
       expect(await run(next)).toHaveLength(2);
   });
 
-  it.each([[[spoil]], [[spoil, save]], [[spoil, correct]]])('a refusal names the row and a way out', async (works) => {
-    const { run, problemsOf } = await deployed(...works);
-    const message = expect.stringMatching(/in the row "attic".*correct or delete.*saveSnapshot/);
-    await expect(run(older)).rejects.toMatchObject({
-      reason: 'ReleaseTooOld',
-      table: 'rooms',
-      key: ['attic'],
-      message,
-    });
-    expect(await problemsOf(older)).toEqual([message]);
-    await run(newer, correct, save);
-    expect(await problemsOf(older)).toEqual([
-      expect.stringContaining('opens the log, but cannot read a part of its past'),
-    ]);
-    expect(await run(older, put('rooms', { ...attic, id: 'hall' }), save)).toHaveLength(2);
-    await expect(run(older, (store) => store.asOfAsync(2))).rejects.toMatchObject({ key: ['attic'] });
-    expect(await run(release({ note: text }))).toHaveLength(2);
-    await run(newer, async (store) => {
-      using past = await store.asOfAsync(2);
-      expect(past['rooms']!.get('attic')).toMatchObject({ status: 'repair' });
-    });
-  });
+  it.each([[[spoil]], [[spoil, save]], [[spoil, correct]], [[spoil, correct, save]]])(
+    'a refusal names the row and a way out',
+    async (works) => {
+      const { run, problemsOf } = await deployed(...works);
+      const message = expect.stringMatching(/in the row "attic".*correct or delete.*saveSnapshot/);
+      await expect(run(older)).rejects.toMatchObject({
+        reason: 'ReleaseTooOld',
+        table: 'rooms',
+        key: ['attic'],
+        message,
+      });
+      expect(await problemsOf(older)).toEqual([message]);
+      await run(newer, correct, writeMore, save);
+      await run(older, (store) => expect(store.lastBatch()?.changes).toMatchObject([{ key: 'shed' }]));
+      expect(await problemsOf(older)).toEqual([
+        expect.stringContaining('opens the log, but cannot read a part of its past'),
+      ]);
+      expect(await run(older, put('rooms', { ...attic, id: 'hall' }), save)).toHaveLength(2);
+      await expect(run(older, (store) => store.asOfAsync(2))).rejects.toMatchObject({ key: ['attic'] });
+      expect(await run(release({ note: text }))).toHaveLength(2);
+      await run(newer, async (store) => {
+        using past = await store.asOfAsync(2);
+        expect(past['rooms']!.get('attic')).toMatchObject({ status: 'repair' });
+      });
+    },
+  );
 });
 
 it('asks for `retain` if skipping a corrected row would shorten what the log retains', async () => {
   const { run } = releaseFolder();
   const keep = { batches: 100 };
   await run({ ...older, keep }, correct);
-  await run({ ...newer, keep }, spoil, correct, save);
+  await run({ ...newer, keep }, spoil, correct, writeMore, save);
   await expect(run({ ...older, keep })).rejects.toThrow('also set `retain`');
   expect(await run({ ...older, keep, retain: keep }, rowsOf('rooms'))).toEqual([attic]);
 });
