@@ -97,7 +97,7 @@ function rowFaults(mapping: SchemaMapping, written: RowSchema, now: CurrentRowSc
   if (isCheckedByRow && !isDerived) return [];
   const faults = typeFaults({ writer, reader }, 'primaryKey' in now ? 'row' : 'data');
   if (faults.length === 0 || isDerived) return faults;
-  // Types tell the mistakes of a new definition. One that the log has accepted is not refused for them later.
+  // Only a new definition is refused for its types. One that the log has accepted is checked row by row.
   const isAccepted = reader.release < (releasesOf(mapping)?.storedCount ?? -1);
   return isAccepted || isInherited(mapping, written, now) ? [] : faults;
 }

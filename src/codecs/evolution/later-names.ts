@@ -28,7 +28,7 @@ export function textExpectsLaterName(text: string, name: string, later: string):
 }
 
 /**
- * Runs a step on a row that also has the later names of its fields. Such a name is enumerable only if it expects it.
+ * Runs a step on a row that also has the later names of its fields. Only those that it expects are enumerable.
  *
  * @param copy returns an equal argument, on which the step is tried
  */

@@ -96,7 +96,7 @@ export class CodecCheck implements StepObserver {
     for await (const _ of inSlices(this.checkRows(parts), SLICE_MS, platform));
   }
 
-  /** Checks all present rows. Yields before each step. */
+  /** Checks all current rows. Yields before each step. */
   *checkRows(parts: Parts): Generator<undefined> {
     yield* this.#checkSlots(parts, 0);
     for (const table of parts.engine.tables.values())

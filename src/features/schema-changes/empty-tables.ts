@@ -14,8 +14,8 @@ import { changeOf, type ReleaseChange } from './release-changes.js';
 import { withoutRows, type TableSearch } from './row-search.js';
 
 /**
- * Checks that the tables which do not fit the schemas of the present state had no rows until these were replaced. Reads
- * nothing if this release has opened the log last.
+ * Checks that each table with an incompatible change was empty up to that change. Reads nothing if this release was
+ * the last to open the log.
  *
  * @throws `SchemaIncompatible` with the reasons of the tables that had rows
  */
