@@ -24,6 +24,9 @@ const EXAMPLES = [
   'npm run example:cluster postgres',
 ];
 
+/** These import `memoir/avro`, whose bundle is for Node only, also in 0.5. The part `quick` runs them. */
+const NODE_ONLY = ['value-coder', 'values/absent-fields', 'values/overlapping-unions'];
+
 const [tarball, ...chosen] = process.argv.slice(2);
 if (tarball === undefined || !existsSync(tarball) || chosen.some((part) => !PARTS.includes(part))) {
   console.error(`usage: npm run test:previous -- TARBALL [PART...], where the parts are: ${PARTS.join(' ')}`);
@@ -41,6 +44,7 @@ function runExamples(): Outcome[] {
 }
 
 function runProject(project: string): Outcome[] {
+  if (project === 'browser') for (const name of NODE_ONLY) rmSync(join(folder, `test/unit/codecs/${name}.test.ts`));
   const file = join(folder, 'outcomes.json');
   writeFileSync(file, '[]');
   const reporters = ['--reporter=default', `--reporter=${join(import.meta.dirname, 'reporter.ts')}`];
@@ -66,7 +70,7 @@ try {
   const release = checkOut(folder, env.MEMOIR_TARBALL);
   for (const path of release.files.keys())
     if (/\.test(-d)?\.ts$/.test(path) && !isPublicTest(path, release)) rmSync(join(folder, path));
-  const parts = chosen.length > 0 ? chosen : PARTS;
+  const parts = PARTS.filter((part) => chosen.length === 0 || chosen.includes(part));
   report(parts.flatMap((part) => (part === 'examples' ? runExamples() : runProject(part))));
 } finally {
   rmSync(folder, { recursive: true, force: true });
