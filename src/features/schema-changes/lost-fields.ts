@@ -7,14 +7,14 @@ import { PlacedDefinition } from '../../codecs/schema-history/placed-definition.
 import { allPositions, type Position } from '../../codecs/schema-history/position.js';
 import { fieldsOf, type ReleaseWarning } from './name-warnings.js';
 
-/** Warns of each field whose values the previous release has kept for a newer one, and that a new step loses. */
+/** Warns of each field whose values the previous release has kept for another one, and that a new step loses. */
 export function lostFieldWarnings(mapping: SchemaMapping): ReleaseWarning[] {
   return (['tables', 'events'] as const).flatMap((kind) =>
     (mapping.today[kind] ?? []).flatMap((now) =>
       lostFields(mapping, now).map(({ path: field }): ReleaseWarning => {
         const path = now.name + field;
         const message =
-          `the \`migrate\` step of ${now.name} loses the values of ${path}, which were kept for a newer release. To ` +
+          `the \`migrate\` step of ${now.name} loses the values of ${path}, which were kept for another release. To ` +
           `keep them, define the field, and return it from the step. If they are not needed, name ${path} in \`drop\``;
         return { reason: 'StepLosesField', level: 'warning', path, fields: fieldsOf(kind, now.name, field), message };
       }),
