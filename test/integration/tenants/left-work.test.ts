@@ -117,7 +117,8 @@ describe.each(kinds)('a script on stores in %s', (_kind, newLogs) => {
     const teams = await start(release);
     await until(() => expect(sent).toEqual(['Due a']));
     // A store delivers events before it counts as opened.
-    await teams.use('a', () => undefined);
+    await until(() => expect(teams.stats().opened).toBeGreaterThan(0));
+    await sleep(1200);
     expect(teams.stats().opened).toBe(1);
   });
 
