@@ -56,7 +56,10 @@ export class StuckRowGuard extends ReadSet {
     for (const stuck of this.#stuck) {
       const { table, key, row } = stuck;
       if (table.name !== index.place.table || table.rowByKey(key, this.#version) !== row) continue;
-      if (index.keysOf(row).some(isInRange)) throw stuckRowError(stuck);
+      if (!index.keysOf(row).some(isInRange)) continue;
+      // A body can catch the error, which then is a result of its read.
+      super.add(index, { low, high });
+      throw stuckRowError(stuck);
     }
   }
 }

@@ -65,6 +65,19 @@ describe('an expired row that cannot be deleted', () => {
     await expect(read).rejects.toMatchObject(stuck);
   });
 
+  it('runs an asynchronous body again that has caught the error, if the row goes meanwhile', async () => {
+    const { store } = open();
+    const read = store.transactAsync(async (tx) => {
+      const found = await Promise.resolve()
+        .then(() => tx.sessions.has('s1'))
+        .catch(() => 'refused');
+      tx.visits.insert({ id: 1, session: null });
+      return found;
+    });
+    store.transact((tx) => tx.carts.delete(0));
+    expect((await read).result).toBe(false);
+  });
+
   it('lets other rows be read and written, and goes once it can', () => {
     const { store } = open();
     store.transact((tx) => {
