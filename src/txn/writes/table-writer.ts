@@ -1,3 +1,4 @@
+import { reuseUnchanged } from '../../codecs/values/reuse-unchanged.js';
 import { messageOf } from '../../platform/error-message.js';
 import { MemoirError, show, showOutline } from '../../platform/errors.js';
 import { isStackFull } from '../../platform/runtime/stack-guard.js';
@@ -14,7 +15,7 @@ import { UntypedTableReader } from '../../projections/views/table-reader.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 import type { WriteContext } from './write-context.js';
 import { deleteRows, removeRow, uniqueViolation, writeRow } from './write-row.js';
-import { copyToUpdate, reuseUnchanged, warnOfRestoredDefaults } from './updated-row.js';
+import { copyToUpdate, warnOfRestoredDefaults } from './updated-row.js';
 import { DEFER_CONSTRAINTS, type DefersConstraints } from './defer-constraints.js';
 
 /**
@@ -70,7 +71,10 @@ export class UntypedTableWriter extends UntypedTableReader implements DefersCons
   #put(row: unknown): Row {
     const normal = this.#normalForm(row);
     const key = this.#keyOf(normal);
-    return writeRow(this.#tx, this.table, normal, key, this.table.slotOf(key));
+    const slot = this.table.slotOf(key);
+    const before = slot < 0 ? undefined : this.table.rows.at(slot);
+    if (before !== undefined) reuseUnchanged(before, normal);
+    return writeRow(this.#tx, this.table, normal, key, slot);
   }
 
   #update(key: unknown, change: unknown): Row {
@@ -83,7 +87,7 @@ export class UntypedTableWriter extends UntypedTableReader implements DefersCons
     const given = isFunction ? (change as (row: Row) => unknown)(copyToUpdate(before, definition, this.#tx)) : change;
     const normal = isFunction ? this.#normalForm(given, before) : this.#patched(before, given);
     this.#checkSameKey(own, before, normal);
-    if (isFunction && !definition.isFlat) reuseUnchanged(before, normal);
+    if (!definition.isFlat) reuseUnchanged(before, normal);
     const stored = writeRow(this.#tx, this.table, normal, own, slot);
     // Only a Standard Schema has defaults.
     if (definition.validate !== definition.normalize)

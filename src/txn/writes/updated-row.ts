@@ -1,7 +1,7 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { TableDefinition } from '../../codecs/definitions/table.js';
 import { equalPlain } from '../../codecs/values/equality.js';
-import { cloneData, freezePlain, getOwn, setOwn } from '../../codecs/values/plain-data.js';
+import { cloneData, freezePlain, getOwn } from '../../codecs/values/plain-data.js';
 import type { Warn } from '../../platform/warnings.js';
 import type { WriteContext } from './write-context.js';
 
@@ -11,16 +11,6 @@ export function copyToUpdate(row: Row, table: TableDefinition, { updateCopy }: W
   if (updateCopy === 'deep' || table.hasMutableValues) return cloneData(row);
   for (const name in row) freezePlain(row[name]);
   return { ...row };
-}
-
-/** Gives a row that is not stored yet the objects of its predecessor where they are equal, to keep each only once. */
-export function reuseUnchanged(before: Row, after: Row): void {
-  for (const name in after) {
-    const value = after[name];
-    if (typeof value !== 'object') continue;
-    const old = getOwn(before, name);
-    if (equalPlain(old, value)) setOwn(after, name, old);
-  }
 }
 
 /** Warns of each stored value that a schema has replaced by its default because `given` has `undefined` for it. */
