@@ -4,6 +4,7 @@ import type { Key } from '../../codecs/keys/key.js';
 import type { Steps } from '../../platform/async/steps.js';
 import type { UntypedTableReader } from '../../projections/views/table-reader.js';
 import { MEASURES_AT_ONCE, type Grouping, type Measure, type Source } from '../checked-query.js';
+import { completeIndex } from './deferred-indexes.js';
 import { exactRangesOf, filtersOf, type ExactRanges } from './exact-ranges.js';
 import { topLevelField } from './index-coverage.js';
 import { rangeOf } from './index-scan.js';
@@ -46,8 +47,11 @@ export function compileIndexMeasures(source: Source, grouping: Pick<Grouping, 'k
   const plan = ({ view }: Run) => planAll(view) ?? null;
   return function* (run, key = []) {
     if (key.length < source.key.length || !key.every(isJoinable)) return undefined;
+    const isFirst = !run.has(plan);
     const planned = run.once(plan, plan);
     if (planned === null) return undefined;
+    if (isFirst)
+      for (const { ranges } of planned) if (ranges) yield* completeIndex(run, source.table, ranges.scan.index);
     const results: unknown[] = [];
     for (const measure of planned) results.push(yield* measure.read(run, key));
     return results;

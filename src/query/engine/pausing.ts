@@ -18,6 +18,8 @@ export interface RunMeter {
   addWork(rows: number): void;
   /** Returns the items in order: the same list, or a new one. */
   sort<A>(items: A[], compare: Comparator<A>): Steps<A[]>;
+  /** Runs a long step of the store's own work, which no limit counts, then pauses. Absent if the run cannot pause. */
+  runShared?(step: () => void): Steps<void>;
 }
 
 /** The meter of a run that never pauses. */

@@ -20,12 +20,19 @@ const TIES_FACTOR = 4;
  * rows, and nothing that it looks at counts as read by a live query or a transaction.
  */
 export function planRead(view: object, read: Read): Plan {
-  const table = readerOf(view, read.table).statistics;
+  return planWith((table) => readerOf(view, table).statistics, read);
+}
+
+type StatisticsOf = (table: string) => TableStatistics;
+
+/** As `planRead`, with other statistics than those of a view. */
+export function planWith(statisticsOf: StatisticsOf, read: Read): Plan {
+  const table = statisticsOf(read.table);
   const plans: Plan[] = planScans(read, table);
   if (read.key.length === 0) {
     for (const part of conjunctsOf(read.where)) {
-      if (part.kind === 'or') plans.push(planUnion(view, read, part.of));
-      if (part.kind === 'has') plans.push(...planJoin(view, read, part.link, table));
+      if (part.kind === 'or') plans.push(planUnion(statisticsOf, read, part.of));
+      if (part.kind === 'has') plans.push(...planJoin(statisticsOf, read, part.link, table));
     }
   }
   if (plans.length === 0) return { kind: 'hash', cost: table.rows, rows: table.rows * SELECTIVITY };
@@ -60,8 +67,8 @@ function isSortedPastPrefix({ prefixes, sorted }: IndexScan): boolean {
   return sorted.some((position) => position >= prefixLength);
 }
 
-function planUnion(view: object, read: Read, alternatives: readonly Condition[]): Union {
-  const branches = alternatives.map((where) => planRead(view, { table: read.table, where, key: [] }));
+function planUnion(statisticsOf: StatisticsOf, read: Read, alternatives: readonly Condition[]): Union {
+  const branches = alternatives.map((where) => planWith(statisticsOf, { table: read.table, where, key: [] }));
   const rows = branches.reduce((sum, branch) => sum + branch.rows, 0);
   const cost = branches.reduce((sum, branch) => sum + branch.cost, 0);
   // Each row is also checked for being a duplicate.
@@ -69,11 +76,11 @@ function planUnion(view: object, read: Read, alternatives: readonly Condition[])
 }
 
 /** Returns no plan unless an index leads from the related rows back to those of the read. */
-function planJoin(view: object, read: Read, link: Link, table: TableStatistics): ReverseJoin[] {
-  const lookup = planRead(view, { table: read.table, where: ALWAYS, key: link.from });
+function planJoin(statisticsOf: StatisticsOf, read: Read, link: Link, table: TableStatistics): ReverseJoin[] {
+  const lookup = planWith(statisticsOf, { table: read.table, where: ALWAYS, key: link.from });
   if (lookup.kind !== 'scan') return [];
-  const related = planRead(view, { table: link.table, where: link.where, key: [] });
-  const relatedTableRows = readerOf(view, link.table).statistics.rows;
+  const related = planWith(statisticsOf, { table: link.table, where: link.where, key: [] });
+  const relatedTableRows = statisticsOf(link.table).rows;
   const hasUncountedCondition = related.rows >= relatedTableRows && conjunctsOf(link.where).length > 0;
   const keys = related.rows * (hasUncountedCondition ? SELECTIVITY : 1);
   const rowsPerKey = lookup.isUnique ? 1 : Math.max(1, table.rows / Math.max(relatedTableRows, 1));

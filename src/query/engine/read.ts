@@ -7,6 +7,7 @@ import type { TableStatistics } from '../../projections/views/statistics.js';
 import type { UntypedTableReader } from '../../projections/views/table-reader.js';
 import type { Condition, Link, OrderTerm } from '../checked-query.js';
 import { compileCondition, type Test } from './condition.js';
+import { planWithPauses } from './deferred-indexes.js';
 import { firstRows } from './first-rows.js';
 import { isSingleLookup, keyFor, rangeOf, sortedTermsOf } from './index-scan.js';
 import { missingIndex } from './missing-index.js';
@@ -120,6 +121,7 @@ class Executor {
   *find(request: Request): Steps<readonly Row[]> {
     const { run, key, after, limit, visit } = request;
     if (limit === 0 || key.length < this.#read.key.length || !key.every(isJoinable)) return [];
+    if (run.meter.runShared !== undefined && !run.has(this)) yield* this.#planWithPauses(run);
     const planned = run.once(this, this.#plan);
     const { plan } = planned;
     // Following a reference is the most frequent read by far, so it takes a short cut.
@@ -143,10 +145,15 @@ class Executor {
     return yield* firstRows(run.meter, found, this.#compare, limit);
   }
 
-  readonly #plan = ({ view }: Run): Planned => {
+  readonly #plan = ({ view }: Run, plan = planRead(view, this.#read)): Planned => {
     const reader = readerOf(view, this.#read.table);
-    return { reader, table: reader.statistics, plan: planRead(view, this.#read) };
+    return { reader, table: reader.statistics, plan };
   };
+
+  *#planWithPauses(run: Run): Steps<void> {
+    const plan = yield* planWithPauses(run, this.#read);
+    run.once(this, () => this.#plan(run, plan));
+  }
 
   #filter(planned: Planned, { run, after, limit, visit }: Request): RowFilter {
     const order = this.#order;

@@ -16,6 +16,11 @@ export class Run {
     readonly meter: RunMeter = UNMETERED,
   ) {}
 
+  /** True if `once` has a result for this owner. */
+  has(owner: object): boolean {
+    return this.#kept.has(owner);
+  }
+
   /** Calls `create` once for each owner, and returns its result from then on. */
   once<A>(owner: object, create: (run: Run) => A): A {
     let value = this.#kept.get(owner) as A | undefined;

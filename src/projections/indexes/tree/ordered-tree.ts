@@ -91,6 +91,11 @@ export class OrderedTree implements EntryOrder, TieBreaker {
     if (!this.#deferred.tryAdd(ref, added)) this.#addPending(ref, added);
   }
 
+  /** True if the next read may have to insert any number of entries. */
+  get hasDeferred(): boolean {
+    return this.#deferred.size > 0;
+  }
+
   /** True if so many entries are pending or deferred that they should be inserted between transactions. */
   get isBehind(): boolean {
     return this.#deferred.size > 0 || this.#pending.length > PENDING_MANY;

@@ -51,6 +51,12 @@ export class QueryMeter implements RunMeter {
     return true;
   }
 
+  *runShared(step: () => void): Steps<void> {
+    step();
+    this.#countedUntil = platform.elapsed();
+    if (this.#scheduler.isDue(true)) yield;
+  }
+
   allocate(bytes: number): void {
     this.#uncharged += bytes;
     if (this.#uncharged < CHARGED_BYTES) return;

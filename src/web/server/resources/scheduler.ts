@@ -69,9 +69,9 @@ export class Scheduler {
     return this.run(this, call(act));
   }
 
-  /** Called by a job between its steps: true if it must yield. */
-  isDue(): boolean {
-    return this.#slice.isDue();
+  /** Called by a job between its steps: true if it must yield. @param isLong as in `TimeSlice` */
+  isDue(isLong = false): boolean {
+    return this.#slice.isDue(isLong);
   }
 
   #wake(queue: Queue): void {
