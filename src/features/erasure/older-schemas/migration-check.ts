@@ -4,14 +4,16 @@ import type { ByteCodec } from '../../../codecs/schema/byte-codec.js';
 import { EVENTS_TABLE } from '../../../codecs/schema/table-roles.js';
 import { equalPlain } from '../../../codecs/values/equality.js';
 import { BatchDecoder } from '../../../log/format/batch-coder.js';
-import { decodeSnapshot, type SnapshotFile } from '../../../log/format/snapshot-decoder.js';
+import { decodeSnapshot, type SnapshotFile, type SnapshotSink } from '../../../log/format/snapshot-decoder.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { platform } from '../../../platform/platform.js';
 import { inSlices, SLICE_MS } from '../../../platform/scheduling/time-slices.js';
+import { NO_ROWS } from '../../snapshots/snapshot-loader.js';
 import { isInlineName } from './inline-values.js';
 import type { Scrubber } from '../scrubbing/scrubber.js';
 import { isEventCopy } from '../scrubbing/event-copies.js';
-import { SnapshotContent } from '../storage/snapshot-content.js';
+import { forEachInSlices } from '../storage/history.js';
+import { ScrubbedSnapshot, storedRows } from '../storage/scrubbed-snapshot.js';
 import { storedFields } from './stored-names.js';
 
 /**
@@ -59,21 +61,24 @@ export class MigrationCheck {
     const { offset } = file;
     const advice = 'save two snapshots after later transactions, which replace it';
     const place = { what: `the snapshot of offset ${offset}`, advice, offset };
-    const expected = await this.#read(file);
-    const found = await this.#read(changed).catch((error: unknown) => {
+    const expected = new ScrubbedSnapshot(file, this.#scrubber);
+    await this.#read(file, expected);
+    await this.#read(changed, { ...NO_ROWS, wants: () => true }).catch((error: unknown) => {
       throw unreadableError(error, place);
     });
-    expected.scrub(this.#scrubber, offset);
-    if (!equalPlain([...expected.rowsOf(this.#table)], [...found.rowsOf(this.#table)])) throw this.#rowError(place);
-    for (const row of found.rowsOf(EVENTS_TABLE))
+    const found = storedRows(changed, this.#readers, this.#table);
+    await forEachInSlices(expected.rowsOf(this.#table, this.#readers), (row) => {
+      if (!equalPlain(row, found.next().value)) throw this.#rowError(place);
+    });
+    if (found.next().done !== true) throw this.#rowError(place);
+    await forEachInSlices(storedRows(changed, this.#readers, EVENTS_TABLE), (row) => {
       if (isEventCopy(EVENTS_TABLE, row) && this.#scrubber.copy(EVENTS_TABLE, row)['data'] !== row['data'])
         throw composedError(place);
+    });
   }
 
-  async #read(file: SnapshotFile): Promise<SnapshotContent> {
-    const content = new SnapshotContent();
-    for await (const _ of inSlices(decodeSnapshot(file, this.#readers, content), SLICE_MS, platform));
-    return content;
+  async #read(file: SnapshotFile, sink: SnapshotSink): Promise<void> {
+    for await (const _ of inSlices(decodeSnapshot(file, this.#readers, sink), SLICE_MS, platform));
   }
 
   #tried<A>(read: () => A, place: Place): A {

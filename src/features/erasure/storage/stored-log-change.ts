@@ -1,6 +1,8 @@
+import { ByteWriter } from '../../../codecs/bytes/byte-writer.js';
 import { toMemoirError, ValueError } from '../../../codecs/bytes/value-error.js';
 import type { CurrentSchema } from '../../../codecs/evolution/current-schema.js';
 import { SchemaMapping } from '../../../codecs/evolution/schema-mapping.js';
+import { unconvertedReaders } from '../../../codecs/evolution/schema-readers.js';
 import { json } from '../../../codecs/json/json-codec.js';
 import type { ByteCodec } from '../../../codecs/schema/byte-codec.js';
 import type { StoreSchema } from '../../../codecs/schema/store-schema.js';
@@ -18,11 +20,14 @@ import { inSlices, SLICE_MS } from '../../../platform/scheduling/time-slices.js'
 import { SNAPSHOTS_KEPT } from '../../snapshots/newest-snapshot.js';
 import { encodeSnapshot } from '../../../log/format/snapshot-encoder.js';
 import { UnknownTables } from '../../../log/format/unknown-tables.js';
+import { NO_ROWS } from '../../snapshots/snapshot-loader.js';
 import { entrySearch } from '../texts/byte-search.js';
 import { MigrationCheck } from '../older-schemas/migration-check.js';
 import type { Scrubber } from '../scrubbing/scrubber.js';
-import { SnapshotContent } from './snapshot-content.js';
+import { ScrubbedSnapshot } from './scrubbed-snapshot.js';
 import { storedNames, type StoredNames } from '../older-schemas/stored-names.js';
+
+const SPARE_BYTES = 2 ** 16;
 
 /** What is erased from a stored log. */
 export interface StoredErasure {
@@ -83,11 +88,10 @@ export class StoredLogChange implements LogChange {
     try {
       const file = readSnapshotHeader(bytes, this.#codecs);
       ({ offset } = file);
-      const content = new SnapshotContent();
-      for await (const _ of inSlices(verifySnapshotBytes(file, content), SLICE_MS, platform));
       const { names, migrations } = this.#meaningOf(file.codec, file.schema);
-      const isChanged = content.scrub(this.#scrubber, file.offset, names);
-      const changed = isChanged ? await this.#encodeSnapshot(file, content) : bytes;
+      const content = new ScrubbedSnapshot(file, this.#scrubber, names);
+      for await (const _ of inSlices(verifySnapshotBytes(file, content), SLICE_MS, platform));
+      const changed = content.isChanged ? await this.#encodeSnapshot(file, content) : bytes;
       await migrations?.snapshot(file, readSnapshotHeader(changed, this.#codecs));
       this.#snapshots.add(offset);
       return changed;
@@ -106,20 +110,23 @@ export class StoredLogChange implements LogChange {
   }
 
   /** Encodes the content of a snapshot with the schema that it was written with. @throws `SchemaIncompatible` */
-  async #encodeSnapshot(file: SnapshotFile, content: SnapshotContent): Promise<Uint8Array> {
+  async #encodeSnapshot(file: SnapshotFile, content: ScrubbedSnapshot): Promise<Uint8Array> {
     const { lineage, offset } = file;
-    const view = { lineage, offset, reader: (name: string) => ({ scan: () => content.rowsOf(name) }) };
+    const readers = unconvertedReaders(file.codec, file.schema);
+    const view = { lineage, offset, reader: (name: string) => ({ scan: () => content.rowsOf(name, readers) }) };
     const { ids, newest } = content;
     const state = { ...content.metadata!, ids, newest, unknown: new UnknownTables(), view };
-    const chunks: Uint8Array<ArrayBuffer>[] = [];
-    const written = new SnapshotContent();
+    // Erased values are mostly replaced by shorter ones, so it rarely has to grow.
+    const to = new ByteWriter(file.bytes.length + SPARE_BYTES);
+    let written: AnyBatch | undefined;
+    const sink = { ...NO_ROWS, newestBatch: (batch: AnyBatch) => (written = batch) };
     try {
       const encoded = encodeSnapshot(new SnapshotLayout(file.codec, file.schema), state);
-      for await (const chunk of inSlices(encoded, SLICE_MS, platform)) chunks.push(chunk as Uint8Array<ArrayBuffer>);
-      const bytes = new Uint8Array(await new Blob(chunks).arrayBuffer());
-      const verified = verifySnapshotBytes(readSnapshotHeader(bytes, this.#codecs), written);
+      for await (const chunk of inSlices(encoded, SLICE_MS, platform)) to.fixed(chunk);
+      const bytes = to.bytes.subarray(0, to.at);
+      const verified = verifySnapshotBytes(readSnapshotHeader(bytes, this.#codecs), sink);
       for await (const _ of inSlices(verified, SLICE_MS, platform));
-      if (equalPlain(written.newest, newest)) return bytes;
+      if (equalPlain(written, newest)) return bytes;
     } catch {
       // The codec has refused a value, or the rows do not have the hash of those that were given.
     }
