@@ -13,6 +13,7 @@ export { messageOf } from '../platform/error-message.js';
 export { checkOptions, MemoirError, show, type ErrorCode, type ErrorFields } from '../platform/errors.js';
 export { platform, startTimer } from '../platform/platform.js';
 export { recognizeAcrossCopies } from '../platform/runtime/copies.js';
+export { v8HeapLimit } from '../platform/runtime/heap.js';
 export { purely, watchPurity } from '../platform/runtime/purity-guard.js';
 export { isStackFull } from '../platform/runtime/stack-guard.js';
 export { TimeSlice } from '../platform/scheduling/time-slices.js';

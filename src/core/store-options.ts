@@ -12,7 +12,10 @@ export interface Strict {
 export interface CoreOptions<S extends Tables> extends Partial<Limits> {
   /** The tables by name, each created by `table`. */
   readonly tables: S;
-  /** How much history the store keeps in memory. Default: the last 100,000 batches. */
+  /**
+   * How much history the store keeps in memory. Default: the last 100,000 batches, or fewer if they are too large for
+   * the heap. `memoir/core` only counts them.
+   */
   readonly keep?: Keep;
   /**
    * For how many of the newest batches the store remembers transaction ids, to detect repeated transactions. Each id

@@ -133,6 +133,8 @@ export type {
   AsyncTransactOptions,
 } from '../features/async-transactions/async-types.js';
 export { decideOn, decider } from '../features/events/decider.js';
+export { forgetStream } from '../features/events/stream-state/forget-stream.js';
+export type { MemoryStats } from '../features/memory-budget/memory-estimate.js';
 export type { AnyFact, Decided, DecideOptions, Decider, FactOf } from '../features/events/decider.js';
 export type { Expectation, QueryExpectation, StreamExpectation } from '../txn/expectation.js';
 export type {

@@ -66,6 +66,8 @@ export type WarningReason =
   | 'ClockBehind'
   // many stores
   | 'UpgradeMissed' | 'AddressShared'
+  // memory
+  | 'HeapNearlyFull' | 'WindowReduced'
   // merges
   | 'MergeIncomplete';
 
@@ -88,6 +90,7 @@ export interface ErrorFields {
     | 'TimeOutOfOrder'
     | 'ImportingNeeded'
     | 'AsyncReadNeeded'
+    | 'PastTooLarge'
     | 'HistoryErased'
     | 'DiskFilling'
     | 'NodeFolder'

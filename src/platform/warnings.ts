@@ -57,13 +57,15 @@ const CODES: Readonly<Record<WarningReason, ErrorCode>> = {
   ClockBehind: 'OptionInvalid',
   UpgradeMissed: 'SchemaIncompatible',
   AddressShared: 'OptionInvalid',
+  HeapNearlyFull: 'HistoryFull',
+  WindowReduced: 'OffsetCompacted',
   MergeIncomplete: 'OptionInvalid',
 };
 
 /** The fields that say what a warning is about. Others, such as `key` and `offset`, only give an example. */
 const SUBJECT = ['table', 'path', 'index', 'event', 'projection', 'effect', 'job', 'holder'] as const;
 
-/** Warnings about work that is stuck come again, after pauses that double between these limits, in ms. */
+/** Warnings about a lasting problem come again, after pauses that double between these limits, in ms. */
 const RECURRING: readonly unknown[] = [
   'EffectFailing',
   'EffectHanging',
@@ -71,6 +73,7 @@ const RECURRING: readonly unknown[] = [
   'FailuresIgnored',
   'AckMissing',
   'SubscriptionStuck',
+  'HeapNearlyFull',
 ];
 const PAUSE_MS_MIN = 60_000;
 const PAUSE_MS_MAX = 3_600_000;

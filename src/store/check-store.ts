@@ -2,6 +2,7 @@ import { equalPlain } from '../codecs/values/equality.js';
 import { checkEngine } from '../features/consistency/check-engine.js';
 import { streamIndexOf } from '../features/events/stream-index.js';
 import { checkProjection, skippedProjection } from '../features/derived-tables/check-projection.js';
+import { forgottenStreams } from '../log/forgotten-streams.js';
 import { skippedField, type Skipped } from '../log/skipped.js';
 import { assert } from '../platform/assert.js';
 import { checkOptions } from '../platform/errors.js';
@@ -70,6 +71,7 @@ function checkReplay({ engine, log, metadata, retention }: FullParts): void {
   for (const batch of log.read(1)) {
     loadBatch(replayed, batch);
     for (const { stream, position } of batch.events) if (stream !== undefined) heads.set(stream, position!);
+    for (const stream of forgottenStreams(batch, metadata.streamPrefixes)) heads.delete(stream);
   }
   replayed.endTransaction();
   for (const [name, head] of heads) {

@@ -9,6 +9,7 @@ import type { StoreErasure } from '../features/erasure/targets/erasure-plan.js';
 import { addEvents, type EventParts } from '../features/events/events-feature.js';
 import { StreamIndex } from '../features/events/stream-index.js';
 import { addExpiry, type ExpiryParts } from '../features/expiry/expiry-feature.js';
+import { addMemoryBudget } from '../features/memory-budget/memory-budget-feature.js';
 import { addPastStates } from '../features/past-states/past-states-feature.js';
 import { SlicedRead } from '../features/past-states/sliced-read.js';
 import type { ProjectionGaps } from '../features/derived-tables/build/projection-gaps.js';
@@ -52,7 +53,6 @@ export type FullParts = {
 /** Creates the core of a store, and adds the features. Their order is that of their changes in a batch. */
 export function createFullParts(init: FullPartsInit): FullParts {
   const { settings, engine, log, metadata, pending = metadata } = init;
-  metadata.follow(log);
   const encodings = createEncodings(settings, engine, pending);
   const erasures = new Erasures<StoreErasure>(log.historyChanges);
   const coreInit: StorePartsInit = {
@@ -84,6 +84,7 @@ export function createFullParts(init: FullPartsInit): FullParts {
     addUpgrades(parts);
     addErasure(parts);
     addImporting(full);
+    addMemoryBudget(full);
     parts.streams.inSlices = (work) => new SlicedRead(parts, undefined).run(work);
     return full;
   });

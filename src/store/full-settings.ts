@@ -18,6 +18,7 @@ import { streamPrefixesOf, withStreamTables } from '../features/events/stream-st
 import { checkExpiringTables, expiringNames } from '../features/expiry/check-expiring-tables.js';
 import { expirySettings, type ExpirySettings } from '../features/expiry/expiry-feature.js';
 import { withExpiryIndex } from '../features/expiry/expiry-index.js';
+import type { BudgetSettings } from '../features/memory-budget/store-window.js';
 import { historySettings } from '../features/past-states/past-states-feature.js';
 import { resolveProjections } from '../features/derived-tables/definition/projection-dependencies.js';
 import { purityCheckInterval, type ProjectionSettings } from '../features/derived-tables/projections-feature.js';
@@ -33,7 +34,7 @@ import { lineageOfCopy } from '../log/lineage.js';
 import { machineOf, withSortedMaps, type MachineSettings } from '../features/state-machines/machine-settings.js';
 import { upgradesOf } from '../features/upgrades/upgrade.js';
 import type { UpgradeSettings } from '../features/upgrades/upgrades-feature.js';
-import type { Keep } from '../log/retention-options.js';
+import { DEFAULT_KEEP, type Keep } from '../log/retention-options.js';
 import { invalidDefinition as invalid, show } from '../platform/errors.js';
 import {
   checkOptionNames,
@@ -59,6 +60,7 @@ export interface FullSettings
     EventSettings,
     ReferenceSettings,
     QuotaSettings,
+    BudgetSettings,
     ExpirySettings,
     TimerSettings,
     ProjectionSettings,
@@ -135,6 +137,7 @@ export function resolveStoreOptions(options: StoreOptions<Tables, Events>, isRea
     releases,
     codecCheck: new CodecCheck(own, defined, core.warn),
     isReadOnly,
+    hasDefaultKeep: (options.keep ?? DEFAULT_KEEP) === DEFAULT_KEEP,
     snapshot,
     lineage: snapshot === undefined ? core.lineage : (options.lineage ?? lineageOfCopy(core.lineage)),
     stateHash,

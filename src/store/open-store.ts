@@ -157,9 +157,9 @@ async function openToWrite(options: OpenOptions<Tables> | SyncOptions<Tables>): 
   if (rest.lineage !== undefined && rest.snapshot === undefined)
     throw invalid('lineage', 'can be set only together with `snapshot`: without one, the log has its own');
   const given = settingsWith(plan, rest);
-  const pendingLimit = limitOrDefault('pendingBytesMax', pendingBytesMax, 2 ** 26);
+  limitOrDefault('pendingBytesMax', pendingBytesMax, 0);
   if (sync && 'join' in plan) throw notSyncError();
-  if ('join' in plan) return openSharedStore(given, plan as LogPlan as SharedLogPlan, pendingLimit);
+  if ('join' in plan) return openSharedStore(given, plan as LogPlan as SharedLogPlan, pendingBytesMax);
   const durableLog = await openLog(plan, limitOrDefault('waitForLock', waitForLock, 0));
   try {
     if (sync && durableLog.appendSync === undefined) throw notSyncError();
@@ -167,7 +167,7 @@ async function openToWrite(options: OpenOptions<Tables> | SyncOptions<Tables>): 
     if (settings.snapshot !== undefined) await initializeLog(settings.snapshot, settings, durableLog);
     if (durableLog.warning !== undefined) settings.onError(durableLog.warning);
     await dropSnapshotsAfterHead(durableLog);
-    const how = { plan, pendingBytesMax: pendingLimit, sync };
+    const how = { plan, pendingBytesMax, sync };
     const { parts, queue, writer, consumers } = await prepareStore(settings, durableLog, how);
     writer.start();
     consumers?.start();

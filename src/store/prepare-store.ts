@@ -20,7 +20,7 @@ import { SnapshotSchedule } from './writers/snapshot-schedule.js';
 
 export interface PrepareOptions {
   readonly plan: LogPlan;
-  readonly pendingBytesMax?: number;
+  readonly pendingBytesMax: number | undefined;
   readonly sync?: boolean;
 }
 
@@ -36,7 +36,7 @@ export interface PreparedStore {
 export async function prepareStore(
   settings: FullSettings,
   durableLog: ByteLog,
-  { plan, pendingBytesMax = Infinity, sync = false }: PrepareOptions,
+  { plan, pendingBytesMax, sync = false }: PrepareOptions,
 ): Promise<PreparedStore> {
   const { idWindow, stateHash } = settings;
   const appendedLog = new AppendedLog(durableLog, sync);

@@ -72,7 +72,8 @@ export interface WritableEventStream<E extends Events = NoEvents> extends EventS
    */
   truncate(before: number): void;
   /**
-   * Removes all events from the stream, which then counts as `absent`. Later events continue its numbering.
+   * Removes all events from the stream, which then counts as `absent`. Later events continue its numbering, so its
+   * name stays in the state; `forgetStream` removes that, too.
    *
    * @throws the errors of `truncate`
    */

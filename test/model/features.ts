@@ -20,6 +20,7 @@ import { limits } from './features/limits.js';
 import { liveDeltas } from './features/live-deltas.js';
 import { liveQueries } from './features/live-queries.js';
 import { manyStores } from './features/many-stores.js';
+import { memoryBudget } from './features/memory-budget.js';
 import { merges } from './features/merges.js';
 import { migrations } from './features/migrations.js';
 import { mirrors } from './features/mirrors.js';
@@ -85,6 +86,7 @@ export const features = [
   restore,
   compaction,
   retention,
+  memoryBudget,
   history,
   imports,
   partialReads,

@@ -18,7 +18,7 @@ import type { ReadRow } from '../events/stream-state/stream-tables.js';
 import type { TransactionStream } from '../events/stream-state/transaction-stream.js';
 import type { UntypedTableWriter } from '../../txn/writes/table-writer.js';
 import { OpenTransaction, PublicTransaction } from '../../txn/transaction.js';
-import { eventsOf, TransactionEvents, truncationsOf } from '../events/transaction-events.js';
+import { eventsOf, forgottenBy, TransactionEvents, truncationsOf } from '../events/transaction-events.js';
 import type { ExpiryParts } from '../expiry/expiry-feature.js';
 import type { ReferenceParts } from '../references/references-feature.js';
 import type { AsyncTransactionMembers } from './async-facade.js';
@@ -172,6 +172,7 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
     for (const { type, data, stream } of this.#own.tx.events ?? [])
       eventsOf(open).emitted.emit(type, data, { stream }, 'normalize');
     for (const [stream, before] of truncationsOf(this.#own.tx)) eventsOf(open).stream(stream).truncate(before);
+    for (const stream of forgottenBy(this.#own.tx)) eventsOf(open).forget(stream);
   }
 
   end(): void {

@@ -45,7 +45,8 @@ export class StreamReads implements StreamHeads {
   conflict(): ReadConflict | undefined {
     for (const [stream, head] of this.#read) {
       const actual = this.#present.get(stream) ?? 0;
-      if (actual !== head) return conflictWith(stream, head, actual);
+      // A stream that was forgotten can reach the same position again.
+      if (actual !== head || this.#lastOffset(stream, actual) > this.#offset) return conflictWith(stream, head, actual);
     }
     return undefined;
   }

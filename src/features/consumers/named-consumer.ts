@@ -139,7 +139,8 @@ export class NamedConsumer {
 
   /** A log that retains everything has its batches anyway; otherwise, they are held in memory. */
   get #canBeHeld(): boolean {
-    return this.#parts.retention.isLogComplete || this.#offset + 1 >= this.#parts.log.floor;
+    const { isLogComplete, floorBeforeEviction } = this.#parts.retention;
+    return isLogComplete || this.#offset + 1 >= floorBeforeEviction;
   }
 
   get #isOverLimit(): boolean {

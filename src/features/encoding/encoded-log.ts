@@ -1,3 +1,4 @@
+import { sizeOf } from '../../codecs/values/plain-data.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { indexInSegment, MemoryLog, SEGMENT_BATCHES, segmentOf, type LogOrigin } from '../../log/memory/memory-log.js';
 import { assert } from '../../platform/assert.js';
@@ -9,6 +10,12 @@ const UNENCODED_SEGMENTS = 4;
 
 /** Segments with a larger batch are not encoded: encoding it would block the event loop. */
 const CHANGES_MAX = 1024;
+
+/** Encoding a change or a batch saves less than this many bytes of objects. */
+const SAVED_BYTES = 512;
+
+/** One in this many batches is measured. It is prime, so that it matches no cycle of a program's writes. */
+const MEASURED_EVERY = 17;
 
 /** Batches as they were appended. Those below the floor have been removed. */
 type BatchObjects = (AnyBatch | EncodedBatch | undefined)[];
@@ -22,6 +29,8 @@ export class EncodedLog extends MemoryLog {
   readonly #bytes = new Map<number, SegmentBytes>();
   #nextToEncode = segmentOf(this.floor);
   #encoding: { readonly segment: number; readonly work: SegmentEncoder } | undefined;
+  /** True if the rows of all batches also stay in the tables, as old versions. */
+  hasRowVersions = false;
 
   /** Appends a batch without events that another log has stored, and which need not be decoded yet. */
   appendEncoded(batch: EncodedBatch): void {
@@ -81,7 +90,7 @@ export class EncodedLog extends MemoryLog {
     const known = this.#bytes.get(segment)?.toSegment(codec);
     if (known !== undefined) return this.#finishSegment(segment, known);
     if (this.#encoding?.segment !== segment) {
-      if (!isSmall(stored)) return this.#finishSegment(segment);
+      if (!isSmall(stored) || (this.hasRowVersions && hasLargeRows(stored))) return this.#finishSegment(segment);
       this.#encoding = { segment, work: new SegmentEncoder(stored, SEGMENT_BATCHES, codec) };
     }
     const done = this.#encoding.work.step();
@@ -167,6 +176,18 @@ function isSmall(stored: BatchObjects): boolean {
     if (batch === undefined || batch instanceof EncodedBatch) return true;
     return batch.changes.length + batch.events.length <= CHANGES_MAX;
   });
+}
+
+/** True if a second, encoded copy of the rows would take more memory than encoding frees. */
+function hasLargeRows(stored: BatchObjects): boolean {
+  let growth = 0;
+  for (let i = 0; i < stored.length; i += MEASURED_EVERY) {
+    const batch = stored[i];
+    if (batch === undefined || batch instanceof EncodedBatch) continue;
+    growth -= SAVED_BYTES + sizeOf(batch.events) + sizeOf(batch.meta);
+    for (const { before, after } of batch.changes) growth += sizeOf(after ?? before) - SAVED_BYTES;
+  }
+  return growth > 0;
 }
 
 function* searchObjects(

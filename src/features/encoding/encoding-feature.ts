@@ -129,7 +129,13 @@ export function withHistory(
 }
 
 /** Encodes old batches in memory, under the schema that is current at that time. */
-export function addEncoding({ settings, log, feed, written }: EncodingParts): void {
+export function addEncoding({ settings, log, feed, written, metadata, retention }: EncodingParts): void {
+  metadata.follow({
+    get floor() {
+      return retention.floorBeforeEviction;
+    },
+  });
+  log.hasRowVersions = settings.history.batches === Infinity;
   const codec = (): SegmentCodec => {
     const { encoder, decoder, schema } = written();
     const { fingerprint } = schema;

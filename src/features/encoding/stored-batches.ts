@@ -6,7 +6,7 @@ import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import { freezePlain, sizeOf } from '../../codecs/values/plain-data.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { LogEntry, ReadableLog, WrittenSchema } from '../../log/byte-log.js';
-import { BatchDecoder, type UnknownDataSink } from '../../log/format/batch-coder.js';
+import { BatchDecoder, type CurrentRow, type UnknownDataSink } from '../../log/format/batch-coder.js';
 import { platform } from '../../platform/platform.js';
 import type { Scheduler } from '../../platform/scheduling/time-slices.js';
 import { EncodedBatch } from './encoded-batch.js';
@@ -25,6 +25,7 @@ export interface LogReadOptions {
   readonly scheduler: Scheduler;
   /** Receives the rows of tables that are not defined. Default: they are ignored. */
   readonly unknown?: Pick<UnknownDataSink, 'changeUnknown'> | undefined;
+  readonly currentRow?: CurrentRow;
   readonly skippedEvents?: SkippedEvents;
   readonly codecCheck?: EncodingParts['settings']['codecCheck'];
   /** Called for each entry before it is decoded. */
@@ -158,15 +159,16 @@ interface BatchReader {
 
 function createBatchReader(
   { notes }: WrittenSchema,
-  { codec, today, unknown, skippedEvents, codecCheck, development }: EntryDecoderParts,
+  { codec, today, unknown, skippedEvents, codecCheck, development, currentRow }: EntryDecoderParts,
 ): BatchReader {
   const found = codecOf(notes, codec);
   try {
     const written = schemaInNotes(notes);
-    const decoder = new BatchDecoder(migratingReaders(found, written, today, 'the log'), {
+    const sink: UnknownDataSink = {
       changeUnknown: (...change) => unknown?.changeUnknown(...change),
       skipEvent: ({ stream, position, id }) => id !== undefined && skippedEvents?.add(stream, position, id),
-    });
+    };
+    const decoder = new BatchDecoder(migratingReaders(found, written, today, 'the log'), sink, currentRow);
     const isCurrent = found === codec && isCurrentSchema(written, today);
     const decode = (body: Uint8Array, offset: number): AnyBatch => {
       const batch = decodeBatch(decoder, body, offset);

@@ -1,11 +1,13 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { UnknownTable } from '../../codecs/evolution/unknown-table.js';
+import { forgottenStreams } from '../../log/forgotten-streams.js';
 import { NO_EVENTS } from '../../log/format/batch-coder.js';
 import { omittedFrom } from '../../log/format/event-coder.js';
 import { tableLabel, type StateHash } from '../../codecs/values/state-hash.js';
-import type { AnyBatch, RememberedId } from '../../log/batch.js';
+import type { AnyBatch, Meta, RememberedId } from '../../log/batch.js';
 import { hashedSequences, isHashedSequence } from '../../log/format/dependency-sequences.js';
 import { SETTING_PREFIX } from '../../log/format/snapshot-layout.js';
+import { inputDigestOf } from '../../txn/metadata/input-digest.js';
 import { RecentTransactionIds } from '../../txn/metadata/recent-transaction-ids.js';
 import { currentProjections, streamPrefixesIn } from '../../txn/metadata/reserved-sequences.js';
 import { StoreMetadata } from '../../txn/metadata/store-metadata.js';
@@ -43,8 +45,10 @@ export class StoredMetadata extends StoreMetadata {
   /** Undefined if state hashes are not kept. */
   readonly hash: StateHashHistory | undefined;
   readonly jumps = new SequenceJumps();
-  /** Generated ids that recovery found: the process that wrote them may not know the outcome. */
-  #recovered = new RecentTransactionIds();
+  /** Generated ids of recovered and evicted batches: the caller that wrote them may not know the outcome. */
+  #generated = new RecentTransactionIds();
+  /** The input digests of evicted batches, by offset. */
+  #digests = new Map<number, Meta>();
   readonly #forgotten: ((id: RememberedId) => void) | undefined;
   #streams = new Map<string, number>();
   /** True if the map was given out by `capture`, and must be copied before it changes. */
@@ -82,6 +86,7 @@ export class StoredMetadata extends StoreMetadata {
   /** Replaces everything. More ids may be given than are remembered here. */
   reset({ head, sequences, streams, ids, newest, rows, unknown }: MetadataStart): void {
     this.partial.clear();
+    this.#digests.clear();
     this.jumps.startAfter(head);
     this.#unknown = unknown;
     this.#unknownCaptured = true;
@@ -89,7 +94,7 @@ export class StoredMetadata extends StoreMetadata {
     this.#useSettings([...sequences].filter(([name]) => name.startsWith(SETTING_PREFIX)));
     this.ids = new RecentTransactionIds(this.#durable === undefined ? ids : []);
     this.ids.forgetUpTo(head - this.idWindow);
-    this.#recovered = new RecentTransactionIds();
+    this.#generated = new RecentTransactionIds();
     this.newest = newest;
     this.head = head;
     this.lastValues = new Map(sequences);
@@ -110,7 +115,7 @@ export class StoredMetadata extends StoreMetadata {
   }
 
   override find(id: string): RememberedId | undefined {
-    const found = this.ids.get(id) ?? this.#recovered.get(id) ?? this.#durable?.find(id);
+    const found = this.ids.get(id) ?? this.#generated.get(id) ?? this.#durable?.find(id);
     return found !== undefined && found.offset > this.head - this.idWindow ? found : undefined;
   }
 
@@ -121,11 +126,28 @@ export class StoredMetadata extends StoreMetadata {
    * @param hashed the batch for the state hash, with the rows that it replaces as they are in the state
    */
   recover(batch: AnyBatch, head: number, hashed?: AnyBatch): void {
-    const { id, offset, at, hasGeneratedId } = batch;
-    if (id !== undefined && hasGeneratedId === true && offset > head - this.idWindow)
-      this.#recovered.add({ id, offset, at });
+    this.#rememberGeneratedId(batch, head);
     // Skips ids that the window will not include at the end. A state hash needs every state on the way.
-    this.apply(batch, this.hash === undefined ? head : offset, hashed);
+    this.apply(batch, this.hash === undefined ? head : batch.offset, hashed);
+  }
+
+  /** Keeps what a repeated transaction would find in a batch that leaves the memory early. */
+  rememberEvicted(batch: AnyBatch): void {
+    this.#rememberGeneratedId(batch, this.head);
+    const digest = inputDigestOf(batch.meta);
+    if (digest === undefined) return;
+    this.#digests.set(batch.offset, digest);
+    if (this.#digests.size > 2 * this.idWindow)
+      this.#digests = new Map([...this.#digests].filter(([offset]) => offset > this.head - this.idWindow));
+  }
+
+  override metaOf(offset: number): Meta {
+    return this.#durable?.metaOf(offset) ?? { ...this.#digests.get(offset) };
+  }
+
+  #rememberGeneratedId({ id, offset, at, hasGeneratedId }: AnyBatch, head: number): void {
+    if (id !== undefined && hasGeneratedId === true && offset > head - this.idWindow)
+      this.#generated.add({ id, offset, at });
   }
 
   /**
@@ -138,6 +160,7 @@ export class StoredMetadata extends StoreMetadata {
     const { id, offset, at, hasGeneratedId, sequences, events } = batch;
     if (sequences !== undefined) this.#applySequences(sequences, offset);
     if (events !== NO_EVENTS) this.#applyEvents(events);
+    if (sequences !== undefined) for (const name of forgottenStreams(batch, this.streamPrefixes)) this.#forget(name);
     if (id !== undefined && hasGeneratedId !== true && offset > head - this.idWindow) {
       const added = { id, offset, at };
       this.ids.add(added);
@@ -146,7 +169,7 @@ export class StoredMetadata extends StoreMetadata {
     this.newest = batch;
     this.head = offset;
     const floor = offset - this.idWindow;
-    this.#recovered.forgetUpTo(floor);
+    this.#generated.forgetUpTo(floor);
     this.ids.forgetUpTo(this.#durable === undefined ? floor : Math.max(floor, this.#durable.head), this.#forgotten);
     this.hash?.apply(hashed);
   }
@@ -159,7 +182,9 @@ export class StoredMetadata extends StoreMetadata {
     if (this.#streamsCaptured) this.#streams = new Map(this.#streams);
     this.#sequencesCaptured = false;
     this.#streamsCaptured = false;
-    for (const { sequences = {}, events } of batches) {
+    for (const batch of batches) {
+      const { sequences = {}, events } = batch;
+      for (const stream of forgottenStreams(batch, [])) copyEntry(durable.#streams, this.#streams, stream);
       for (const name of Object.keys(sequences)) copyEntry(durable.lastValues, this.lastValues, name);
       for (const { stream } of events) if (stream !== undefined) copyEntry(durable.#streams, this.#streams, stream);
     }
@@ -207,18 +232,22 @@ export class StoredMetadata extends StoreMetadata {
     this.#streams.set(stream, position);
   }
 
+  #forget(stream: string): void {
+    const last = this.#streams.get(stream);
+    if (last === undefined) return;
+    if (this.#streamsCaptured) this.#streams = new Map(this.#streams);
+    this.#streamsCaptured = false;
+    this.#streams.delete(stream);
+    this.hash?.replace('stream', [stream, last], undefined);
+  }
+
   /**
    * Erases values from the metadata. @param batch returns a batch without them @param isGone whether a stream or an id
    * is named after one
    */
   erase(batch: (batch: AnyBatch) => AnyBatch, isGone: (name: string) => boolean): void {
     this.newest = this.newest && batch(this.newest);
-    for (const stream of [...this.#streams].filter(([name]) => isGone(name))) {
-      if (this.#streamsCaptured) this.#streams = new Map(this.#streams);
-      this.#streamsCaptured = false;
-      this.#streams.delete(stream[0]);
-      this.hash?.replace('stream', stream, undefined);
-    }
+    for (const stream of [...this.#streams.keys()].filter((name) => isGone(name))) this.#forget(stream);
     const ids = [...this.ids.capture()];
     const gone = ids.filter(({ id }) => isGone(id));
     if (gone.length > 0) this.ids = new RecentTransactionIds(ids.filter(({ id }) => !isGone(id)));

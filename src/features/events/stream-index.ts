@@ -32,7 +32,8 @@ export class StreamIndex implements EventIndex {
       const { stream, position } = events[at]!;
       if (stream === undefined) continue;
       let entries = this.#byName.get(stream);
-      if (entries === undefined) {
+      // The name of a forgotten stream can begin a new one.
+      if (entries === undefined || position === 1) {
         entries = new StreamEntries();
         this.#byName.set(stream, entries);
       }
@@ -45,9 +46,10 @@ export class StreamIndex implements EventIndex {
   /** Removes the events of batches before an offset. */
   trim(floor: number): void {
     while (this.#start < this.#offsets.length && this.#offsets[this.#start]! < floor) {
+      const offset = this.#offsets[this.#start]!;
       const name = this.#order[this.#start++]!;
       const entries = this.#byName.get(name)!;
-      entries.shift();
+      if (entries.firstOffset === offset) entries.shift();
       if (entries.size === 0) this.#byName.delete(name);
     }
     if (this.#start < REMOVED_MIN || this.#start * 2 < this.#offsets.length) return;
@@ -96,6 +98,10 @@ class StreamEntries {
 
   get size(): number {
     return this.#positions.length - this.#start;
+  }
+
+  get firstOffset(): number {
+    return this.#offsets[this.#start]!;
   }
 
   push(position: number, offset: number, at: number): void {

@@ -1,4 +1,6 @@
+import { STREAMS_TABLE } from '../../codecs/schema/table-roles.js';
 import type { AnyEvent } from '../../log/batch.js';
+import { MemoirError, show } from '../../platform/errors.js';
 import type { BatchEvents } from '../../txn/transaction-hooks.js';
 import { PublicTransaction, type OpenTransaction } from '../../txn/transaction.js';
 import {
@@ -29,6 +31,8 @@ export interface EventContext {
 export class TransactionEvents implements BatchEvents {
   /** The streams that it truncates, each with the first position that stays. */
   truncations: Map<string, number> | undefined;
+  /** Those of them that it forgets, unless events follow the truncation. */
+  forgotten: Set<string> | undefined;
   /** Set if the caller of the transaction loads the events that are not in memory. */
   scanOf: ((stream: string) => StreamScan) | undefined;
   readonly #tx: OpenTransaction;
@@ -75,6 +79,20 @@ export class TransactionEvents implements BatchEvents {
     this.truncations ??= new Map();
     this.truncations.set(stream, before);
   }
+
+  /** Forgets a stream of the state at the end of the transaction. @throws `OptionInvalid` */
+  forget(stream: string): void {
+    const { metadata, rows } = this.#context;
+    const head = this.emitted.headOf(stream);
+    if (head === 0) return;
+    // The batch would have no change that names the stream.
+    if (rows(STREAMS_TABLE, [stream]) === undefined && (metadata.streams.get(stream) ?? 0) > 0) {
+      const problem = `the stream ${show(stream)} has not been written to since \`streamsAsState\` was set`;
+      throw new MemoirError('OptionInvalid', `${problem}: delete it, and forget it in a later transaction`, { stream });
+    }
+    this.truncate(stream, head + 1);
+    (this.forgotten ??= new Set()).add(stream);
+  }
 }
 
 export function eventsOf(tx: OpenTransaction): TransactionEvents {
@@ -84,6 +102,13 @@ export function eventsOf(tx: OpenTransaction): TransactionEvents {
 /** The streams that a transaction truncates, each with the first position that stays. */
 export function truncationsOf(tx: OpenTransaction): Iterable<readonly [string, number]> {
   return (tx.batchEvents as TransactionEvents | undefined)?.truncations ?? [];
+}
+
+/** The streams that a transaction forgets. */
+export function forgottenBy(tx: OpenTransaction): readonly string[] {
+  const events = tx.batchEvents as TransactionEvents | undefined;
+  if (events?.forgotten === undefined) return [];
+  return [...events.forgotten].filter((stream) => events.truncations!.get(stream)! > events.emitted.headOf(stream));
 }
 
 /** The `tx` that a body gets in a store with events. `Emitter` is the public type of these methods. */

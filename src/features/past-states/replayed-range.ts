@@ -1,13 +1,18 @@
 import type { BatchReader } from '../../log/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { Steps } from '../../platform/async/steps.js';
+import { heap, HEAP_SHARE } from '../../platform/runtime/heap.js';
 import type { TableIndex } from '../../projections/indexes/table-index.js';
 import type { PinnedState } from '../../projections/views/view.js';
 import type { Engine } from '../../projections/tables/engine.js';
 import { applyBatch, revertBatch } from '../../projections/tables/apply-batch.js';
+import { approximateBytes } from '../encoding/stored-batches.js';
 
 /** While states are skipped, their row versions are dropped after this many batches. */
 const BATCHES_PER_TRIM = 1024;
+
+/** The most bytes of batches whose row versions a range keeps. A store caches two ranges. */
+const bytesMax = (): number => (HEAP_SHARE * heap.limit) / 2;
 
 /**
  * The states between two offsets, in an engine of their own. The range starts with one state and is extended in one
@@ -23,7 +28,9 @@ export class ReplayedRange {
   #start: number;
   readonly #isForward: boolean;
   /** The engine version of each state, by its distance from `#start`. */
-  readonly #versions: number[];
+  #versions: number[];
+  /** Of the batches between its states. */
+  #bytes = 0;
 
   /**
    * @param engine has the state at `start`
@@ -49,10 +56,11 @@ export class ReplayedRange {
     return offset >= this.oldest && offset <= this.newest;
   }
 
-  /** True if the range, extended to an offset, has no more than `batchesMax` batches. */
+  /** True if the range, extended to an offset, has no more than `batchesMax` batches, and likely fits. */
   canReach(offset: number, batchesMax: number): boolean {
     const length = this.#isForward ? offset - this.#start : this.#start - offset;
-    return length >= 0 && length <= batchesMax;
+    const meanBytes = this.#bytes / Math.max(1, this.#versions.length - 1);
+    return length >= 0 && length <= batchesMax && length * meanBytes <= bytesMax();
   }
 
   versionOf(offset: number): number {
@@ -66,21 +74,24 @@ export class ReplayedRange {
 
   /** If a batch fails, the range keeps the states before it. */
   *extendTo(offset: number, batches: BatchReader): Steps<void> {
+    while (!this.has(offset)) this.#step(yield* batches.at(this.#nextBatch));
+  }
+
+  /** Extends a range that nobody reads yet, and keeps at most `length` states before the one at the offset. */
+  *skipTo(offset: number, length: number, batches: BatchReader): Steps<void> {
     while (!this.has(offset)) {
+      const left = Math.abs(offset - this.#end);
+      const isSkipped = left === length || (left > length && this.#versions.length > BATCHES_PER_TRIM);
+      if (isSkipped || this.#bytes > bytesMax() / 2) this.#keepOnlyEnd();
       this.#step(yield* batches.at(this.#nextBatch));
-      this.#versions.push(this.engine.version);
     }
   }
 
-  /** Moves the start of a range that has one state to an offset ahead, without keeping the states between. */
-  *skipTo(offset: number, batches: BatchReader): Steps<void> {
-    for (let steps = 1; this.#start !== offset; steps++) {
-      this.#step(yield* batches.at(this.#nextBatch));
-      this.#start += this.#isForward ? 1 : -1;
-      if (steps % BATCHES_PER_TRIM === 0) this.engine.trim(this.engine.version, Infinity);
-    }
+  #keepOnlyEnd(): void {
     this.engine.trim(this.engine.version, Infinity);
-    this.#versions[0] = this.engine.version;
+    this.#start = this.#end;
+    this.#versions = [this.engine.version];
+    this.#bytes = 0;
   }
 
   get #end(): number {
@@ -102,5 +113,7 @@ export class ReplayedRange {
       engine.endTransaction();
       throw error;
     }
+    this.#versions.push(engine.version);
+    this.#bytes += approximateBytes(batch);
   }
 }

@@ -1,3 +1,4 @@
+import type { BatchReader } from '../../log/archive.js';
 import type { Feed, Listener } from '../../log/memory/feed.js';
 import { MemoirError } from '../../platform/errors.js';
 import { SYNC, type Pacer } from '../../platform/scheduling/pacer.js';
@@ -10,6 +11,7 @@ import { definitionsOf } from '../../projections/tables/engine-definitions.js';
 import { Engine } from '../../projections/tables/engine.js';
 import { checkEngine } from '../consistency/check-engine.js';
 import { Checkpoints, type CheckpointParts } from './checkpoints.js';
+import { LoadedRows } from './loaded-rows.js';
 import { ReplayedRange } from './replayed-range.js';
 import type { HistorySettings } from '../../projections/history/retention.js';
 import { TableCache } from './partial/table-cache.js';
@@ -92,10 +94,14 @@ export class StateReconstruction implements Listener {
 
   /** Call when values were erased from batches: the rebuilt states may have them. */
   forget(): void {
-    this.tables.clear();
-    this.#keep([]);
+    this.dropCaches();
     this.checkpoints.reset();
     this.parts.retained.archive?.forget();
+  }
+
+  dropCaches(): void {
+    this.tables.clear();
+    this.#keep([]);
   }
 
   check(): void {
@@ -140,7 +146,7 @@ export class StateReconstruction implements Listener {
     if (near === undefined) return yield* this.#newRange(offset, checkpointEvery, pacer);
     // No other reader may extend it meanwhile.
     this.#ranges = this.#ranges.filter((other) => other !== near);
-    yield* near.extendTo(offset, retained.reader(pacer));
+    yield* near.extendTo(offset, this.#batchReader(pacer));
     return near;
   }
 
@@ -157,17 +163,24 @@ export class StateReconstruction implements Listener {
     const sources = (yield* stateSources(this.parts, cached, offset, pacer)).filter(
       (source) => source.offset >= offset || this.#indexesAt(source.offset).length >= indexes.length,
     );
-    const batches = this.parts.retained.reader(pacer);
+    const batches = this.#batchReader(pacer);
     return yield* fromFirstUsable(
       sources,
       offset,
       (source) => this.#load(source, indexes, offset),
-      function* (range) {
-        const distance = range.oldest - offset;
-        if (Math.abs(distance) > length) yield* range.skipTo(offset + Math.sign(distance) * length, batches);
-        yield* range.extendTo(offset, batches);
-      },
+      (range) => range.skipTo(offset, length, batches),
     );
+  }
+
+  #batchReader(pacer: Pacer): BatchReader {
+    const batches = this.parts.retained.reader(pacer);
+    const rows = new LoadedRows(this.parts.engine);
+    return {
+      *at(offset) {
+        const batch = yield* batches.at(offset);
+        return { ...batch, changes: rows.changes(batch.changes) };
+      },
+    };
   }
 
   /** A range with the state of a source, and the indexes that a view at an offset can read. */

@@ -1,15 +1,17 @@
 import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
+import type { SnapshotSink } from '../../log/format/snapshot-decoder.js';
 import type { RetainedLog } from '../../log/retained-log.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import { settled, type Steps } from '../../platform/async/steps.js';
 import { definitionsOf, type EngineDefinitions } from '../../projections/tables/engine-definitions.js';
-import { copyRowsInSteps, LoadedState } from '../snapshots/snapshot-loader.js';
+import { copyRowsInSteps, LoadedState, type EncodedState } from '../snapshots/snapshot-loader.js';
 import type { Engine } from '../../projections/tables/engine.js';
 import { rebuildsIn } from '../../txn/metadata/reserved-sequences.js';
 import { Checkpoint } from './checkpoints.js';
+import { LoadedRows } from './loaded-rows.js';
 import type { ReplayedRange } from './replayed-range.js';
 import type { Retention } from '../../projections/history/retention.js';
 
@@ -120,9 +122,17 @@ function oldestInMemory({ retention }: StateSourceParts, pacer: Pacer): StateSou
   };
 }
 
-function decode({ schema, development }: StateSourceParts, from: Checkpoint, to: Engine, pacer: Pacer): Steps<void> {
+function decode(parts: StateSourceParts, from: Checkpoint, to: Engine, pacer: Pacer): Steps<void> {
+  const { schema, development, engine } = parts;
   const options = { today: schema(definitionsOf(to)), development, stateHash: false, allowsDuplicates: true };
-  return paced(LoadedState.load(from, to, options), pacer);
+  const rows = new LoadedRows(engine);
+  const sharing = (sink: SnapshotSink): SnapshotSink => ({
+    state: (state) => sink.state(state),
+    row: (row, of) => sink.row(rows.row(of.table, row), of),
+    rememberedId: () => undefined,
+  });
+  const state: EncodedState = { offset: from.offset, decode: (today, sink) => from.decode(today, sharing(sink)) };
+  return paced(LoadedState.load(state, to, options), pacer);
 }
 
 /** After this many snapshots that cannot be loaded, a state is rebuilt without one. */
@@ -130,7 +140,7 @@ const FAILED_SNAPSHOTS_MAX = 4;
 
 /** True for a failure to read stored data, which another way to the same state may avoid. */
 export function isUnreadable(error: unknown): boolean {
-  const final = ['WaitAborted', 'LineageChanged', 'NestedTransaction', 'Defect'];
+  const final = ['WaitAborted', 'LineageChanged', 'NestedTransaction', 'HistoryFull', 'Defect'];
   return error instanceof MemoirError && !final.includes(error.code);
 }
 

@@ -218,6 +218,10 @@ export class LoadedState implements VerifyingSink, SnapshotMetadata {
     return this.ids.at(-1)?.offset === this.newest?.offset ? this.newest : undefined;
   }
 
+  get currentRow(): SnapshotSink['currentRow'] {
+    return this.engine.currentRow;
+  }
+
   newestBatch(batch: AnyBatch): void {
     this.newest = batch;
   }

@@ -16,7 +16,8 @@ export function readStateHash(
     throw new MemoirError('OptionInvalid', 'the store keeps no state hash: create it with { stateHash: true }');
   const offset = point === undefined ? log.head : runStepsNow(offsetUntil(parts, point, SYNC));
   if (offset > log.head) throw inFutureError(log, offset);
-  const hash = offset < retention.oldestState ? undefined : metadata.hash.at(offset);
-  if (hash === undefined) throw compactedError(log, offset, retention.oldestState + 1);
+  const floor = retention.floorBeforeEviction;
+  const hash = offset < floor - 1 ? undefined : metadata.hash.at(offset);
+  if (hash === undefined) throw compactedError(log, offset, floor);
   return hash;
 }

@@ -6,6 +6,7 @@ import { dependencySequence } from '../../txn/metadata/reserved-sequences.js';
 import { isNamed, sequencesToName } from '../effects/environment.js';
 import type { ExpiryParts } from '../expiry/expiry-feature.js';
 import type { EventParts } from '../events/events-feature.js';
+import { writeStall } from '../memory-budget/write-stall.js';
 import { checkReferencesInSlices } from '../references/check-stored-references.js';
 import type { ReleaseWarning } from '../schema-changes/name-warnings.js';
 import { releaseWarnings } from '../schema-changes/release-warnings.js';
@@ -71,6 +72,11 @@ export class HostedState {
   /** 32 bits of the hash of the present state. */
   get shortHash(): number {
     return this.#parts.metadata.hash!.firstWord;
+  }
+
+  /** As `writeStall`, for a snapshot that the consensus library is saving. */
+  stallFor(saving: Promise<void>): Promise<unknown> | undefined {
+    return writeStall(this.#parts, () => saving);
   }
 
   digests(definitions: DigestedDefinitions): Digests {

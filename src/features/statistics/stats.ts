@@ -3,6 +3,7 @@ import type { Log } from '../../log/log.js';
 import type { RetainedLog } from '../../log/retained-log.js';
 import type { DurationStats } from '../../platform/collections/duration-histogram.js';
 import type { Subscriber, Subscribers } from '../../log/streams/subscribers.js';
+import { memoryStats, type MemoryStats } from '../memory-budget/memory-estimate.js';
 import type { Quotas, QuotaStats } from '../quotas/quotas.js';
 import type { LiveQueries } from '../../projections/views/live/live-queries.js';
 import type { Holder } from '../../projections/history/pins.js';
@@ -61,6 +62,8 @@ export interface StoreStats<S extends Tables = Tables> {
   readonly limits: readonly QuotaStats[];
   /** The batches in memory. Bytes are estimated from their rows: strings by their length, other values 8. */
   readonly log: { readonly batches: number; readonly bytes: number };
+  /** The state and the history in memory, and the limit of the process. Every store of memoir has it. */
+  readonly memory?: MemoryStats;
   /** Absent if the store retains only what is in memory. */
   readonly stored?: StoredLogStats;
   readonly history: HistoryStats;
@@ -144,7 +147,7 @@ export interface StatsParts extends TimerStatsParts {
   readonly liveQueries: Pick<LiveQueries, 'size' | 'runs'>;
 }
 
-/** Collects counts that the parts maintain anyway, without reading any row, entry, version or batch. */
+/** Collects counts that the parts maintain anyway. It reads only a sample of the rows. */
 export function statsOf(parts: StatsParts): StoreStats {
   const { engine, log, retention, reconstruction, subscribers, liveQueries, outbox } = parts;
   const { head } = log;
@@ -159,6 +162,7 @@ export function statsOf(parts: StatsParts): StoreStats {
     tables: Object.fromEntries(tables.map((table) => [table.name, tableStats(table, version)])),
     limits: parts.quotas.stats(),
     log: { batches: head - log.floor + 1, bytes: retention.versions.bytesBetween(log.floor - 1, head) },
+    memory: memoryStats(parts),
     ...(archive && { stored: { from: retainedFrom, ...archive.sizes } }),
     history: {
       from: Math.max(retention.oldestInMemory, retention.oldestState),

@@ -123,8 +123,13 @@ export class ActorStacks {
     return this.#rules.floor(this.#from);
   }
 
+  /** The committer of a fork lacks the batches of its parent. */
+  #find(offset: number): AnyBatch | undefined {
+    return this.#committer.find(offset) ?? this.#log.find(offset);
+  }
+
   #update(): void {
-    for (this.#seek(); this.#next <= this.#committer.head; this.#next++) this.#add(this.#committer.find(this.#next)!);
+    for (this.#seek(); this.#next <= this.#committer.head; this.#next++) this.#add(this.#find(this.#next)!);
     const floor = this.#floor;
     // Waits until as many batches have been removed as are left, so that it costs little per batch.
     if (floor - this.#sweptFloor > this.#log.head - floor) this.#sweep(floor);
@@ -171,7 +176,7 @@ export class ActorStacks {
 
   /** Removes a batch that has been undone from the stacks of its user; returns the stack that its undo belongs to. */
   #remove(offset: number, owner?: string): { readonly actor: string; readonly other: keyof Stacks } | undefined {
-    const actor = owner ?? this.#committer.find(offset)?.meta.actor;
+    const actor = owner ?? this.#find(offset)?.meta.actor;
     const stacks = actor === undefined ? undefined : this.#byActor.get(actor);
     if (stacks === undefined) return undefined;
     for (const [name, other] of [

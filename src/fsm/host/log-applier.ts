@@ -40,6 +40,8 @@ export class LogApplier {
   readonly #parts: LogApplierParts;
   readonly #queue = new SerialQueue();
   #isHeldUp = false;
+  /** Resolves when the snapshot that is being encoded is complete. */
+  #saving: Promise<void> | undefined;
 
   constructor(parts: LogApplierParts) {
     this.#parts = parts;
@@ -59,7 +61,8 @@ export class LogApplier {
         }
         if (machines.current.isActive) state.freshness.onApplied(machines.current.fsm.appliedIndex);
         state.changed.notify();
-        const backlog = machines.current.backlog();
+        const { current } = machines;
+        const backlog = current.backlog() ?? (this.#saving && current.fsm.setup.hosted.stallFor(this.#saving));
         if (backlog !== undefined) await backlog;
       }
     });
@@ -185,13 +188,24 @@ export class LogApplier {
       this.#parts.state.checkRunning();
       const machine = this.#parts.machines.current;
       const snapshot = machine.fsm.snapshot();
-      async function* persist(): AsyncGenerator<Uint8Array, void, undefined> {
-        yield* snapshot.persist();
-        // Otherwise a crash could leave the folder behind the compacted log, and its history would have a gap.
-        await machine.flush();
-      }
-      return Promise.resolve({ ...snapshot, persist });
+      return Promise.resolve({ ...snapshot, persist: () => this.#persist(snapshot, machine) });
     });
+  }
+
+  async *#persist(
+    snapshot: FsmSnapshot,
+    machine: NodeMachines['current'],
+  ): AsyncGenerator<Uint8Array, void, undefined> {
+    let end!: () => void;
+    this.#saving = new Promise((resolve) => (end = resolve));
+    try {
+      yield* snapshot.persist();
+    } finally {
+      this.#saving = undefined;
+      end();
+    }
+    // Otherwise a crash could leave the folder behind the compacted log, and its history would have a gap.
+    await machine.flush();
   }
 
   restore(source: Uint8Array | AsyncIterable<Uint8Array>): Promise<void> {

@@ -8,6 +8,7 @@ import { avroName } from '../../codecs/shapes/avro-names.js';
 import { storedRowCoder } from '../../codecs/evolution/unknown-fields.js';
 import type { UnknownTable } from '../../codecs/evolution/unknown-table.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
+import { reuseUnchanged } from '../../codecs/values/reuse-unchanged.js';
 import { createBatch, kindOf, type AnyBatch, type AnyChange, type AnyEvent, type Meta } from '../batch.js';
 import { EventDecoder, EventEncoder, type UnknownEventSink } from './event-coder.js';
 import { rekeyChanges, type DecodedChange } from './primary-key-migration.js';
@@ -131,14 +132,22 @@ export interface UnknownDataSink extends UnknownEventSink {
   changeUnknown(table: UnknownTable, key: unknown, after: Row | undefined, offset: number, before?: Row): void;
 }
 
+/** Finds the row of a store that has the primary key of a decoded one. */
+export type CurrentRow = (table: string, row: Row) => Row | undefined;
+
+/** After this many bytes of input, decoded rows share equal values. A bulk update would take twice its table. */
+const SHARED_FROM_BYTES = 2 ** 20;
+
 /** Decodes batches of one schema. `readings` has an entry per table, in the order of that schema. */
 export class BatchDecoder {
   readonly #readings: readonly TableReader[];
   readonly #mayChangeKeys: boolean;
   readonly #events: EventDecoder | undefined;
   readonly #unknown: UnknownDataSink | undefined;
+  readonly #currentRow: CurrentRow | undefined;
 
-  constructor({ tables, events }: SchemaReaders, unknown?: UnknownDataSink) {
+  constructor({ tables, events }: SchemaReaders, unknown?: UnknownDataSink, currentRow?: CurrentRow) {
+    this.#currentRow = currentRow;
     this.#unknown = unknown;
     this.#readings = tables;
     this.#mayChangeKeys = tables.some(({ isMigrated }) => isMigrated);
@@ -189,9 +198,16 @@ export class BatchDecoder {
     const after = readBranch(from, 2) === 0 ? undefined : (reading.read(from) as Row);
     if (before === undefined && after === undefined)
       throw new ValueError('Damaged', `has a change without rows, before byte ${from.at}`);
+    if (from.at > SHARED_FROM_BYTES && reading.table !== undefined) this.#shareValues(reading.table, before, after);
     if (reading.table !== undefined) changes.push({ reading, before, after });
     else if (reading.unknown !== undefined)
       this.#unknown?.changeUnknown(reading.unknown, reading.keyOf((after ?? before)!), after, offset, before);
+  }
+
+  #shareValues(table: string, before: Row | undefined, after: Row | undefined): void {
+    const current = this.#currentRow?.(table, (after ?? before)!);
+    if (before !== undefined && after !== undefined) reuseUnchanged(before, after);
+    for (const row of [before, after]) if (current !== undefined && row !== undefined) reuseUnchanged(current, row);
   }
 }
 

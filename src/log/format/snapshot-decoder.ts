@@ -6,7 +6,7 @@ import { ValueError } from '../../codecs/bytes/value-error.js';
 import type { TableReader, SchemaReaders } from '../../codecs/evolution/schema-readers.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { AnyBatch, RememberedId } from '../batch.js';
-import { BatchDecoder, readSequences } from './batch-coder.js';
+import { BatchDecoder, readSequences, type CurrentRow } from './batch-coder.js';
 import { DEPENDENCIES_NOTE, readDependencyNote } from './dependency-sequences.js';
 import { footerBranch, SNAPSHOT_FORMAT } from './snapshot-layout.js';
 import { schemaInNotes } from './schema-notes.js';
@@ -50,8 +50,10 @@ export interface SnapshotSink {
   wants?(of: TableReader): boolean;
   /** `of` is the reading of the row's table. */
   row(row: Row, of: TableReader): void;
-  /** The newest batch, unless there is none. */
-  newestBatch(batch: AnyBatch): void;
+  /** The newest batch, unless there is none. Without this method, decoding ends after the rows. */
+  newestBatch?(batch: AnyBatch): void;
+  /** Finds the received rows, whose values that batch can share. */
+  readonly currentRow?: CurrentRow | undefined;
   /** An id that a caller gave and that is remembered. */
   rememberedId(id: RememberedId): void;
 }
@@ -111,7 +113,7 @@ export function* verifyChecksum(file: SnapshotFile): Generator<undefined, Snapsh
 export function* decodeSnapshot(file: SnapshotFile, readings: SchemaReaders, sink: SnapshotSink): Generator<undefined> {
   const reader = new ByteReader(file.bytes);
   const { sync } = readHead(reader);
-  const batches = new BatchDecoder(readings);
+  const batches = new BatchDecoder(readings, undefined, sink.currentRow);
   const rows = readings.tables;
   const tables = rows.length;
   const footer = footerBranch(file.schema, file.format);
@@ -124,7 +126,7 @@ export function* decodeSnapshot(file: SnapshotFile, readings: SchemaReaders, sin
       if (branch === 0) readState(file, data, rows, sink);
       else if (isSkipped[branch] === true) rows[branch - 1]!.read(data);
       else if (branch <= tables) sink.row(rows[branch - 1]!.read(data) as Row, rows[branch - 1]!);
-      else if (branch === footer) return;
+      else if (branch === footer || sink.newestBatch === undefined) return;
       else if (branch === tables + 1) passBatch(file, yield* batches.readInSteps(data), sink);
       else sink.rememberedId({ id: data.string(), offset: data.long(), at: data.long() });
       if (data.at < stopAt) continue;
@@ -153,7 +155,7 @@ function* withoutSkipped(blocks: Iterable<ContainerBlock>, isSkipped: readonly b
 /** In format 1, each batch stands for its id, and the newest batch is there if its id is remembered. */
 function passBatch({ format, offset: head }: SnapshotFile, batch: AnyBatch, sink: SnapshotSink): void {
   const { id, offset, at } = batch;
-  if (offset === head) sink.newestBatch(batch);
+  if (offset === head) sink.newestBatch?.(batch);
   if (format === 1 && id !== undefined) sink.rememberedId({ id, offset, at });
 }
 

@@ -64,6 +64,10 @@ class HashingSink implements SnapshotSink {
     this.#next = next;
   }
 
+  get currentRow(): SnapshotSink['currentRow'] {
+    return this.#next?.currentRow;
+  }
+
   digest(): Uint8Array {
     const all = new StateHash();
     all.addAll(this.rows);
@@ -85,7 +89,7 @@ class HashingSink implements SnapshotSink {
   }
 
   newestBatch(batch: AnyBatch): void {
-    this.#next?.newestBatch(batch);
+    this.#next?.newestBatch?.(batch);
   }
 
   rememberedId(id: RememberedId): void {

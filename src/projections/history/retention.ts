@@ -1,3 +1,5 @@
+import { sizeOf } from '../../codecs/values/plain-data.js';
+import type { Meta } from '../../log/batch.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import type { Keep } from '../../log/retention-options.js';
 import type { Log } from '../../log/log.js';
@@ -8,10 +10,13 @@ import { Pins, type Holder, type Pin, type StoredFollowers } from './pins.js';
 import { VersionByOffset } from './version-by-offset.js';
 
 /**
- * The most batches, and the most row versions, that are removed when a transaction ends: no write waits for the removal
- * of everything that a long-lived view has pinned.
+ * The most batches, and the most row versions, that are removed when a small transaction ends: no write waits for the
+ * removal of everything that a long-lived view has pinned.
  */
 const SLICE = 4096;
+
+/** No row is smaller. A large write removes as many versions as it can have added, or they would pile up. */
+const ROW_BYTES_MIN = 16;
 
 /** The default number of batches between checkpoints, unless the state has more rows than that. */
 const CHECKPOINT_EVERY = 10_000;
@@ -70,10 +75,16 @@ export class Retention {
   #nextCheckpoint = 0;
   /** The oldest batch that `keep` retains. */
   #oldestRetained: number;
+  /** The size of the batches since history was last removed. */
+  #untrimmedBytes = 0;
+  /** Earlier batches leave the memory unless a reader holds them. Limits on readers still count from `keep`. */
+  evictedBefore = 0;
   /** `compact` has released the batches before this one, also those outside the memory. */
   compactedBefore = 0;
   /** True if the stored log has all batches and can be read synchronously: followers then keep none in memory. */
   isLogComplete = false;
+  /** True if the batches of the stored log can be read synchronously, so that the window is only a cache. */
+  isLogReadable = false;
   /** Called when history remains to be removed. */
   onMaintenanceNeeded: () => void = () => undefined;
   /** Called after history was removed between transactions, so that what was derived from it can be dropped. */
@@ -109,7 +120,17 @@ export class Retention {
 
   /** The oldest state that the options keep in memory. Older ones are only there while something holds them. */
   get oldestKept(): number {
-    return Math.max(this.#oldestRetained - 1, this.#oldestWithVersions, this.oldestInMemory);
+    return Math.max(this.windowStart - 1, this.#oldestWithVersions, this.oldestInMemory);
+  }
+
+  /** The oldest batch that stays in memory without a reader. */
+  get windowStart(): number {
+    return Math.max(this.#oldestRetained, this.evictedBefore);
+  }
+
+  /** The oldest batch that would be in memory if none had been evicted. */
+  get floorBeforeEviction(): number {
+    return Math.min(this.#oldestRetained, this.#log.floor);
   }
 
   /** The oldest batch that a holding follower has yet to read, in memory or from the stored log; Infinity if none. */
@@ -160,7 +181,7 @@ export class Retention {
     this.times.reset();
     this.#start = head;
     this.#oldestInMemory = head;
-    this.#erasedBefore = this.compactedBefore = 0;
+    this.#erasedBefore = this.compactedBefore = this.evictedBefore = 0;
     this.#nextCheckpoint = this.#checkpointAfter(head);
     this.#oldestRetained = floor;
   }
@@ -205,8 +226,9 @@ export class Retention {
   }
 
   /** Call when a batch has been appended to the log. */
-  recordBatch(version: number, bytes: number): void {
-    this.versions.push(version, bytes);
+  recordBatch(version: number, bytes: number, meta?: Meta): void {
+    this.versions.push(version, bytes, sizeOf(meta));
+    this.#untrimmedBytes += bytes;
     this.times.recordNewest();
   }
 
@@ -301,7 +323,9 @@ export class Retention {
 
   #removeSlice(): void {
     const log = this.#log;
-    const floor = Math.min(this.#oldestNeededBatch, log.floor + SLICE);
+    const slice = Math.max(SLICE, Math.floor(this.#untrimmedBytes / ROW_BYTES_MIN));
+    this.#untrimmedBytes = 0;
+    const floor = Math.min(this.#oldestNeededBatch, log.floor + slice);
     if (floor > log.floor) {
       log.truncateBefore(floor);
       this.times.trim();
@@ -309,11 +333,11 @@ export class Retention {
     const { oldestState } = this;
     // Skips checkpoints of states that have been removed.
     while (this.#nextCheckpoint < oldestState) this.completeCheckpoint();
-    const inMemory = Math.min(this.#oldestNeededState, this.#oldestInMemory + SLICE);
+    const inMemory = Math.min(this.#oldestNeededState, this.#oldestInMemory + slice);
     this.#oldestInMemory = Math.max(this.#oldestInMemory, inMemory);
-    const base = Math.min(oldestState, this.#oldestInMemory);
+    const base = Math.min(this.floorBeforeEviction - 1, this.#oldestInMemory);
     if (base > this.versions.base) this.versions.trim(base);
-    this.#engine.trim(this.versions.at(this.#oldestInMemory), SLICE);
+    this.#engine.trim(this.versions.at(this.#oldestInMemory), slice);
   }
 
   /** The oldest batch that is retained, that a follower has yet to read, or that a transaction still needs. */
@@ -322,7 +346,7 @@ export class Retention {
       (this.isLogComplete ? undefined : this.#pins.oldestFollower?.offset) ?? Infinity,
       this.#transactions.oldestView?.offset ?? Infinity,
     );
-    return Math.min(this.#oldestRetained, next + 1);
+    return Math.min(this.windowStart, next + 1);
   }
 
   /** The oldest offset whose row versions are retained, or needed by a view or by the next checkpoint. */

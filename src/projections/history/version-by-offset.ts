@@ -1,6 +1,9 @@
 /** Dropped entries take room at the start of the arrays until there are this many. */
 const TRIMMED_MIN = 4096;
 
+/** What V8 needs for a batch beside its values, in bytes. */
+const BATCH_BYTES = 322;
+
 /** The engine's version after each batch of the log, by offset, and the size of the batches between two offsets. */
 export class VersionByOffset {
   #base = 0;
@@ -8,6 +11,8 @@ export class VersionByOffset {
   #versions: number[] = [];
   /** The total size of all batches up to and including each one. */
   #bytes: number[] = [];
+  /** The same for their estimated memory. */
+  #memory: number[] = [];
   #start = 0;
 
   constructor(version: number, base = 0) {
@@ -18,6 +23,7 @@ export class VersionByOffset {
     this.#base = base;
     this.#versions = [version];
     this.#bytes = [0];
+    this.#memory = [0];
     this.#start = 0;
   }
 
@@ -30,7 +36,19 @@ export class VersionByOffset {
     return this.#base + this.#versions.length - 1 - this.#start;
   }
 
-  push(version: number, bytes: number): void {
+  /** The memory of all batches since the last reset, including trimmed ones. */
+  get totalMemory(): number {
+    return this.#memory[this.#memory.length - 1]!;
+  }
+
+  /** The memory of the batches from an offset on. */
+  memoryFrom(offset: number): number {
+    return this.totalMemory - this.#memory[this.#start + offset - 1 - this.#base]!;
+  }
+
+  /** @param bytes what limits count: rows and events */
+  push(version: number, bytes: number, metaBytes = 0): void {
+    this.#memory.push(this.totalMemory + BATCH_BYTES + bytes + metaBytes);
     this.#bytes.push(this.#bytes.at(-1)! + bytes);
     this.#versions.push(version);
   }
@@ -62,6 +80,7 @@ export class VersionByOffset {
     if (this.#start < TRIMMED_MIN || this.#start * 2 < this.#versions.length) return;
     this.#versions = this.#versions.slice(this.#start);
     this.#bytes = this.#bytes.slice(this.#start);
+    this.#memory = this.#memory.slice(this.#start);
     this.#start = 0;
   }
 }

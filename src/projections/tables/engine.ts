@@ -56,6 +56,12 @@ export class Engine {
     return this.#tables.reduce((sum, table) => sum + table.rowCountAt(Infinity), 0);
   }
 
+  /** The current row with the primary key of another one. */
+  readonly currentRow = (name: string, row: Row): Row | undefined => {
+    const table = this.#byName.get(name);
+    return table?.rowByKey(table.keyOf(row));
+  };
+
   /** Takes over the tables of another engine, which is left empty. Readers of the old tables can continue. */
   adopt(other: Engine): void {
     assert(this.#rollbackLog.length === 0, 'no transaction is running');

@@ -6,7 +6,7 @@ import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { BatchToUndo } from '../../log/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { LogEntry, WrittenSchema } from '../../log/byte-log.js';
-import { BatchDecoder, type UnknownDataSink } from '../../log/format/batch-coder.js';
+import { BatchDecoder, type CurrentRow, type UnknownDataSink } from '../../log/format/batch-coder.js';
 import { codecOf, schemaInNotes } from '../../log/format/schema-notes.js';
 import type { UnknownTables } from '../../log/format/unknown-tables.js';
 import { platform } from '../../platform/platform.js';
@@ -29,21 +29,29 @@ export class EntryDecoders {
   /** Converts an entry to the current schema. @throws `SchemaIncompatible`, `FormatUnknown`, `Damaged` */
   readonly decode: (entry: LogEntry) => AnyBatch;
   readonly #settings: FullParts['settings'];
+  readonly #currentRow: CurrentRow;
   /** Both by fingerprint. */
   readonly #schemas = new Map<string, EntrySchema>();
   readonly #unconverted = new Map<string, BatchDecoder>();
 
   constructor({ settings, engine }: Pick<FullParts, 'settings' | 'engine'>) {
     this.#settings = settings;
+    this.#currentRow = engine.currentRow;
     this.today = { ...currentSchema({ ...settings, definitions: definitionsOf(engine) }), unknownFields: undefined };
-    this.decode = entryDecoder({ ...settings, today: this.today, scheduler: platform });
+    this.decode = entryDecoder({ ...settings, today: this.today, scheduler: platform, currentRow: engine.currentRow });
   }
 
   undoDecoder(): (entry: LogEntry) => BatchToUndo {
     let isPartial = false;
     const unknown = { changeUnknown: () => void (isPartial = true) };
     const today = { ...this.today, unknownFields: this.#settings.unknownFields };
-    const decode = entryDecoder({ ...this.#settings, today, scheduler: platform, unknown });
+    const decode = entryDecoder({
+      ...this.#settings,
+      today,
+      scheduler: platform,
+      unknown,
+      currentRow: this.#currentRow,
+    });
     return (entry) => {
       isPartial = false;
       const batch = decode(entry);
@@ -81,7 +89,9 @@ export class EntryDecoders {
 
   #addUnconverted(schema: WrittenSchema): BatchDecoder {
     const codec = codecOf(schema.notes, this.#settings.codec);
-    const decoder = new BatchDecoder(unconvertedReaders(codec, this.schemaOf(schema).written));
+    const { written, isCurrent } = this.schemaOf(schema);
+    const currentRow = isCurrent ? this.#currentRow : undefined;
+    const decoder = new BatchDecoder(unconvertedReaders(codec, written), undefined, currentRow);
     this.#unconverted.set(schema.fingerprint, decoder);
     return decoder;
   }

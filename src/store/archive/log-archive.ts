@@ -115,9 +115,10 @@ export class LogArchive implements Archive, StoredBatches {
   }
 
   get windowFloor(): number {
-    const { log, settings } = this.#parts;
-    // Once batches have left the memory, it has as many as `keep` allows.
-    if (!this.isSync || log.floor > this.#loadedFrom) return Infinity;
+    const { retention, settings } = this.#parts;
+    if (!this.isSync) return Infinity;
+    // Once `keep` has dropped batches, the window has as many as it allows.
+    if (retention.floorBeforeEviction > this.#loadedFrom) return retention.floorBeforeEviction;
     return runStepsNow(firstWithin(settings.keep, this.#parts, this.indexed, SYNC));
   }
 

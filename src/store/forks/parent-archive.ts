@@ -156,14 +156,14 @@ export class ParentArchive implements Archive, StoredBatches {
 
   stream(name: string): ArchivedStream {
     const { memory, archive } = this.#parent.retained;
-    return parentStream({ name, memory, older: archive?.stream(name), convert: this.convert });
+    return parentStream({ name, origin: this.#origin, memory, older: archive?.stream(name), convert: this.convert });
   }
 
   *scanStream(name: string, pacer: Pacer, onGrowth?: (bytes: number) => void): Steps<ScannedStream> {
     const { memory, archive } = this.#parent.retained;
     const stamp = this.#parts.retained.stamp();
     const older = yield* archive!.scanStream(name, pacer, onGrowth);
-    const stream = parentStream({ name, memory, older, convert: this.convert });
+    const stream = parentStream({ name, origin: this.#origin, memory, older, convert: this.convert });
     return { ...stream, to: this.#origin, stamp, bytes: older.bytes };
   }
 

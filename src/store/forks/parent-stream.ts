@@ -2,9 +2,12 @@ import { streamIndexOf } from '../../features/events/stream-index.js';
 import type { ArchivedStream, EventLocation, FoundEvent } from '../../log/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { MemoryLog } from '../../log/memory/memory-log.js';
+import { MemoirError, show } from '../../platform/errors.js';
 
 export interface ParentStreamParts {
   readonly name: string;
+  /** The offset at which the fork began. */
+  readonly origin: number;
   /** The parent's batches in memory. */
   readonly memory: MemoryLog;
   /** Its events before these, if it has any. */
@@ -14,7 +17,7 @@ export interface ParentStreamParts {
 }
 
 /** The events of a stream in the parent of a fork. Callers ask only for positions up to the fork's origin. */
-export function parentStream({ name, memory, older, convert }: ParentStreamParts): ArchivedStream {
+export function parentStream({ name, origin, memory, older, convert }: ParentStreamParts): ArchivedStream {
   const index = streamIndexOf(memory);
   const firstInMemory = (): number => index.atOrAfter(name, 1)?.position ?? Infinity;
   const next = (position: number, last: number): EventLocation | undefined => {
@@ -29,6 +32,7 @@ export function parentStream({ name, memory, older, convert }: ParentStreamParts
   /** Undefined if the fork does not define the type of the event. */
   const read = (location: EventLocation & { readonly batch?: AnyBatch }): FoundEvent | undefined => {
     const { position, offset } = location;
+    if (offset > origin) throw reusedError(name, position);
     const original = location.batch ?? memory.at(offset);
     const batch = convert(original);
     const indexInBatch =
@@ -50,4 +54,10 @@ export function parentStream({ name, memory, older, convert }: ParentStreamParts
     atOrBefore: (from) => nearest(from, -1, previous),
     firstPosition: (last) => next(1, last)?.position,
   };
+}
+
+function reusedError(stream: string, requested: number): MemoirError {
+  const problem = `event ${requested} of the stream ${show(stream)} is not part of the fork's state`;
+  const message = `${problem}, and its parent has forgotten that stream and reused the name`;
+  return new MemoirError('OffsetCompacted', message, { stream, requested });
 }

@@ -2,7 +2,7 @@ import { TIMERS_SEQUENCE } from '../../codecs/schema/timers-schema.js';
 import type { MetadataContent } from '../../features/encoding/stored-metadata.js';
 import { offsetsIn, type BatchToUndo, type OffsetRange } from '../../log/archive.js';
 import type { RememberedId } from '../../log/batch.js';
-import { takeBackEvents } from '../../log/format/event-coder.js';
+import { revertStreams } from '../../log/forgotten-streams.js';
 import type { UnknownTables } from '../../log/format/unknown-tables.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
@@ -24,7 +24,7 @@ export function* metadataAt(parts: FullParts, offset: number, pacer: Pacer): Ste
   const batches = retained.reader(pacer);
   for (let later = head; later > offset; later--) {
     const batch = yield* batches.at(later);
-    takeBackEvents(streams, batch.events);
+    revertStreams(streams, batch);
     for (const [name, after] of Object.entries(batch.sequences ?? {})) {
       const isKnown = metadata.jumps.covers(later);
       const before = isKnown || isCounter(name) ? metadata.jumps.before(later, name, after) : undefined;

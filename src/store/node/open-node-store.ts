@@ -102,7 +102,11 @@ async function recover(settings: FullSettings, log: NodeLog, plan: LogPlan): Pro
   settings.machine!.attach(new MachineSetup(parts));
   return {
     store,
-    queue,
+    queue: {
+      backlog: () => queue.backlog() ?? writer.stall?.then(() => undefined),
+      flush: () => queue.flush(),
+      checkWritable: () => queue.checkWritable(),
+    },
     deleteHistory: (before, index = before) =>
       deleteHistory({ parts, folder: nodeFolderOf(plan), log, queue, writer }, before, index),
   };

@@ -65,6 +65,12 @@ export class WriteBehind extends MemoryCommitter implements LogQueue {
     if (this.#failure !== undefined) throw this.#failure;
   }
 
+  /** The folder has the batches that were evicted from the window. */
+  override find(offset: number): AnyBatch | undefined {
+    const { retained, retention } = this.#parts;
+    return offset < retention.floorBeforeEviction ? undefined : retained.find(offset);
+  }
+
   override commit(batch: AnyBatch, version: number, bytes: number): void {
     this.#pin ??= this.#pinUnwritten();
     try {

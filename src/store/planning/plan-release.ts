@@ -158,7 +158,10 @@ class Rehearsal {
   }
 
   async #open(): Promise<void> {
-    const { parts, writer } = await prepareStore(this.#settings, this.#log, { plan: this.#plan });
+    const { parts, writer } = await prepareStore(this.#settings, this.#log, {
+      plan: this.#plan,
+      pendingBytesMax: Infinity,
+    });
     this.#hasOpened = true;
     this.#changes.push(...this.#ofEmptyTables);
     const now = this.#settings.clock();

@@ -196,6 +196,7 @@ function createProjectionParts(
     releases: undefined,
     isFollower: true,
     keep,
+    hasDefaultKeep: source.settings.hasDefaultKeep && keep === source.settings.keep,
     idWindow: 0,
     definitions: definitionsOf(engine),
     migrate: migrationsOf(definitionsOf(engine), source.settings),

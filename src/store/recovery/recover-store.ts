@@ -42,8 +42,9 @@ import { decodeOrSkip } from './unreadable-past.js';
 import { checkChangedTables } from '../../features/schema-changes/empty-tables.js';
 import { loadHistory } from '../../features/encoding/log-history.js';
 
-/** Recovered batches after which retention is applied. */
+/** Retention is applied after this many recovered batches, or bytes of them. */
 const BATCHES_PER_TRIM = 1024;
+const BYTES_PER_TRIM = 2 ** 18;
 
 export interface DurableCommitterInit {
   readonly log: EncodedLog;
@@ -120,7 +121,7 @@ function needsDecoded({ keep, projections }: FullSettings): boolean {
 
 /** Recovers a store from the newest snapshot of its log and the batches after it. */
 export async function recoverStore(options: RecoverOptions): Promise<Recovery> {
-  const { settings, durableLog, allMetadata, createCommitter, consumers, schedule } = options;
+  const { settings, durableLog, allMetadata, createCommitter, schedule } = options;
   const [metadata, pending = metadata] = allMetadata;
   if (options.isHistoryLoaded !== true) await loadHistory(settings.releases, durableLog);
   const today = currentSchema(settings);
@@ -149,7 +150,8 @@ export async function recoverStore(options: RecoverOptions): Promise<Recovery> {
   const firstRead = Math.min(firstKept, snapshotHead + 1);
   if (readsOnDemand(options)) await addOlderGaps({ gaps, settings, engine }, durableLog, firstRead);
   const onEntry = schedule?.startAfter(snapshotHead, loaded?.snapshotBytes ?? 0);
-  const batches = readStoredBatches({ ...recovery, ...(onEntry && { onEntry }) }, firstRead, known);
+  const reading = { ...recovery, currentRow: engine.currentRow, ...(onEntry && { onEntry }) };
+  const batches = readStoredBatches(reading, firstRead, known);
   // Batches that retention does not keep need no history.
   const state = { engine, metadata, gaps };
   const lastAt = firstKept <= snapshotHead + 1 ? undefined : await loadBatches(firstKept - 1, batches, state, head);
@@ -165,9 +167,7 @@ export async function recoverStore(options: RecoverOptions): Promise<Recovery> {
     createCommitter: (feed, retention, written) =>
       createCommitter({ log, retained, metadata, feed, retention, written }),
   });
-  const archive = new LogArchive(parts, durableLog);
-  parts.retention.isLogComplete = isLogComplete(options);
-  consumers?.attach(parts);
+  const archive = attachLog(parts, options);
   await replay(parts, batches, snapshotHead, head);
   if (options.fitsAnyLog !== true) schemas.checkOwner(settings.upgrades);
   if (head > 0) checkMissedUpgrades(settings, metadata.sequences);
@@ -179,6 +179,15 @@ export async function recoverStore(options: RecoverOptions): Promise<Recovery> {
   parts.feed.reset();
   if (options.checksFolds === true) await reportChangedFolds(parts, recentBatches(parts, archive, schemas));
   return { parts, archive, schemas: schemas.list(snapshotHead) };
+}
+
+/** Lets a store read old batches from its log, and lets the named consumers of that log hold history. */
+function attachLog(parts: FullParts, options: RecoverOptions): LogArchive {
+  const archive = new LogArchive(parts, options.durableLog);
+  parts.retention.isLogComplete = isLogComplete(options);
+  parts.retention.isLogReadable = readsOnDemand(options);
+  options.consumers?.attach(parts);
+  return archive;
 }
 
 /** Marks the projections of which the schema of the newest state shows that they are out of date. */
@@ -202,7 +211,13 @@ async function replay(
 ): Promise<void> {
   const { engine, log, metadata, gaps, retention, settings } = parts;
   const needsAll = needsDecoded(settings);
+  let untrimmedBytes = 0;
   for await (const stored of batches) {
+    untrimmedBytes += stored.body.length;
+    if (untrimmedBytes > BYTES_PER_TRIM || stored.offset % BATCHES_PER_TRIM === 1) {
+      retention.trim();
+      untrimmedBytes = 0;
+    }
     // The newest batch is read most often.
     if (stored.offset <= snapshotHead && stored.offset < head && stored.canStayEncoded && !needsAll) {
       log.appendEncoded(stored);
@@ -219,8 +234,7 @@ async function replay(
     if (metadata.lastPartial === batch.offset) metadata.partial.add(batch.offset);
     gaps.addBatch(batch);
     log.append([batch], { expect: log.head });
-    retention.recordBatch(engine.version, approximateBytes(batch));
-    if (batch.offset % BATCHES_PER_TRIM === 0) retention.trim();
+    retention.recordBatch(engine.version, approximateBytes(batch), batch.meta);
   }
 }
 

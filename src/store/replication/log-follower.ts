@@ -166,7 +166,7 @@ export class LogFollower {
     const source = this.#source;
     const today = currentSchema({ ...settings, definitions: definitionsOf(engine) });
     const onSchema = (written: StoreSchema, from: number): void => gaps.addSchema(written, today, from);
-    const recovery = { ...logReadOptions(settings, source, today, metadata), onSchema };
+    const recovery = { ...logReadOptions(settings, source, today, metadata), onSchema, currentRow: engine.currentRow };
     for await (const batch of decodeBatches(recovery, source.follow(log.head + 1))) {
       if (this.#isOver()) return;
       if (log.lineage === '') log.setLineage(source.lineage);

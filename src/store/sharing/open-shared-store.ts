@@ -56,7 +56,7 @@ const SNAPSHOT_LIMITS: GrowthLimits = {
 export async function openSharedStore(
   given: FullSettings,
   plan: SharedLogPlan,
-  pendingBytesMax: number,
+  pendingBytesMax: number | undefined,
 ): Promise<SharedStore<Tables, Events>> {
   const log = await plan.join(given.onError, true);
   const settings = recordRetention(given, log, plan);

@@ -157,7 +157,7 @@ export interface LogOptions<S extends Tables, E extends Events = NoEvents> exten
   readonly readOnly?: false;
   /**
    * The maximum bytes of batches waiting to be written to the log. Above it, transactions fail with `PendingFull`.
-   * Default: 64 MiB.
+   * Default: 64 MiB, or less while the heap is nearly full.
    */
   readonly pendingBytesMax?: number;
   /**

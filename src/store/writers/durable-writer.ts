@@ -1,3 +1,4 @@
+import { writeStall } from '../../features/memory-budget/write-stall.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { SerialQueue } from '../../platform/async/serial-queue.js';
@@ -66,6 +67,8 @@ export class DurableWriter implements FullWriter {
   /** The snapshot that is being saved. */
   #saving: Snapshot | undefined;
   #closed: Promise<void> | undefined;
+  /** Set while writers must wait for a snapshot or an erasure. */
+  stall: Promise<unknown> | undefined;
 
   constructor({ parts, archive, queue, durableLog, appendedLog, schedule, plan }: DurableWriterParts) {
     this.#parts = parts;
@@ -151,6 +154,7 @@ export class DurableWriter implements FullWriter {
       await this.#queue.waitForPending(
         value !== undefined && value.appended === undefined && value.repeated === undefined,
       );
+      if (this.stall !== undefined) await this.stall;
       if (consumers.isFull) await consumers.waitForRoom();
       if (thrown !== undefined) throw thrown.error;
     } catch (error) {
@@ -281,6 +285,8 @@ export class DurableWriter implements FullWriter {
   #appended(batches: number, bytes: number): void {
     this.#schedule.count(batches, bytes);
     this.#retention.onAppended(batches, bytes);
+    if (this.#logWork.size > 0)
+      this.stall ??= writeStall(this.#parts, () => this.whenStable())?.finally(() => (this.stall = undefined));
     if (!this.#schedule.isDue || this.#logWork.size > 0 || !this.#parts.streams.isOpen) return;
     this.saveSnapshot().catch((error: unknown) => this.#parts.settings.onError(error));
   }

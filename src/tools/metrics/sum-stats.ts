@@ -9,6 +9,7 @@ export type Counted = Pick<StoreStats, 'writes' | 'liveQueries'>;
 export function sumStats(open: readonly StoreStats[], closed: Counted): MeasuredStats {
   const folders = open.flatMap(({ stored }) => (stored?.bytes === undefined ? [] : stored));
   const [disk] = folders.flatMap((one) => one.disk ?? []).sort((a, b) => a.free - b.free);
+  const memory = open.flatMap((one) => one.memory ?? []);
   const timers = open.flatMap((one) => one.timers ?? []);
   const limits = groupsOf(
     open.flatMap((one) => one.limits),
@@ -24,6 +25,7 @@ export function sumStats(open: readonly StoreStats[], closed: Counted): Measured
     limits: limits.map((all) => all.reduce((a, b) => (a.actual > b.actual ? a : b))),
     log: { bytes: total(open, (one) => one.log.bytes) },
     ...(folders.length > 0 && { stored: { bytes: total(folders, (one) => one.bytes!), ...(disk && { disk }) } }),
+    ...(memory.length > 0 && { memory: sumMemory(memory) }),
     history: { checkpointBytes: total(open, (one) => one.history.checkpointBytes) },
     pins: open.flatMap((one) => one.pins),
     pinnedBytes: total(open, (one) => one.pinnedBytes),
@@ -34,6 +36,16 @@ export function sumStats(open: readonly StoreStats[], closed: Counted): Measured
       parked: total(timers, (one) => one.parked),
       overdueMs: timers.reduce((ms, one) => Math.max(ms, one.overdueMs), 0),
     },
+  };
+}
+
+type Memory = NonNullable<StoreStats['memory']>;
+
+function sumMemory(all: readonly Memory[]): Memory {
+  return {
+    stateBytes: total(all, (one) => one.stateBytes),
+    windowBytes: total(all, (one) => one.windowBytes),
+    limitBytes: all[0]!.limitBytes,
   };
 }
 

@@ -44,12 +44,3 @@ export function timedOutError(ms: number, cause: Error | undefined): MemoirError
 export function unansweredError(cause: MemoirError): MemoirError {
   return new MemoirError('LogRefused', 'the log does not answer at present: try again later', { cause });
 }
-
-/** @param actual the bytes that wait for the log @param limit `pendingBytesMax` */
-export function pendingFullError(actual: number, limit: number): MemoirError {
-  return new MemoirError(
-    'PendingFull',
-    `${actual} bytes are waiting for the log, and pendingBytesMax is ${limit}: await earlier transactions first`,
-    { limit, actual },
-  );
-}

@@ -29,7 +29,6 @@ import {
   abortedError,
   commitError,
   logFailedError,
-  pendingFullError,
   timedOutError,
   toLogFailure,
   unansweredError,
@@ -38,6 +37,7 @@ import { CommitCounts, type Committer } from './committer.js';
 import { encodeBatch, encodingError } from './encode-batch.js';
 import type { LogSharing } from './log-sharing.js';
 import { nextGroup, rejectWaiters, type PendingBatch as Pending, type Waiter } from './pending-batch.js';
+import { PendingSize } from './pending-size.js';
 
 export interface CommitQueueParts {
   /** The durable log. */
@@ -55,8 +55,8 @@ export interface CommitQueueParts {
   readonly written: (next: AnyBatch) => BatchFormat;
   /** Creates 32 random hexadecimal digits. */
   readonly randomId: () => string;
-  /** Transactions are refused while more encoded bytes than this are pending. */
-  readonly pendingBytesMax: number;
+  /** Transactions are refused while more encoded bytes than this are pending. Undefined for the default. */
+  readonly pendingBytesMax: number | undefined;
   /** Only for a log that other processes write to, too. */
   readonly sharing?: LogSharing;
 }
@@ -71,7 +71,7 @@ export class CommitQueue implements Committer {
   readonly #pending: Pending[] = [];
   readonly pending: Committer['pending'] = this.#pending;
   readonly #waiters: Waiter[] = [];
-  #pendingBytes = 0;
+  readonly #size: PendingSize;
   /** The encoded batch between `prepare` and `commit`. */
   #prepared: { readonly body: Uint8Array; readonly written: BatchFormat; readonly isAppended: boolean } | undefined;
   reverts = 0;
@@ -97,6 +97,7 @@ export class CommitQueue implements Committer {
 
   constructor(parts: CommitQueueParts) {
     this.#parts = parts;
+    this.#size = new PendingSize(parts.pendingBytesMax);
   }
 
   get head(): number {
@@ -113,7 +114,7 @@ export class CommitQueue implements Committer {
   }
 
   get pendingBytes(): number {
-    return this.#pendingBytes;
+    return this.#size.bytes;
   }
 
   get pendingBatches(): Iterable<AnyBatch> {
@@ -138,8 +139,7 @@ export class CommitQueue implements Committer {
   checkWritable(): void {
     if (this.#failure !== undefined) throw logFailedError(this.#failure);
     if (this.#unanswered !== undefined) throw unansweredError(this.#unanswered);
-    const { pendingBytesMax: limit } = this.#parts;
-    if (this.#pendingBytes > limit) throw pendingFullError(this.#pendingBytes, limit);
+    this.#size.check();
   }
 
   sizeError(batch: AnyBatch): MemoirError | undefined {
@@ -171,8 +171,9 @@ export class CommitQueue implements Committer {
 
   commit(batch: AnyBatch, version: number, bytes: number): void {
     const { body, written, isAppended } = this.#prepared!;
-    this.#pending.push({ batch, version, bytes, body, written });
-    this.#pendingBytes += body.length;
+    const pending = { batch, version, bytes, body, written };
+    this.#pending.push(pending);
+    this.#size.add(pending);
     if (isAppended) detached(() => this.#appended([...this.#pending]));
     else this.#startWriting();
   }
@@ -208,8 +209,7 @@ export class CommitQueue implements Committer {
 
   /** Drops the pending batches, because a restore has replaced the state that they were made on. */
   discardPending(): void {
-    this.#pending.length = 0;
-    this.#pendingBytes = 0;
+    this.#size.remove(this.#pending.splice(0));
     const message =
       'the store was restored before this transaction was in the log, so it was not committed: repeat it if it still ' +
       'applies';
@@ -243,7 +243,7 @@ export class CommitQueue implements Committer {
 
   #revertFrom(index: number): void {
     const reverted = this.#pending.splice(index);
-    for (const { body } of reverted) this.#pendingBytes -= body.length;
+    this.#size.remove(reverted);
     // Exclusive work must not wait for batches that will not come.
     if (this.#exclusive !== undefined) this.#exclusive.after = Math.min(this.#exclusive.after, this.head);
     if (reverted.length === 0) return;
@@ -353,13 +353,13 @@ export class CommitQueue implements Committer {
     for (const { batch, version, bytes, body, written } of group) {
       log.append([batch], { expect: log.head });
       log.keepBytes(body, written.schema.fingerprint);
-      retention.recordBatch(version, bytes);
+      retention.recordBatch(version, bytes, batch.meta);
       metadata.apply(batch);
       this.counts.add(batch, body.length);
       size += body.length;
     }
     this.#pending.splice(0, group.length);
-    this.#pendingBytes -= size;
+    this.#size.remove(group);
     this.#isAlone = this.#pending.length === 0;
     feed.drain();
     // A subscriber that writes may still read the past of its batch.

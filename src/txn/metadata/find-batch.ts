@@ -17,5 +17,5 @@ export function findBatch(id: string, metadata: StoreMetadata, batches: BatchSou
   if (offset === undefined) return undefined;
   const batch = batches.find(offset) ?? metadata.newest;
   if (batch?.offset === offset && batch.id === id) return batch;
-  return known && { ...known, meta: {}, changes: [], events: [] };
+  return known && { ...known, meta: metadata.metaOf(offset), changes: [], events: [] };
 }

@@ -30,6 +30,11 @@ export function withInputDigest(meta: Meta, input: unknown): Meta {
   return { ...meta, [NAME]: digest.toString(16).padStart(4, '0') };
 }
 
+/** The part of a batch's `meta` that identifies its input, if it has one. */
+export function inputDigestOf(meta: Meta): Meta | undefined {
+  return meta[NAME] === undefined ? undefined : { [NAME]: meta[NAME] };
+}
+
 /** Refuses to take a transaction for a repeated one if it has another input. @throws `Conflict` */
 export function checkSameInput({ id, offset, meta: first }: AnyBatch, meta: Meta): void {
   const before = first[NAME];

@@ -1,4 +1,4 @@
-import type { AnyBatch, RememberedId } from '../../log/batch.js';
+import type { AnyBatch, Meta, RememberedId } from '../../log/batch.js';
 import { RecentTransactionIds } from './recent-transaction-ids.js';
 
 /**
@@ -26,6 +26,11 @@ export class StoreMetadata {
   /** What is remembered of a transaction id. */
   find(id: string): RememberedId | undefined {
     return this.ids.get(id);
+  }
+
+  /** What is remembered of the `meta` of a batch that is gone. */
+  metaOf(_offset: number): Meta {
+    return {};
   }
 
   /** Applies the next batch. */

@@ -1,4 +1,4 @@
-import { platform } from '../../core/facade.js';
+import { platform, v8HeapLimit } from '../../core/facade.js';
 
 /** Taken once, so that the fake timers of a test do not stop the server. Jest may have installed its own before. */
 const immediate = typeof setImmediate === 'function' && !('clock' in setImmediate) ? setImmediate : undefined;
@@ -10,15 +10,7 @@ export const host = {
     if (immediate === undefined && typeof MessageChannel === 'function') return platform.pause();
     return new Promise((resolve) => (immediate === undefined ? setTimeout(resolve, 0) : immediate(resolve)));
   },
-  /** The most that the JavaScript heap can hold, in bytes; undefined in a runtime without `node:v8`. */
-  heapLimit(): number | undefined {
-    const { process } = globalThis as { readonly process?: Partial<NodeJS.Process> };
-    try {
-      return process?.getBuiltinModule?.('node:v8').getHeapStatistics().heap_size_limit || undefined;
-    } catch {
-      return undefined;
-    }
-  },
+  heapLimit: v8HeapLimit,
   isBun: (): boolean => 'Bun' in globalThis,
   randomBytes: (length: number): Uint8Array => crypto.getRandomValues(new Uint8Array(length)),
   randomId: (): string => crypto.randomUUID(),

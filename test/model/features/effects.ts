@@ -51,7 +51,9 @@ export const effects = feature({
         const event = all.find(({ data }) => data['no'] === one.data['no']);
         expectTrue('an event is delivered that was not committed', event !== undefined, one.data);
         if (one.erasures === erasures) expectMatch('a delivered event', one.data, event.data);
-        const earlier = all.filter(({ stream, position }) => stream === event.stream && position! < event.position!);
+        const earlier = all
+          .slice(0, all.indexOf(event))
+          .filter(({ stream }) => stream !== undefined && stream === event.stream);
         expectTrue(
           'a delivery overtakes another',
           earlier.every(({ data }) => delivered.has(data['no'])),

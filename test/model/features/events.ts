@@ -22,13 +22,12 @@ export const events = feature({
   name: 'events',
   start(world, tookEffect) {
     const { model } = world;
-    const eventsOf = (name: string) => model.events().filter(({ stream }) => stream === name);
     let drawn = 0;
 
     function read(name: string): void {
       for (const store of world.stores) {
         const stream = store.stream(name);
-        const all = eventsOf(name);
+        const all = model.eventsOf(name);
         const wanted = model.streamOf(name).filter(({ offset }) => offset >= store.floor);
         const missing = wanted.filter(({ position }) => position! < stream.floor);
         expectTrue('a stream lacks events of batches that are kept', missing.length === 0, missing);
@@ -69,7 +68,7 @@ export const events = feature({
       check() {
         for (const name of STREAMS)
           for (const store of world.stores)
-            expectMatch('the head of a stream', store.stream(name).head, eventsOf(name).length);
+            expectMatch('the head of a stream', store.stream(name).head, model.eventsOf(name).length);
       },
       finish: () => STREAMS.forEach(read),
       expectsError: (error) => error instanceof MemoirError && error.reason === 'StreamsNotRetained',

@@ -38,7 +38,7 @@ export const forks = feature({
         world.checkView(view, offset);
       }
       for (const name of STREAMS) {
-        const events = model.events().filter(({ stream, offset }) => stream === name && offset <= at);
+        const events = model.eventsOf(name, at);
         expectMatch('the head of a stream of a fork', fork.stream(name).head, events.length);
       }
       const { value: hash } = attempt(() => parent.stateHash(at));

@@ -31,7 +31,7 @@ export const replays = feature({
       if (hasCommands) expectMatch('the verdict of a replay', verdict, counts.replayed > 0 ? 'same' : 'untested');
       fork.read((db) => world.checkView(db, to));
       for (const name of STREAMS) {
-        const events = model.events(to).filter(({ stream }) => stream === name);
+        const events = model.eventsOf(name, to);
         expectMatch('the head of a stream after a replay', fork.stream(name).head, events.length);
       }
     }

@@ -1,4 +1,5 @@
 // One of the two streams is part of the state: transactions can truncate it, and read it whatever retention drops.
+import { forgetStream } from '../../../src/entries/index.js';
 import { feature } from '../harness/feature.js';
 import { expectMatch } from '../harness/match.js';
 import { statement } from '../harness/part.js';
@@ -20,6 +21,7 @@ export const streamsAsState = feature({
           return numbers;
         },
       }),
+      'forget the stream': statement({ weight: 0.4, run: (tx) => forgetStream(tx as never, STREAM) }),
       'truncate the stream': statement({
         weight: 0.4,
         draw: (random) => random.below(3),

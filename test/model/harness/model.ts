@@ -1,4 +1,5 @@
 // The model: a list of whole states, one for each batch. It has no indexes, no retention and no incremental work.
+import { FORGET_STREAM } from '../../../src/features/events/stream-state/forget-stream.js';
 import { matches } from './match.js';
 import { Refusal } from './outcome.js';
 import type { Change, Event, Row, Tools, Tx, Writer } from './store-types.js';
@@ -38,6 +39,8 @@ export interface Entry {
   readonly sequence: number;
   /** By stream: the position of the first event that no truncation has removed. */
   readonly starts: Readonly<Record<string, number>>;
+  /** By stream: the number of its events up to when it was last forgotten. */
+  readonly forgotten: Readonly<Record<string, number>>;
   readonly timers: ModelTimers;
   /** The outcome that the batch has stored for a command of a server. */
   readonly outcome?: Row | undefined;
@@ -99,7 +102,7 @@ export function difference(from: State, to: State): (Change & { readonly key: st
 export class Model {
   /** By offset. The first one is the empty state. */
   entries: readonly Entry[] = [
-    { at: 0, events: [], found: {}, state: {}, written: [], sequence: 0, starts: {}, timers: {} },
+    { at: 0, events: [], found: {}, state: {}, written: [], sequence: 0, starts: {}, forgotten: {}, timers: {} },
   ];
   /** The store may have dropped the batches before this one for good. */
   keptFrom = 1;
@@ -134,11 +137,16 @@ export class Model {
     return this.entries.slice(0, upTo + 1).flatMap(({ events }, offset) => events.map((one) => ({ ...one, offset })));
   }
 
-  /** The events of a stream that no truncation has removed. */
+  /** The events of a stream since it was last forgotten. */
+  eventsOf(name: string, upTo = this.head): (Event & { readonly offset: number })[] {
+    return this.events(upTo)
+      .filter(({ stream }) => stream === name)
+      .slice(this.entries[upTo]!.forgotten[name]);
+  }
+
+  /** Those that no truncation has removed. */
   streamOf(name: string): (Event & { readonly offset: number })[] {
-    return this.events().filter(
-      ({ stream, position }) => stream === name && position! >= (this.last.starts[name] ?? 1),
-    );
+    return this.eventsOf(name).slice((this.last.starts[name] ?? 1) - 1);
   }
 
   begin(now: number): Draft {
@@ -188,6 +196,7 @@ export class Draft {
   written: readonly string[] = [];
   sequence: number;
   starts: Entry['starts'];
+  readonly #forgets = new Set<string>();
   timers: ModelTimers;
   /** Codes with which the store may refuse the transaction, although the model does not. */
   readonly mayFailWith: string[] = [];
@@ -210,11 +219,17 @@ export class Draft {
       },
       nextId: () => ++this.sequence,
       stream: (name) => {
-        const events = [...this.model.events(), ...this.events].filter(({ stream }) => stream === name);
+        const events = [...this.model.eventsOf(name), ...this.events].filter(({ stream }) => stream === name);
         const start = this.starts[name] ?? 1;
         const truncate = (before: number) => void (this.starts = { ...this.starts, [name]: Math.max(start, before) });
         const head = events.length;
-        return { head, read: () => events.slice(start - 1), truncate, delete: () => truncate(head + 1) };
+        const remove = () => truncate(head + 1);
+        const forget = () => {
+          if (head === 0) return;
+          this.#forgets.add(name);
+          remove();
+        };
+        return { head, read: () => events.slice(start - 1), truncate, delete: remove, [FORGET_STREAM]: forget };
       },
     };
     return new Proxy(tools as Tx, {
@@ -250,8 +265,16 @@ export class Draft {
   }
 
   toEntry(more: Partial<Entry> = {}): Entry {
-    const { at, events, found, state, written, sequence, starts, timers } = this;
-    return { at, events, found, state, written, sequence, starts, timers, ...more };
+    const { at, events, found, state, written, sequence, timers } = this;
+    const starts = { ...this.starts };
+    const forgotten = { ...this.model.last.forgotten };
+    for (const name of this.#forgets) {
+      const { head } = this.tx.stream(name);
+      if (starts[name]! <= head) continue;
+      forgotten[name] = (forgotten[name] ?? 0) + head;
+      starts[name] = 1;
+    }
+    return { at, events, found, state, written, sequence, starts, forgotten, timers, ...more };
   }
 
   #writer(table: string): Writer {

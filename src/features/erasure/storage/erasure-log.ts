@@ -135,7 +135,7 @@ export function durableErasureLog(
     floor: () => durableLog.floor,
     batches: (from, to, isWanted) =>
       decodeBatches(
-        logReadOptions(settings, durableLog, today),
+        { ...logReadOptions(settings, durableLog, today), currentRow: engine.currentRow },
         wantedEntries(durableLog.read(from, to), isWanted, today),
       ),
     async *writtenRows(table, { floor, head }, isWanted) {

@@ -29,6 +29,8 @@ export interface StateStreamSource {
   readonly own: readonly AnyStreamEvent[];
   /** The position before which that transaction has truncated the stream; 1 if it has not. */
   readonly truncated: () => number;
+  /** True if its events have been removed since it was opened, so that its name may belong to another stream. */
+  readonly isGone?: () => boolean;
 }
 
 /** A stream whose events are read from the state. */
@@ -74,13 +76,22 @@ export class StateStream implements AnyStream {
     const older = { from, to: Math.min(to, floor - 1), reverse, limit };
     const stored = { from: Math.max(from, floor), to, reverse, limit };
     let left = limit;
+    if (from <= to) this.#checkNotGone(from);
     for (const part of reverse ? [stored, older] : [older, stored]) {
       if (left === 0 || part.from > part.to) continue;
       for (const event of part === older ? this.#older({ ...part, limit: left }) : this.#stored(part)) {
         yield event;
         if (--left === 0) return;
+        if (event.position !== (reverse ? from : to)) this.#checkNotGone(event.position + (reverse ? -1 : 1));
       }
     }
+  }
+
+  #checkNotGone(requested: number): void {
+    if (this.#source.isGone?.() !== true) return;
+    const { name: stream, head } = this;
+    const message = `the stream ${show(stream)} was deleted or forgotten after it was opened: open it again`;
+    throw new MemoirError('OffsetCompacted', message, { stream, requested, floor: head + 1, head });
   }
 
   /** Reads events that the state does not have. @throws `OffsetCompacted` */

@@ -1,17 +1,19 @@
+import { EVENTS_TABLE } from '../../../codecs/schema/table-roles.js';
 import type { AnyChange } from '../../../log/batch.js';
 import type { AnyStreamEvent } from '../../../log/event-stream-types.js';
+import { FORGET_SEQUENCE } from '../../../log/forgotten-streams.js';
 import type { StoredMetadata } from '../../encoding/stored-metadata.js';
 import { streamEvent } from '../event-stream.js';
 import type { EventDefinitions } from '../emitted-events.js';
 import { streamsSequence } from '../../../txn/metadata/reserved-sequences.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';
 import { changeOf } from '../../../txn/writes/row-change.js';
-import { truncationsOf } from '../transaction-events.js';
+import { forgottenBy, truncationsOf } from '../transaction-events.js';
 import { LocalStream, unreadableStream, type HaltCommand } from './local-stream.js';
 import { StateStream, type AnyStream } from './state-stream.js';
 import type { StreamReader } from './stream-reader.js';
 import { optionMissingError, streamRow, type EventRow, type ReadRow } from './stream-tables.js';
-import { addEvent, truncateStream } from './stream-writes.js';
+import { addEvent, removeStream, truncateStream } from './stream-writes.js';
 import type { SkippedEvents } from '../../encoding/skipped-events.js';
 
 export interface StreamStateSettings {
@@ -61,7 +63,12 @@ export class StreamState implements StreamReader {
     const { name, head } = logged;
     if (!this.includes(name)) return logged;
     const { events, skippedEvents } = this.#settings;
-    return new StateStream({ name, head, events, skippedEvents, rows, older: logged, own: [], truncated: () => 1 });
+    // The offset of its last event, or where a deleted stream starts, tells it from a later one of the same name.
+    const identity = (): unknown => rows(EVENTS_TABLE, [name, head])?.['offset'] ?? -streamRow(rows, name, head).start;
+    const opened = identity();
+    const isGone = (): boolean => this.#metadata.sequences.has(FORGET_SEQUENCE) && identity() !== opened;
+    const source = { name, head, events, skippedEvents, rows, isGone };
+    return new StateStream({ ...source, older: logged, own: [], truncated: () => 1 });
   }
 
   openIn(logged: AnyStream, rows: ReadRow, own: readonly AnyStreamEvent[], truncated: () => number): AnyStream {
@@ -92,6 +99,7 @@ export class StreamState implements StreamReader {
       if (stream !== undefined && this.includes(stream)) addEvent(tx, this.rowOf(stream, streamEvent(tx, event)));
     }
     for (const [stream, before] of truncationsOf(tx)) truncateStream(tx, stream, before);
+    for (const stream of forgottenBy(tx)) removeStream(tx, stream);
     return engine.savepoint === savepoint ? changes : changes.concat(engine.changes(changeOf, savepoint));
   }
 

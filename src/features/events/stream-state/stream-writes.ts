@@ -1,3 +1,4 @@
+import { FORGET_SEQUENCE } from '../../../log/forgotten-streams.js';
 import { show } from '../../../platform/errors.js';
 import { toMemoirError } from '../../../codecs/bytes/value-error.js';
 import type { Row } from '../../../codecs/definitions/index-definition.js';
@@ -51,10 +52,16 @@ export function truncateStream(tx: OpenTransaction, stream: string, before: numb
   put(tx, STREAMS_TABLE, { stream, start: before, floor: Math.max(floor, before) });
 }
 
-/** The first stream that changes have truncated or deleted. */
+/** Forgets a stream whose events have all been removed. */
+export function removeStream(tx: OpenTransaction, stream: string): void {
+  const table = tx.engine.tables.get(STREAMS_TABLE)!;
+  tx.engine.remove(table, table.slotOf([stream]));
+  tx.recordSequence(FORGET_SEQUENCE, tx.offset);
+}
+
+/** The first stream that changes have truncated, deleted or forgotten. */
 export function truncatedStream(changes: readonly AnyChange[]): string | undefined {
-  const movesStart = ({ before, after }: AnyChange): boolean =>
-    after !== undefined && after['start'] !== (before?.['start'] ?? 1);
+  const movesStart = ({ before, after }: AnyChange): boolean => after?.['start'] !== (before?.['start'] ?? 1);
   const found = changes.find((change) => systemTableOfChange(change)?.name === STREAMS_TABLE && movesStart(change));
   return found?.key as string | undefined;
 }

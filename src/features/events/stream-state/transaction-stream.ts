@@ -1,5 +1,6 @@
 import type { AnyStreamEvent, StreamRange } from '../../../log/event-stream-types.js';
 import { MemoirError, show } from '../../../platform/errors.js';
+import { FORGET_STREAM } from './forget-stream.js';
 import { StateStream, type AnyStream } from './state-stream.js';
 import type { CheckSkipped } from '../skipped-check.js';
 
@@ -8,6 +9,7 @@ export interface StreamOwner {
   readonly emitted: { headOf(stream: string): number };
   readonly checkSkipped: CheckSkipped;
   truncate(stream: string, before: number): void;
+  forget(stream: string): void;
 }
 
 /** The result of `tx.stream`. `WritableEventStream` is its public type. */
@@ -57,5 +59,10 @@ export class TransactionStream implements AnyStream {
 
   delete(): void {
     this.truncate(this.#tx.emitted.headOf(this.name) + 1);
+  }
+
+  [FORGET_STREAM](): void {
+    if (this.#stream instanceof StateStream) this.#tx.forget(this.name);
+    this.delete();
   }
 }

@@ -10,6 +10,7 @@ import type { OpenTracked } from '../../../projections/views/live/live-queries.j
 import { tablesOf } from '../../../projections/views/read-set.js';
 import type { PinnedState } from '../../../projections/views/view.js';
 import { projectionsIn } from '../../../txn/metadata/reserved-sequences.js';
+import { LoadedRows } from '../loaded-rows.js';
 import type { PastStateParts } from '../past-states-feature.js';
 import { PartialState } from './partial-state.js';
 import { TableBatches } from './table-batches.js';
@@ -58,6 +59,7 @@ export class StateWalk {
    */
   #refusable: readonly (readonly [table: string, isReadable: boolean])[] = [];
   readonly #allBatches: BatchReader;
+  readonly #rows: LoadedRows;
 
   constructor(parts: PastStateParts, query: AnyQuery, offset: number, label: string, pacer: Pacer) {
     this.offset = offset;
@@ -66,6 +68,7 @@ export class StateWalk {
     this.#pacer = pacer;
     this.#state = new PartialState(parts.reconstruction, label, pacer);
     this.#batches = new TableBatches(parts.retained, [], pacer);
+    this.#rows = new LoadedRows(parts.engine);
     this.#allBatches = parts.retained.reader(pacer);
   }
 
@@ -135,7 +138,7 @@ export class StateWalk {
   }
 
   #pass({ offset, changes }: AnyBatch): void {
-    this.#changes.add(changes.filter((change) => this.#state.needs(change)));
+    this.#changes.add(this.#rows.changes(changes.filter((change) => this.#state.needs(change))));
     this.offset = offset;
   }
 }

@@ -6,6 +6,7 @@ import type { Steps } from '../../../platform/async/steps.js';
 import { binarySearch } from '../../../platform/collections/binary-search.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
 import { invertChange } from '../../../projections/tables/diff.js';
+import type { LoadedRows } from '../loaded-rows.js';
 import { THRESHOLDS } from './thresholds.js';
 
 /** The result of a search. */
@@ -45,12 +46,13 @@ export class TableBatches {
   }
 
   /** The net changes of the tables that lead from one state to another, in either direction. */
-  *diff(from: number, to: number): Steps<Iterable<AnyChange>> {
+  *diff(from: number, to: number, rows?: LoadedRows): Steps<Iterable<AnyChange>> {
     const tables = new Set(this.tables);
     const net = new NetChanges();
     const last = Math.max(from, to);
     for (let batch = yield* this.first(Math.min(from, to) + 1, last); batch !== undefined;) {
-      net.add(batch.changes.filter(({ table }) => tables.has(table)));
+      const changes = batch.changes.filter(({ table }) => tables.has(table));
+      net.add(rows?.changes(changes) ?? changes);
       batch = yield* this.first(batch.offset + 1, last);
     }
     return from <= to ? net : inverted(net);

@@ -7,6 +7,7 @@ import type { Pacer } from '../../../platform/scheduling/pacer.js';
 import { readableAt } from '../../../projections/indexes/index-registry.js';
 import { definitionsOf } from '../../../projections/tables/engine-definitions.js';
 import type { PinnedState } from '../../../projections/views/view.js';
+import { LoadedRows } from '../loaded-rows.js';
 import type { StateReconstruction } from '../state-reconstruction.js';
 import {
   encodedStates,
@@ -123,7 +124,8 @@ export class TableLoader {
 
   #diff(tables: readonly PastTable[], from: number, to: number): Steps<Iterable<AnyChange>> {
     const names = tables.map(({ name }) => name);
-    return new TableBatches(this.#reconstruction.parts.retained, names, this.#pacer).diff(from, to);
+    const { retained, engine } = this.#reconstruction.parts;
+    return new TableBatches(retained, names, this.#pacer).diff(from, to, new LoadedRows(engine));
   }
 
   *#write(tables: readonly PastTable[], changes: Iterable<AnyChange>, method: 'set' | 'keep'): Steps<void> {
@@ -183,14 +185,14 @@ export class TableLoader {
     const { schema, engine, development } = this.#reconstruction.parts;
     const tables = this.#empty(wanted, source.offset);
     const byName = new Map<string | undefined, PastTable>(tables.map((table) => [table.name, table]));
+    const rows = new LoadedRows(engine);
     const sink: SnapshotSink = {
       wants: ({ table }) => byName.has(table),
       row(row, { table }) {
         if (development) freezePlain(row);
-        byName.get(table)!.load(row);
+        byName.get(table)!.load(rows.row(table, row));
       },
       state: () => undefined,
-      newestBatch: () => undefined,
       rememberedId: () => undefined,
     };
     yield* paced((yield* source.read()).decode(schema(definitionsOf(engine)), sink), this.#pacer);

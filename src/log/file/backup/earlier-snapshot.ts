@@ -17,7 +17,7 @@ import type { AnyBatch, RememberedId } from '../../batch.js';
 import type { LogEntry, ReadableLog } from '../../byte-log.js';
 import { BatchDecoder, readBatchHead } from '../../format/batch-coder.js';
 import { DEPENDENCY_PREFIX } from '../../format/dependency-sequences.js';
-import { takeBackEvents } from '../../format/event-coder.js';
+import { revertStreams } from '../../forgotten-streams.js';
 import { codecOf, schemaInNotes } from '../../format/schema-notes.js';
 import { decodeSnapshot, readSnapshotHeader, type SnapshotFile } from '../../format/snapshot-decoder.js';
 import { encodeSnapshot } from '../../format/snapshot-encoder.js';
@@ -105,7 +105,7 @@ class EarlierState {
     for (const { table, key, before } of batch.changes.toReversed())
       if (tables.has(table)) this.#rows.put(tables.get(table)!, key, before);
     if (batch.id !== undefined) this.#ids.delete(batch.id);
-    takeBackEvents(this.#streams, batch.events);
+    revertStreams(this.#streams, batch);
     this.#schema = schema;
     this.#takeBackSequences(batch);
   }

@@ -3,6 +3,7 @@ import { eventsOf } from '../../../features/events/transaction-events.js';
 import type { AnyResolve } from '../../../features/merge/conflicts.js';
 import { mergeChanges } from '../../../features/merge/merge-changes.js';
 import { isFiring } from '../../../features/timers/fire-timer.js';
+import { forgottenStreams } from '../../../log/forgotten-streams.js';
 import type { FullParts } from '../../../store/full-parts.js';
 import type { AnyBatch } from '../../../log/batch.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';
@@ -33,7 +34,9 @@ export function mergeBatch(
   parts.expirer.pauseDuring(() => mergeChanges(parts, tx, rows, resolve));
   for (const change of changes) if (roleOf(parts, change.table).owner === 'timers') repeatTimerChange(tx, change);
   for (const { type, data, stream } of batch.events) eventsOf(tx).emitted.emit(type, data, { stream }, 'normalize');
-  if (parts.settings.streamPrefixes !== undefined) repeatStreamChanges(tx, batch);
+  if (parts.settings.streamPrefixes === undefined) return;
+  repeatStreamChanges(tx, batch);
+  for (const stream of forgottenStreams(batch, parts.settings.streamPrefixes)) eventsOf(tx).forget(stream);
 }
 
 /** Of streams that are state: truncations, and the older events that a setup entry of a state machine brings. */
@@ -42,8 +45,8 @@ function repeatStreamChanges(tx: OpenTransaction, { changes, events }: AnyBatch)
   for (const change of changes) {
     const { table, key, after } = change;
     if (hasOlderEvents && (table === EVENTS_TABLE || table === STREAMS_TABLE)) copyRow(tx, table, key, after);
-    if (truncatedStream([change]) === undefined) continue;
+    if (after === undefined || truncatedStream([change]) === undefined) continue;
     const stream = eventsOf(tx).stream(key);
-    stream.truncate(Math.min(after!['start'] as number, stream.head + 1));
+    stream.truncate(Math.min(after['start'] as number, stream.head + 1));
   }
 }

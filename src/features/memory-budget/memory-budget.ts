@@ -1,0 +1,61 @@
+// One budget for the default windows of all stores. See ADR 076.
+// - The windows that are caches always share a part of the heap's limit.
+// - The others have no size in bytes until the heap is nearly full.
+// - Each full collection that finds it nearly full lowers the budget. It grows again while half of the heap is free.
+
+import { WeakMembers } from '../../platform/collections/weak-members.js';
+import { heap, HEAP_SHARE, type HeapReading } from '../../platform/runtime/heap.js';
+import { windowBytes } from './memory-estimate.js';
+import { warnOfFullHeap, warnOfReducedWindow } from './memory-warnings.js';
+import { shrinkWindow, windowKind, type BudgetParts, type WindowKind } from './store-window.js';
+
+/** Shares of the heap's limit: the smallest budget, and what the stores write between two checks. */
+const SHARE_MIN = 1 / 128;
+const CHECK_EVERY = 1 / 256;
+
+export class MemoryBudget {
+  readonly stores = new WeakMembers<BudgetParts>();
+  #bytes = Infinity;
+  /** The bytes of the batches since the last check. */
+  #written = 0;
+  #handled: HeapReading['nearlyFull'];
+
+  /** Counts new batches of a store. */
+  charge(store: BudgetParts, bytes: number): void {
+    this.stores.add(store);
+    this.#written += bytes;
+    if (this.#written >= CHECK_EVERY * heap.limit) this.#check();
+  }
+
+  #check(): void {
+    const { limit } = heap;
+    const { used, nearlyFull } = heap.read();
+    const stores = this.stores.list();
+    const isNewlyFull = nearlyFull !== undefined && nearlyFull !== this.#handled;
+    const share = HEAP_SHARE * limit;
+    if (isNewlyFull) this.#bytes = Math.max(SHARE_MIN * limit, Math.min(share, this.#bytes / 4));
+    else if (used < limit / 2) this.#bytes += this.#written;
+    this.#handled = nearlyFull;
+    this.#written = 0;
+    if (isNewlyFull) for (const { reconstruction } of stores) reconstruction.dropCaches();
+    shrinkWindows(stores, 'cache', Math.min(share, this.#bytes));
+    const reduced = shrinkWindows(stores, 'history', this.#bytes);
+    if (isNewlyFull) warnOfFullHeap(stores, nearlyFull.live, reduced.length > 0);
+    for (const store of reduced) warnOfReducedWindow(store);
+  }
+}
+
+/** Small windows stay whole, and large ones get equal shares of the rest. Returns the stores that lose batches. */
+function shrinkWindows(stores: readonly BudgetParts[], kind: WindowKind, budget: number): readonly BudgetParts[] {
+  const windows = stores.filter((one) => windowKind(one) === kind).sort((a, b) => windowBytes(a) - windowBytes(b));
+  const shrunk: BudgetParts[] = [];
+  let left = budget;
+  for (const [i, store] of windows.entries()) {
+    const bytes = Math.min(windowBytes(store), left / (windows.length - i));
+    left -= bytes;
+    if (shrinkWindow(store, bytes)) shrunk.push(store);
+  }
+  // A store removes them with its next commit, or when it is idle.
+  for (const { retention } of shrunk) retention.onMaintenanceNeeded();
+  return shrunk;
+}

@@ -1,0 +1,82 @@
+import { show } from '../../platform/errors.js';
+import { heap, HEAP_SHARE } from '../../platform/runtime/heap.js';
+import { historyBytes, memoryStats, rowBytes, tableBytes, windowBytes } from './memory-estimate.js';
+import { windowKind, type BudgetParts } from './store-window.js';
+
+/** The share of the heap that the advised `limits.bytes` lets the process fill. */
+const ADVISED_SHARE = 0.6;
+
+const TABLES_MAX = 3;
+
+const mebibytes = (bytes: number): string => `${Math.round(bytes / 2 ** 20)} MiB`;
+
+export function warnOfReducedWindow({ settings, log, retention, retained }: BudgetParts): void {
+  const { windowStart: floor } = retention;
+  settings.warn('WindowReduced', { path: 'keep', floor, head: log.head, limit: heap.limit }, () => {
+    const older = retained.archive?.isSync === false ? 'can be read only asynchronously' : 'are dropped';
+    return (
+      `the heap of ${mebibytes(heap.limit)} was nearly full, so this store keeps only its last ` +
+      `${log.head - floor + 1} batches in memory. Older ones ${older}, unless a reader holds them. Raise ` +
+      '--max-old-space-size, or choose the window with `keep: { bytes }`' +
+      (retained.archive?.isSync === false ? ' and the stored history with `retain`' : '')
+    );
+  });
+}
+
+/**
+ * Tells the largest store, unless smaller windows may be enough.
+ *
+ * @param live the bytes in use after a full collection
+ */
+export function warnOfFullHeap(stores: readonly BudgetParts[], live: number, hasReducedWindows: boolean): void {
+  const sizes = stores.map((store) => ({ store, ...memoryStats(store) }));
+  const [largest] = sizes.sort((a, b) => b.stateBytes + b.windowBytes - a.stateBytes - a.windowBytes);
+  const stateBytes = sizes.reduce((sum, one) => sum + one.stateBytes, 0);
+  const { store } = largest!;
+  const { limit } = heap;
+  const held = heldHistory(store);
+  if (hasReducedWindows && held === undefined && stateBytes < ADVISED_SHARE * limit) return;
+  store.settings.warn('HeapNearlyFull', { limit, actual: live }, () => {
+    const others = sizes.length > 1 ? `The rows of all stores take about ${mebibytes(stateBytes)}.` : undefined;
+    const isMostlyRows = held === undefined && stateBytes > live / 4;
+    const sentences = [
+      `the heap is nearly full: ${mebibytes(live)} are in use, and the process ends at ${mebibytes(limit)}.`,
+      `The rows of this store take about ${mebibytes(largest!.stateBytes)} (${largestTables(store)}).`,
+      others,
+      held,
+      isMostlyRows ? limitAdvice(store, (ADVISED_SHARE * limit) / live) : undefined,
+      'For more room, raise --max-old-space-size, and the memory of the container',
+    ];
+    return sentences.filter((one) => one !== undefined).join(' ');
+  });
+}
+
+function largestTables({ engine }: BudgetParts): string {
+  return Array.from(engine.tables, ([name, table]) => ({ name, bytes: tableBytes(table) }))
+    .sort((a, b) => b.bytes - a.bytes)
+    .slice(0, TABLES_MAX)
+    .map(({ name, bytes }) => `${name} ${mebibytes(bytes)}`)
+    .join(', ');
+}
+
+/** @param factor by which the rows should shrink */
+function limitAdvice({ engine }: BudgetParts, factor: number): string {
+  const bytes = [...engine.tables.values()].reduce((sum, table) => sum + rowBytes(table), 0);
+  const advised = Number((bytes * Math.min(1, factor)).toPrecision(2));
+  return `Delete rows, and set \`limits: { bytes: ${Math.ceil(advised)} }\` to refuse writes in time.`;
+}
+
+/** Describes the history that the budget cannot free, if that is much. */
+function heldHistory(store: BudgetParts): string | undefined {
+  const { retention, settings, log } = store;
+  const much = HEAP_SHARE * heap.limit;
+  const own = windowBytes(store);
+  // Followers of a complete log read it from the disk.
+  const holder = retention.holders().find(({ kind, offset }) => kind === 'view' || offset >= log.floor - 1);
+  const held = historyBytes(store);
+  if (holder !== undefined && held - own > much)
+    return `The ${holder.kind} ${show(holder.label)} holds ${mebibytes(held)} of history.`;
+  if (windowKind(store) !== 'fixed' || own <= much) return undefined;
+  const advice = settings.hasDefaultKeep ? 'which commands may read: use `streamsAsState`' : 'as `keep` asks';
+  return `Its history takes up to ${mebibytes(own)}, ${advice}.`;
+}

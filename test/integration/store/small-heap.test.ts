@@ -1,0 +1,34 @@
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+
+import { beforeAll, expect, it } from 'vitest';
+
+import { temporaryFolder } from '../../support/git/git-folders.js';
+import { bundleScript } from '../../support/processes/bundle-script.js';
+
+const folder = temporaryFolder();
+let script: string;
+
+beforeAll(async () => {
+  script = await bundleScript('test/support/processes/small-heap-process.ts', folder('bundle'));
+});
+
+async function run(scenario: string) {
+  const args = ['--max-old-space-size=128', '--expose-gc', script, scenario, folder(scenario)];
+  return JSON.parse((await promisify(execFile)(process.execPath, args)).stdout);
+}
+
+it.each([
+  ['saves without a pause', expect.arrayContaining(['WindowReduced'])],
+  ['puts of the same text', []],
+  ['stores that are never closed', expect.any(Array)],
+  ['a growing table', ['HeapNearlyFull']],
+  ['an erasure beside half a heap', expect.arrayContaining(['erased'])],
+])('a process with a heap of 128 MB survives %s', async (scenario, reasons) => {
+  expect(await run(scenario)).toEqual(reasons);
+});
+
+it('opens and reads a bulk update in the heap that has written it', async () => {
+  await run('a bulk update of half a heap');
+  expect(await run('a bulk update of half a heap')).toContain(2);
+});

@@ -1,0 +1,60 @@
+// Runs a scenario that fills a heap of 128 MB unless memoir bounds it, and prints the reasons of its warnings.
+import * as t from 'io-ts';
+
+import { createStore, openStore, table, type MemoirError } from '../../../src/entries/index.js';
+import { fileLog } from '../../../src/entries/log-file.js';
+
+const [scenario, dir] = process.argv.slice(2) as [string, string];
+const Doc = t.strict({ id: t.number, views: t.number, body: t.string });
+const tables = { docs: table(Doc, { primaryKey: 'id' }), users: table(Doc, { primaryKey: 'id' }) };
+const reasons = new Set<unknown>();
+const options = { tables, onError: (error: unknown) => void reasons.add((error as MemoirError).reason) };
+const doc = (id: number, revision: number) => ({ id, views: 0, body: Buffer.alloc(50_000, `${revision} `).toString() });
+const open = () => openStore({ ...options, log: fileLog({ dir, fsync: 'never' }) });
+
+const scenarios: Record<string, () => unknown> = {
+  'saves without a pause'() {
+    const store = createStore(options);
+    for (let i = 0; i < 6000; i++) store.transact((tx) => tx.docs.put(doc(1, i)));
+  },
+  async 'puts of the same text'() {
+    const store = createStore(options);
+    for (let views = 0; views < 8000; views++) {
+      store.transact((tx) => tx.docs.put({ ...doc(1, 1), views }));
+      await new Promise(setImmediate);
+    }
+    gc!();
+    gc!();
+    if (process.memoryUsage().arrayBuffers > 2 ** 25) reasons.add('encoded copies');
+  },
+  'stores that are never closed'() {
+    for (let i = 0; i < 400; i++) {
+      const store = createStore(options);
+      for (let id = 0; id < 10; id++) store.transact((tx) => tx.docs.put(doc(id, i)));
+    }
+  },
+  async 'a growing table'() {
+    const store = await open();
+    for (let id = 0; reasons.size === 0; id++) await store.transact((tx) => tx.docs.put(doc(id, id)));
+    await store.close();
+  },
+  async 'a bulk update of half a heap'() {
+    const store = await open();
+    if (store.head === 0) {
+      for (let id = 0; id < 1250; id++) await store.transact((tx) => tx.docs.put(doc(id, id)));
+      await store.transact((tx) => [...tx.docs.scan()].forEach(({ id }) => tx.docs.update(id, { views: 1 })));
+    } else reasons.add((await store.historyAsync('docs', 1000)).length);
+    await store.close();
+  },
+  async 'an erasure beside half a heap'() {
+    const store = await open();
+    await store.transact((tx) => tx.users.put({ id: 1, views: 0, body: 'Ada Lovelace' }));
+    for (let id = 0; id < 1250; id++) await store.transact((tx) => tx.docs.put(doc(id, id)));
+    await store.saveSnapshot();
+    reasons.add((await store.erase({ table: 'users', key: 1 })).isComplete && 'erased');
+    await store.close();
+  },
+};
+
+await scenarios[scenario]!();
+console.log(JSON.stringify([...reasons]));

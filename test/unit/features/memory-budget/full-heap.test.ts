@@ -1,0 +1,69 @@
+import * as t from 'io-ts';
+import { lastValueFrom } from 'rxjs';
+import { describe, expect, it } from 'vitest';
+
+import { createStore, readAt, table, timeline } from '../../../../src/entries/index.js';
+import { rejectionOf } from '../../../support/assertions/thrown-errors.js';
+import { allowWarnings } from '../../../support/assertions/warnings.js';
+import { temporaryFolder } from '../../../support/git/git-folders.js';
+import { doc, openDocs, save, useSmallHeap } from '../../../support/stores/small-heap.js';
+
+const folder = temporaryFolder();
+
+allowWarnings('HeapNearlyFull');
+
+describe('transactions that pile up', () => {
+  it.each([
+    { isFull: true, options: {}, codes: [undefined, 'PendingFull'] },
+    { isFull: false, options: {}, codes: [undefined] },
+    { isFull: true, options: { pendingBytesMax: 2 ** 26 }, codes: [undefined] },
+  ])('end with $codes, if the heap is full: $isFull, with $options', async ({ isFull, options, codes }) => {
+    const heap = useSmallHeap();
+    const store = await openDocs(folder(`pending-${isFull}-${codes.length}`), options);
+    if (isFull) heap.fill();
+    const calls = Array.from({ length: 200 }, (_, id) => store.transact((tx) => tx.docs.put({ id, body: '' })));
+    const ends = await Promise.allSettled(calls);
+    expect([...new Set(ends.map((end) => (end.status === 'rejected' ? end.reason.code : undefined)))]).toEqual(codes);
+    await save(store, 1);
+  });
+});
+
+describe('a large past state', () => {
+  it('shares the rows that have not changed, and keeps few states beside it', async () => {
+    useSmallHeap();
+    const store = await openDocs(folder('shared'));
+    await save(store, 60, 60);
+    await store.saveSnapshot();
+    await save(store, 100);
+    using past = store.asOf(61);
+    expect(past.docs.get(59)).toBe(store.read((db) => db.docs.get(59)));
+    using later = store.asOf(95);
+    expect([past.docs.get(0), later.docs.get(0)]).toEqual([doc(0, 61), doc(0, 95)]);
+    expect(store.stats().history.made).toBe(2);
+  });
+
+  it('is refused while the heap is nearly full, unlike one of its rows', async () => {
+    const heap = useSmallHeap();
+    const store = await openDocs(folder('refused'));
+    await save(store, 180, 60);
+    heap.fill();
+    const count = () => readAt(store, 60, (db) => [...db.docs.scan()].length);
+    expect(await rejectionOf(count())).toMatchObject({ code: 'HistoryFull', reason: 'PastTooLarge' });
+    expect(await rejectionOf(store.asOfAsync(60))).toMatchObject({ reason: 'PastTooLarge' });
+    expect(await readAt(store, 60, (db) => db.docs.get(5))).toEqual(doc(5, 6));
+    const points = timeline(store, (db) => [...db.docs.scan()].length, { from: 1, to: 60 });
+    expect(await rejectionOf(lastValueFrom(points))).toMatchObject({ reason: 'PastTooLarge' });
+    heap.free();
+    expect(await count()).toBe(60);
+  });
+});
+
+it('bulk updates without a pause free as many row versions as they add', () => {
+  const items = table(t.strict({ id: t.number, price: t.number }), { primaryKey: 'id' });
+  const store = createStore({ tables: { items }, keep: { batches: 1 } });
+  for (let price = 0; price < 4; price++)
+    store.transact((tx) => {
+      for (let id = 0; id < 5000; id++) tx.items.put({ id, price });
+    });
+  expect(store.stats().tables.items.past).toBe(5000);
+});
