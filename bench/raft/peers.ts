@@ -21,13 +21,13 @@ export const HEAP = 2048;
 
 const IDS = ['a', 'b', 'c'];
 const GO = join(import.meta.dirname, 'go');
-const RAFTD = join(import.meta.dirname, 'dist/raftd');
+export const RAFTD = join(import.meta.dirname, 'dist/raftd');
 const ETCD_CLIENT = join(import.meta.dirname, 'dist/etcd-client');
 const PINNED_ETCD = join(import.meta.dirname, 'dist/etcd');
 const ETCD = process.env['ETCD'] ?? PINNED_ETCD;
 
 /** A free address on loopback for each member, by id. */
-async function freeAddresses(): Promise<Readonly<Record<string, string>>> {
+export async function freeAddresses(): Promise<Readonly<Record<string, string>>> {
   const ports = await freePorts(IDS.length);
   return Object.fromEntries(IDS.map((id, i) => [id, `127.0.0.1:${ports[i]}`]));
 }
