@@ -18,6 +18,9 @@ import { deleteRows, removeRow, uniqueViolation, writeRow } from './write-row.js
 import { copyToUpdate, warnOfRestoredDefaults } from './updated-row.js';
 import { DEFER_CONSTRAINTS, type DefersConstraints } from './defer-constraints.js';
 
+/** In a smaller row, finding the unchanged values of a put or a patch adds a tenth to its time, and saves little. */
+const LARGE_BYTES = 256;
+
 /**
  * The statements that write to a table. A statement that fails is undone, so that a body can catch its error and go on.
  * `TableWriter` is the public type.
@@ -73,7 +76,7 @@ export class UntypedTableWriter extends UntypedTableReader implements DefersCons
     const key = this.#keyOf(normal);
     const slot = this.table.slotOf(key);
     const before = slot < 0 ? undefined : this.table.rows.at(slot);
-    if (before !== undefined) reuseUnchanged(before, normal);
+    if (before !== undefined && this.#isLarge(normal)) reuseUnchanged(before, normal);
     return writeRow(this.#tx, this.table, normal, key, slot);
   }
 
@@ -87,7 +90,7 @@ export class UntypedTableWriter extends UntypedTableReader implements DefersCons
     const given = isFunction ? (change as (row: Row) => unknown)(copyToUpdate(before, definition, this.#tx)) : change;
     const normal = isFunction ? this.#normalForm(given, before) : this.#patched(before, given);
     this.#checkSameKey(own, before, normal);
-    if (!definition.isFlat) reuseUnchanged(before, normal);
+    if (!definition.isFlat && (isFunction || this.#isLarge(normal))) reuseUnchanged(before, normal);
     const stored = writeRow(this.#tx, this.table, normal, own, slot);
     // Only a Standard Schema has defaults.
     if (definition.validate !== definition.normalize)
@@ -153,6 +156,10 @@ export class UntypedTableWriter extends UntypedTableReader implements DefersCons
     } catch (error) {
       throw this.#toRowInvalid(error, patch);
     }
+  }
+
+  #isLarge(row: Row): boolean {
+    return this.table.rowSize.of(row) >= LARGE_BYTES;
   }
 
   #keyOf(normal: Row): Key {

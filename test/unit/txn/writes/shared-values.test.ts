@@ -4,11 +4,12 @@ import * as z from 'zod';
 import { createStore, table } from '../../../../src/entries/index.js';
 
 const Cart = z.object({ id: z.int(), views: z.int(), items: z.array(z.record(z.string(), z.int())) });
+const many = (item: Record<string, number>) => Array.from({ length: 10 }, () => item);
 
 describe.each(['development', 'production'] as const)('a new version of a row in %s', (mode) => {
   function cart() {
     const store = createStore({ tables: { carts: table(Cart, { primaryKey: 'id' }) }, mode });
-    store.transact((tx) => tx.carts.insert({ id: 1, views: 0, items: [{ a: 1, b: 2 }] }));
+    store.transact((tx) => tx.carts.insert({ id: 1, views: 0, items: many({ a: 1, b: 2 }) }));
     return { store, items: () => store.read((db) => db.carts.get(1)!.items) };
   }
 
@@ -17,13 +18,13 @@ describe.each(['development', 'production'] as const)('a new version of a row in
     const first = items();
     store.transact((tx) => tx.carts.update(1, { views: 1 }));
     expect(items()).toBe(first);
-    store.transact((tx) => tx.carts.put({ id: 1, views: 2, items: [{ a: 1, b: 2 }] }));
+    store.transact((tx) => tx.carts.put({ id: 1, views: 2, items: many({ a: 1, b: 2 }) }));
     expect(items()).toBe(first);
   });
 
   it('keeps a new order of names', () => {
     const { store, items } = cart();
-    store.transact((tx) => tx.carts.put({ id: 1, views: 1, items: [{ b: 2, a: 1 }] }));
+    store.transact((tx) => tx.carts.put({ id: 1, views: 1, items: many({ b: 2, a: 1 }) }));
     expect(Object.keys(items()[0]!)).toEqual(['b', 'a']);
   });
 });
