@@ -1,8 +1,10 @@
 import * as t from 'io-ts';
-import { lastValueFrom } from 'rxjs';
-import { describe, expect, it } from 'vitest';
+import { firstValueFrom, lastValueFrom, Subject } from 'rxjs';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { createStore, readAt, table, timeline } from '../../../../src/entries/index.js';
+import { Snapshot } from '../../../../src/features/snapshots/snapshot.js';
+import { platform } from '../../../../src/platform/platform.js';
 import { rejectionOf } from '../../../support/assertions/thrown-errors.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
 import { temporaryFolder } from '../../../support/git/git-folders.js';
@@ -26,6 +28,32 @@ describe('transactions that pile up', () => {
     expect([...new Set(ends.map((end) => (end.status === 'rejected' ? end.reason.code : undefined)))]).toEqual(codes);
     await save(store, 1);
   });
+});
+
+it('a commit waits for a snapshot that holds too much, but only while the heap is nearly full', async () => {
+  const heap = useSmallHeap();
+  const store = await openDocs(folder('stall'));
+  const resumed = new Subject<void>();
+  const pause = vi.spyOn(Snapshot.prototype, 'chunks').mockImplementation(async function* (this: Snapshot) {
+    pause.mockRestore();
+    await firstValueFrom(resumed);
+    yield* this.chunks();
+  });
+  await save(store, 1);
+  const ends: string[] = [];
+  const saving = store.saveSnapshot();
+  await save(store, 30);
+  heap.fill();
+  // Without its time limit, which a busy machine would reach.
+  const wait = vi.spyOn(platform, 'wait').mockReturnValue(new Promise(() => {}));
+  onTestFinished(() => wait.mockRestore());
+  const writing = save(store, 1).then(() => ends.push('write'));
+  await expect.poll(() => store.head === 32 && resumed.observed).toBe(true);
+  await new Promise(setImmediate);
+  ends.push('snapshot');
+  resumed.next();
+  await Promise.all([saving, writing]);
+  expect(ends).toEqual(['snapshot', 'write']);
 });
 
 describe('a large past state', () => {
