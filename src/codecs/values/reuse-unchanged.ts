@@ -8,6 +8,8 @@ const SHARED_LENGTH_MIN = 64;
 
 /** Gives a row that is not stored yet the values of another version where they are equal, to keep each once. */
 export function reuseUnchanged(before: Row, after: Row): void {
+  // A client puts rows back that it has stored before.
+  if (Object.isFrozen(after)) return;
   for (const name in after) {
     const value = after[name];
     if (typeof value === 'string' ? value.length < SHARED_LENGTH_MIN : typeof value !== 'object') continue;

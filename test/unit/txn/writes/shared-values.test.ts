@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
+import { reuseUnchanged } from '../../../../src/codecs/values/reuse-unchanged.js';
 import { createStore, table } from '../../../../src/entries/index.js';
 
 const Cart = z.object({ id: z.int(), views: z.int(), items: z.array(z.record(z.string(), z.int())) });
@@ -27,4 +28,11 @@ describe.each(['development', 'production'] as const)('a new version of a row in
     store.transact((tx) => tx.carts.put({ id: 1, views: 1, items: many({ b: 2, a: 1 }) }));
     expect(Object.keys(items()[0]!)).toEqual(['b', 'a']);
   });
+});
+
+it('leaves a frozen row as it is', () => {
+  const items = many({});
+  const row = Object.freeze({ items });
+  reuseUnchanged({ items: many({}) }, row);
+  expect(row.items).toBe(items);
 });
