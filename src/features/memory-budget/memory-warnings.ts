@@ -1,6 +1,6 @@
 import { show } from '../../platform/errors.js';
 import { heap, HEAP_SHARE } from '../../platform/runtime/heap.js';
-import { historyBytes, memoryStats, rowBytes, tableBytes, windowBytes } from './memory-estimate.js';
+import { memoryStats, rowBytes, tableBytes, windowBytes } from './memory-estimate.js';
 import { windowKind, type BudgetParts } from './store-window.js';
 
 /** The share of the heap that the advised `limits.bytes` lets the process fill. */
@@ -13,9 +13,10 @@ const mebibytes = (bytes: number): string => `${Math.round(bytes / 2 ** 20)} MiB
 export function warnOfReducedWindow({ settings, log, retention, retained }: BudgetParts): void {
   const { windowStart: floor } = retention;
   settings.warn('WindowReduced', { path: 'keep', floor, head: log.head, limit: heap.limit }, () => {
+    const owner = settings.isFollower === true ? 'a store from `project`' : 'this store';
     const older = retained.archive?.isSync === false ? 'can be read only asynchronously' : 'are dropped';
     return (
-      `the heap of ${mebibytes(heap.limit)} was nearly full, so this store keeps only its last ` +
+      `the heap of ${mebibytes(heap.limit)} was nearly full, so ${owner} keeps only its last ` +
       `${log.head - floor + 1} batches in memory. Older ones ${older}, unless a reader holds them. Raise ` +
       '--max-old-space-size, or choose the window with `keep: { bytes }`' +
       (retained.archive?.isSync === false ? ' and the stored history with `retain`' : '')
@@ -38,7 +39,7 @@ export function warnOfFullHeap(stores: readonly BudgetParts[], live: number, has
   if (hasReducedWindows && held === undefined && stateBytes < ADVISED_SHARE * limit) return;
   store.settings.warn('HeapNearlyFull', { limit, actual: live }, () => {
     const others = sizes.length > 1 ? `The rows of all stores take about ${mebibytes(stateBytes)}.` : undefined;
-    const isMostlyRows = held === undefined && stateBytes > live / 4;
+    const isMostlyRows = stateBytes > live / (held === undefined ? 4 : 2);
     const sentences = [
       `the heap is nearly full: ${mebibytes(live)} are in use, and the process ends at ${mebibytes(limit)}.`,
       `The rows of this store take about ${mebibytes(largest!.stateBytes)} (${largestTables(store)}).`,
@@ -72,8 +73,10 @@ function heldHistory(store: BudgetParts): string | undefined {
   const much = HEAP_SHARE * heap.limit;
   const own = windowBytes(store);
   // Followers of a complete log read it from the disk.
-  const holder = retention.holders().find(({ kind, offset }) => kind === 'view' || offset >= log.floor - 1);
-  const held = historyBytes(store);
+  const holder = retention
+    .holders()
+    .find(({ kind, offset }) => offset >= (kind === 'view' ? retention.versions.base : log.floor - 1));
+  const held = holder === undefined ? 0 : retention.versions.memoryFrom(Math.min(holder.offset, log.head) + 1);
   if (holder !== undefined && held - own > much)
     return `The ${holder.kind} ${show(holder.label)} holds ${mebibytes(held)} of history.`;
   if (windowKind(store) !== 'fixed' || own <= much) return undefined;

@@ -8,7 +8,10 @@ export interface BudgetSettings {
 }
 
 export type BudgetParts = PastStateParts & {
-  readonly settings: BudgetSettings & { readonly machine: { readonly release?: number | undefined } | undefined };
+  readonly settings: BudgetSettings & {
+    readonly isFollower?: true;
+    readonly machine: { readonly release?: number | undefined } | undefined;
+  };
 };
 
 /** A `cache` has batches that can be read synchronously from the disk. A `fixed` window never shrinks. */

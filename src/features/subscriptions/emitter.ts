@@ -4,6 +4,7 @@ import { onAbort } from '../../platform/async/abort.js';
 import { settlesWithin } from '../../platform/async/settles-within.js';
 import type { Steps } from '../../platform/async/steps.js';
 import { platform } from '../../platform/platform.js';
+import { heap } from '../../platform/runtime/heap.js';
 import { HangWatch } from '../../platform/scheduling/hang-watch.js';
 import { TimeSlice } from '../../platform/scheduling/time-slices.js';
 import type { Erasures } from '../../log/erasures.js';
@@ -44,6 +45,9 @@ const DRAIN_MS_MAX = 10_000;
 /** Limits the batches that wait for their `ack`, except for the first few. */
 const UNACKED_BYTES_MAX = 16 * 2 ** 20;
 const UNMEASURED = 8;
+
+/** The same limit while the heap is nearly full. */
+const UNACKED_BYTES_MIN = 2 ** 18;
 
 const NOTHING = Object.freeze([]);
 
@@ -123,6 +127,7 @@ export class Emitter {
     const { parts, term } = this.#parts;
     if (this.#isStopped) return Promise.resolve();
     if (this.unacked >= maxUnacked || this.#window.bytes >= UNACKED_BYTES_MAX) return this.nextChange();
+    if (this.#window.bytes >= UNACKED_BYTES_MIN && heap.read().nearlyFull !== undefined) return this.nextChange();
     if (this.#slice.isDue()) return this.#slice.pause();
     // Until it ends, batches and open views have the erased values.
     if (parts.erasures.isRunning) return parts.erasures.whenIdle();

@@ -35,6 +35,9 @@ const GROWTH = 8;
 const WINDOW_BYTES = 2 ** 20;
 const WINDOW_MS = 80;
 
+/** Of a window with large rows, only the newest changes up to this size are kept. The next window reads the others. */
+const HELD_BYTES_MAX = 4 * WINDOW_BYTES;
+
 /** A call of `historyAsync` is aborted after this time, which bounds what it decodes. */
 const LOOKUP_MS = 200;
 
@@ -56,7 +59,12 @@ export class RowVersions {
   readonly #charge: Charge;
   /** The last batch of the next window. */
   #last: number;
-  #length = WINDOW_MIN;
+  #length: number;
+  /** Below `WINDOW_MIN` for large rows. */
+  #lengthMin: number;
+  /** The changes of the window that is being read, and whether older ones were dropped. */
+  #held: StoredChange[] = [];
+  #isCut = false;
   #isBusy: boolean | undefined;
 
   constructor(parts: ServerParts, context: RequestContext, range: RowRange) {
@@ -65,18 +73,22 @@ export class RowVersions {
     this.#range = range;
     this.#charge = context.charge();
     this.#last = range.to;
+    const { states } = parts.reader;
+    const changeBytes = 2 * sizeOf(states.viewAt(states.head)?.[range.table]?.get(range.key));
+    this.#length = this.#lengthMin = Math.min(WINDOW_MIN, Math.ceil(HELD_BYTES_MAX / changeBytes));
   }
 
   /** The changes in the next older window, oldest first; undefined at the end. They are charged until the next call. */
   *older(): Steps<readonly StoredChange[] | undefined> {
     for (;;) {
-      this.#charge.resize(0);
+      this.#clear();
       const first = Math.max(this.#range.from ?? this.#parts.store.retainedFrom, this.#last + 1 - this.#length);
       if (first > this.#last) return undefined;
       const start = platform.elapsed();
       const changes = yield* this.#tryWindow(first);
       if (changes === undefined) continue;
-      this.#last = first - 1;
+      if (this.#isCut) this.#length = this.#lengthMin = Math.min(WINDOW_MIN, changes.length);
+      this.#last = (this.#isCut ? changes[0]!.offset : first) - 1;
       const ms = Math.max(1, platform.elapsed() - start);
       this.#scaleWindow(Math.min(GROWTH, WINDOW_BYTES / this.#charge.bytes, WINDOW_MS / ms));
       return changes;
@@ -87,8 +99,14 @@ export class RowVersions {
     this.#charge.release();
   }
 
+  #clear(): void {
+    this.#charge.resize(0);
+    this.#held = [];
+    this.#isCut = false;
+  }
+
   #scaleWindow(factor: number): void {
-    this.#length = Math.min(Math.max(Math.round(this.#length * factor), WINDOW_MIN), WINDOW_MAX);
+    this.#length = Math.min(Math.max(Math.round(this.#length * factor), this.#lengthMin), WINDOW_MAX);
   }
 
   /** Undefined if another window must be tried. */
@@ -96,7 +114,7 @@ export class RowVersions {
     try {
       if ((this.#isBusy ??= yield* this.#hasManyVersions())) return yield* this.#scan(first);
       const changes = yield* this.#lookUp(first);
-      if (changes !== undefined || this.#length === WINDOW_MIN) return changes ?? (yield* this.#scan(first));
+      if (changes !== undefined || this.#length <= WINDOW_MIN) return changes ?? (yield* this.#scan(first));
       this.#scaleWindow(1 / GROWTH);
       return undefined;
     } catch (error) {
@@ -134,14 +152,13 @@ export class RowVersions {
       if (scheduler.isDue()) yield;
       this.#hold(change, isInMemory);
     }
-    return changes;
+    return changes && this.#held;
   }
 
   *#scan(first: number): Steps<readonly StoredChange[]> {
     const { reader, scheduler } = this.#parts;
     const id = idOfKey(this.#range.key);
     const isInMemory = reader.states.viewAt(first - 1) !== undefined;
-    const found: StoredChange[] = [];
     using batches = new BatchReader(this.#parts, this.#context);
     for (let next = first; next <= this.#last;) {
       for (const { offset, at, meta, changes } of yield* batches.group(next, this.#last)) {
@@ -151,16 +168,22 @@ export class RowVersions {
           if (table !== this.#range.table || idOfKey(key) !== id) continue;
           const change = { offset, at, meta, kind, before, after } as StoredChange;
           this.#hold(change, isInMemory);
-          found.push(change);
         }
       }
     }
-    return found;
+    return this.#held;
   }
 
   /** The rows of a state in memory are the store's own. */
   #hold(change: StoredChange, isInMemory: boolean): void {
-    this.#charge.add(CHANGE_BYTES + sizeOf(isInMemory ? change.meta : change));
+    const bytesOf = (one: StoredChange): number => CHANGE_BYTES + sizeOf(isInMemory ? one.meta : one);
+    let bytes = this.#charge.bytes + bytesOf(change);
+    while (bytes > HELD_BYTES_MAX && this.#held.length > 0) {
+      bytes -= bytesOf(this.#held.shift()!);
+      this.#isCut = true;
+    }
+    this.#held.push(change);
+    this.#charge.resize(bytes);
   }
 }
 

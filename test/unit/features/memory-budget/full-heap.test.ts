@@ -3,6 +3,7 @@ import { firstValueFrom, lastValueFrom, Subject } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { createStore, readAt, table, timeline } from '../../../../src/entries/index.js';
+import { serve } from '../../../../src/entries/server.js';
 import { Snapshot } from '../../../../src/features/snapshots/snapshot.js';
 import { platform } from '../../../../src/platform/platform.js';
 import { rejectionOf } from '../../../support/assertions/thrown-errors.js';
@@ -54,6 +55,37 @@ it('a commit waits for a snapshot that holds too much, but only while the heap i
   resumed.next();
   await Promise.all([saving, writing]);
   expect(ends).toEqual(['snapshot', 'write']);
+});
+
+it('a subscription gets fewer messages ahead while the heap is nearly full', async () => {
+  const heap = useSmallHeap();
+  const store = await openDocs(folder('subscription'));
+  await save(store, 80);
+  heap.fill();
+  const unacked: { ack(): void }[] = [];
+  const ahead: number[] = [];
+  store
+    .changes({ name: 'search', from: 1, tables: ['docs'] })
+    .subscribe((message) => ahead.push(unacked.push(message)));
+  await expect.poll(() => ahead.length).toBe(35);
+  heap.free();
+  unacked[0]!.ack();
+  await expect.poll(() => ahead.length).toBe(80);
+  for (const message of unacked.slice(1)) message.ack();
+});
+
+it('a served history needs memory only for the versions that it returns', async () => {
+  useSmallHeap();
+  const store = await openDocs(folder('history'));
+  for (let i = 1; i <= 40; i++) await store.transact((tx) => tx.docs.put({ id: 1, body: `${i}`.padEnd(500_000) }));
+  await store.transact((tx) => tx.docs.delete(1));
+  const authenticate = () => ({ user: { id: 'ada' } });
+  const handler = serve(store, { authenticate, access: { docs: { read: true } }, limits: { memoryPerUser: 25e6 } });
+  const body = JSON.stringify({ table: 'docs', key: [1], limit: 7 });
+  const headers = { 'content-type': 'application/json' };
+  const response = await handler(new Request('http://127.0.0.1/history', { method: 'POST', headers, body }));
+  const changes = [35, 36, 37, 38, 39, 40, 41].map((offset) => ({ position: { offset } }));
+  expect(await response.json()).toMatchObject({ changes, hasMore: true });
 });
 
 describe('a large past state', () => {
