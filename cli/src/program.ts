@@ -3,6 +3,7 @@ import { Command } from 'commander';
 import manifest from '../package.json' with { type: 'json' };
 import { backupCommand, restoreCommand } from './subcommands/backup.js';
 import { compactCommand } from './subcommands/compact.js';
+import { consumersCommand } from './subcommands/consumers.js';
 import { diffCommand } from './subcommands/diff.js';
 import { exportCommand } from './subcommands/export.js';
 import { historyCommand } from './subcommands/history.js';
@@ -34,6 +35,7 @@ const COMMANDS = [
   exportCommand,
   importCommand,
   undoCommand,
+  consumersCommand,
   planCommand,
   replayCommand,
   verifyCommand,

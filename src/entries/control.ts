@@ -6,3 +6,5 @@ export {
   type ControlSocket,
 } from '../tools/control/control-socket.js';
 export type { ControlAnswer, ControlRequest, KeyedRow } from '../tools/control/messages.js';
+export { changeConsumer, listConsumers } from '../tools/control/consumers.js';
+export type { ConsumerChange, ConsumerChangeReport } from '../features/consumers/consumer-types.js';

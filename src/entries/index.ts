@@ -197,7 +197,7 @@ export type { Upgrade, UpgradeOptions, UpgradePortions } from '../features/upgra
 export type { Limits } from '../txn/writes/write-context.js';
 export type { Strict } from '../core/store-options.js';
 export type { HistoryRange, RowChange, ViewOf } from '../core/store-types.js';
-export type { Coalesced, Consumed, ConsumeOptions } from '../features/consumers/consumer-types.js';
+export type { Coalesced, Consumed, ConsumeOptions, ConsumerStats } from '../features/consumers/consumer-types.js';
 
 export {
   /** @deprecated Only memoir needs it: see `memoir/internal`. */

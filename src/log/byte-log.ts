@@ -162,6 +162,8 @@ export interface ConsumerPosition {
   readonly checkpoint?: string;
   /** Grows when a former subscriber has handled a message after its successor has begun. */
   readonly lateAcks?: number;
+  /** True if its last subscriber kept its own position, for `after`. Stored, and not in `consumers()`. */
+  readonly hasAfter?: boolean | undefined;
 }
 
 /** Stores the positions of a log's named consumers. */
@@ -169,6 +171,8 @@ export interface PositionStore {
   load(): Promise<readonly ConsumerPosition[]>;
   /** Replaces all positions, atomically. */
   save(positions: readonly ConsumerPosition[]): Promise<void>;
+  /** The same before it returns. A store with `sync: true` uses it, so that a new name is stored before any batch. */
+  saveSync?(positions: readonly ConsumerPosition[]): void;
 }
 
 /**

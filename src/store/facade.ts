@@ -25,7 +25,12 @@ export { createStore } from './create-store.js';
 export { readAt, timeline, workOnPast } from './past-functions.js';
 export { openStore } from './open-store.js';
 export { STORE_OPTIONS } from './full-settings.js';
-export type { NamedConsumerMethods } from '../features/consumers/consumer-types.js';
+export type {
+  ConsumerChange,
+  ConsumerChangeReport,
+  ConsumerStats,
+  NamedConsumerMethods,
+} from '../features/consumers/consumer-types.js';
 export type { FollowingOptions, FollowingStore } from './types/following-store.js';
 export type { OpenOptions, Sampling, StoreOptions, SyncOptions } from './types/options.js';
 export type { CheckableStore, ProjectedStore, ReadableStore } from './types/readable-store.js';
@@ -34,6 +39,7 @@ export type { AnyStore, DurableStore, ForkMethod, Store, SyncStore } from './typ
 export {
   COMMAND_STACKS,
   COMPACT,
+  CONSUMER_ADMIN,
   DEVELOPMENT_WARN,
   HISTOGRAMS,
   internalsOf,

@@ -16,6 +16,7 @@ import type { HasWrittenBatches } from '../features/undo/actor-stacks.js';
 import type { CommandNames, CommandStacks } from '../features/undo/command-stacks.js';
 import type { HasForkLink } from '../features/merge/fork-link.js';
 import type { OldEvents } from '../features/events/old-events.js';
+import type { ConsumerAdmin } from '../features/subscriptions/consumer-admin.js';
 import type { TableVersion } from '../features/subscriptions/copy-validity.js';
 import type { VerifiedSnapshot } from '../features/snapshots/verified-snapshot.js';
 import type { AnyBatch } from '../log/batch.js';
@@ -25,6 +26,7 @@ import type { FullParts } from './full-parts.js';
 
 export const COMMAND_STACKS = Symbol.for('memoir.commandStacks');
 export const COMPACT = Symbol.for('memoir.compact');
+export const CONSUMER_ADMIN = Symbol.for('memoir.consumerAdmin');
 export const DEVELOPMENT_WARN = Symbol.for('memoir.developmentWarn');
 export const HISTOGRAMS = Symbol.for('memoir.histograms');
 /** The key of a property of stores, which is true if `transact` returns a promise. */
@@ -66,7 +68,17 @@ export interface MachineInternals extends ReaderInternals {
   [COMPACT](before: number): unknown;
 }
 
-export type StoreInternals = ReaderInternals & WriterInternals & MachineInternals & HasForkLink<FullParts>;
+/** Of the stores that write to a durable log. Absent up to version 0.5. */
+export interface LoggedInternals {
+  /** @throws `StoreClosed`, `OptionInvalid` */
+  [CONSUMER_ADMIN](): ConsumerAdmin;
+}
+
+export type StoreInternals = LoggedInternals &
+  ReaderInternals &
+  WriterInternals &
+  MachineInternals &
+  HasForkLink<FullParts>;
 
 /** Any member can be missing: users implement `ReadableStore`, too, and an argument may not be a store at all. */
 export function internalsOf(store: unknown): Partial<StoreInternals> {

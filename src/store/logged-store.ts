@@ -20,6 +20,10 @@ import { checkedFollower } from '../features/subscriptions/checked-follower.js';
 import { DurableSubscribers } from '../features/subscriptions/durable-subscribers.js';
 import type { SubscriptionHost } from '../features/subscriptions/subscriber.js';
 import type { AnyChangesOptions } from '../features/subscriptions/subscription-settings.js';
+import { boundsOf, ConsumerLag, readTime } from '../features/consumers/consumer-lag.js';
+import type { StoreStats } from '../features/statistics/stats.js';
+import { consumerAdmin, type ConsumerAdmin } from '../features/subscriptions/consumer-admin.js';
+import { CONSUMER_ADMIN, type LoggedInternals } from './internals.js';
 import { DURABLE_SUBSCRIPTIONS } from './store-reader.js';
 import { WritableStore, type WritableStoreParts } from './writable-store.js';
 import type { DurableWriter } from './writers/durable-writer.js';
@@ -36,10 +40,11 @@ export interface LoggedStoreParts extends WritableStoreParts {
 /** A writable store whose log outlives the process. */
 export class LoggedStore<S extends Tables, E extends Events, IsAsync extends boolean>
   extends WritableStore<S, E, IsAsync>
-  implements NamedConsumerMethods
+  implements NamedConsumerMethods, LoggedInternals
 {
   readonly #parts: LoggedStoreParts;
   readonly #subscribers = new DurableSubscribers();
+  #lag: ConsumerLag | undefined;
 
   constructor(parts: LoggedStoreParts) {
     super(parts);
@@ -75,6 +80,25 @@ export class LoggedStore<S extends Tables, E extends Events, IsAsync extends boo
 
   async removeConsumer(name: string): Promise<void> {
     return this.#named.remove(name);
+  }
+
+  [CONSUMER_ADMIN](): ConsumerAdmin {
+    const { parts } = this.#parts;
+    parts.streams.checkOpen();
+    return consumerAdmin({
+      positions: this.#named,
+      bounds: () => boundsOf(parts),
+      timeOf: (offset) => readTime(parts, offset),
+      clock: parts.settings.clock,
+    });
+  }
+
+  override stats(): StoreStats<S> {
+    const stats = super.stats();
+    const positions = this.#parts.consumers?.list() ?? [];
+    if (positions.length === 0) return stats;
+    this.#lag ??= new ConsumerLag(this.#parts.parts);
+    return { ...stats, consumers: this.#lag.stats(positions) };
   }
 
   override async close(): Promise<void> {

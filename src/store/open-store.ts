@@ -170,7 +170,7 @@ async function openToWrite(options: OpenOptions<Tables> | SyncOptions<Tables>): 
     const how = { plan, pendingBytesMax, sync };
     const { parts, queue, writer, consumers } = await prepareStore(settings, durableLog, how);
     writer.start();
-    consumers?.start();
+    consumers?.start(sync);
     warnOfMissingEffects(parts, plan);
     return durableStore(parts, sync ? new SyncWriter(parts, queue, writer) : writer, consumers);
   } catch (error) {

@@ -41,15 +41,17 @@ export async function prepareStore(
   const { idWindow, stateHash } = settings;
   const appendedLog = new AppendedLog(durableLog, sync);
   const appendSync: CommitQueueParts['appendSync'] = (...entry) => appendedLog.appendSync(...entry);
+  const consumers = durableLog.positions && (await NamedConsumers.load(durableLog.positions, durableLog));
+  const append: ByteLog['append'] = (...group) =>
+    consumers?.whenNamesStored()?.then(() => append(...group)) ?? appendedLog.append(...group);
   const queueParts = {
-    durableLog: appendedLog,
+    durableLog: { caps: appendedLog.caps, append },
     pendingBytesMax,
     randomId: platform.lineage,
     ...(sync && { appendSync }),
   };
   let queue: CommitQueue | undefined;
   const metadata = new StoredMetadata(idWindow, stateHash);
-  const consumers = durableLog.positions && (await NamedConsumers.load(durableLog.positions, durableLog));
   const schedule = new SnapshotSchedule(plan.snapshotEvery ?? (durableLog.history === undefined ? {} : undefined));
   const { parts, archive, schemas } = await recoverStore({
     settings,

@@ -6,6 +6,11 @@ export function noConsumerError(name: string): MemoirError {
   return new MemoirError('OptionInvalid', `there is no consumer ${show(name)}`);
 }
 
+export function removedError(name: string): MemoirError {
+  const message = `the consumer ${show(name)} was removed: follow or subscribe again to create it`;
+  return new MemoirError('OptionInvalid', message, { holder: name });
+}
+
 export function followingError(name: string, where: 'already' | 'in another process' = 'already'): MemoirError {
   return new MemoirError(
     'OptionInvalid',

@@ -20,6 +20,22 @@ export interface ConsumerRequest {
   readonly name: string;
   readonly limit: HoldLimit;
   readonly stream: AnyStreamOptions;
+  /** True if the reader keeps its own position. */
+  readonly hasAfter?: boolean;
+}
+
+/** What an operator makes of a stored position: `offset` is one of the current history. It may run more than once. */
+export type PositionEdit = (position: ConsumerPosition) => PositionPatch | 'remove';
+export type PositionPatch = Partial<Pick<ConsumerPosition, 'offset' | 'checkpoint'>>;
+
+/** The positions of a log, for an operator. */
+export interface EditablePositions {
+  /** The newest positions, with their checkpoints. */
+  read(): Promise<readonly ConsumerPosition[]>;
+  /** Ends the term of the name's reader, and stores the edit. Returns the position before it. */
+  edit(name: string, edit: PositionEdit): Promise<ConsumerPosition>;
+  /** @throws `OptionInvalid` if the name has a reader that cannot be interrupted */
+  checkEditable?(name: string): void;
 }
 
 /** Looks for what makes a follower's copy wrong. */
@@ -60,11 +76,13 @@ export interface ConsumerTerm {
 }
 
 /** The named consumers of a store. */
-export interface ConsumerRegistry {
+export interface ConsumerRegistry extends EditablePositions {
   follow(request: ConsumerRequest, checks: FollowerChecks): InteropIterator<AnyBatch | Marker>;
   claim(request: ConsumerRequest): ConsumerClaim;
   list(): readonly ConsumerPosition[];
   remove(name: string): Promise<void>;
+  /** What an append must wait for: a new name that a crash loses would begin again after the batch. */
+  whenNamesStored(): Promise<unknown> | undefined;
   /** Ends the iterations, and writes the positions for the last time. */
   close(): Promise<void>;
 }

@@ -1,7 +1,7 @@
 import type { Events } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import type { Batch, Change } from '../../log/batch.js';
-import type { ConsumerPosition } from '../../log/byte-log.js';
+import type { ConsumerPosition, ConsumerStatus } from '../../log/byte-log.js';
 import type { Marker } from '../../log/streams/cursor.js';
 import type { StreamOptions } from '../../core/stream-options.js';
 import type { AnyCoalesced, Gap } from './backpressure.js';
@@ -70,4 +70,42 @@ export interface NamedConsumerMethods {
    * @throws (rejects) `OptionInvalid`, `StoreClosed`
    */
   removeConsumer(name: string): Promise<void>;
+}
+
+/** How far a named consumer is behind, whether or not it has a reader. */
+export interface ConsumerStats {
+  readonly name: string;
+  readonly status: ConsumerStatus;
+  /** It has acknowledged all batches up to this one. */
+  readonly offset: number;
+  /** The batches after `offset`, including those that it will filter out. If it is `invalid`, all retained batches. */
+  readonly lag: number;
+  /**
+   * The age of the oldest of those batches that the log has; 0 without lag. `stats()` does not wait for a database: if
+   * it has to fetch that batch, it uses the one that it fetched last, or at first the oldest in memory.
+   */
+  readonly ageMs: number;
+}
+
+/** What an operator does to a named consumer. */
+export type ConsumerChange = { readonly name: string; readonly dryRun?: boolean } &
+  /** It continues after the batch with this offset. A copy of rows is also loaded again. */
+  (
+    | { readonly action: 'seek'; readonly after: number }
+    /** A subscription with `initial` gets its rows again, and keeps its position for events. */
+    | { readonly action: 'reload' }
+    /** The next reader with the name begins like a new one. */
+    | { readonly action: 'remove' }
+  );
+
+/** The consequences of a `ConsumerChange`. Ranges include both ends, and are absent if they are empty. */
+export interface ConsumerChangeReport {
+  /** The position that it had. */
+  readonly before: Pick<ConsumerStats, 'offset' | 'status'>;
+  /** The batches that it has not acknowledged, and does not get. If it was `invalid`, it may have had some of them. */
+  readonly skipped?: { readonly from: number; readonly to: number };
+  /** The batches that it has acknowledged, and gets again. A copy of rows gets only their events. */
+  readonly repeated?: { readonly from: number; readonly to: number };
+  /** The tables whose rows it gets again. */
+  readonly reloaded: readonly string[];
 }

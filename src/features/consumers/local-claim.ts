@@ -1,5 +1,6 @@
 import { Cancellation } from '../../platform/async/abort.js';
 import type { ConsumerPosition } from '../../log/byte-log.js';
+import { removedError } from './consumer-errors.js';
 import type { ConsumerClaim, ConsumerTerm } from './consumer-registry.js';
 import { NamedConsumer, type NamedConsumerParts, type Readers } from './named-consumer.js';
 
@@ -8,12 +9,35 @@ interface LocalStorage {
   save(): Promise<void>;
 }
 
-/** The claim to a consumer that only this process can use, and whose reader has begun. It has one term. */
+/** The claim to a consumer that only this process can use, and whose reader has begun. Each edit begins a term. */
 export function localClaim(consumer: NamedConsumer, storage: LocalStorage, onRelease?: () => void): ConsumerClaim {
+  let ending = new Cancellation();
+  let next: ConsumerTerm | Error | undefined = localTerm(consumer, storage, ending);
+  consumer.interrupt = (isRemoved) => {
+    const ended = ending;
+    ending = new Cancellation();
+    next = isRemoved ? removedError(consumer.position.name) : localTerm(consumer, storage, ending);
+    ended.abort();
+  };
+  return {
+    nextTerm() {
+      const term = next;
+      next = undefined;
+      return term instanceof Error ? Promise.reject(term) : Promise.resolve(term);
+    },
+    release() {
+      if (ending.aborted) return;
+      consumer.end();
+      onRelease?.();
+      ending.abort();
+    },
+  };
+}
+
+function localTerm(consumer: NamedConsumer, storage: LocalStorage, ending: Cancellation): ConsumerTerm {
   const { readers } = consumer;
   const { count } = readers;
-  const ending = new Cancellation();
-  const term: ConsumerTerm = {
+  return {
     start: consumer.storedPosition,
     ending,
     isFresh: true,
@@ -36,16 +60,6 @@ export function localClaim(consumer: NamedConsumer, storage: LocalStorage, onRel
     watchLateAcks: (act) => void (readers.onLateAck = act),
     save: () => storage.save(),
     stepDown: () => undefined,
-  };
-  const terms = [term];
-  return {
-    nextTerm: () => Promise.resolve(terms.pop()),
-    release() {
-      if (ending.aborted) return;
-      consumer.end();
-      onRelease?.();
-      ending.abort();
-    },
   };
 }
 

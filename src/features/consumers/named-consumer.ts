@@ -3,7 +3,7 @@ import type { Log } from '../../log/log.js';
 import { lineageChangedError } from '../../log/position.js';
 import type { Retention } from '../../projections/history/retention.js';
 import { followingError } from './consumer-errors.js';
-import type { HoldLimit } from './consumer-registry.js';
+import type { HoldLimit, PositionPatch } from './consumer-registry.js';
 
 export interface NamedConsumerParts {
   readonly log: Log;
@@ -45,6 +45,9 @@ export class NamedConsumer {
   #unpin: (() => void) | undefined;
   #isFollowing = false;
   checkpoint: string | undefined;
+  hasAfter: boolean | undefined;
+  /** Set while a subscription reads: ends its term, because an operator has changed the consumer. */
+  interrupt: ((isRemoved: boolean) => void) | undefined;
   #isRemoved = false;
   readonly readers: Readers;
 
@@ -52,6 +55,7 @@ export class NamedConsumer {
     this.readers = readers ?? { count: 0, lateAcks: position.lateAcks ?? 0 };
     const { name, lineage, offset, maxBytes, maxAgeMs, status, checkpoint } = position;
     this.checkpoint = checkpoint;
+    this.hasAfter = position.hasAfter;
     this.#parts = parts;
     this.#name = name;
     this.#lineage = lineage;
@@ -74,6 +78,7 @@ export class NamedConsumer {
       status,
       ...(checkpoint !== undefined && { checkpoint }),
       ...(lateAcks > 0 && { lateAcks }),
+      ...(this.hasAfter === true && { hasAfter: true }),
     };
   }
 
@@ -105,6 +110,26 @@ export class NamedConsumer {
   /** The iterator has ended. */
   end(): void {
     this.#isFollowing = false;
+    this.interrupt = undefined;
+  }
+
+  /** @throws `OptionInvalid` while an iterator follows */
+  checkEditable(): void {
+    if (this.interrupt === undefined) this.#refuseIfFollowing();
+  }
+
+  /** An operator changes it. The acknowledgements of earlier messages no longer move the position. */
+  edit(patch: PositionPatch | 'remove'): void {
+    const { interrupt } = this;
+    this.readers.count++;
+    if (patch === 'remove') {
+      this.end();
+      this.remove();
+    } else {
+      this.checkpoint = patch.checkpoint;
+      if (patch.offset !== undefined) this.advance(patch.offset);
+    }
+    interrupt?.(patch === 'remove');
   }
 
   /** Releases the batches if they are over a limit. Returns whether it did. */

@@ -5,7 +5,13 @@ import type { InteropIterator } from '../../log/streams/interop-iterator.js';
 import type { PositionTracker } from '../../log/streams/stream-iterator.js';
 import type { StoreParts } from '../../core/store-parts.js';
 import { explainPosition, noConsumerError } from './consumer-errors.js';
-import type { ConsumerClaim, ConsumerRegistry, ConsumerRequest, FollowerChecks } from './consumer-registry.js';
+import type {
+  ConsumerClaim,
+  ConsumerRegistry,
+  ConsumerRequest,
+  FollowerChecks,
+  PositionEdit,
+} from './consumer-registry.js';
 import { localClaim } from './local-claim.js';
 import { NamedConsumer } from './named-consumer.js';
 import { PositionSaver } from './position-saver.js';
@@ -25,10 +31,11 @@ export class NamedConsumers implements ConsumerRegistry {
     this.#loaded = loaded;
   }
 
-  static async load(storage: PositionStore, { lineage, head }: ReadableLog): Promise<NamedConsumers> {
-    const checked = (position: ConsumerPosition): ConsumerPosition =>
-      position.lineage === lineage && position.offset <= head ? position : { ...position, status: 'invalid' };
-    return new NamedConsumers(storage, (await storage.load()).map(checked));
+  static async load(storage: PositionStore, log: ReadableLog): Promise<NamedConsumers> {
+    return new NamedConsumers(
+      storage,
+      (await storage.load()).map((position) => checkedPosition(position, log)),
+    );
   }
 
   /** The oldest batch that recovery has to load for a consumer; Infinity if there is none. */
@@ -47,11 +54,11 @@ export class NamedConsumers implements ConsumerRegistry {
     });
   }
 
-  /** Call once the store is open. */
-  start(): void {
+  /** Call once the store is open. @param isSync whether it appends to the log before `transact` returns */
+  start(isSync = false): void {
     const { log, feed, settings } = this.#parts!;
     const positions = (): ConsumerPosition[] => [...this.#consumers.values()].map((one) => one.storedPosition);
-    this.#saver = new PositionSaver(this.#storage, positions, settings.onError);
+    this.#saver = new PositionSaver(this.#storage, positions, settings.onError, isSync);
     // The log may grow beyond a position that it has lost, which would then look valid.
     if (this.#loaded.some(({ status, lineage }) => status === 'invalid' && lineage === log.lineage))
       this.#saver.saveSoon();
@@ -75,6 +82,34 @@ export class NamedConsumers implements ConsumerRegistry {
     consumer.remove();
     this.#consumers.delete(name);
     await this.#saver?.save();
+  }
+
+  read(): Promise<readonly ConsumerPosition[]> {
+    const all = [...this.#consumers.values()];
+    return Promise.resolve(all.map(({ storedPosition, position }) => ({ ...storedPosition, ...position })));
+  }
+
+  checkEditable(name: string): void {
+    this.#parts!.streams.checkOpen();
+    this.#consumers.get(name)?.checkEditable();
+  }
+
+  async edit(name: string, edit: PositionEdit): Promise<ConsumerPosition> {
+    this.checkEditable(name);
+    const consumer = this.#consumers.get(name);
+    if (consumer === undefined) throw noConsumerError(name);
+    const before = consumer.storedPosition;
+    const patch = edit(before);
+    if (patch === 'remove') this.#consumers.delete(name);
+    // It writes in a later turn. An interrupted subscriber may close the store in this one.
+    const saved = this.#saver?.save();
+    consumer.edit(patch);
+    await saved;
+    return before;
+  }
+
+  whenNamesStored(): Promise<void> | undefined {
+    return this.#saver?.barrier;
   }
 
   follow(request: ConsumerRequest, checks: FollowerChecks): InteropIterator<AnyBatch | Marker> {
@@ -103,15 +138,17 @@ export class NamedConsumers implements ConsumerRegistry {
   }
 
   /** A reader begins. @param offset the position of the consumer if it is new */
-  #begin({ name, limit }: ConsumerRequest, offset: number): NamedConsumer {
+  #begin({ name, limit, hasAfter }: ConsumerRequest, offset: number): NamedConsumer {
     const parts = this.#parts!;
     const known = this.#consumers.get(name);
     const consumer = known ?? new NamedConsumer(parts, { name, lineage: parts.log.lineage, offset, ...limit });
     consumer.begin(limit);
-    // Without `from`, a new consumer that a crash has lost would skip the batches up to the restart.
-    if (known === undefined) this.#saver?.saveSoon();
-    else this.#saver?.saveLater();
+    consumer.hasAfter = hasAfter;
     this.#consumers.set(name, consumer);
+    // Without `from`, a new consumer that a crash has lost would skip the batches up to the restart.
+    if (known === undefined) this.#saver?.saveBeforeCommits();
+    // A synchronous write lacks the checkpoint, which the reader sets next.
+    this.#saver?.saveLater();
     return consumer;
   }
 
@@ -136,4 +173,9 @@ export class NamedConsumers implements ConsumerRegistry {
       end: () => consumer.end(),
     };
   }
+}
+
+/** Marks a stored position as invalid if the log does not have its history. */
+export function checkedPosition(position: ConsumerPosition, { lineage, head }: ReadableLog): ConsumerPosition {
+  return position.lineage === lineage && position.offset <= head ? position : { ...position, status: 'invalid' };
 }

@@ -13,10 +13,20 @@ export class PositionSaver {
   readonly #onError: (error: unknown) => void;
   readonly #writes = new SerialQueue();
   readonly #closing = new Cancellation();
+  readonly #isSync: boolean;
   #isChanged = false;
   #isScheduled = false;
+  /** What the next append to the log must wait for. It does not reject. */
+  barrier: Promise<void> | undefined;
 
-  constructor(storage: PositionStore, positions: () => readonly ConsumerPosition[], onError: (error: unknown) => void) {
+  /** @param isSync whether commits cannot wait. Then all writes block, so that an older one cannot finish last. */
+  constructor(
+    storage: PositionStore,
+    positions: () => readonly ConsumerPosition[],
+    onError: (error: unknown) => void,
+    isSync: boolean,
+  ) {
+    this.#isSync = isSync && storage.saveSync !== undefined;
     this.#storage = storage;
     this.#positions = positions;
     this.#onError = onError;
@@ -33,6 +43,23 @@ export class PositionSaver {
   /** Starts to write a change at once. */
   saveSoon(): void {
     void this.save().catch(this.#onError);
+  }
+
+  /** Writes a change before the log gets another batch. A failure is reported, and does not stop the commits. */
+  saveBeforeCommits(): void {
+    if (this.#isSync) {
+      try {
+        return this.#storage.saveSync!(this.#positions());
+      } catch {
+        // The next attempt reports its error.
+      }
+    }
+    const barrier = this.save()
+      .catch(this.#onError)
+      .finally(() => {
+        if (this.barrier === barrier) this.barrier = undefined;
+      });
+    this.barrier = barrier;
   }
 
   /** Resolves when a change is written. */
@@ -58,7 +85,8 @@ export class PositionSaver {
       if (!this.#isChanged) return;
       this.#isChanged = false;
       try {
-        await this.#storage.save(this.#positions());
+        if (this.#isSync) this.#storage.saveSync!(this.#positions());
+        else await this.#storage.save(this.#positions());
       } catch (error) {
         this.#isChanged = true;
         throw error;

@@ -3,6 +3,7 @@ import type { Log } from '../../log/log.js';
 import type { RetainedLog } from '../../log/retained-log.js';
 import type { DurationStats } from '../../platform/collections/duration-histogram.js';
 import type { Subscriber, Subscribers } from '../../log/streams/subscribers.js';
+import type { ConsumerStats } from '../consumers/consumer-types.js';
 import { memoryStats, type MemoryStats } from '../memory-budget/memory-estimate.js';
 import type { Quotas, QuotaStats } from '../quotas/quotas.js';
 import type { LiveQueries } from '../../projections/views/live/live-queries.js';
@@ -73,6 +74,8 @@ export interface StoreStats<S extends Tables = Tables> {
   readonly pinnedBytes: number;
   /** Change streams, consumers, live queries and projections, each with its `lag` in batches. */
   readonly subscribers: readonly Subscriber[];
+  /** What each named consumer has yet to acknowledge. Absent if there is none, and in a read-only store. */
+  readonly consumers?: readonly ConsumerStats[];
   /** Indexes that are being built. */
   readonly builds: readonly BuildStats[];
   readonly effects: readonly EffectStats[];

@@ -82,7 +82,7 @@ export class ChangeSubscriber {
       const claim = (this.#claim = this.#claimPosition());
       if (settings.isDurable) durable?.add(this);
       for (let term = await claim.nextTerm(); term !== undefined && !this.#isOver; term = await claim.nextTerm())
-        await this.#deliver(term);
+        if (!term.ending.aborted) await this.#deliver(term);
       if (!this.#isClosing && this.#end()) this.#sink.complete();
     } catch (error) {
       if (this.#isOver) return;
@@ -120,7 +120,7 @@ export class ChangeSubscriber {
     const source = this.#source;
     const { parts, settings, registry } = source;
     const { label: name, limit, needsBatches, hasAfter, stream } = settings;
-    if (registry !== undefined) return registry.claim({ name, limit, stream });
+    if (registry !== undefined) return registry.claim({ name, limit, stream, hasAfter });
     const first = source.first ?? firstPosition(parts.log, settings);
     if (needsBatches || hasAfter) {
       if (source.latest?.isEnded === false)

@@ -182,8 +182,8 @@ export function lostHistoryError(
 
 export function leaseLostError({ label: holder }: SubscriptionSettings): MemoirError {
   const message =
-    `another process may have taken over the subscription ${show(holder)}, so its waiting messages must not be ` +
-    'handled. Subscribe again, as `retry({ delay: 1000 })` does';
+    `another process may have taken over the subscription ${show(holder)}, or an operator has changed it, so its ` +
+    'waiting messages must not be handled. Subscribe again, as `retry({ delay: 1000 })` does';
   return new MemoirError('Conflict', message, { reason: 'LeaseLost', holder });
 }
 

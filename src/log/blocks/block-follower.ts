@@ -1,18 +1,22 @@
 import { MemoirError } from '../../platform/errors.js';
 import type { LogEntry, FollowedLog } from '../byte-log.js';
 import { isLost, lostBlockError, renewedError } from './block-chain.js';
+import { BlockPositions } from './block-positions.js';
 import { BlockReader } from './block-reader.js';
 import type { BlockStore } from './block-store.js';
 import { continues, type Block } from './block.js';
 
 /** A shared log that is open for reading only. */
 export class BlockFollower extends BlockReader implements FollowedLog {
+  /** For tools that list the consumers. */
+  readonly positions: BlockPositions;
   readonly #store: BlockStore;
   readonly #closed = new AbortController();
 
   constructor(store: BlockStore) {
     super(store);
     this.#store = store;
+    this.positions = new BlockPositions(store, () => this.newest?.generation);
   }
 
   async look(): Promise<void> {

@@ -69,7 +69,8 @@ export async function openSharedStore(
     log.onAppend = () => turns.recordStart();
     const schedule = new SnapshotSchedule(plan.snapshotEvery, SNAPSHOT_LIMITS);
     const appendedLog = new AppendedLog(log, false);
-    const sharing = sharingOf({ log, plan, turns, appendedLog }, (): FullParts => parts);
+    const whenNamesStored = (): Promise<unknown> | undefined => consumers?.whenNamesStored();
+    const sharing = sharingOf({ log, plan, turns, appendedLog, whenNamesStored }, (): FullParts => parts);
     const queueParts = { durableLog: appendedLog, sharing, pendingBytesMax };
     const { parts, archive, queue, schemas } = await recover(settings, log, schedule, queueParts);
     const isOutdated = pendingUpgrades(parts).length > 0;
@@ -111,12 +112,21 @@ interface SharingParts {
   readonly plan: SharedLogPlan;
   readonly turns: AppendTurns;
   readonly appendedLog: AppendedLog;
+  readonly whenNamesStored: () => Promise<unknown> | undefined;
 }
 
 /** @param recovered returns the parts of the store, which exist before the first append */
-function sharingOf({ log, plan, turns, appendedLog }: SharingParts, recovered: () => FullParts): LogSharing {
+function sharingOf(
+  { log, plan, turns, appendedLog, whenNamesStored }: SharingParts,
+  recovered: () => FullParts,
+): LogSharing {
   return {
-    turn: async () => (log.writer === ANY_PROCESS ? turns.next() : undefined),
+    async turn() {
+      if (log.writer === ANY_PROCESS) await turns.next();
+      const storing = whenNamesStored();
+      // If the database does not answer, the append tells the callers.
+      if (storing !== undefined) await settlesWithin(plan.timeoutMs, storing);
+    },
     revert: (batches) => {
       turns.recordConflict();
       appendedLog.revertFrom(batches[0]!.offset);

@@ -4,6 +4,7 @@ import { deserialize, serialize } from 'node:v8';
 
 import { DEFER_CONSTRAINTS, equalPlain, MemoirError, messageOf, type DefersConstraints } from '../../core/facade.js';
 import type { MergePreview } from '../../store/facade.js';
+import { adminOf } from './consumers.js';
 import type { AnyTables, ControlAnswer, ControlRequest, KeyedRow, Reply } from './messages.js';
 import { systemEndpoint } from './system-endpoint.js';
 
@@ -43,7 +44,7 @@ interface TableWriter extends DefersConstraints {
 const REQUEST_BYTES_MAX = 2 ** 28;
 
 /**
- * Lets `memoir import` and `memoir undo` write through this program while it has the data folder open. They reach it by
+ * Lets `memoir import`, `undo` and `consumers` act through this program while it has the folder open. They reach it by
  * the socket `control.sock` in that folder, or on Windows by a named pipe. Only the same user can send requests.
  *
  * @param store a store with a log in files
@@ -175,6 +176,10 @@ export async function performRequest(
   switch (request.kind) {
     case 'ping':
       return { offset: store.head, changes: 0, ...(store.lineage !== undefined && { lineage: store.lineage }) };
+    case 'listConsumers':
+      return { consumers: await adminOf(store).list(), offset: store.head, changes: 0 };
+    case 'changeConsumer':
+      return { report: await adminOf(store).change(request.change), offset: store.head, changes: 0 };
     case 'undo':
       return answerOf(await store.undo(request.offset, { meta: request.meta } as never));
     case 'undoWith':

@@ -1,5 +1,11 @@
 import type { ErrorCode, ErrorFields, Meta, Table } from '../../core/facade.js';
-import type { MergePreview, UndoRange } from '../../store/facade.js';
+import type {
+  ConsumerChange,
+  ConsumerChangeReport,
+  ConsumerStats,
+  MergePreview,
+  UndoRange,
+} from '../../store/facade.js';
 
 export type AnyTables = Readonly<Record<string, Table<Readonly<Record<string, unknown>>>>>;
 
@@ -9,10 +15,12 @@ export interface KeyedRow {
   readonly row: unknown;
 }
 
-/** What a running program can be asked to do. Each request is one transaction. */
+/** What a running program can be asked to do. Each request is at most one transaction. */
 export type ControlRequest =
   /** Only returns the newest offset and the lineage. */
   | { readonly kind: 'ping' }
+  | { readonly kind: 'listConsumers' }
+  | { readonly kind: 'changeConsumer'; readonly change: ConsumerChange }
   | {
       readonly kind: 'write';
       readonly table: string;
@@ -43,7 +51,11 @@ export interface ControlAnswer {
   readonly changes: number;
   /** The id of the program's log. Only in the answer to `ping`, and not from programs before memoir 0.4. */
   readonly lineage?: string;
-  /** Only in the answer to a dry run: its `MergePreview`, with the messages of the violations. */
+  /** Only in the answer to `listConsumers`. */
+  readonly consumers?: readonly ConsumerStats[];
+  /** Only in the answer to `changeConsumer`. */
+  readonly report?: ConsumerChangeReport;
+  /** Only in the answer to the dry run of an undo: its `MergePreview`, with the messages of the violations. */
   readonly preview?: Pick<MergePreview<AnyTables>, 'changes' | 'conflicts' | 'resolved'> & {
     readonly violations: readonly string[];
   };

@@ -1,4 +1,5 @@
 import type { IndexStats, TableStats } from '../../store/facade.js';
+import { OF_CONSUMERS } from './consumer-definitions.js';
 import type { LabelLimit } from './label-limit.js';
 import type { MeasuredStats } from './measured-stats.js';
 import type { Sample } from './sample.js';
@@ -349,6 +350,8 @@ export const NUMBERS: readonly NumberMetric[] = [
         Object.entries(indexes).map(([index, one]) => ({ value: metric.read(one), labels: { table, index } })),
       ),
   })),
+  // Before other readers use up the labels.
+  ...OF_CONSUMERS,
   ...LABELLED,
   ...OF_STORES,
 ];

@@ -30,6 +30,7 @@ export function sumStats(open: readonly StoreStats[], closed: Counted): Measured
     pins: open.flatMap((one) => one.pins),
     pinnedBytes: total(open, (one) => one.pinnedBytes),
     subscribers: open.flatMap((one) => one.subscribers),
+    consumers: open.flatMap((one) => one.consumers ?? []),
     effects: effects.map(sumEffects),
     timers: {
       waiting: total(timers, (one) => one.waiting),

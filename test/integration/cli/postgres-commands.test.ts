@@ -259,3 +259,30 @@ it('removes a damaged snapshot, and says why it cannot repair a block', async ()
   expect((await on('damaged', 'verify')).code).toBe(4);
   expect((await on('damaged', 'repair')).err).toMatch(/block 2.*restore a backup/);
 });
+
+it('lists, moves and removes consumers beside their program', async () => {
+  const { store } = await start({ name: 'consumed', takeoverMs: 1500 });
+  const offsets: number[] = [];
+  const failure = new Promise((resolve) => {
+    store.changes({ name: 'billing', from: 1 }).subscribe({
+      next({ offset, ack }) {
+        offsets.push(offset);
+        ack();
+      },
+      error: resolve,
+    });
+  });
+  const listed = async () => valuesIn(await memoir('consumers', reader, '--json', '--log', 'consumed'));
+  await expect
+    .poll(listed, { timeout: 20_000 })
+    .toMatchObject([{ name: 'billing', status: 'held', offset: 2, lag: 0 }]);
+  expect((await on('consumed', 'consumers', 'seek', 'billing', '--after', '1')).out).toContain('repeats batch 2');
+  await expect.poll(() => offsets, { timeout: 20_000 }).toEqual([1, 2, 2]);
+  const dir = scratch();
+  await using _control = await openControlSocket(store, { dir });
+  await on('consumed', 'consumers', 'seek', 'billing', '--after', '0', '--control', dir);
+  await expect.poll(() => offsets, { timeout: 20_000 }).toEqual([1, 2, 2, 1, 2]);
+  expect(await on('consumed', 'consumers', 'remove', 'billing')).toMatchObject({ code: 0 });
+  expect(String(await failure)).toContain('was removed');
+  expect(await listed()).toEqual([]);
+});

@@ -1,4 +1,5 @@
 // Followers with and without a name. Each gets the batches from its position on, or an error that says why not.
+import { changeConsumer } from '../../../src/entries/control.js';
 import type { MemoirError } from '../../../src/entries/index.js';
 import { feature, type Feature } from '../harness/feature.js';
 import { ALL_KINDS, ON_A_LOG, SHARED } from '../harness/kinds.js';
@@ -98,6 +99,7 @@ function consumersOf(isNamed: boolean): Feature {
       const { model } = world;
       const running = new Map<string, Follower>();
       const positions = new Map<string, Position>();
+      let hasSkippedRestore = false;
       const listed = (): string[] =>
         world.writer
           .consumers()
@@ -132,6 +134,15 @@ function consumersOf(isNamed: boolean): Feature {
         running.delete(id);
       }
 
+      async function skipAll(id: string): Promise<void> {
+        const position = positions.get(id);
+        if (position === undefined || running.has(id)) return;
+        await changeConsumer(world.writer, { name: id, action: 'seek', after: model.head });
+        position.next = [model.head + 1];
+        hasSkippedRestore ||= position.wasRestored === true;
+        position.wasRestored = false;
+      }
+
       async function read(count: number): Promise<void> {
         for (const id of Array.from(running.keys())) await readBatches(id, running.get(id)!, count);
       }
@@ -158,6 +169,7 @@ function consumersOf(isNamed: boolean): Feature {
             run: (args) => (running.has(args.id) ? stop(args.id) : start(args)),
           }),
           [`let ${title}s read`]: step({ weight: 2, draw: (random) => random.between(1, 6), run: read }),
+          [`move a ${title}`]: step({ weight: isNamed ? 0.5 : 0, draw: (random) => random.pick(IDS), run: skipAll }),
           [`forget a ${title}`]: step({
             weight: isNamed ? 0.5 : 0,
             draw: (random) => random.pick(IDS),
@@ -182,7 +194,8 @@ function consumersOf(isNamed: boolean): Feature {
             position.wasRestored = true;
           }
         },
-        expectsError: (error) => isNamed && world.redefinitions > 0 && (error as MemoirError).reason === 'CopyOutdated',
+        expectsError: (error) =>
+          isNamed && (world.redefinitions > 0 || hasSkippedRestore) && (error as MemoirError).reason === 'CopyOutdated',
         finish: () => read(Infinity),
       };
     },

@@ -38,7 +38,7 @@ async function exported(): Promise<ReadonlyMap<string, ReadonlySet<string>>> {
   await expect(store.transact((tx) => tx.tasks.insert({ id: 1 }))).rejects.toThrow('already has');
   await expect.poll(() => store.stats().effects[0]?.lastError).toBeDefined();
   using _view = store.asOf(0);
-  const following = store.follow();
+  const following = store.follow({ name: 'export', hold: true });
   const found = new Map<string, ReadonlySet<string>>();
   for (const { samples } of parsePrometheus(metrics(store).text()).values())
     for (const { name, labels } of samples) found.set(name, new Set(['instance', ...Object.keys(labels)]));

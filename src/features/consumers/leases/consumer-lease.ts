@@ -1,9 +1,11 @@
 import type { ConsumerRecord, ConsumerRecords, StoredLease } from '../../../log/blocks/block-positions.js';
 import { Cancellation } from '../../../platform/async/abort.js';
-import { MemoirError, show } from '../../../platform/errors.js';
+import { MemoirError } from '../../../platform/errors.js';
 import { platform } from '../../../platform/platform.js';
+import { removedError } from '../consumer-errors.js';
 import type { ConsumerRequest, HoldLimit } from '../consumer-registry.js';
 import type { Progress } from './current-history.js';
+import { revokedId } from './edit-record.js';
 
 /** With the limit on names, all records fit into the 1 MiB that a value has in JetStream. */
 const CONSUMERS_MAX = 1000;
@@ -30,7 +32,7 @@ export type Creation = Progress | MemoirError;
 export class ConsumerLease {
   readonly name: string;
   readonly #id = platform.lineage();
-  readonly #limit: HoldLimit;
+  readonly #options: HoldLimit & Pick<ConsumerRecord, 'hasAfter'>;
   readonly #ms: number;
   /** Undefined once the consumer is known to exist: a loop does not bring back one that was removed. */
   #creation: Creation | undefined;
@@ -51,9 +53,9 @@ export class ConsumerLease {
   failure: MemoirError | undefined;
   isEnded = false;
 
-  constructor({ name, limit }: ConsumerRequest, creation: Creation, ms: number) {
+  constructor({ name, limit, hasAfter }: ConsumerRequest, creation: Creation, ms: number) {
     this.name = name;
-    this.#limit = limit;
+    this.#options = { ...limit, hasAfter: hasAfter === true ? true : undefined };
     this.#creation = creation;
     this.#ms = ms;
   }
@@ -61,6 +63,10 @@ export class ConsumerLease {
   /** False if another process may soon take over, or has done so. */
   get isFresh(): boolean {
     return platform.elapsed() - this.#renewedAt < this.#ms * USABLE_PART;
+  }
+
+  holds({ lease }: ConsumerRecord): boolean {
+    return lease?.id === this.#id;
   }
 
   /** A stored record with what this loop has yet to write to it. */
@@ -77,7 +83,7 @@ export class ConsumerLease {
   propose(records: ConsumerRecords, isFree: (record: ConsumerRecord) => boolean): void {
     const { name } = this;
     if (!records.has(name) && records.size >= CONSUMERS_MAX) this.#creation = tooManyError();
-    const record = this.preview(records.get(name));
+    const record = this.preview(this.#withoutRevoked(records.get(name)));
     const lateAcks = this.#lateAcks;
     lateAcks.proposed = lateAcks.reported;
     if (record === undefined) return;
@@ -89,7 +95,7 @@ export class ConsumerLease {
       records.set(name, { ...record, lateAcks: (record.lateAcks ?? 0) + 1 });
     else if (isWaiting && isFree(record)) {
       const status = record.status === 'invalid' ? 'invalid' : 'held';
-      records.set(name, { ...record, ...this.#limit, status, owner, lease: this.#next() });
+      records.set(name, { ...record, ...this.#options, status, owner, lease: this.#next() });
     } else records.set(name, record);
   }
 
@@ -141,21 +147,22 @@ export class ConsumerLease {
     return platform.elapsed() < this.#pausedUntil;
   }
 
+  /** Once this loop has stopped, nobody needs to wait for the lease that an operator has taken from it. */
+  #withoutRevoked(record: ConsumerRecord | undefined): ConsumerRecord | undefined {
+    const hasStopped = this.term?.ending.aborted ?? true;
+    return hasStopped && record?.lease?.id === revokedId(this.#id) ? { ...record, lease: undefined } : record;
+  }
+
   #created(): ConsumerRecord | undefined {
     const creation = this.#creation;
     if (creation === undefined || creation instanceof MemoirError) return undefined;
-    return { name: this.name, ...creation, ...this.#limit };
+    return { name: this.name, ...creation, ...this.#options };
   }
 
   #next(): StoredLease | undefined {
     const isOver = this.isEnded || this.term?.ending.aborted === true;
     return isOver ? undefined : { id: this.#id, renewals: this.#renewals++, ms: this.#ms };
   }
-}
-
-function removedError(name: string): MemoirError {
-  const message = `the consumer ${show(name)} was removed while this loop did not own it: follow again to create it`;
-  return new MemoirError('OptionInvalid', message, { holder: name });
 }
 
 function tooManyError(): MemoirError {

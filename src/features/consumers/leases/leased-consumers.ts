@@ -3,7 +3,7 @@
 // - A record has a position and at most one lease. All records change together, by compare-and-set.
 // - A loop writes a position only to a record that has its lease, so a former owner changes nothing.
 // - A lease is taken, or its record removed, only if it was given up or has not been renewed for its whole duration.
-//   Its owner stops handing out batches before that.
+//   Its owner stops handing out batches before that. For an operator's changes, see edit-record.ts.
 // - A process reads the records before it removes blocks. Batches are held in the log, not in memory.
 import { copyGraph } from '../../../codecs/values/copy-graph.js';
 import type { BlockLog } from '../../../log/blocks/block-log.js';
@@ -18,9 +18,16 @@ import { SerialQueue } from '../../../platform/async/serial-queue.js';
 import type { Holder, StoredFollowers } from '../../../projections/history/pins.js';
 import type { StoreParts } from '../../../core/store-parts.js';
 import { followingError, noConsumerError } from '../consumer-errors.js';
-import type { ConsumerClaim, ConsumerRegistry, ConsumerRequest, FollowerChecks } from '../consumer-registry.js';
+import type {
+  ConsumerClaim,
+  ConsumerRegistry,
+  ConsumerRequest,
+  FollowerChecks,
+  PositionEdit,
+} from '../consumer-registry.js';
 import { ConsumerLease, type Creation } from './consumer-lease.js';
 import { CurrentHistory } from './current-history.js';
+import { editRecord, type RecordAccess } from './edit-record.js';
 import { LeaseWatch, renewalOf } from './lease-watch.js';
 import { leasedClaim } from './leased-claim.js';
 import { LeasedIterator } from './leased-iterator.js';
@@ -81,15 +88,52 @@ export class LeasedConsumers implements ConsumerRegistry, StoredFollowers {
   }
 
   list(): readonly ConsumerPosition[] {
+    return this.#positions().map((stored) => {
+      const { checkpoint: _, lateAcks: __, hasAfter: ___, ...position } = stored;
+      return position;
+    });
+  }
+
+  async read(): Promise<readonly ConsumerPosition[]> {
+    await this.#update();
+    await this.#parts.sync();
+    await this.#parts.log.findFloor();
+    return this.#positions();
+  }
+
+  async edit(name: string, edit: PositionEdit): Promise<ConsumerPosition> {
+    const access: RecordAccess = {
+      update: (change) => {
+        this.#parts.parts.streams.checkOpen();
+        return this.#update(change);
+      },
+      positionOf: (record) => this.#positionOf(record),
+      progressAt: (offset) => this.#history.at(offset),
+      isOwn: (record) => [...this.#leases].some((lease) => lease.holds(record)),
+      wait: (ms) => platform.wait(ms, this.#closing),
+    };
+    const before = await editRecord(access, name, edit);
+    // A loop of this process continues without waiting for the next update.
+    if (!this.#closing.aborted) await this.#save();
+    return before;
+  }
+
+  whenNamesStored(): Promise<unknown> | undefined {
+    for (const { name } of this.#leases) if (!this.#records.has(name)) return this.#save();
+    return undefined;
+  }
+
+  #positions(): readonly ConsumerPosition[] {
     const records = new Map(this.#records);
     for (const lease of this.#leases) {
       const record = lease.preview(records.get(lease.name));
       if (record !== undefined) records.set(lease.name, record);
     }
-    return [...records.values()].map((record) => {
-      const { checkpoint: _, lateAcks: __, ...position } = positionOf(record);
-      return { ...position, status: this.#statusOf(record) };
-    });
+    return [...records.values()].map((record) => this.#positionOf(record));
+  }
+
+  #positionOf(record: ConsumerRecord): ConsumerPosition {
+    return { ...positionOf(record), status: this.#statusOf(record) };
   }
 
   holders(): readonly Holder[] {

@@ -1,13 +1,15 @@
+import { runStepsNow } from '../../../platform/async/steps.js';
 import { MemoirError } from '../../../platform/errors.js';
 import type { ConsumerPosition, PositionStore } from '../../byte-log.js';
 import { decodePositions, encodePositions } from '../../format/consumer-positions.js';
 import type { Disk } from '../host/disk.js';
-import { readIfExists, writeAtomically } from './atomic-write.js';
+import { createSteps, readIfExists, writeAtomically } from './atomic-write.js';
 import { refusedError } from './file-errors.js';
 import { CONSUMERS } from './file-names.js';
 
 /** Stores the positions of named consumers in a file of the log's folder. */
 export function filePositionStore(disk: Disk, dir: string): PositionStore {
+  const { blocking } = disk;
   return {
     async load() {
       const path = `${dir}/${CONSUMERS}`;
@@ -21,6 +23,15 @@ export function filePositionStore(disk: Disk, dir: string): PositionStore {
         throw refusedError(`cannot write ${dir}/${CONSUMERS}`, error);
       });
     },
+    ...(blocking && {
+      saveSync(positions) {
+        try {
+          runStepsNow(createSteps(blocking, dir, CONSUMERS, encodePositions(positions)));
+        } catch (error) {
+          throw refusedError(`cannot write ${dir}/${CONSUMERS}`, error);
+        }
+      },
+    }),
   };
 }
 

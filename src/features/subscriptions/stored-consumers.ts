@@ -1,0 +1,67 @@
+import type { BlockReader } from '../../log/blocks/block-reader.js';
+import { BlockPositions, positionOf } from '../../log/blocks/block-positions.js';
+import type { PositionStore, ReadableLog } from '../../log/byte-log.js';
+import { entryAt, timeOf } from '../../log/format/stored-entries.js';
+import { platform } from '../../platform/platform.js';
+import type { EditablePositions } from '../consumers/consumer-registry.js';
+import { editRecord, type RecordAccess } from '../consumers/leases/edit-record.js';
+import { checkedPosition } from '../consumers/named-consumers.js';
+import { consumerAdmin, type ConsumerAdmin } from './consumer-admin.js';
+
+/**
+ * The consumers of a log without a store. To change those of a log that is not shared, the caller must be its writer.
+ *
+ * @example
+ * ```ts ignore it needs a log
+ * console.log(await storedConsumers(log, log.positions).list());
+ * ```
+ */
+export function storedConsumers(log: ReadableLog, storage: PositionStore): ConsumerAdmin {
+  return consumerAdmin({
+    positions:
+      storage instanceof BlockPositions ? sharedPositions(log as BlockReader, storage) : ownPositions(log, storage),
+    bounds: () => log,
+    timeOf: (offset) => entryAt(log, offset).then((entry) => entry && timeOf(entry)),
+    clock: platform.clock,
+  });
+}
+
+function ownPositions(log: ReadableLog, storage: PositionStore): EditablePositions {
+  const read = async () => (await storage.load()).map((position) => checkedPosition(position, log));
+  return {
+    read,
+    async edit(name, edit) {
+      const all = await read();
+      const index = all.findIndex((position) => position.name === name);
+      const before = all[index]!;
+      const patch = edit(before);
+      if (patch === 'remove') all.splice(index, 1);
+      else
+        all[index] = {
+          ...before,
+          ...patch,
+          ...(patch.offset !== undefined && { lineage: log.lineage, status: 'held' }),
+        };
+      await storage.save(all);
+      return before;
+    },
+  };
+}
+
+/** Only the generation counts here: other processes move the head, and a failover keeps the offsets. */
+function sharedPositions(log: BlockReader, storage: BlockPositions): EditablePositions {
+  const access: RecordAccess = {
+    update: (change) => storage.update(change),
+    positionOf(record) {
+      const isCurrent = record.generation === log.newest?.generation;
+      return positionOf(isCurrent ? record : { ...record, status: 'invalid' });
+    },
+    progressAt: (offset) => ({ lineage: log.lineage, generation: log.newest!.generation, offset, status: 'held' }),
+    isOwn: () => false,
+    wait: (ms) => platform.wait(ms).then(() => log.refresh()),
+  };
+  return {
+    read: () => storage.load(),
+    edit: (name, edit) => editRecord(access, name, edit),
+  };
+}
