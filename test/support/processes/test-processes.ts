@@ -49,8 +49,9 @@ export class TestProcess {
   #hasEnded = false;
 
   /** @param env variables to add to those of this process */
-  constructor(args: readonly string[], env: NodeJS.ProcessEnv = {}) {
-    this.#child = spawn(process.execPath, args, {
+  constructor(args: readonly string[], env: NodeJS.ProcessEnv = {}, { command = process.execPath, cwd = '.' } = {}) {
+    this.#child = spawn(command, args, {
+      cwd,
       stdio: ['ignore', 'pipe', 'inherit'],
       env: { ...process.env, ...env },
     });
