@@ -244,6 +244,12 @@ export default defineConfig({
         testTimeout: 240_000,
         hookTimeout: 60_000,
       }),
+      project('kafka', {
+        include: ['test/kafka/*.test.ts'],
+        globalSetup: ['test/kafka/install.ts'],
+        testTimeout: 600_000, // only to end a test that hangs
+        hookTimeout: 60_000,
+      }),
       // Without the aliases, which lead to the sources.
       {
         test: {

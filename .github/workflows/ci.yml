@@ -38,6 +38,7 @@ jobs:
           - windows
           - site
           - benchmarks
+          - kafka
           - previous
     steps:
       - uses: actions/checkout@v5

@@ -38,6 +38,9 @@ const OPERATIONS = { insert: 'c', update: 'u', delete: 'd' } as const;
  * Converts the changes of a batch to Debezium's envelope, ready for `JSON.stringify`. A reset of a subscription
  * becomes a truncation of each of its tables. Other markers, and changes of system tables, give nothing.
  *
+ * A truncation has no key, so a compacted Kafka topic refuses it. Send tombstones for the keys that the load lacks
+ * instead, as the manual's Kafka recipe does.
+ *
  * @throws `OptionInvalid`, also if neither the batch nor the options have a `lineage`
  *
  * @example
