@@ -9,6 +9,14 @@ const GENERATED = /^[0-9a-f]{32}$/;
 /** The first digits of the lineage of a copy. They are among those that a crash keeps. */
 const COPY_DIGITS = 'c0b1ed00';
 
+/** The earlier lineages of a log whose database has failed over, was moved or was copied. */
+export interface Ancestry {
+  /** Changes when a restore replaces the content of the log, even under the same lineage. */
+  readonly generation: string | undefined;
+  /** The last offset that an earlier lineage has in common with the current one; undefined if the log cannot tell. */
+  endOf(lineage: string): Promise<number | undefined>;
+}
+
 /** The lineage of a log that was copied, or made by a repair. @param random 32 random hexadecimal digits */
 export function lineageOfCopy(random: string): string {
   return COPY_DIGITS + random.slice(COPY_DIGITS.length);

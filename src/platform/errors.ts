@@ -62,6 +62,7 @@ export type WarningReason =
   | 'SnapshotPartDropped'
   // subscriptions
   | 'AckMissing' | 'AckOnRead' | 'AckOutOfOrder' | 'ResetIgnored' | 'SubscriptionStuck'
+  | 'SubscriptionContinued' | 'SubscriptionPaused'
   // imports
   | 'ClockBehind'
   // many stores
@@ -99,6 +100,7 @@ export interface ErrorFields {
     | 'LogRewound'
     | 'MirrorFailed'
     | 'EventsLost'
+    | 'StoreFailed'
     | 'LeaseLost'
     | 'ServerUnsupported'
     | 'NodeLocal'

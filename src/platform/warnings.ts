@@ -54,6 +54,8 @@ const CODES: Readonly<Record<WarningReason, ErrorCode>> = {
   AckOutOfOrder: 'OptionInvalid',
   ResetIgnored: 'OptionInvalid',
   SubscriptionStuck: 'ConsumerTooSlow',
+  SubscriptionContinued: 'LineageChanged',
+  SubscriptionPaused: 'LineageChanged',
   ClockBehind: 'OptionInvalid',
   UpgradeMissed: 'SchemaIncompatible',
   AddressShared: 'OptionInvalid',
@@ -63,7 +65,7 @@ const CODES: Readonly<Record<WarningReason, ErrorCode>> = {
 };
 
 /** The fields that say what a warning is about. Others, such as `key` and `offset`, only give an example. */
-const SUBJECT = ['table', 'path', 'index', 'event', 'projection', 'effect', 'job', 'holder'] as const;
+const SUBJECT = ['table', 'path', 'index', 'event', 'projection', 'effect', 'job', 'holder', 'lineage'] as const;
 
 /** Warnings about a lasting problem come again, after pauses that double between these limits, in ms. */
 const RECURRING: readonly unknown[] = [

@@ -3,7 +3,8 @@
 
 import type { StoreParts } from '../../core/store-parts.js';
 import type { StoreWriter } from '../../core/store-writer.js';
-import { derivedCopy } from '../../log/lineage.js';
+import { derivedCopy, isSameLog } from '../../log/lineage.js';
+import type { Position } from '../../log/position.js';
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import { ENVIRONMENT_PREFIX } from '../../txn/metadata/reserved-sequences.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
@@ -85,6 +86,11 @@ export function environmentMismatch(environment: string | undefined, sequences: 
 export function effectLineage(lineage: string, sequences: Sequences): string {
   const changedAt = sequences.get(CHANGED);
   return changedAt === undefined ? lineage : derivedCopy(lineage, changedAt);
+}
+
+/** True if the log has become a copy after a position, so that the effects of that time wait for `resume`. */
+export function isCopySince(position: Position, lineage: string, sequences: Sequences): boolean {
+  return !isSameLog(position.lineage, lineage) || (sequences.get(CHANGED) ?? 0) > position.offset;
 }
 
 /** True for the sequences of a batch that records a name. */

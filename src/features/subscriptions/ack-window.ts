@@ -10,6 +10,7 @@ export interface Mark {
 
 /** What an acknowledgement says was handled. */
 export interface Content extends Extra {
+  readonly offset: number;
   readonly changes: readonly AnyChange[];
 }
 
@@ -46,6 +47,10 @@ export class AckWindow {
 
   constructor(listener: AckListener) {
     this.#listener = listener;
+  }
+
+  get oldest(): Content | undefined {
+    return this.#first?.content;
   }
 
   /** Adds a message, and returns the function that acknowledges it. */

@@ -81,6 +81,11 @@ export function storedCheckpoint(stored: Position & { readonly checkpoint?: stri
   return found.offset === stored.offset ? found : { ...empty, versions: found.versions, ignored: found.ignored };
 }
 
+/** False for the position of a named follower, whose checkpoint stays at offset 0. */
+export function isOfSubscription({ offset, checkpoint }: Parameters<typeof storedCheckpoint>[0]): boolean {
+  return checkpoint !== undefined && (offset === 0 || readCheckpoint(checkpoint).offset > 0);
+}
+
 /** For a position that was copied with its log. The reader may have got further in the original, so no table counts. */
 export function inLineage(checkpoint: Checkpoint, lineage: string): Checkpoint {
   if (checkpoint.lineage === lineage) return checkpoint;

@@ -4,20 +4,21 @@ import type { Erases } from '../../log/erasure-batch.js';
 import type { BatchFilter } from '../../log/streams/change-filter.js';
 import { rebuiltBy } from '../derived-tables/build/projection-versions.js';
 import { codeOf } from '../derived-tables/definition/fold-indexes.js';
-import type { ProjectionParts } from '../derived-tables/projections-feature.js';
 import type { Mark } from './ack-window.js';
 import { checkpointWriter, UNFINISHED, type Checkpoint, type CheckpointWriter, type Load } from './checkpoint.js';
 import { tablesOutdatedBy, tableVersions } from './copy-validity.js';
+import type { SubscriptionParts } from './emitter.js';
+import { changedAfter, parentsFirst, parentsOf, withChildren } from './related-tables.js';
 import type { Selection } from './selection.js';
 import type { SubscriptionSettings } from './subscription-settings.js';
 
 /** What the subscriber will have once it has handled all emitted messages, and what it needs of a batch. */
 export class CopyState {
   offset: number;
-  /** The tables that must be loaded before the next batch. */
+  /** The tables that must be loaded before the next batch, parents first. */
   outdated: readonly string[] = [];
   readonly ignored: readonly string[];
-  readonly #parts: ProjectionParts;
+  readonly #parts: SubscriptionParts;
   readonly #settings: SubscriptionSettings;
   readonly #selection: Selection;
   readonly #loads: Map<string, Load>;
@@ -31,7 +32,7 @@ export class CopyState {
   #tableCount = 0;
   #writer: { readonly lineage: string; readonly write: CheckpointWriter } | undefined;
 
-  constructor(parts: ProjectionParts, settings: SubscriptionSettings, start: Checkpoint, lateAcks: number) {
+  constructor(parts: SubscriptionParts, settings: SubscriptionSettings, start: Checkpoint, lateAcks: number) {
     const { selection } = settings;
     this.#lateAcks = lateAcks;
     this.#parts = parts;
@@ -58,6 +59,15 @@ export class CopyState {
       this.#writer = { lineage, write: checkpointWriter({ lineage, ...lists }) };
     }
     return { offset: this.offset, position: this.#writer.write(this.offset, this.#newest, this.#at) };
+  }
+
+  get reached(): Pick<Checkpoint, 'offset' | 'newest' | 'at'> {
+    return { offset: this.offset, newest: this.#newest, at: this.#at };
+  }
+
+  /** Forgets the batches after an offset. The caller must discard the rows. */
+  rewindTo(offset: number): void {
+    this.#moveTo(offset, offset === this.#newest ? this.#at : undefined);
   }
 
   noteLateAcks(count: number): void {
@@ -103,6 +113,19 @@ export class CopyState {
     return hasRows;
   }
 
+  /**
+   * A load has the newest rows, which may refer to rows that the copy has yet to get. So their parents are loaded, too,
+   * unless they are up to date. Returns true if that adds tables.
+   */
+  addLaggingParents(): boolean {
+    const { log, settings } = this.#parts;
+    const parents = this.outdated.flatMap((table) => parentsOf(settings.references, table));
+    const kept = parents.filter((table) => this.#loads.has(table) && !this.outdated.includes(table));
+    const lagging = changedAfter(log, this.offset, kept);
+    this.#markOutdated(lagging);
+    return lagging.length > 0;
+  }
+
   /** @param definitions those that `definitions` has returned at this offset */
   endLoad(offset: number, at: number, definitions: ReadonlyMap<string, string>): void {
     for (const table of this.outdated) {
@@ -139,8 +162,11 @@ export class CopyState {
   }
 
   #markOutdated(tables: readonly string[]): void {
-    const outdated = new Set([...this.outdated, ...tables]);
-    this.outdated = [...new Set([...this.#selection.tables, ...outdated])].filter((table) => outdated.has(table));
+    const { references } = this.#parts.settings;
+    const subscribed = this.#selection.tables;
+    const outdated = withChildren(references, [...this.outdated, ...tables], subscribed);
+    const inOrder = [...new Set([...subscribed, ...outdated])].filter((table) => outdated.has(table));
+    this.outdated = parentsFirst(references, inOrder);
   }
 
   #changesOfCopy({ offset, changes }: AnyBatch): readonly AnyChange[] {
@@ -148,7 +174,7 @@ export class CopyState {
     return changes.filter(isNew).flatMap((change) => this.#selection.ofSelectedRows(change) ?? []);
   }
 
-  #moveTo(offset: number, at: number): void {
+  #moveTo(offset: number, at: number | undefined): void {
     this.offset = this.#newest = offset;
     this.#at = at;
   }

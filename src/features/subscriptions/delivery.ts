@@ -18,7 +18,10 @@ import type { ConsumerTerm } from '../consumers/consumer-registry.js';
 import type { Mark } from './ack-window.js';
 import type { Checkpoint } from './checkpoint.js';
 import { CopyState } from './copy-state.js';
+import type { History } from './copy-validity.js';
 import { batchAt, type Emitter, type SubscriptionParts } from './emitter.js';
+import { findContinuation } from './failover.js';
+import { childrenFirst } from './related-tables.js';
 import { lostHistoryError, type Loss, type Reports } from './subscription-reports.js';
 import type { SubscriptionSettings } from './subscription-settings.js';
 import { TableLoad } from './table-load.js';
@@ -35,6 +38,7 @@ const PROGRESS_MS = 1000;
 export interface DeliveryParts {
   readonly parts: SubscriptionParts;
   readonly settings: SubscriptionSettings;
+  readonly store: History;
   readonly term: ConsumerTerm;
   readonly emitter: Emitter;
   readonly reports: Reports;
@@ -50,6 +54,8 @@ export interface Start {
   readonly loss: Loss | undefined;
   /** True if it is stored already, with the name or by the subscriber. */
   readonly isSaved: boolean;
+  /** True if the log knows that a restore has replaced the history of the position. */
+  readonly isInvalid?: boolean;
   /** True if the subscriber has been told so by another store. */
   readonly isCaughtUp?: boolean;
 }
@@ -66,6 +72,8 @@ export class Delivery {
   readonly #parts: DeliveryParts;
   readonly #copy: CopyState;
   #stamp: HistoryStamp;
+  /** The history that the offset of the copy belongs to. */
+  #origin: { readonly lineage: string; readonly generation: string | undefined } | undefined;
   #loss: Loss | undefined;
   #cursor: Cursor | undefined;
   #isSaved: boolean;
@@ -76,10 +84,15 @@ export class Delivery {
   #progressAt = -Infinity;
   #isCaughtUp: boolean;
 
-  constructor(parts: DeliveryParts, { checkpoint, stamp, loss, isSaved, isCaughtUp = false }: Start) {
+  constructor(
+    parts: DeliveryParts,
+    { checkpoint, stamp, loss, isSaved, isInvalid = false, isCaughtUp = false }: Start,
+  ) {
     this.#parts = parts;
     this.#copy = new CopyState(parts.parts, parts.settings, checkpoint, parts.term.lateAcks);
     this.#stamp = stamp;
+    if (!isInvalid) this.#setOrigin(checkpoint.lineage);
+    parts.reports.position = checkpoint.offset;
     this.#loss = loss;
     this.#isSaved = isSaved;
     this.#isCaughtUp = isCaughtUp;
@@ -179,20 +192,51 @@ export class Delivery {
     }
   }
 
-  /** Starts over with the present rows. @throws if the subscriber needs more than rows */
+  /** Starts over with the present rows. @throws if the subscriber needs batches that are gone */
   *#recover(): Steps<void> {
     const { parts, settings, emitter, moveTo } = this.#parts;
     yield* emitter.whenReady(1);
     const isDeleted = this.#copy.offset + 1 < streamFloor(parts.streams.source);
     const loss = this.#stamp.hasDiverged ? 'replaced' : isDeleted && this.#loss !== 'replaced' ? 'deleted' : this.#loss;
-    if (settings.needsBatches && (loss === 'replaced' || loss === 'deleted'))
-      throw lostHistoryError(parts, settings, loss, this.#copy.offset);
+    if (settings.needsBatches && loss === 'deleted') throw lostHistoryError(parts, settings, loss, this.#copy.offset);
+    if (settings.needsBatches && loss === 'replaced' && !(yield* this.#crossFailover())) return;
+    this.#setOrigin(parts.log.lineage);
     this.#closeCursor();
     this.#stamp = parts.log.stamp();
     this.#loss = undefined;
     this.#copy.discardRows();
     this.#copy.beginLoad();
     moveTo(this.#copy.mark);
+  }
+
+  /** Moves the copy into the current lineage. Returns false if the caller must try again. @throws if it cannot */
+  *#crossFailover(): Steps<boolean> {
+    const { parts, settings, term, emitter, reports } = this.#parts;
+    const { reached } = this.#copy;
+    const origin = this.#origin;
+    const stamp = parts.log.stamp();
+    const mayContinue = origin?.generation !== undefined && origin.generation === parts.streams.ancestry?.generation;
+    const found = mayContinue ? yield* settled(findContinuation(this.#parts, { ...origin, ...reached })) : undefined;
+    if (stamp.wasRestored) return false;
+    if (found === undefined) throw lostHistoryError(parts, settings, 'replaced', reached.offset);
+    if (found.isCopy) {
+      parts.streams.checkOpen();
+      reports.waitsInCopy(found.offset);
+      // The next term reads the position again, which an operator may have moved.
+      term.stepDown();
+      yield emitter.nextChange();
+      return false;
+    }
+    if (found.offset + 1 < streamFloor(parts.streams.source))
+      throw lostHistoryError(parts, settings, 'deleted', found.offset);
+    reports.onFailover(found.offset);
+    this.#copy.rewindTo(found.offset);
+    this.#isSaved = false;
+    return true;
+  }
+
+  #setOrigin(lineage: string): void {
+    this.#origin = { lineage, generation: this.#parts.parts.streams.ancestry?.generation };
   }
 
   /** Emits a reset, the rows and an end mark. If it returns before that, the tables are still outdated. */
@@ -206,6 +250,8 @@ export class Delivery {
     if (!(yield* this.#whenAcknowledged())) return;
     this.#isSaved = true;
     copy.noteLateAcks(term.lateAcks);
+    // The position must name the added tables before their reset.
+    if (copy.addLaggingParents()) return;
     const definitions = copy.definitions();
     const tables = [...copy.outdated];
     const present = tables.filter((table) => definitions.has(table));
@@ -218,7 +264,11 @@ export class Delivery {
     }
     const marker = batchAt(load.offset, load.at);
     try {
-      const reset = { marker: 'reset', tables: [...tables], load: load.id } as const;
+      const reset = {
+        marker: 'reset',
+        tables: childrenFirst(parts.settings.references, tables),
+        load: load.id,
+      } as const;
       if (++this.#loads > LOADS_MAX) reports.onLoadsRepeated();
       emitter.emit(marker, copy.mark, reset, hasRows ? reports.watched(reset) : reset);
       yield* emitter.whenReady(1);

@@ -12,6 +12,7 @@ import type { ConsumerTerm } from '../consumers/consumer-registry.js';
 import type { ProjectionParts } from '../derived-tables/projections-feature.js';
 import { approximateBytes } from '../encoding/stored-batches.js';
 import type { EnvironmentSettings } from '../effects/environment.js';
+import type { ReferenceSettings } from '../references/references-feature.js';
 import { AckWindow, type Content, type Mark } from './ack-window.js';
 import { tagged } from './checkpoint.js';
 import { firstStale } from './copy-validity.js';
@@ -21,7 +22,7 @@ import type { AnyMessage, Extra } from './subscription-types.js';
 
 export type SubscriptionParts = ProjectionParts & {
   readonly erasures: Erasures;
-  readonly settings: EnvironmentSettings;
+  readonly settings: EnvironmentSettings & ReferenceSettings;
 };
 
 export interface EmitterParts {
@@ -57,8 +58,6 @@ const ignore = (): void => undefined;
 export class Emitter {
   /** The position of the last message, or the one that the subscriber has saved. */
   previous: string | undefined;
-  /** True if the last message is a part of a load. */
-  isLoading = false;
   readonly #parts: EmitterParts;
   readonly #window: AckWindow;
   readonly #slice = new TimeSlice(platform);
@@ -84,7 +83,7 @@ export class Emitter {
       },
       onOvertaken: settings.needsOrder ? ({ table }) => parts.reports.onOvertaken(table) : undefined,
     });
-    this.#acks = new HangWatch(settings.ackWaitMs, (_, ms) => parts.reports.onAckMissing(ms));
+    this.#acks = new HangWatch(settings.ackWaitMs, (_, ms) => parts.reports.onAckMissing(ms, this.oldestUnacked));
     const onTermEnded = (): void => {
       if (this.unacked > 0) onLeaseLost();
       this.stop();
@@ -101,6 +100,10 @@ export class Emitter {
 
   get unacked(): number {
     return this.#window.size;
+  }
+
+  get oldestUnacked(): Content | undefined {
+    return this.#window.oldest;
   }
 
   /**
@@ -184,7 +187,6 @@ export class Emitter {
     if (sequences !== undefined) message['sequences'] = sequences;
     if (shown !== undefined) Object.defineProperties(message, Object.getOwnPropertyDescriptors(shown));
     this.previous = position;
-    this.isLoading = extra?.load !== undefined;
     this.#parts.sink.next(message as unknown as AnyMessage);
   }
 
@@ -208,7 +210,8 @@ export class Emitter {
 
   #await(batch: AnyBatch, mark: Mark, extra: Extra | undefined): () => void {
     if (this.unacked === 0) this.#acks.begin(this);
-    if (extra !== undefined) return this.#window.add(mark, { ...extra, changes: batch.changes }, 0);
+    if (extra !== undefined)
+      return this.#window.add(mark, { ...extra, offset: batch.offset, changes: batch.changes }, 0);
     // Unlike the rows of a load, old batches may be in memory only for this subscriber. A quick one has few.
     return this.#window.add(mark, batch, this.unacked < UNMEASURED ? 0 : approximateBytes(batch));
   }

@@ -50,7 +50,8 @@ export function* findStart(parts: StartParts): Steps<Start> {
     return { ...(yield* compare(parts, emptyCheckpoint(firstPosition(log, settings)), true)), isSaved: false };
   const checkpoint = hasAfter ? emptyCheckpoint(term.start) : storedCheckpoint(term.start);
   const isSaved = !hasAfter && term.start.checkpoint !== undefined;
-  if (term.start.status === 'invalid') return { checkpoint, stamp: log.stamp(), loss: 'replaced', isSaved };
+  if (term.start.status === 'invalid')
+    return { checkpoint, stamp: log.stamp(), loss: 'replaced', isSaved, isInvalid: true };
   const wasCopied = isSaved && readCheckpoint(term.start.checkpoint).lineage !== checkpoint.lineage;
   if (wasCopied && settings.selection.eventTypes.length > 0) parts.reports.onPositionCopied(checkpoint.offset);
   return { ...(yield* compare(parts, checkpoint, true)), isSaved };

@@ -51,6 +51,7 @@ export class ChangeSubscriber {
   isEnded = false;
   readonly #source: Source;
   readonly #sink: SafeSink<AnyMessage>;
+  readonly #isAfterFailure: boolean;
   #claim: ConsumerClaim | undefined;
   #emitter: Emitter | undefined;
   #isClosing = false;
@@ -58,6 +59,7 @@ export class ChangeSubscriber {
   constructor(source: Source, sink: SafeSink<AnyMessage>) {
     this.#source = source;
     this.#sink = sink;
+    this.#isAfterFailure = source.parts.feed.failure !== undefined;
   }
 
   get isWorking(): boolean {
@@ -88,12 +90,12 @@ export class ChangeSubscriber {
       if (this.#isOver) return;
       this.#end();
       await (reports.onFailed(error) ? platform.wait(REPEAT_MS) : platform.pause());
-      this.#sink.error(error);
+      this.#sink.error(this.#storeFailure ?? error);
     }
   }
 
   unsubscribe(): void {
-    if (this.#end() && this.isWorking) this.#source.reports.onAbandoned(this.#emitter!.isLoading ? 'load' : 'batch');
+    if (this.#end() && this.isWorking) this.#source.reports.onAbandoned(this.#emitter!.oldestUnacked!);
   }
 
   /** Emits no more, and lets the subscriber handle what it has got. Does not wait unless `isWorking`. */
@@ -103,9 +105,15 @@ export class ChangeSubscriber {
     if (this.isWorking) await this.#emitter!.drain(isContested ? SHARED_PAUSE_MS : undefined);
     const unacked = this.#emitter?.unacked ?? 0;
     if (!this.#end()) return;
+    if (this.#storeFailure !== undefined) return this.#sink.error(this.#storeFailure);
     // Only an error makes operators drop the messages that they have buffered, and which the next owner gets.
     if (unacked > 0) this.#sink.error(closedEarlyError(this.#source.settings, unacked));
     else this.#sink.complete();
+  }
+
+  /** A subscriber that comes after the failure finds a closed store, so that `retry` ends. */
+  get #storeFailure(): MemoirError | undefined {
+    return this.#isAfterFailure ? undefined : this.#source.parts.feed.failure;
   }
 
   get #isStoreClosing(): boolean {
@@ -140,6 +148,7 @@ export class ChangeSubscriber {
       // The offset belongs to a history that is gone.
       if (stamp.hasDiverged) return;
       term.advance(offset, position);
+      source.reports.position = offset;
       if (source.latest === this) source.remembered = { position, stamp };
     };
     const moveTo = (mark: Mark): void => {
@@ -148,12 +157,19 @@ export class ChangeSubscriber {
     };
     const onLateAck = (content: Content): void => this.#onLateAck(term, content);
     const onLeaseLost = (): void => {
-      if (this.#end()) this.#sink.error(leaseLostError(settings));
+      if (this.#end()) this.#sink.error(this.#storeFailure ?? leaseLostError(settings));
     };
     const emitter = new Emitter({ ...source, term, sink: this.#sink, onProgress, onLateAck, onLeaseLost });
     this.#emitter = emitter;
     source.owner.emitter = emitter;
-    await emitter.drive(deliver({ ...source, remembered, term, emitter, moveTo }));
+    await emitter.drive(this.#steps({ ...source, remembered, term, emitter, moveTo }));
+  }
+
+  *#steps(parts: StartParts): Steps<void> {
+    const delivery = new Delivery(parts, yield* findStart(parts));
+    if (parts.relay !== undefined) parts.relay.reader = delivery;
+    yield* delivery.run();
+    if (this.#storeFailure !== undefined) throw this.#storeFailure;
   }
 
   /** The handler may have overwritten what a successor has written. */
@@ -175,10 +191,4 @@ export class ChangeSubscriber {
     this.#claim?.release();
     return true;
   }
-}
-
-function* deliver(parts: StartParts): Steps<void> {
-  const delivery = new Delivery(parts, yield* findStart(parts));
-  if (parts.relay !== undefined) parts.relay.reader = delivery;
-  yield* delivery.run();
 }

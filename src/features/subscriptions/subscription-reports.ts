@@ -4,6 +4,7 @@ import { MemoirError, show, type ErrorFields, type WarningReason } from '../../p
 import { messageOf } from '../../platform/error-message.js';
 import { platform } from '../../platform/platform.js';
 import { showDuration } from '../../platform/scheduling/hang-watch.js';
+import type { Content } from './ack-window.js';
 import type { SubscriptionSettings } from './subscription-settings.js';
 import type { Extra } from './subscription-types.js';
 
@@ -17,10 +18,16 @@ const REPEATS = 3;
 interface Failures {
   count: number;
   since: number;
+  /** The oldest message that the last of them has not acknowledged. */
+  message?: Unacked;
 }
+
+type Unacked = Pick<Content, 'offset'> & { readonly load?: string | undefined };
 
 /** The warnings of a name or an Observable, across its subscriptions: `retry` hides their errors. */
 export class Reports {
+  /** The offset up to which all is acknowledged; undefined until the subscription has found its start. */
+  position: number | undefined;
   readonly #parts: StoreParts;
   readonly #settings: SubscriptionSettings;
   /** Counted separately: a subscriber without a name completes a load between its failures at batches. */
@@ -38,17 +45,19 @@ export class Reports {
   }
 
   onSubscribed(): void {
-    for (const { count, since } of Object.values(this.#failures)) {
+    for (const { count, since, message } of Object.values(this.#failures)) {
       const ms = platform.elapsed() - since;
       if (count < REPEATS || ms < this.#settings.ackWaitMs) continue;
       const what = `has begun again ${count} times in ${showDuration(ms)}`;
-      this.stuck(`${what}, and got no further. Log the error of its subscriber before \`retry\``);
+      const advice = 'Log the error of its subscriber before `retry`';
+      this.#warnAt('SubscriptionStuck', `${what}, and got no further. ${advice}`, message);
     }
   }
 
   /** The subscriber has left before it has acknowledged all messages. */
-  onAbandoned(during: 'load' | 'batch'): void {
-    const failures = this.#failures[during];
+  onAbandoned({ offset, load }: Unacked): void {
+    const failures = this.#failures[load === undefined ? 'batch' : 'load'];
+    failures.message = { offset, load };
     if (failures.count++ === 0) failures.since = platform.elapsed();
     this.#isResetUnread = false;
   }
@@ -69,10 +78,10 @@ export class Reports {
     this.#hasFailed = false;
   }
 
-  onAckMissing(ms: number): void {
+  onAckMissing(ms: number, message: Unacked | undefined): void {
     const advice = 'Call `ack()` of every message, also of markers and of those that you leave out';
     const what = `has waited ${showDuration(ms)} for an acknowledgement. ${advice}`;
-    this.#warn('AckMissing', `${what}. If one may take so long, raise \`ackWaitMs\``);
+    this.#warnAt('AckMissing', `${what}. If one may take so long, raise \`ackWaitMs\``, message);
   }
 
   onOvertaken(table: string): void {
@@ -100,6 +109,20 @@ export class Reports {
     this.#warn('CopyOutdated', `${what}. If it has got further in the original, its target has those events, too`, {
       offset,
     });
+  }
+
+  onFailover(offset: number): void {
+    const what =
+      `continues after offset ${offset}, following a failover or a move of the database. Events and changes that ` +
+      'it has delivered may repeat, with other ids, or may have been lost from the log';
+    this.#warn('SubscriptionContinued', what, { offset, lineage: this.#parts.log.lineage });
+  }
+
+  waitsInCopy(offset: number): void {
+    const what =
+      'waits, because the log is a copy, and the original may deliver the same events. If the copy replaces the ' +
+      `original, or has its own target, run \`memoir consumers SOURCE seek NAME --after ${offset}\` to skip nothing`;
+    this.#warn('SubscriptionPaused', what, { offset: offset + 1 });
   }
 
   onCaughtUp(): void {
@@ -135,11 +158,20 @@ export class Reports {
 
   waitsForRelease(event: string, offset: number): void {
     const cause = `batch ${offset} has events of the type ${event}, which only a newer release defines`;
-    this.stuck(`waits for that release: ${cause}. To go on without them, name the type in \`drop\``, { event, offset });
+    const what = `waits for that release: ${cause}. To go on without them, name the type in \`drop\``;
+    this.#warn('SubscriptionStuck', what, { event, offset });
   }
 
-  stuck(what: string, fields?: ErrorFields): void {
-    this.#warn('SubscriptionStuck', what, fields);
+  stuck(what: string): void {
+    this.#warnAt('SubscriptionStuck', what, undefined);
+  }
+
+  /** Names the offset of the message that holds the subscription up, or else that of the next batch. */
+  #warnAt(reason: WarningReason, what: string, message: Unacked | undefined): void {
+    const offset = message?.offset ?? (this.position === undefined ? undefined : this.position + 1);
+    if (offset === undefined) return this.#warn(reason, what);
+    const place = message?.load === undefined ? 'at' : 'in a load of the rows at';
+    this.#warn(reason, `${what}. It is stuck ${place} offset ${offset}`, { offset });
   }
 
   #warnOfUnreadReset(): void {
@@ -171,10 +203,11 @@ export function lostHistoryError(
     ...(hasAfter ? ['delete the position that you have saved'] : []),
     name === undefined ? 'call `changes` again' : `call \`await store.removeConsumer(${show(name)})\``,
   ].join(', and ');
+  const seek = name === undefined || hasAfter ? '' : 'To choose where it continues, seek with `memoir consumers`. ';
   const alternative = initial ? 'name its `tables` and no `events`' : 'pass `initial: true`';
   const message =
     `the subscription ${show(holder)} cannot get the ${initial ? 'events' : 'batches'} after offset ${offset}: ` +
-    `${cause}. To begin again at \`from\`, or at the present, ${restart}. ` +
+    `${cause}. ${seek}To begin again at \`from\`, or at the present, ${restart}: that skips all earlier batches. ` +
     `If it only keeps a copy of rows, ${alternative}`;
   const fields = { reason: 'EventsLost', holder, requested: offset + 1, lineage, floor, head } as const;
   return new MemoirError(loss === 'replaced' ? 'LineageChanged' : 'OffsetCompacted', message, fields);

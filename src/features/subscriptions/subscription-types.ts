@@ -24,6 +24,10 @@ interface SubscriptionFields extends Pick<FollowOptions, 'holdLimit'> {
    * one state, but can be ahead of the others until the subscriber has caught up. A new name in `tables` loads that
    * table, and the tables of a store from `project` are loaded whenever it starts. Without `tables`, a reset also names
    * the tables that the store no longer has.
+   *
+   * A load includes the subscribed tables that refer to its tables, and those that they refer to unless the copy is
+   * known to have all their changes. The reset lists children first, and the rows come parents first. Rows of one table
+   * come by primary key, so a target cannot enforce a reference within a table, or a cycle, during a load.
    */
   readonly initial?: boolean;
   /**

@@ -3,6 +3,7 @@ import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import type { ByteLog, LogCaps, LogChange, LogRewrite, LogStart, WrittenSchema } from '../byte-log.js';
 import { lineageAfterCrash } from '../lineage.js';
+import { BlockAncestry } from './ancestry.js';
 import { BlockAppender, type BlockChanges, type SendBlock } from './block-appender.js';
 import { follows, isLost, renewedError } from './block-chain.js';
 import { BlockPositions } from './block-positions.js';
@@ -45,6 +46,7 @@ export class BlockLog extends BlockReader implements ByteLog {
   readonly history?: 'all';
   readonly rewrite?: (change: LogChange) => Promise<LogRewrite>;
   readonly positions?: BlockPositions;
+  readonly ancestry: BlockAncestry;
   readonly syncs = new DurationHistogram();
   readonly #store: BlockStore;
   readonly #member: Member;
@@ -69,6 +71,7 @@ export class BlockLog extends BlockReader implements ByteLog {
     this.#member = member;
     this.#warnings.sendTo(member.onError);
     this.#appender = new BlockAppender(store, member.process);
+    this.ancestry = new BlockAncestry(store, this);
     this.caps = { bodyBytesMax: store.bytesMax - HEADER_BYTES_MAX, durability: store.durability };
     if (store.history !== undefined) this.history = store.history;
     if (store.transaction !== undefined) this.rewrite = (change) => this.#rewrite(change);

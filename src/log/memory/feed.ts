@@ -1,4 +1,5 @@
 import { detached } from '../../platform/async/async-context.js';
+import type { MemoirError } from '../../platform/errors.js';
 import type { AnyBatch } from '../batch.js';
 import type { Log } from '../log.js';
 import type { Subscribers } from '../streams/subscribers.js';
@@ -22,6 +23,8 @@ export interface Listener {
  * one.
  */
 export class Feed {
+  /** Set before `close` if the store ends by itself. Running streams end with it. */
+  failure: MemoirError | undefined;
   readonly #log: Log;
   readonly #subscribers: Subscribers;
   readonly #onError: (error: unknown) => void;

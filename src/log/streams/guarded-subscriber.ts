@@ -1,6 +1,7 @@
 import { Subscriber, type Observer } from 'rxjs';
 
 import { isThenable } from '../../platform/async/promises.js';
+import { MemoirError } from '../../platform/errors.js';
 
 /** Called with every error that a subscriber throws. */
 export type OnError = (error: unknown) => void;
@@ -25,7 +26,10 @@ export class GuardedSubscriber<A> extends Subscriber<A> {
   override error(failure: unknown): void {
     if (this.#isDone || this.closed) return;
     this.#isDone = true;
-    this.#call(() => (this.#observer.error ? this.#observer.error(failure) : this.#onError(failure)));
+    // A store reports its own failure.
+    const isReported = failure instanceof MemoirError && failure.reason === 'StoreFailed';
+    if (this.#observer.error) this.#call(() => this.#observer.error!(failure));
+    else if (!isReported) this.#call(() => this.#onError(failure));
     this.#end();
   }
 

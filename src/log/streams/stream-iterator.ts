@@ -26,7 +26,7 @@ const ANSWERED = Promise.resolve();
 
 /**
  * A stream as an async iterator. It reads only on demand, and listens to the log only while a caller waits. After the
- * store has closed, it returns the remaining items and ends.
+ * store has closed, it returns the remaining items and ends; if the store has failed, it throws once.
  */
 export class StreamIterator extends InteropIterator<AnyBatch | Marker> {
   readonly #cursor: Cursor;
@@ -83,7 +83,9 @@ export class StreamIterator extends InteropIterator<AnyBatch | Marker> {
     // Otherwise the last batch would stay in memory.
     if (--this.#unanswered === 0) this.#last = ANSWERED;
     if (item !== undefined) return { done: false, value: item };
+    const failure = this.#ended ? undefined : this.#feed.failure;
     this.#end();
+    if (failure !== undefined) throw failure;
     return { done: true, value: undefined };
   }
 

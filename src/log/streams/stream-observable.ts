@@ -2,7 +2,7 @@ import type { Observable } from 'rxjs';
 
 import type { AnyBatch } from '../batch.js';
 import { Cursor, type Marker, type StreamPlan, type StreamSource } from './cursor.js';
-import type { Listener } from '../memory/feed.js';
+import type { Feed, Listener } from '../memory/feed.js';
 import { GuardedObservable } from './guarded-observable.js';
 import type { OnError } from './guarded-subscriber.js';
 import type { SafeSink } from './safe-sink.js';
@@ -19,7 +19,7 @@ export function observeStream(
   return new GuardedObservable<AnyBatch | Marker>(onError, (sink) => {
     const { feed } = source;
     const cursor = new Cursor(source, plan);
-    const listener = new ObservableListener(cursor, sink);
+    const listener = new ObservableListener(cursor, sink, feed.closed ? undefined : feed);
     const removes = [feed.add(listener), register(cursor), () => cursor.close()];
     cursor.onLoaded = () => listener.pump();
     listener.pump();
@@ -34,11 +34,14 @@ export function observeStream(
 class ObservableListener implements Listener {
   readonly #cursor: Cursor;
   readonly #sink: SafeSink<AnyBatch | Marker>;
+  /** Undefined if the store had ended before the subscription, which then completes, so that `retry` ends. */
+  readonly #feed: Feed | undefined;
   #busy = false;
   /** True once the store has closed; the subscriber still receives the batches that remain. */
   #storeClosed = false;
 
-  constructor(cursor: Cursor, sink: SafeSink<AnyBatch | Marker>) {
+  constructor(cursor: Cursor, sink: SafeSink<AnyBatch | Marker>, feed: Feed | undefined) {
+    this.#feed = feed;
     this.#cursor = cursor;
     this.#sink = sink;
   }
@@ -67,7 +70,9 @@ class ObservableListener implements Listener {
         if (item === undefined) break;
         this.#sink.next(item);
       }
-      if (this.#storeClosed) this.#sink.complete();
+      if (!this.#storeClosed) return;
+      if (this.#feed?.failure === undefined) this.#sink.complete();
+      else this.#sink.error(this.#feed.failure);
     } catch (error) {
       this.#sink.error(error);
     } finally {

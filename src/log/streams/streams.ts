@@ -15,6 +15,7 @@ import { StreamIterator, type PositionTracker } from './stream-iterator.js';
 import { observeStream } from './stream-observable.js';
 import type { Feed } from '../memory/feed.js';
 import type { OnError } from './guarded-subscriber.js';
+import type { Ancestry } from '../lineage.js';
 import type { Log } from '../log.js';
 import { offsetOf, timeOfBound, type Bound } from '../position.js';
 import { RELAY, type Relay } from './relay.js';
@@ -70,6 +71,8 @@ export const STREAM_OPTIONS = [
 export class Streams {
   /** Where streams read the batches that are no longer in memory; undefined if there is no such place. */
   stored: StoredSource | undefined;
+  /** Of a store that writes to a shared log. */
+  ancestry: Ancestry | undefined;
   /** Runs a search that has to wait for the stored log. */
   inSlices: ((work: (pacer: Pacer) => Steps<number>) => Promise<number>) | undefined;
   readonly #times: Pick<StreamParts, 'offsetSince' | 'clock'>;

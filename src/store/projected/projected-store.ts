@@ -7,6 +7,7 @@ import { createBatch, type AnyBatch, type AnyChange } from '../../log/batch.js';
 import { NO_EVENTS } from '../../log/format/batch-coder.js';
 import type { Listener } from '../../log/memory/feed.js';
 import { compactedError, inFutureError, offsetOf, type Position } from '../../log/position.js';
+import { storeFailedError } from '../../log/streams/store-failure.js';
 import type { Skipped } from '../../log/skipped.js';
 import { hashRows } from '../../features/state-hashes/rows-hash.js';
 import { copyRows } from '../../features/snapshots/snapshot-loader.js';
@@ -140,6 +141,7 @@ export class ProjectionFollower<S extends Tables>
   }
 
   end(): void {
+    this.#parts.feed.failure ??= this.#start.source.feed.failure;
     this.close();
   }
 
@@ -176,6 +178,7 @@ export class ProjectionFollower<S extends Tables>
     } catch (error) {
       if (this.#isOver()) return;
       this.#failure = error as MemoirError;
+      this.#parts.feed.failure = storeFailedError(error);
       this.#parts.settings.onError(error);
       this.close();
     }

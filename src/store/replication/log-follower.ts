@@ -5,6 +5,7 @@ import { backoffMs, type Backoff } from '../../platform/scheduling/backoff.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { FollowedLog } from '../../log/byte-log.js';
+import { storeFailedError } from '../../log/streams/store-failure.js';
 import { definitionsOf } from '../../projections/tables/engine-definitions.js';
 import { MemoryCommitter, type Committer } from '../../txn/commit/committer.js';
 import type { FullParts } from '../full-parts.js';
@@ -136,6 +137,7 @@ export class LogFollower {
       }
     } catch (error) {
       if (this.#isOver()) return;
+      this.parts.feed.failure = storeFailedError(error);
       this.parts.settings.onError(error);
       this.#end();
       await this.#source.close().catch((failure: unknown) => this.parts.settings.onError(failure));

@@ -7,6 +7,7 @@ import type { BlockReader } from '../../log/blocks/block-reader.js';
 import { continues, isMarker, LogMoved, type Block } from '../../log/blocks/block.js';
 import type { SharedLogPlan } from '../../log/blocks/shared-log.js';
 import type { LogEntry } from '../../log/byte-log.js';
+import { storeFailedError } from '../../log/streams/store-failure.js';
 import { Cancellation, onAbort } from '../../platform/async/abort.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
@@ -181,6 +182,7 @@ export class BlockReceiver {
     // Without heartbeats, another process takes over.
     void election.close();
     queue.takeBack(() => unreadableError(error));
+    parts.feed.failure = storeFailedError(error);
     parts.settings.onError(error);
     parts.streams.close();
   }

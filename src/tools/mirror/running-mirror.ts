@@ -52,6 +52,8 @@ export class RunningMirror implements Mirror {
         if (this.#isIdle) this.#schedule(DELAY_MS);
       },
       complete: () => void this.close(),
+      // The store has failed, and has reported that.
+      error: () => void this.close(),
     });
     this.#start();
   }

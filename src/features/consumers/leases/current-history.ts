@@ -2,6 +2,7 @@ import type { BlockLog } from '../../../log/blocks/block-log.js';
 import type { ConsumerRecord, ConsumerRecords } from '../../../log/blocks/block-positions.js';
 import type { ReadOnlyLog } from '../../../log/log.js';
 import type { HistoryStamp } from '../../../log/history-stamp.js';
+import type { Position } from '../../../log/position.js';
 
 export type Progress = Pick<ConsumerRecord, 'lineage' | 'generation' | 'offset' | 'status' | 'checkpoint'>;
 
@@ -31,8 +32,30 @@ export class CurrentHistory {
     return { lineage: this.#log.lineage, generation: this.#generations.at(-1)!, offset, status: 'held' };
   }
 
-  has({ lineage, generation, status }: Progress): boolean {
-    return status !== 'invalid' && lineage === this.#log.lineage && this.#generations.includes(generation);
+  has(progress: Progress): boolean {
+    return progress.lineage === this.#log.lineage && this.isInGeneration(progress);
+  }
+
+  /** True for a position that was not replaced by a restore. It may be from before a failover, a move or a copy. */
+  isInGeneration({ generation, status }: Progress): boolean {
+    return status !== 'invalid' && this.#generations.includes(generation);
+  }
+
+  /** Looks up the earlier lineages of records, for `isInherited` and `heldAfter`. */
+  async findAncestors(records: ConsumerRecords): Promise<void> {
+    for (const record of records.values())
+      if (this.isInGeneration(record)) await this.#blocks.ancestry.endOf(record.lineage);
+  }
+
+  /** True for a position in an earlier lineage that the current one continues. */
+  isInherited(progress: Progress): boolean {
+    return this.isInGeneration(progress) && this.#blocks.ancestry.knownEndOf(progress.lineage) !== undefined;
+  }
+
+  /** The offset after which a position needs the batches. An inherited one also needs a block of its own lineage. */
+  heldAfter({ lineage, offset }: Position): number {
+    const end = this.#blocks.ancestry.knownEndOf(lineage);
+    return end === undefined ? offset : Math.max(0, Math.min(offset, end - 1));
   }
 
   /** Moves positions across restores that have only skipped ahead, which other processes cannot recognize. */

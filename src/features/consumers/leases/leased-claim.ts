@@ -37,7 +37,7 @@ export function leasedClaim(parts: LeasedClaimParts): ConsumerClaim {
 function termOf(term: Term, { history, lease, save }: LeasedClaimParts): ConsumerTerm {
   const { start, ending } = term;
   return {
-    start: history.has(start) ? start : { ...start, status: 'invalid' },
+    start: history.isInGeneration(start) ? start : { ...start, status: 'invalid' },
     ending,
     get isFresh() {
       return lease.isFresh;

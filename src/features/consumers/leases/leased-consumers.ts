@@ -44,6 +44,8 @@ export interface LeasedConsumersParts {
   readonly log: BlockLog;
   readonly takeoverMs: number;
   readonly sync: () => Promise<void>;
+  /** Unlike a follower, a subscription continues after a failover. */
+  readonly isOfSubscription: (position: ConsumerPosition) => boolean;
 }
 
 type Change = (records: ConsumerRecords, isFree: (record: ConsumerRecord) => boolean) => void;
@@ -138,10 +140,10 @@ export class LeasedConsumers implements ConsumerRegistry, StoredFollowers {
 
   holders(): readonly Holder[] {
     const since = this.#openedAt;
-    return this.#held.map(({ name, offset }) => ({
+    return this.#held.map(({ name, lineage, offset }) => ({
       kind: 'cursor',
       label: `the consumer ${name}`,
-      offset,
+      offset: this.#history.heldAfter({ lineage, offset }),
       since,
       bytes: 0,
     }));
@@ -223,7 +225,7 @@ export class LeasedConsumers implements ConsumerRegistry, StoredFollowers {
 
   #stop(): void {
     this.#closing.abort();
-    for (const lease of this.#leases) lease.end();
+    for (const lease of this.#leases) lease.end(this.#parts.parts.feed.failure);
   }
 
   /** Returns false if the store is closing. */
@@ -264,11 +266,13 @@ export class LeasedConsumers implements ConsumerRegistry, StoredFollowers {
       for (const lease of leases) lease.accept(this.#records, askedAt);
       // A late acknowledgement may have come meanwhile.
       if (this.#updates.size === 1) for (const lease of ended) this.#leases.delete(lease);
+      await this.#history.findAncestors(this.#records);
     });
   }
 
   #statusOf(record: ConsumerRecord): ConsumerStatus {
-    if (!this.#history.has(record)) return 'invalid';
+    const continues = this.#history.isInherited(record) && this.#parts.isOfSubscription(record);
+    if (!this.#history.has(record) && !continues) return 'invalid';
     return record.offset + 1 < this.#parts.log.floor ? 'released' : (record.status ?? 'held');
   }
 

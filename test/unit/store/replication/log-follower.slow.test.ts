@@ -256,7 +256,7 @@ describe('a read-only store', () => {
     const segments = readdirSync(dir).filter((name) => name.startsWith('log-'));
     writeFileSync(join(dir, 'log-0000000000000010.avro'), new Uint8Array(100));
     expect(segments.length).toBeGreaterThan(1);
-    await eventually(() => expect(seen).toEqual(['end']));
+    await eventually(() => expect(seen).toEqual(['StoreClosed']));
     expect(errors.splice(0)).toMatchObject([{ code: expect.stringMatching(/Damaged|FormatUnknown/) as string }]);
     expect([reader.head, reader.now().items.size]).toEqual([9, 7]);
     await reader.close();
@@ -269,7 +269,7 @@ describe('a read-only store', () => {
     const reader = await read();
     const seen = received(reader);
     rmSync(dir, { recursive: true });
-    await eventually(() => expect(seen).toEqual(['end']));
+    await eventually(() => expect(seen).toEqual(['StoreClosed']));
     expect(errors.splice(0)).toMatchObject([{ code: 'LineageChanged' }]);
     expect([reader.head, reader.now().items.size]).toEqual([3, 3]);
     await reader.close();
@@ -288,7 +288,7 @@ describe('a read-only store', () => {
     const bytes = readFileSync(path);
     bytes[bytes.length - 30]! ^= 1;
     writeFileSync(path, bytes);
-    await eventually(() => expect(seen).toEqual(['end']));
+    await eventually(() => expect(seen).toEqual(['StoreClosed']));
     expect(errors.splice(0)).toMatchObject([{ code: 'Damaged' }]);
     expect([reader.head, reader.now().items.size]).toEqual([3, 3]);
     await reader.close();

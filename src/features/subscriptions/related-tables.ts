@@ -1,0 +1,48 @@
+// A target may have the store's foreign keys. A child is a table whose rows refer to those of its parent.
+
+import type { Log } from '../../log/log.js';
+import type { References } from '../references/references.js';
+
+/** Limits the synchronous search for changes. */
+const SEARCHED_BATCHES_MAX = 1000;
+
+/** Adds the subscribed tables that deleting the rows of `tables` would cascade to, or be refused by. */
+export function withChildren(
+  references: References,
+  tables: readonly string[],
+  subscribed: readonly string[],
+): ReadonlySet<string> {
+  const all = new Set(tables);
+  for (const parent of all)
+    for (const { table } of references.to(parent)) if (subscribed.includes(table)) all.add(table);
+  return all;
+}
+
+export function parentsOf(references: References, table: string): readonly string[] {
+  return references.from(table).map(({ target }) => target);
+}
+
+export function parentsFirst(references: References, tables: readonly string[]): readonly string[] {
+  return sorted(tables, (table) => parentsOf(references, table));
+}
+
+export function childrenFirst(references: References, tables: readonly string[]): readonly string[] {
+  return sorted(tables, (parent) => references.to(parent).map(({ table }) => table));
+}
+
+/** Those of `tables` that the batches after an offset may change. */
+export function changedAfter(log: Log, offset: number, tables: readonly string[]): readonly string[] {
+  if (tables.length === 0 || offset + 1 < log.floor || log.head - offset > SEARCHED_BATCHES_MAX) return tables;
+  const changed = new Set<string>();
+  for (let next = offset + 1; next <= log.head; next++)
+    for (const { table } of log.at(next).changes) changed.add(table);
+  return tables.filter((table) => changed.has(table));
+}
+
+/** A topological sort. It keeps the order of tables without references, and breaks a cycle where it enters it. */
+function sorted(tables: readonly string[], predecessorsOf: (table: string) => readonly string[]): readonly string[] {
+  const unvisited = new Set(tables);
+  const visit = (table: string): readonly string[] =>
+    unvisited.delete(table) ? [...predecessorsOf(table).flatMap(visit), table] : [];
+  return tables.flatMap(visit);
+}
