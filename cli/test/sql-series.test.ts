@@ -37,6 +37,29 @@ describe('memoir sql --every', () => {
     });
   });
 
+  it.each(['2025-03-01', '2025-03-01T00:00+01:00'])('counts months from %s in a time zone', async (from) => {
+    const series = ['--every', '1mo', '--from', from, '--to', '2025-04-01', '--time-zone', 'Europe/Berlin', '--json'];
+    expect(valuesIn(await memoir('sql', await folder(), COUNT, ...series))).toEqual([
+      { at: '2025-02-28T23:00:00.000Z', offset: 0, n: 0 },
+      { at: '2025-03-31T22:00:00.000Z', offset: 3, n: 3 },
+    ]);
+  });
+
+  it('begins yesterday at the local midnight', async () => {
+    const series = ['--every', '1w', '--from', 'yesterday', '--time-zone', 'Asia/Tokyo', '--json'];
+    const points = valuesIn(await memoir('sql', await folder(), COUNT, ...series));
+    expect(points).toMatchObject([{ at: expect.stringContaining('T15:00:00') }]);
+  });
+
+  it.each([
+    ['name of a time zone', ['Mars/Base', '--every', '1d']],
+    ['add --every', ['Europe/Berlin']],
+    ['did not happen', ['Europe/Berlin', '--every', '1d', '--from', '2025-03-30T02:30']],
+  ])('refuses a wrong use of --time-zone with "%s"', async (message, rest) => {
+    const { code, err } = await memoir('sql', await folder(), COUNT, '--time-zone', ...rest);
+    expect([code, err]).toEqual([2, expect.stringContaining(message)]);
+  });
+
   it('goes on until now', async () => {
     const last = valuesIn(await memoir('sql', await folder(), COUNT, '--every', '1y', '--json')).at(-1);
     expect(last).toEqual({ at: `${new Date().getUTCFullYear()}-01-01T00:00:00.000Z`, offset: 3, n: 3 });

@@ -17,7 +17,9 @@ export function* readDiff(parts: StoreParts, from: Bound, to: Bound, pacer: Pace
   const last = yield* offsetUntil(parts, to, pacer);
   // An offset means the state after its batch, so the batch before the floor is a valid end, too.
   const checked = (offset: number): number => startOffset(retained, offset + 1, retained.floorFor(pacer)) - 1;
-  return handOutChanges(yield* diff(retained.reader(pacer), checked(first), checked(last)), settings.development);
+  const ends = [checked(first), checked(last)] as const;
+  const changes = yield* parts.pastChecks?.diff(...ends, pacer) ?? diff(retained.reader(pacer), ...ends);
+  return handOutChanges(changes, settings.development);
 }
 
 /** Implements `history` and `historyAsync`. */
@@ -34,6 +36,7 @@ export function* readRowHistory(
   const range = {
     from: from === undefined ? floor : startOffset(retained, yield* offsetSince(parts, from, pacer), floor),
     to: to === undefined ? retained.head : yield* offsetUntil(parts, to, pacer),
+    isExplicit: from !== undefined,
   };
   if (to !== undefined) retained.checkState(range.to, pacer);
   const ref = { table, key: table.toPrimaryKey(row.key) };
@@ -41,7 +44,8 @@ export function* readRowHistory(
   // The changes of a row that was inserted in the range are taken to be complete.
   const isOlder = changes.length === 0 ? isKnownAt(parts, ref, range.to) : changes[0]!.kind !== 'insert';
   if (from === undefined && isOlder) warnOfMissingHistory(parts, 'history', pacer, row.table);
-  return handOutHistory(changes, parts.settings.development);
+  const checked = parts.pastChecks ? yield* parts.pastChecks.history(ref, range, changes, pacer) : changes;
+  return handOutHistory(checked, parts.settings.development);
 }
 
 /** Reports that a call without `from` has not seen the first batches, if that is so. */

@@ -20,6 +20,11 @@ import type { StoreMetadata } from '../txn/metadata/store-metadata.js';
 import { TransactionRunner } from '../txn/transaction-runner.js';
 import { offsetSince } from './read-bounds.js';
 import type { StoreSettings } from './store-settings.js';
+import type { OffsetRange } from '../log/archive.js';
+import type { AnyChange } from '../log/batch.js';
+import type { Steps } from '../platform/async/steps.js';
+import type { Pacer } from '../platform/scheduling/pacer.js';
+import type { RowRef, AnyRowChange } from '../projections/history/row-history.js';
 
 /** What differs between a store in memory and one with a log outside the process. */
 export interface StorePartsInit {
@@ -40,6 +45,8 @@ export interface StorePartsInit {
 
 /** The parts that every store has. */
 export interface StoreParts {
+  /** Extension point: corrects or refuses changes that were written under other definitions. */
+  readonly pastChecks?: PastChecks;
   readonly settings: StoreSettings;
   readonly engine: Engine;
   /** The batches in memory. */
@@ -149,6 +156,7 @@ function createStreams(
     warn: settings.warn,
     // The clock of a state machine or a fork stands still.
     clock: () => Math.max(settings.clock(), platform.clock()),
+    mayBeBehind: (time) => parts.views.mayBeBehind(time),
     offsetSince: (date, pacer) => offsetSince(parts, date, pacer),
     development: settings.development,
     pin: (label, place) => retention.pinBatches(label, place),
@@ -170,4 +178,16 @@ function readTracker(
     };
     return new ConflictCheck(liveQueries.readsOf(query, open));
   };
+}
+
+export interface PastChecks {
+  /** @param range `isExplicit` if the caller has said where it begins */
+  history(
+    row: RowRef,
+    range: OffsetRange & { readonly isExplicit: boolean },
+    changes: readonly AnyRowChange[],
+    pacer: Pacer,
+  ): Steps<readonly AnyRowChange[]>;
+  /** Replaces the plain `diff`. */
+  diff(from: number, to: number, pacer: Pacer): Steps<readonly AnyChange[]>;
 }

@@ -72,6 +72,9 @@ export interface ScannedStream extends ArchivedStream {
   readonly bytes: number;
 }
 
+/** Whether the schema of a batch lacks a table, or has it with or without migration steps left to run. */
+export type StoredForm = 'absent' | 'unmigrated' | 'current';
+
 /** The batches and older snapshots in a log outside the process, converted to the current schema when they are read. */
 export interface Archive {
   /** The oldest batch that may be read. */
@@ -110,6 +113,8 @@ export interface Archive {
   snapshot(offset: number, pacer: Pacer): Steps<Uint8Array>;
   /** Call before the state at an offset is read: finds out whether it has the tables of all projections. */
   inspectState(offset: number, pacer: Pacer): Steps<void>;
+  /** How a batch has stored a table; undefined if that is not known. */
+  storedForm(table: string, offset: number, pacer: Pacer): Steps<StoredForm | undefined>;
   /** Drops what it has cached. Call when values were erased from the log. */
   forget(): void;
 }

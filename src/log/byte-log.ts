@@ -92,6 +92,8 @@ export interface FollowedLog extends ReadableLog {
   readonly isBehindErasure?: boolean;
   /** Checks for new entries. @throws (rejects) `LineageChanged`, `Damaged` */
   look(): Promise<void>;
+  /** Asks a shared log for its newest entry, without moving `head`. Reads of a recent time wait for that entry. */
+  findHead?(): Promise<number>;
   /**
    * The entries from an offset on, including future ones, until this reader is closed. @throws `OffsetCompacted` if the
    * entries were removed before they were read, `LineageChanged` also after a reset, `Damaged`

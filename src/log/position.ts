@@ -65,6 +65,12 @@ export function compactedError(log: Bounds, requested: number, floor = log.floor
   return new MemoirError('OffsetCompacted', message, { requested, floor, head });
 }
 
+/** The error for what a store derives only for its newer batches, whether the log has older ones or not. */
+export function notKeptError({ head }: Bounds, what: string, requested: number, floor: number): MemoirError {
+  const message = `${what} at offset ${requested} is not in memory: use a later offset, or raise \`keep\``;
+  return new MemoirError('OffsetCompacted', message, { requested, floor, head });
+}
+
 export function isCompacted(error: unknown): boolean {
   return error instanceof MemoirError && error.code === 'OffsetCompacted';
 }

@@ -13,7 +13,7 @@ import { addMemoryBudget } from '../features/memory-budget/memory-budget-feature
 import { addPastStates } from '../features/past-states/past-states-feature.js';
 import { SlicedRead } from '../features/past-states/sliced-read.js';
 import type { ProjectionGaps } from '../features/derived-tables/build/projection-gaps.js';
-import { addProjections } from '../features/derived-tables/projections-feature.js';
+import { addProjections, type ProjectionParts } from '../features/derived-tables/projections-feature.js';
 import { addQuotas } from '../features/quotas/quotas-feature.js';
 import { addRecording } from '../features/recorded-commands/recording-feature.js';
 import { addReferences } from '../features/references/references-feature.js';
@@ -24,11 +24,13 @@ import { Erasures } from '../log/erasures.js';
 import type { Feed } from '../log/memory/feed.js';
 import type { LogOrigin } from '../log/memory/memory-log.js';
 import type { Retention } from '../projections/history/retention.js';
-import { createStoreParts, type StorePartsInit } from '../core/store-parts.js';
+import { createStoreParts, type PastChecks, type StorePartsInit } from '../core/store-parts.js';
 import type { Committer } from '../txn/commit/committer.js';
 import type { FullSettings } from './full-settings.js';
 import { addImporting } from '../features/importing/importing.js';
 import { addTimers, type TimerParts } from '../features/timers/timers-feature.js';
+import { warnOfStaleDiff, withoutStaleChanges } from '../features/derived-tables/stale-history.js';
+import { checkSingleRow, migratedDiff } from '../features/past-states/migrated-changes.js';
 
 export interface FullPartsInit extends Pick<StorePartsInit, 'engine' | 'retained'> {
   readonly log: EncodedLog;
@@ -86,8 +88,21 @@ export function createFullParts(init: FullPartsInit): FullParts {
     addImporting(full);
     addMemoryBudget(full);
     parts.streams.inSlices = (work) => new SlicedRead(parts, undefined).run(work);
-    return full;
+    return Object.assign(full, { pastChecks: pastChecksOf(full) });
   });
+}
+
+function pastChecksOf(parts: ProjectionParts): PastChecks {
+  return {
+    *history(row, range, changes, pacer) {
+      yield* checkSingleRow(parts, row, range.from, changes, pacer);
+      return yield* withoutStaleChanges(parts, row.table.name, range, changes, pacer);
+    },
+    *diff(from, to, pacer) {
+      yield* warnOfStaleDiff(parts, from, to, pacer);
+      return yield* migratedDiff(parts, from, to, pacer);
+    },
+  };
 }
 
 /** The log in memory of a full store: it encodes its old batches, and finds the events of each stream. */

@@ -12,6 +12,8 @@ import { printTable, textOf } from '../output/text-table.js';
 import { jsonRow } from '../sql/json-row.js';
 import type { Prepared } from '../sql/prepare.js';
 import type { Value } from '../sql/statement.js';
+import { namedDay, readDate } from '../csv/dates.js';
+import { ValueProblem } from '../output/json-values.js';
 
 /** The columns before those of the statement. */
 export const POINT_COLUMNS = ['at', 'offset'];
@@ -20,6 +22,7 @@ export interface SeriesOptions {
   readonly every?: NonNullable<TimelineOptions['every']>;
   readonly from?: string;
   readonly to?: string;
+  readonly timeZone?: string;
   readonly maxSteps?: number;
   readonly json?: boolean;
 }
@@ -37,19 +40,20 @@ export async function printSeries(
   terminal: Terminal,
   source: Source,
   prepared: Prepared,
-  { every, from, to, maxSteps, json }: SeriesOptions & Required<Pick<SeriesOptions, 'every'>>,
+  { every, from, to, timeZone, maxSteps, json }: SeriesOptions & Required<Pick<SeriesOptions, 'every'>>,
 ): Promise<void> {
   if (!source.hasTimeline)
     throw new Failure(EXIT.usage, "the program's version of memoir is too old for --every: leave out --definitions");
-  const end = to === undefined ? new Date() : pointOf(to);
-  const first = from === undefined ? source.summary.floor : await source.offsetAt(from);
+  const end = to === undefined ? new Date() : pointOf(to, timeZone);
+  const given = from === undefined ? undefined : pointOf(from, timeZone);
+  const first = given instanceof Date ? await source.offsetAt(given.toISOString()) : (given ?? source.summary.floor);
   if (from !== undefined) for (const error of (await source.refusals(prepared.tables, [first])).values()) throw error;
   await source.findGaps(prepared.tables, first, Infinity);
   const query = (view: object) => orRefusal(() => [...prepared.rows(view, maxSteps)]);
   await source.reading(async (store) => {
     if (from === undefined) warnOfSkipped(terminal, skippedBefore(store.retainedFrom));
-    const start = from === undefined ? Math.min(store.retainedFrom, store.head) : pointOf(from);
-    const points = pointsOf(store, query, { from: start, to: end, every });
+    const start = given ?? Math.min(store.retainedFrom, store.head);
+    const points = pointsOf(store, query, { from: start, to: end, every, ...(timeZone !== undefined && { timeZone }) });
     const shown = upToDate(terminal, source, prepared.tables, points);
     if (json === true) await printJson(terminal, prepared, shown);
     else await printTable(terminal, [...POINT_COLUMNS, ...prepared.columns.map(({ name }) => name)], cellsOf(shown));
@@ -98,8 +102,16 @@ async function* upToDate(
   report();
 }
 
-function pointOf(text: string): number | Date {
-  return /^\d+$/.test(text) ? Number(text) : new Date(parseTime(text));
+/** @param zone that of a time which does not state its own */
+function pointOf(text: string, zone: string | undefined): number | Date {
+  if (/^\d+$/.test(text)) return Number(text);
+  const inUtc = new Date(parseTime(text));
+  if (zone === undefined) return inUtc;
+  try {
+    return readDate(namedDay(text, zone) ?? text, { zone, round: true });
+  } catch (error) {
+    throw error instanceof ValueProblem ? new Failure(EXIT.usage, `the time ${error.message}`) : error;
+  }
 }
 
 /** A timeline as a stream. Leaving a loop over it ends the timeline. */

@@ -16,6 +16,11 @@ export async function runSql(terminal: Terminal, data: string, statement: string
   const { every, from, to } = options;
   if (every === undefined && (from ?? to) !== undefined)
     throw new Failure(EXIT.usage, '--from and --to are for a series: add --every, or use --at for one moment');
+  if (every === undefined && options.timeZone !== undefined)
+    throw new Failure(
+      EXIT.usage,
+      '--time-zone is for a series: add --every, or write the time of --at with its offset',
+    );
   const source = await Source.open(terminal, data, options);
   const text = statement === '-' ? await readStatement(terminal) : statement;
   const prepared = await prepare(text, source.schema.tables, every === undefined ? [] : POINT_COLUMNS);

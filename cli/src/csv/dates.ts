@@ -101,6 +101,13 @@ function monthAndDay(
 
 const DAY_MS = 86_400_000;
 
+/** The date of `today` or `yesterday` in a zone, such as 2026-03-01; undefined for other text. */
+export function namedDay(text: string, zone: string): string | undefined {
+  const daysAgo = ['today', 'yesterday'].indexOf(text);
+  const now = Date.now();
+  return daysAgo < 0 ? undefined : new Date(now + offsetAt(now, zone) - daysAgo * DAY_MS).toISOString().slice(0, 10);
+}
+
 /** The instant at which clocks in a zone show a time. */
 function instantAt(wall: number, zone: string, shown: string): number {
   const fixed = fixedOffset(zone);

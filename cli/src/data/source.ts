@@ -140,7 +140,12 @@ export class Source {
       async (store) => {
         const from = store.retainedFrom;
         warnOfSkipped(this.#terminal, skippedBefore(from));
-        return (await store.historyAsync(table, key, { from })) as readonly RowChange<Row>[];
+        const history = await store.historyAsync(table, key, { from }).catch((error: unknown) => {
+          if (!isStaleError(error)) throw error;
+          warnOfSkipped(this.#terminal, [{ message: `earlier changes, since ${error.message}` }]);
+          return store.historyAsync(table, key);
+        });
+        return history as readonly RowChange<Row>[];
       },
       [table],
     );

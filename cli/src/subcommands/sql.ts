@@ -21,6 +21,7 @@ export function sqlCommand(terminal: Terminal): Command {
     )
     .option('--from <offset|time>', 'with --every: where the series begins (default: the oldest batch)')
     .option('--to <offset|time>', 'with --every: where it ends (default: now)')
+    .option('--time-zone <zone>', 'with --every: the zone of the intervals, --from and --to (default: UTC)', parseZone)
     .addOption(countOption('--max-steps <steps>', 'the limit of work, about one step for each row that is read'))
     .addOption(definitionsOption())
     .addOption(jsonOption())
@@ -35,6 +36,14 @@ export function sqlCommand(terminal: Terminal): Command {
       }),
     )
     .action(lazyAction(terminal, async () => (await import('../actions/sql.js')).runSql));
+}
+
+function parseZone(timeZone: string): string {
+  try {
+    return new Intl.DateTimeFormat('en-US', { timeZone }).resolvedOptions().timeZone;
+  } catch {
+    throw new InvalidArgumentError('It must be the name of a time zone, such as Europe/Berlin.');
+  }
 }
 
 function parseInterval(text: string): string {

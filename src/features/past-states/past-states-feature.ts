@@ -6,6 +6,8 @@ import type { HistorySettings } from '../../projections/history/retention.js';
 import { limitOrDefault } from '../../core/store-settings.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
 import { StateReconstruction } from './state-reconstruction.js';
+import { unlessAborted } from '../../platform/async/abort.js';
+import { readAbortedError } from './sliced-read.js';
 
 interface PastStates {
   readonly reconstruction: StateReconstruction;
@@ -32,6 +34,11 @@ export function addPastStates(parts: EncodingParts): PastStates {
   views.olderState = (offset, pacer) => reconstruction.rebuild(offset, pacer);
   retention.onCompacted = () => reconstruction.trim();
   return { reconstruction };
+}
+
+/** Makes asynchronous reads of a time after the newest batch wait for `sync`. */
+export function catchUpBeforeReads({ views }: Pick<EncodingParts, 'views'>, sync: () => Promise<void>): void {
+  views.catchUp = ({ signal }) => unlessAborted(sync(), signal, readAbortedError);
 }
 
 /** Checks the option `history`. @throws `DefinitionInvalid` */

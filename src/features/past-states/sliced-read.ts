@@ -17,7 +17,7 @@ export function readAbortedError(): MemoirError {
 
 /** Reads the past in time slices, while the store is written to. */
 export class SlicedRead {
-  readonly pacer: Pacer = new TimeSlice(platform);
+  readonly pacer: Pacer;
   readonly #parts: StoreParts;
   readonly #signal: Abort | undefined;
   readonly #lineage: string;
@@ -27,6 +27,7 @@ export class SlicedRead {
     if (signal !== undefined && typeof (signal as Partial<Abort> | null)?.aborted !== 'boolean')
       throw new MemoirError('OptionInvalid', `signal must be an AbortSignal, got ${show(signal)}`, { path: 'signal' });
     parts.liveQueries.refuseUntrackedRead();
+    this.pacer = Object.assign(new TimeSlice(platform), { signal });
     this.#parts = parts;
     this.#signal = signal;
     this.#lineage = parts.log.lineage;

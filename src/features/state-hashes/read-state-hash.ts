@@ -1,4 +1,4 @@
-import { compactedError, inFutureError, type Bound } from '../../log/position.js';
+import { inFutureError, notKeptError, type Bound } from '../../log/position.js';
 import { MemoirError } from '../../platform/errors.js';
 import { runStepsNow } from '../../platform/async/steps.js';
 import { SYNC } from '../../platform/scheduling/pacer.js';
@@ -18,6 +18,6 @@ export function readStateHash(
   if (offset > log.head) throw inFutureError(log, offset);
   const floor = retention.floorBeforeEviction;
   const hash = offset < floor - 1 ? undefined : metadata.hash.at(offset);
-  if (hash === undefined) throw compactedError(log, offset, floor);
+  if (hash === undefined) throw notKeptError(log, 'the state hash', offset, floor);
   return hash;
 }

@@ -1,6 +1,6 @@
 import { MemoirError } from '../../platform/errors.js';
 import type { LogEntry, FollowedLog } from '../byte-log.js';
-import { isLost, lostBlockError, renewedError } from './block-chain.js';
+import { isLost, lostBlockError, readBlock, renewedError } from './block-chain.js';
 import { BlockPositions } from './block-positions.js';
 import { BlockReader } from './block-reader.js';
 import type { BlockStore } from './block-store.js';
@@ -28,6 +28,11 @@ export class BlockFollower extends BlockReader implements FollowedLog {
     if (await isLost(this.#store, newest)) throw lostBlockError(newest);
     this.#advance(latest.newest!);
     await this.findFloor();
+  }
+
+  async findHead(): Promise<number> {
+    const { last } = await this.#store.range();
+    return last > (this.newest?.index ?? 0) ? (await readBlock(this.#store, last)).head : this.head;
   }
 
   async *follow(from: number): AsyncGenerator<LogEntry, void, undefined> {

@@ -43,6 +43,8 @@ export interface StreamParts {
   readonly warn: Warn;
   /** The offset of the first batch at or after a time. */
   readonly offsetSince: (date: Date, pacer: Pacer) => Steps<number>;
+  /** True if a shared log may have batches up to a time that have not arrived. */
+  readonly mayBeBehind: (time: number) => boolean;
   readonly clock: () => number;
 }
 
@@ -75,7 +77,7 @@ export class Streams {
   ancestry: Ancestry | undefined;
   /** Runs a search that has to wait for the stored log. */
   inSlices: ((work: (pacer: Pacer) => Steps<number>) => Promise<number>) | undefined;
-  readonly #times: Pick<StreamParts, 'offsetSince' | 'clock'>;
+  readonly #times: Pick<StreamParts, 'offsetSince' | 'mayBeBehind' | 'clock'>;
   readonly #log: Log;
   readonly #feed: Feed;
   readonly #pin: PinCursor;
@@ -141,11 +143,12 @@ export class Streams {
   }
 
   /** The offset at which a stream from a Date begins. A promise if the search has to wait for the stored log. */
-  locate(date: Date): number | Promise<number> {
-    const { offsetSince, clock } = this.#times;
+  locate(date: Date, catchesUp = true): number | Promise<number> {
+    const { offsetSince, mayBeBehind, clock } = this.#times;
     // Batches before that time may still come.
     if (timeOfBound(date) > Math.max(clock(), this.#log.lastAt))
       throw new MemoirError('OffsetInFuture', `a stream cannot begin at ${show(date)}, which is in the future`);
+    if (catchesUp && mayBeBehind(date.getTime() - 1)) return this.inSlices!((pacer) => offsetSince(date, pacer));
     try {
       return runStepsNow(offsetSince(date, SYNC));
     } catch (error) {
@@ -157,7 +160,7 @@ export class Streams {
   /** For a reader whose position is stored at once. */
   #withOffset(options: AnyStreamOptions): AnyStreamOptions {
     if (!(options.from instanceof Date)) return options;
-    const from = this.locate(options.from);
+    const from = this.locate(options.from, false);
     if (typeof from === 'number') return { ...options, from };
     ignoreRejection(from);
     const message =

@@ -1,5 +1,9 @@
+import type { Abort } from '../async/abort.js';
+
 /** Tells `Steps` whether they may wait, and when to let other work run: `if (pacer.isDue()) yield pacer.pause()`. */
 export interface Pacer {
+  /** Ends a wait of the work for other processes. */
+  readonly signal?: Abort | undefined;
   /** True if the work must not wait for a promise. */
   readonly isSync: boolean;
   isDue(): boolean;

@@ -26,7 +26,7 @@ export interface RowHistoryParts {
   readonly retention: Retention;
 }
 
-interface RowRef {
+export interface RowRef {
   readonly table: TableState;
   readonly key: Key;
 }

@@ -38,6 +38,8 @@ export class ViewFactory implements Listener {
   olderState: ((offset: number, pacer: Pacer) => Steps<PinnedState>) | undefined;
   /** Extension point: gives a new view its check, which throws if a table is not up to date at an offset. */
   tableCheck: (() => (table: string, offset: number) => void) | undefined;
+  /** Extension point: waits for the batches that other processes have appended to a shared log. */
+  catchUp: ((pacer: Pacer) => Promise<void>) | undefined;
   /** The class of views that hand out rows as they are stored, also in development. */
   #Unprotected: typeof ViewFacade | undefined;
   #now: { readonly view: PinnedView; readonly facade: ViewFacade; readonly finalized: Finalized } | undefined;
@@ -163,10 +165,16 @@ export class ViewFactory implements Listener {
     return this.#facadeOf(view);
   }
 
+  /** True if a shared log may have batches up to a time that have not arrived. Batches can have the same time. */
+  mayBeBehind(time: number): boolean {
+    return this.catchUp !== undefined && !this.#isClosed && time >= this.#parts.retention.times.newest;
+  }
+
   /** @throws `OffsetInvalid`, `OffsetCompacted` */
   *offsetAt(date: Date, pacer: Pacer): Steps<number> {
     const { retained, retention } = this.#parts;
     const time = timeOfBound(date);
+    if (!pacer.isSync && this.mayBeBehind(time)) yield this.catchUp!(pacer);
     return retention.times.correctedOffsetAt(time) ?? (yield* retained.offsetAt(time, pacer));
   }
 }

@@ -12,6 +12,7 @@ import {
   type OffsetRange,
   type ScannedStream,
   type SearchRange,
+  type StoredForm,
 } from '../../log/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { LogEntry, ReadableLog, WrittenSchema } from '../../log/byte-log.js';
@@ -26,7 +27,7 @@ import { runSteps, runStepsNow, settled, type Steps } from '../../platform/async
 import type { FullParts } from '../full-parts.js';
 import { batchIndexer } from './batch-indexer.js';
 import { EntryCursor } from './entry-cursor.js';
-import { EntryDecoders } from './entry-decoders.js';
+import { EntryDecoders, type EntrySchema } from './entry-decoders.js';
 import { foundBatches } from './found-batches.js';
 import { rowKey, streamKey, tableKey, UNMIGRATED_KEY } from './index-keys.js';
 import { IndexedStream } from './indexed-stream.js';
@@ -316,9 +317,20 @@ export class LogArchive implements Archive, StoredBatches {
     // The state before the oldest batch is taken to have the schema of that batch.
     const inspected = Math.max(offset, this.floor);
     if (inspected >= log.floor || inspected > offset + 1) return;
-    const { schema } =
-      this.#lastRead?.offset === inspected ? this.#lastRead : yield* new EntryCursor(this, pacer).at(inspected);
-    gaps.addOlderState(this.decoders.schemaOf(schema).written, this.decoders.today, offset);
+    gaps.addOlderState((yield* this.#schemaAt(inspected, pacer)).written, this.decoders.today, offset);
+  }
+
+  *storedForm(table: string, offset: number, pacer: Pacer): Steps<StoredForm | undefined> {
+    const isReadable = this.isSync || (!pacer.isSync && this.#parts.streams.isOpen);
+    if (!isReadable || offset < this.log.floor || offset > this.log.head) return undefined;
+    const stored = (yield* this.#schemaAt(offset, pacer)).tables.get(table);
+    if (stored === undefined) return 'absent';
+    return stored.steps.length > 0 ? 'unmigrated' : 'current';
+  }
+
+  *#schemaAt(offset: number, pacer: Pacer): Steps<EntrySchema> {
+    const entry = this.#lastRead?.offset === offset ? this.#lastRead : yield* new EntryCursor(this, pacer).at(offset);
+    return this.decoders.schemaOf(entry.schema);
   }
 
   /** The read goes on from another snapshot. A writer builds this one again when it is next opened. */

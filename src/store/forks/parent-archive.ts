@@ -9,6 +9,7 @@ import {
   type OffsetRange,
   type ScannedStream,
   type SearchRange,
+  type StoredForm,
 } from '../../log/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { LogEntry } from '../../log/byte-log.js';
@@ -180,6 +181,12 @@ export class ParentArchive implements Archive, StoredBatches {
   *inspectState(offset: number, pacer: Pacer): Steps<void> {
     const { archive } = this.#parent.retained;
     if (archive !== undefined && offset <= this.#origin) yield* archive.inspectState(offset, pacer);
+  }
+
+  *storedForm(table: string, offset: number, pacer: Pacer): Steps<StoredForm | undefined> {
+    if (offset > this.#origin) return 'current';
+    const archive = this.#decoders === undefined ? this.#parent.retained.archive : undefined;
+    return archive && (yield* archive.storedForm(table, offset, pacer));
   }
 
   forget(): void {

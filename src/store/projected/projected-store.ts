@@ -6,7 +6,7 @@ import { checkOptions, type MemoirError } from '../../platform/errors.js';
 import { createBatch, type AnyBatch, type AnyChange } from '../../log/batch.js';
 import { NO_EVENTS } from '../../log/format/batch-coder.js';
 import type { Listener } from '../../log/memory/feed.js';
-import { compactedError, inFutureError, offsetOf, type Position } from '../../log/position.js';
+import { compactedError, inFutureError, notKeptError, offsetOf, type Position } from '../../log/position.js';
 import { storeFailedError } from '../../log/streams/store-failure.js';
 import type { Skipped } from '../../log/skipped.js';
 import { hashRows } from '../../features/state-hashes/rows-hash.js';
@@ -315,7 +315,7 @@ export class ProjectionFollower<S extends Tables>
     const isGone = offset < Math.max(log.floor, own.floor);
     if (isGone && this.#parked.some((one) => one.offset === offset)) return this.#rebuild(definition);
     if (offset < log.floor) throw compactedError(log, offset);
-    if (offset < own.floor) throw compactedError(own, offset - 1);
+    if (offset < own.floor) throw notKeptError(own, 'the state of the projection', offset - 1, own.floor);
     const before = Math.min(offset - 1, this.head);
     if (this.#parts.incomplete.has(definition.name, before)) return this.#rebuild(definition);
     const { tables } = engine;

@@ -67,6 +67,8 @@ export interface RecoverOptions {
   readonly schedule?: SnapshotSchedule;
   /** True if the log deletes nothing, so that no batches have to be loaded for consumers. */
   readonly retainsAll?: () => boolean;
+  /** True to have all that `keep` allows in memory, although the log can be read: its writer may delete more. */
+  readonly holdsWindow?: boolean;
   /** False to read only what the present state needs. */
   readonly hasHistory?: boolean;
   /** True if `settings.releases` has been started. */
@@ -99,14 +101,14 @@ function isLogComplete(options: RecoverOptions): boolean {
 
 /** The offset of the oldest batch to load into memory. */
 function firstLoaded(options: RecoverOptions, snapshot: LoadedState | undefined): number {
-  const { settings, durableLog, consumers, hasHistory = true } = options;
+  const { settings, durableLog, consumers, hasHistory = true, holdsWindow = false } = options;
   const { keep, retain } = settings;
   const { floor, head } = durableLog;
   // A limit of age or size alone does not tell where to begin, and the log may be much longer than it allows.
-  const unknown = retain === 'window' ? Infinity : DEFAULT_KEEP.batches;
+  const unknown = retain === 'window' || holdsWindow ? Infinity : DEFAULT_KEEP.batches;
   const batches = keep === 'all' ? Infinity : (keep.batches ?? unknown);
   let first = hasHistory ? head + 1 - batches : head + 1;
-  if (snapshot !== undefined && readsOnDemand(options)) {
+  if (snapshot !== undefined && readsOnDemand(options) && !holdsWindow) {
     // If a wrong clock has dated the newest batch ahead, loading it corrects its time.
     first = Math.max(first, snapshot.head + (snapshot.at > platform.clock() ? 0 : 1));
   }
@@ -185,7 +187,7 @@ export async function recoverStore(options: RecoverOptions): Promise<Recovery> {
 function attachLog(parts: FullParts, options: RecoverOptions): LogArchive {
   const archive = new LogArchive(parts, options.durableLog);
   parts.retention.isLogComplete = isLogComplete(options);
-  parts.retention.isLogReadable = readsOnDemand(options);
+  parts.retention.isLogReadable = readsOnDemand(options) && options.holdsWindow !== true;
   options.consumers?.attach(parts);
   return archive;
 }

@@ -15,6 +15,8 @@ import { decodeBatches, logReadOptions } from '../../features/encoding/stored-ba
 import { recoverStore, type RecoveredStore } from '../recovery/recover-store.js';
 import { replaceHistory, replaceState } from '../restore.js';
 import { readHistory, readReplacement } from '../../features/snapshots/read-state.js';
+import { catchUpBeforeReads } from '../../features/past-states/past-states-feature.js';
+import { OffsetWaiters } from '../../log/streams/offset-waiters.js';
 
 type OpenLog = () => Promise<FollowedLog>;
 
@@ -32,12 +34,15 @@ const MOVED: readonly unknown[] = ['LineageChanged', 'OffsetCompacted', 'OffsetI
 
 /** Reads a log and returns what follows it while another process writes it. @throws `Damaged`, `SchemaIncompatible` */
 export async function followLog(settings: FullSettings, open: OpenLog): Promise<LogFollower> {
+  const holdsWindow = settings.retain === 'window';
   return await attemptRead(open, async (source, compactions) => {
     let committer: Committer | undefined;
     const recovered = await recoverStore({
-      // The writer may remove old batches faster than they can be read.
-      settings,
+      // A reader deletes nothing, so `keep` limits only its memory.
+      settings: holdsWindow ? { ...settings, retain: undefined } : settings,
+      holdsWindow,
       durableLog: source,
+      // The writer may remove old batches faster than they can be read.
       hasHistory: compactions < ATTEMPTS / 2,
       allMetadata: [new StoredMetadata(settings.idWindow, settings.stateHash)],
       createCommitter: ({ log, feed, retention }) => (committer = new MemoryCommitter(log, feed, retention)),
@@ -103,6 +108,17 @@ export class LogFollower {
       // `#follow` reports the error.
       if (this.#isReadingAgain || this.#source.isBehindErasure === true) await Promise.allSettled([this.#round]);
     };
+    if (source.findHead !== undefined) catchUpBeforeReads(parts, () => this.#catchUp());
+  }
+
+  /** Resolves when the batches that the log had at the call have been applied. */
+  async #catchUp(): Promise<void> {
+    const { log, feed, streams } = this.parts;
+    await this.archive.whenStable();
+    const head = await this.#source.findHead!();
+    if (head <= log.head) return;
+    streams.checkOpen();
+    await new OffsetWaiters(log, feed).wait(head, undefined);
   }
 
   async close(): Promise<void> {

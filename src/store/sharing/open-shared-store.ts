@@ -39,6 +39,7 @@ import { WriterElection } from './writer-election.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { batchFormatFor } from '../../features/encoding/encoding-feature.js';
 import { openFork } from '../forks/open-fork.js';
+import { catchUpBeforeReads } from '../../features/past-states/past-states-feature.js';
 
 /** Attempts to read a log from which the writer removes entries meanwhile. */
 const ATTEMPTS = 10;
@@ -97,6 +98,7 @@ export async function openSharedStore(
     await recordOrClose(parts, shared, log);
     await new LateWrites(parts).checkLog(log, schemas);
     parts.projectionGuard.reset();
+    catchUpBeforeReads(parts, sync);
     writer.start();
     void consumers?.run();
     const effects = startSharedEffects(parts, shared, { log, plan, election });

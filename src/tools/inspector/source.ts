@@ -16,7 +16,7 @@ export interface Source {
   readonly floor: number;
   readonly retainedFrom: number;
   batch(offset: number): AnyBatch;
-  historyAsync(table: string, key: unknown, range: { readonly from: number }): Promise<readonly AnyRowChange[]>;
+  historyAsync(table: string, key: unknown, range: { readonly from?: number }): Promise<readonly AnyRowChange[]>;
   stats(): StoreStats;
   waitFor(offset: number, options: { readonly signal: AbortSignal }): Promise<void>;
   /** Only in stores that can be written. */

@@ -171,8 +171,14 @@ export class PartialState implements PastRows {
   *#move(changes: Iterable<AnyChange>): Steps<void> {
     yield* this.#loader!.move([...this.#tables.values()], changes);
     if (this.#lookedUp.size === 0) return;
-    for (const change of changes)
-      if (this.needs(change)) this.#lookedUp.get(change.table)?.rows.set(rowId('', tupleOf(change.key)), change.after);
+    for (const change of changes) {
+      const rows = this.#lookedUp.get(change.table)?.rows;
+      if (rows === undefined || !this.needs(change)) continue;
+      const id = rowId('', tupleOf(change.key));
+      // A second row gets the key, so it has to be looked up again: see shared-keys.ts.
+      if (change.before === undefined && rows.get(id) !== undefined) rows.delete(id);
+      else rows.set(id, change.after);
+    }
   }
 
   *#preload(names: readonly string[]): Steps<void> {

@@ -6,14 +6,20 @@ import type { Pacer } from '../../../platform/scheduling/pacer.js';
 import { changeIn } from '../../../projections/history/row-history.js';
 import type { TableState } from '../../../projections/tables/table-state.js';
 import type { PinnedState } from '../../../projections/views/view.js';
+import { mayShareKeys, reverted, rowsAfter } from './shared-keys.js';
+import type { AnyChange } from '../../../log/batch.js';
 
 /** The candidates that one search asks for. The first is wrong only if hashes collide, or a migration has failed. */
 const CANDIDATES = 2;
 
+/** The most changes that are read to find out whether a key had several rows. */
+const CHAIN_MAX = 2 ** 10;
+
 /**
- * A row as it was at an offset: as its next change has found it, or as it still is in a later state.
+ * A row as it was at an offset: as its next change has found it, or as it still is in a later state. Before a
+ * migration, other rows may have had its key, so the changes up to the migration are undone.
  *
- * @returns undefined if the log has no index that helps
+ * @returns undefined if the log has no index that helps, or if only the whole table can tell
  */
 export function* rowAt(
   retained: RetainedLog,
@@ -23,18 +29,26 @@ export function* rowAt(
 ): Steps<{ readonly row: Row | undefined } | undefined> {
   const { archive } = retained;
   if (archive === undefined) return undefined;
+  const chain: AnyChange[] = [];
+  const undoneFrom = (row: Row | undefined) => {
+    const rows = rowsAfter([row], reverted(chain));
+    return rows.length > 1 ? undefined : { row: rows[0] };
+  };
   for (let from = offset + 1; from <= later.offset;) {
-    const found = yield* archive.batchesOfRow(table.name, key, { from, to: later.offset, limit: CANDIDATES }, pacer);
+    const limit = chain.length === 0 ? CANDIDATES : CHAIN_MAX;
+    const found = yield* archive.batchesOfRow(table.name, key, { from, to: later.offset, limit }, pacer);
     if (found === undefined) return undefined;
     // An index lacks the batches that were removed meanwhile.
     retained.checkBatch(from, pacer);
     const batches = retained.reader(pacer, found.reader);
     for (const candidate of found.offsets) {
       const change = changeIn(yield* batches.at(candidate), table, key);
-      if (change !== undefined) return { row: change.before };
+      if (change === undefined) continue;
+      if (!(yield* mayShareKeys(retained, table, candidate, pacer))) return undoneFrom(change.before);
+      if (chain.push(change) > CHAIN_MAX) return undefined;
     }
-    if (found.offsets.length < CANDIDATES) break;
+    if (found.offsets.length < limit) break;
     from = found.offsets.at(-1)! + 1;
   }
-  return { row: table.rowByKey(key, later.version) };
+  return undoneFrom(table.rowByKey(key, later.version));
 }

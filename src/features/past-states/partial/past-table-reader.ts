@@ -10,6 +10,7 @@ import { ScanIterator, type RowIterator, type ScanPlan } from '../../../projecti
 import { INSPECT } from '../../../projections/views/summary.js';
 import { Scan, scanSummary, UntypedTableReader } from '../../../projections/views/table-reader.js';
 import type { PastTable } from './past-table.js';
+import { sharedKeyError } from './shared-keys.js';
 
 /** Loads the parts of a past state that a reader asks for. Both methods throw if that has to wait. */
 export interface PastRows {
@@ -66,7 +67,9 @@ export class PastTableReader extends UntypedTableReader {
   }
 
   protected override rowCount(): number {
-    return this.#past.table(this.table).size;
+    const past = this.#past.table(this.table);
+    refuseDuplicates(past, (duplicates) => duplicates.rows());
+    return past.size;
   }
 
   protected override pass(plan: ScanPlan): RowIterator {
@@ -79,6 +82,7 @@ export class PastTableReader extends UntypedTableReader {
     const { table } = this;
     this.context.assertOpen();
     const past = this.#past.table(table, plan.index);
+    refuseDuplicates(past, (duplicates) => new ScanIterator(onOwnRows(plan, duplicates)));
     if (past.base === undefined) return new ScanIterator(onOwnRows(plan, past));
     const all = { ...plan, limit: Infinity, filter: undefined };
     return new MergedIterator(plan, new ScanIterator(all), new ScanIterator(onOwnRows(all, past)), (row) => {
@@ -86,6 +90,14 @@ export class PastTableReader extends UntypedTableReader {
       if (isReplaced) past.skipped++;
       return isReplaced;
     });
+  }
+}
+
+/** @throws `SchemaIncompatible` if a read covers a row that shares its key with another */
+function refuseDuplicates(past: PastTable, read: (duplicates: PastTable) => Iterator<Row>): void {
+  for (const duplicates of past.duplicates) {
+    const first = read(duplicates).next();
+    if (first.done !== true) throw sharedKeyError(past.name, past.own.keyOf(first.value), past.offset);
   }
 }
 

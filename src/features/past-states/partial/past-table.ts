@@ -10,6 +10,8 @@ import { trackDuplicates } from '../../../projections/tables/duplicate-keys.js';
 import { Engine } from '../../../projections/tables/engine.js';
 import type { TableState } from '../../../projections/tables/table-state.js';
 import type { PinnedState } from '../../../projections/views/view.js';
+import { rowsAfter, sharedKeyError } from './shared-keys.js';
+import type { AnyChange } from '../../../log/batch.js';
 
 /** A long move is committed after this many writes, so that no commit blocks for long. */
 const WRITES_PER_COMMIT = 2 ** 12;
@@ -34,6 +36,9 @@ export class PastTable {
   #engine: Engine;
   /** The rows of the base that do not exist at the offset. */
   readonly #absent = new Set<string>();
+  /** The rows of each key that has several: see shared-keys.ts. The table itself has one of them. */
+  readonly #shared = new Map<string, readonly Row[]>();
+  #duplicates: PastTable[] | undefined;
   #writes = 0;
   /** Until the first commit, rows are loaded: their index entries cost little unless the index is read. */
   #isLoading = true;
@@ -63,14 +68,43 @@ export class PastTable {
     return this.own.rowByKey(key) !== undefined || (this.#absent.size > 0 && this.#absent.has(rowId('', key)));
   }
 
+  /** The rows that share a key with another, spread over tables in which they do not. */
+  get duplicates(): readonly PastTable[] {
+    if (this.#duplicates !== undefined) return this.#duplicates;
+    const tables: PastTable[] = [];
+    for (const rows of this.#shared.values())
+      for (const [i, row] of rows.entries())
+        (tables[i] ??= new PastTable(this.own, this.indexes, this.offset)).load(row);
+    for (const table of tables) table.commit();
+    return (this.#duplicates = tables);
+  }
+
+  /** @throws `SchemaIncompatible` if several rows have the key */
   get(key: Key, base: PinnedState): Row | undefined {
+    if (this.#shared.size > 0 && this.#shared.has(rowId('', key))) throw sharedKeyError(this.name, key, this.offset);
+    return this.#find(key, base);
+  }
+
+  #find(key: Key, base: PinnedState): Row | undefined {
     return this.base === undefined || this.replaces(key) ? this.own.rowByKey(key) : this.#inBase(key, base);
   }
 
-  /** Writes a row as it is at the offset that the table moves to. Call `commit` after the last one. */
-  set(key: Key, row: Row | undefined, base: PinnedState): void {
-    this.size += Number(row !== undefined) - Number(this.get(key, base) !== undefined);
+  /** Applies a change on the way to the offset that the table moves to. Call `commit` after the last one. */
+  apply(change: AnyChange, base: PinnedState): void {
+    const key = this.own.toPrimaryKey(change.key);
+    const present = this.#find(key, base);
+    const row = this.own.definition.isMigrated === true ? this.#trackShared(key, present, change) : change.after;
+    this.size += Number(row !== undefined) - Number(present !== undefined);
     this.#write(key, row, base);
+  }
+
+  /** Returns one of the rows that have a key after a change. */
+  #trackShared(key: Key, present: Row | undefined, change: AnyChange): Row | undefined {
+    const id = rowId('', key);
+    const rows = rowsAfter(this.#shared.get(id) ?? [present], [change]);
+    if (this.#shared.delete(id) || rows.length > 1) this.#duplicates = undefined;
+    if (rows.length > 1) this.#shared.set(id, rows);
+    return rows[0];
   }
 
   /** Keeps a row as it is, although it differs in a new base. Call `commit` after the last one. */
@@ -110,6 +144,7 @@ export class PastTable {
     copy.commit();
     this.#engine = copy.#engine;
     this.own = copy.own;
+    this.#duplicates = undefined;
     this.#isLoading = false;
     if (base === undefined) return;
     this.base = undefined;

@@ -1,7 +1,6 @@
 import { roleOf } from '../../../codecs/schema/table-roles.js';
 import type { BatchReader } from '../../../log/archive.js';
 import type { AnyBatch } from '../../../log/batch.js';
-import { NetChanges } from '../../../log/streams/net-changes.js';
 import { settled, type Steps } from '../../../platform/async/steps.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
 import { ConflictCheck } from '../../../projections/views/live/conflict-check.js';
@@ -14,6 +13,7 @@ import { LoadedRows } from '../loaded-rows.js';
 import type { PastStateParts } from '../past-states-feature.js';
 import { PartialState } from './partial-state.js';
 import { TableBatches } from './table-batches.js';
+import { PastChanges } from './shared-keys.js';
 
 /** A function of a view. */
 export type AnyQuery = (view: never) => unknown;
@@ -50,7 +50,7 @@ export class StateWalk {
   readonly #pacer: Pacer;
   readonly #state: PartialState;
   /** Since the last evaluation. */
-  #changes = new NetChanges();
+  #changes: PastChanges;
   #batches: TableBatches;
   #reads = new ConflictCheck([]);
   /**
@@ -65,6 +65,7 @@ export class StateWalk {
     this.offset = offset;
     this.#parts = parts;
     this.#query = query;
+    this.#changes = new PastChanges(parts.engine);
     this.#pacer = pacer;
     this.#state = new PartialState(parts.reconstruction, label, pacer);
     this.#batches = new TableBatches(parts.retained, [], pacer);
@@ -77,7 +78,7 @@ export class StateWalk {
     if (this.#pacer.isDue()) yield this.#pacer.pause();
     const work = (state: PinnedState) => settled(evaluate(this.#parts, this.#query, state));
     const result = yield* this.#state.run(this.offset, work, { changes: this.#changes });
-    this.#changes = new NetChanges();
+    this.#changes = new PastChanges(this.#parts.engine);
     this.#reads = new ConflictCheck(result.reads);
     this.#refusable = result.opened
       .map((table) => [table, this.#isReadable(table)] as const)

@@ -1,13 +1,12 @@
 import type { BatchReader } from '../../../log/archive.js';
-import type { AnyBatch, AnyChange } from '../../../log/batch.js';
+import type { AnyBatch } from '../../../log/batch.js';
 import type { RetainedLog } from '../../../log/retained-log.js';
-import { NetChanges } from '../../../log/streams/net-changes.js';
 import type { Steps } from '../../../platform/async/steps.js';
 import { binarySearch } from '../../../platform/collections/binary-search.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
-import { invertChange } from '../../../projections/tables/diff.js';
 import type { LoadedRows } from '../loaded-rows.js';
 import { THRESHOLDS } from './thresholds.js';
+import type { PastChanges } from './shared-keys.js';
 
 /** The result of a search. */
 interface Searched {
@@ -45,17 +44,15 @@ export class TableBatches {
     return undefined;
   }
 
-  /** The net changes of the tables that lead from one state to another, in either direction. */
-  *diff(from: number, to: number, rows?: LoadedRows): Steps<Iterable<AnyChange>> {
+  /** Adds the changes of the tables between two states to `net`, oldest first. */
+  *collect(from: number, to: number, rows: LoadedRows, net: PastChanges): Steps<void> {
     const tables = new Set(this.tables);
-    const net = new NetChanges();
     const last = Math.max(from, to);
     for (let batch = yield* this.first(Math.min(from, to) + 1, last); batch !== undefined;) {
       const changes = batch.changes.filter(({ table }) => tables.has(table));
-      net.add(rows?.changes(changes) ?? changes);
+      net.add(rows.changes(changes));
       batch = yield* this.first(batch.offset + 1, last);
     }
-    return from <= to ? net : inverted(net);
   }
 
   *#search(from: number, to: number): Steps<Searched> {
@@ -67,8 +64,4 @@ export class TableBatches {
     const reader = found?.reader === undefined ? this.#reader : retained.reader(this.#pacer, found.reader);
     return { from, to, offsets: found?.offsets, reader };
   }
-}
-
-function* inverted(changes: Iterable<AnyChange>): Generator<AnyChange> {
-  for (const change of changes) yield invertChange(change);
 }

@@ -20,6 +20,8 @@ import {
 import { PastTable } from './past-table.js';
 import { TableBatches } from './table-batches.js';
 import { THRESHOLDS } from './thresholds.js';
+import { equalPlain } from '../../../codecs/values/equality.js';
+import { PastChanges } from './shared-keys.js';
 
 // Costs are estimates, in units of one batch that is read and applied.
 
@@ -122,17 +124,24 @@ export class TableLoader {
     for (const table of tables) table.offset = offset;
   }
 
-  #diff(tables: readonly PastTable[], from: number, to: number): Steps<Iterable<AnyChange>> {
+  *#diff(tables: readonly PastTable[], from: number, to: number): Steps<Iterable<AnyChange>> {
     const names = tables.map(({ name }) => name);
     const { retained, engine } = this.#reconstruction.parts;
-    return new TableBatches(retained, names, this.#pacer).diff(from, to, new LoadedRows(engine));
+    const net = new PastChanges(engine);
+    yield* new TableBatches(retained, names, this.#pacer).collect(from, to, new LoadedRows(engine), net);
+    return from <= to ? net : net.inverted();
   }
 
   *#write(tables: readonly PastTable[], changes: Iterable<AnyChange>, method: 'set' | 'keep'): Steps<void> {
     const byName = new Map(tables.map((table) => [table.name, table]));
-    for (const { table: name, key, before, after } of changes) {
-      const table = byName.get(name);
-      table?.[method](table.own.toPrimaryKey(key), method === 'set' ? after : before, this.base);
+    let last: AnyChange | undefined;
+    for (const change of changes) {
+      const table = byName.get(change.table);
+      if (method === 'set') table?.apply(change, this.base);
+      // Of several changes of a key, the first has the row of the old base.
+      else if (last?.table !== change.table || !equalPlain(last.key, change.key))
+        table?.keep(table.own.toPrimaryKey(change.key), change.before, this.base);
+      last = change;
       if (this.#pacer.isDue()) yield this.#pacer.pause();
     }
     for (const table of tables) table.commit();

@@ -11,10 +11,15 @@ export interface TimelineOptions {
   readonly to?: number | Date | Position;
   /**
    * The time between two points, in ms or with a unit: `'15m'`, `'1d'`, `'1mo'`. The points begin at `from` if that is
-   * a Date, and otherwise when the next interval begins in UTC. Default: a point for each change of the result.
+   * a Date, and otherwise when the next interval begins. Default: a point for each change of the result.
    * A live point comes with the next batch, or one second after its time; a batch that arrives later is in the next.
    */
   readonly every?: number | `${number}${'ms' | 's' | 'm' | 'h' | 'd' | 'w' | 'mo' | 'y'}`;
+  /**
+   * The time zone of `every`, such as `'Europe/Berlin'`. Days, weeks, months and years keep their local time when the
+   * clocks change; hours and shorter units are elapsed time. Default: UTC.
+   */
+  readonly timeZone?: string;
 }
 
 /** The result of a query at one moment. */

@@ -17,7 +17,8 @@ import { lastErasure } from '../../../txn/metadata/erases.js';
 import { StateWalk, type AnyQuery } from '../partial/state-walk.js';
 import type { PastStateParts } from '../past-states-feature.js';
 import { readAbortedError, SlicedRead } from '../sliced-read.js';
-import { addIntervals, nextBoundary, parseInterval, type Interval } from './intervals.js';
+import { parseInterval, pointTimes } from './intervals.js';
+import { parseTimeZone } from './time-zone.js';
 import type { TimelineOptions, TimelinePoint } from './timeline-types.js';
 
 const LABEL = 'timeline()';
@@ -30,12 +31,14 @@ type Moment = Omit<Point, 'value'>;
 
 /** Implements `timeline`. */
 export function timelineOf(parts: PastStateParts, query: AnyQuery, options: TimelineOptions): Observable<Point> {
-  checkOptions('timeline', options, ['from', 'to', 'every']);
+  checkOptions('timeline', options, ['from', 'to', 'every', 'timeZone']);
   const { from, to, every } = options;
   const interval = every === undefined ? undefined : parseInterval(every);
+  const zone = parseTimeZone(options.timeZone);
+  const timesFrom = interval && ((start: number) => pointTimes(start, !(from instanceof Date), interval, zone));
   return new GuardedObservable<Point>(parts.settings.onError, (sink) => {
     const timeline = new Timeline(parts, sink);
-    detached(() => timeline.run(query, { from, to }, interval)).then(
+    detached(() => timeline.run(query, { from, to }, timesFrom)).then(
       () => sink.complete(),
       (error: unknown) => timeline.fail(error),
     );
@@ -54,6 +57,8 @@ class Timeline {
   readonly #erasure: number;
   /** Undefined if the timeline goes on live. */
   #end: Moment | undefined;
+  /** The store has the batches that a shared log had at this time. */
+  #caughtUpAt = -Infinity;
   /** Ends the present wait. */
   #wake: (() => void) | undefined;
 
@@ -66,7 +71,7 @@ class Timeline {
     this.#erasure = lastErasure(parts);
   }
 
-  async run(query: AnyQuery, bounds: Bounds, interval: Interval | undefined): Promise<void> {
+  async run(query: AnyQuery, bounds: Bounds, timesFrom?: (start: number) => Iterable<number>): Promise<void> {
     const { log, feed, retention } = this.#parts;
     const wake = (): void => this.#wake?.();
     // Until the start is known, all batches in memory stay. Later ones stay until they are read.
@@ -79,12 +84,8 @@ class Timeline {
       if (start === undefined) return;
       walk = new StateWalk(this.#parts, query, start.offset, LABEL, this.#read.pacer);
       next = () => walk!.offset + 1;
-      if (interval === undefined) return await this.#atChanges(walk, start.at);
-      await this.#atIntervals(
-        walk,
-        bounds.from instanceof Date ? start.at : nextBoundary(start.at, interval),
-        interval,
-      );
+      if (timesFrom === undefined) return await this.#atChanges(walk, start.at);
+      await this.#atIntervals(walk, timesFrom(start.at));
     } finally {
       walk?.close();
       stopListening();
@@ -147,9 +148,8 @@ class Timeline {
     }
   }
 
-  async #atIntervals(walk: StateWalk, start: number, interval: Interval): Promise<void> {
-    for (let count = 0; ; count++) {
-      const at = addIntervals(start, interval, count);
+  async #atIntervals(walk: StateWalk, times: Iterable<number>): Promise<void> {
+    for (const at of times) {
       if (!(at <= (this.#end?.at ?? Infinity)) || !(await this.#reach(walk, at))) return;
       const { value } = await this.#step(() => walk.evaluate());
       this.#emit({ offset: walk.offset, at, value });
@@ -158,15 +158,32 @@ class Timeline {
 
   /** Moves to the state at a time, once that is known. Returns false if the store closes before. */
   async #reach(walk: StateWalk, time: number): Promise<boolean> {
-    const { log, feed } = this.#parts;
+    const { log, feed, views } = this.#parts;
     for (;;) {
       const last = this.#end?.offset ?? log.head;
       const left = time + (feed.closed ? 0 : COMMIT_WAIT_MS) - this.#now();
+      const isKnown = time < this.#caughtUpAt || !views.mayBeBehind(time);
       await this.#step(() => walk.toTime(time, last));
-      if (this.#end !== undefined || walk.offset < last || left <= 0) return true;
+      if (this.#end !== undefined || walk.offset < last || (left <= 0 && isKnown)) return true;
+      if (left <= 0) {
+        if ((await this.#catchUp()) || (await this.#wait(COMMIT_WAIT_MS))) continue;
+        return false;
+      }
       // Not longer, since the clock can be set.
       if (last === log.head && !(await this.#wait(Math.min(left, COMMIT_WAIT_MS)))) return false;
     }
+  }
+
+  /** Returns false if the log cannot be reached. A live timeline outlasts that, as its store does. */
+  async #catchUp(): Promise<boolean> {
+    const now = this.#now();
+    try {
+      await this.#parts.views.catchUp!(this.#read.pacer);
+    } catch {
+      return false;
+    }
+    this.#caughtUpAt = now;
+    return true;
   }
 
   /** Waits for the next batch, or for some time. Returns false if the store is closed, and no batch has come. */

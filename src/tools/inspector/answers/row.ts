@@ -8,6 +8,7 @@ import { CELL, changedFields, cutText, DETAIL, entriesOf, keyFromText, shownFiel
 import { readAt, tableIn, type AnyRowChange, type Source } from '../source.js';
 import { linkFinder } from './links.js';
 import { keyArgument } from './rows.js';
+import { ignoreStale } from './up-to-date.js';
 
 /** Changes of a row in an answer. */
 const CHANGES_MAX = 100;
@@ -32,7 +33,7 @@ export const rowAnswer: Answer<'row'> = async (inspected, parameters) => {
   });
   const near = offset < source.floor - 1 ? [] : changesNear(source, name, key, offset);
   const isHot = near.length === CHANGES_MAX;
-  const all = isHot ? near : (await source.historyAsync(name, key, { from: source.retainedFrom })).toReversed();
+  const all = isHot ? near : (await readableHistory(source, name, key)).toReversed();
   const later = all.filter((change) => change.offset > offset).length;
   const start = isHot ? 0 : Math.max(0, Math.min(later - LATER_MAX, all.length - CHANGES_MAX));
   const history = all.slice(start, start + CHANGES_MAX);
@@ -45,6 +46,12 @@ export const rowAnswer: Answer<'row'> = async (inspected, parameters) => {
     isCut: isHot || history.length < all.length,
   };
 };
+
+/** That of a projection which a release has changed begins with its rebuild. */
+async function readableHistory(source: Source, table: string, key: unknown): Promise<readonly AnyRowChange[]> {
+  const whole = await source.historyAsync(table, key, { from: source.retainedFrom }).catch(ignoreStale);
+  return whole ?? (await source.historyAsync(table, key, {}));
+}
 
 /**
  * The changes of a row in the batches around a moment, newest first. For a row that changes all the time, these are

@@ -119,6 +119,9 @@ export class RowVersions {
       return undefined;
     } catch (error) {
       if (this.#range.from === undefined && isOvertaken(error, this.#parts, first)) return undefined;
+      // Without `from`, the client gets the changes that the log has, also of a projection that a release has changed.
+      if (this.#range.from === undefined && error instanceof MemoirError && error.code === 'ProjectionStale')
+        return yield* this.#scan(first);
       throw error;
     }
   }
