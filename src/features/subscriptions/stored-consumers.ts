@@ -6,6 +6,7 @@ import { platform } from '../../platform/platform.js';
 import type { EditablePositions } from '../consumers/consumer-registry.js';
 import { editRecord, type RecordAccess } from '../consumers/leases/edit-record.js';
 import { checkedPosition } from '../consumers/named-consumers.js';
+import { isOfSubscription } from './checkpoint.js';
 import { consumerAdmin, type ConsumerAdmin } from './consumer-admin.js';
 
 /**
@@ -48,12 +49,13 @@ function ownPositions(log: ReadableLog, storage: PositionStore): EditablePositio
   };
 }
 
-/** Only the generation counts here: other processes move the head, and a failover keeps the offsets. */
+/** The head does not count here, since other processes move it. Only subscriptions outlast a failover. */
 function sharedPositions(log: BlockReader, storage: BlockPositions): EditablePositions {
   const access: RecordAccess = {
     update: (change) => storage.update(change),
     positionOf(record) {
-      const isCurrent = record.generation === log.newest?.generation;
+      const isCurrent =
+        record.generation === log.newest?.generation && (record.lineage === log.lineage || isOfSubscription(record));
       return positionOf(isCurrent ? record : { ...record, status: 'invalid' });
     },
     progressAt: (offset) => ({ lineage: log.lineage, generation: log.newest!.generation, offset, status: 'held' }),

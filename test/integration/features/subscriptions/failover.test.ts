@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import * as z from 'zod';
 
+import { changeConsumer } from '../../../../src/entries/control.js';
 import { openStore, table, type MemoirError } from '../../../../src/entries/index.js';
 import { postgresLog } from '../../../../src/entries/log-postgres.js';
 import { PostgresServer, sql } from '../../../support/databases/postgres-server.js';
@@ -137,7 +138,7 @@ it('holds the batches of a position from before a move', async () => {
 
 it('waits in a copy until its position is moved there, and skips nothing', async () => {
   const { database, position } = await copied();
-  const { store, pay, log, warnings } = await open(database);
+  const { store, pay, warnings } = await open(database);
   const broker = subscribe(store, BROKER);
   await pay('c');
   await expect.poll(warnings).toMatchObject([{ reason: 'SubscriptionPaused', offset: 2 }]);
@@ -145,9 +146,7 @@ it('waits in a copy until its position is moved there, and skips nothing', async
   expect([broker.messages, broker.end]).toEqual([[], undefined]);
   expect(store.consumers()).toMatchObject([{ offset: 1, status: 'held' }]);
 
-  const blocks = await log.join();
-  await blocks.positions!.save([{ ...store.consumers()[0]!, lineage: store.lineage }]);
-  await blocks.close();
+  await changeConsumer(store, { name: BROKER.name, action: 'seek', after: 1 });
   await broker.gets('2: Paid', '3: Paid');
 });
 
