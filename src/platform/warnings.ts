@@ -89,17 +89,22 @@ export function warningKey(reason: string | undefined, fields: ErrorFields): str
 }
 
 /** Returns a function that tells whether to report a warning with this key, and takes note if so. */
-export function warningFilter(): (reason: string | undefined, key: string) => boolean {
+export function warningFilter(): (reason: string | undefined, key: string, offset?: number) => boolean {
   const reported = new Set<string>();
-  const recurring = new Map<string, { readonly at: number; readonly pauseMs: number }>();
-  return (reason, key) => {
+  const recurring = new Map<string, { readonly at: number; readonly pauseMs: number; readonly offset: unknown }>();
+  return (reason, key, offset) => {
     // The others can come from a command, which must not read the clock.
     if (!RECURRING.includes(reason)) return !reported.has(key) && Boolean(reported.add(key));
     const last = recurring.get(key);
     const at = platform.elapsed();
-    if (last !== undefined && at - last.at < last.pauseMs) return false;
-    const isNewIncident = last === undefined || at - last.at > 2 * PAUSE_MS_MAX;
-    recurring.set(key, { at, pauseMs: isNewIncident ? PAUSE_MS_MIN : Math.min(2 * last.pauseMs, PAUSE_MS_MAX) });
+    const isStuckElsewhere = reason === 'SubscriptionStuck' && offset !== last?.offset;
+    if (last !== undefined && at - last.at < (isStuckElsewhere ? PAUSE_MS_MIN : last.pauseMs)) return false;
+    const isNewIncident = last === undefined || isStuckElsewhere || at - last.at > 2 * PAUSE_MS_MAX;
+    recurring.set(key, {
+      at,
+      offset,
+      pauseMs: isNewIncident ? PAUSE_MS_MIN : Math.min(2 * last.pauseMs, PAUSE_MS_MAX),
+    });
     return true;
   };
 }
@@ -118,7 +123,7 @@ export function warnOnce(onError: (error: unknown) => void): Warnings {
     while (waiting.length > 0) onError(waiting.shift());
   };
   const warn: Warn = (reason, fields, message) => {
-    if (!isNew(reason, warningKey(reason, fields))) return;
+    if (!isNew(reason, warningKey(reason, fields), fields.offset)) return;
     // Created now, so that its stack shows the call. Delivered later, so that `onError` can use the store.
     waiting.push(createWarning(reason, fields, message()));
     void Promise.resolve().then(deliverWarnings);

@@ -82,7 +82,7 @@ function newWarnings(): (error: unknown, store: string | undefined) => boolean {
   return (error, store) => {
     if (!isWarning(error)) return true;
     const key = [error.reason === 'RowsNotUpgraded' ? store : '', warningKey(error.reason, error)].join('\n');
-    return isNew(error.reason, key);
+    return isNew(error.reason, key, error.offset);
   };
 }
 

@@ -1,8 +1,9 @@
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import * as z from 'zod';
 
 import { createStore, table } from '../../../src/entries/index.js';
-import { warnOnce } from '../../../src/platform/warnings.js';
+import { platform } from '../../../src/platform/platform.js';
+import { warningFilter, warnOnce } from '../../../src/platform/warnings.js';
 
 describe('a warning', () => {
   it('is reported after the call, with its code and fields', async () => {
@@ -35,4 +36,16 @@ describe('a warning', () => {
     expect(reported).toMatchObject([{ key: [1] }, { key: [3] }, { key: [4] }]);
     expect(message).toHaveBeenCalledTimes(3);
   });
+});
+
+it('reports a subscription that is stuck at another offset after the shortest pause', () => {
+  const elapsed = vi.spyOn(platform, 'elapsed');
+  onTestFinished(() => elapsed.mockRestore());
+  const isNew = warningFilter();
+  const isReported = (seconds: number, offset: number) => {
+    elapsed.mockReturnValue(seconds * 1000);
+    return isNew('SubscriptionStuck', 'broker', offset);
+  };
+  expect([0, 60, 120, 180].map((seconds) => isReported(seconds, 2))).toEqual([true, true, false, true]);
+  expect([181, 240].map((seconds) => isReported(seconds, 5))).toEqual([false, true]);
 });
