@@ -26,7 +26,7 @@ import type {
   PositionEdit,
 } from '../consumer-registry.js';
 import { ConsumerLease, type Creation } from './consumer-lease.js';
-import { CurrentHistory } from './current-history.js';
+import { CurrentHistory, type Progress } from './current-history.js';
 import { editRecord, type RecordAccess } from './edit-record.js';
 import { LeaseWatch, renewalOf } from './lease-watch.js';
 import { leasedClaim } from './leased-claim.js';
@@ -59,6 +59,8 @@ export class LeasedConsumers implements ConsumerRegistry, StoredFollowers {
   readonly #updates = new SerialQueue();
   readonly #closing = new Cancellation();
   readonly #openedAt = platform.clock();
+  /** For the names that this process has read: the head when it last saw their record. */
+  readonly #lastSeen = new Map<string, Progress>();
   /** As of the last update. */
   #records: ConsumerRecords = new Map();
   #nextSave: Promise<boolean> | undefined;
@@ -115,6 +117,7 @@ export class LeasedConsumers implements ConsumerRegistry, StoredFollowers {
       wait: (ms) => platform.wait(ms, this.#closing),
     };
     const before = await editRecord(access, name, edit);
+    this.#lastSeen.delete(name);
     // A loop of this process continues without waiting for the next update.
     if (!this.#closing.aborted) await this.#save();
     return before;
@@ -162,7 +165,7 @@ export class LeasedConsumers implements ConsumerRegistry, StoredFollowers {
   }
 
   claim(request: ConsumerRequest): ConsumerClaim {
-    const lease = this.#addLease(request);
+    const lease = this.#addLease(request, this.#beforeFailover(request));
     const save = async (): Promise<boolean> => {
       if (this.#closing.aborted) return false;
       this.#leases.add(lease);
@@ -182,6 +185,7 @@ export class LeasedConsumers implements ConsumerRegistry, StoredFollowers {
         first ??= record;
         if (record !== undefined && isFree(record)) records.delete(name);
       });
+      this.#lastSeen.delete(name);
       if (first === undefined) throw noConsumerError(name);
       const lease = this.#records.get(name)?.lease;
       if (lease === undefined) return;
@@ -214,10 +218,16 @@ export class LeasedConsumers implements ConsumerRegistry, StoredFollowers {
     return this.list().filter(({ status }) => status === 'held');
   }
 
-  #addLease(request: ConsumerRequest): ConsumerLease {
+  /** A failover can lose a new name. To create it again at the present would skip the batches of the new primary. */
+  #beforeFailover({ name, stream }: ConsumerRequest): Progress | undefined {
+    const seen = stream.from === undefined ? this.#lastSeen.get(name) : undefined;
+    return seen !== undefined && this.#history.isInGeneration(seen) && !this.#history.has(seen) ? seen : undefined;
+  }
+
+  #addLease(request: ConsumerRequest, start?: Progress): ConsumerLease {
     checkNameLength(request.name);
     this.#refuseIfFollowing(request.name);
-    const lease = new ConsumerLease(request, this.#creationBy(request.stream), this.#parts.takeoverMs);
+    const lease = new ConsumerLease(request, start ?? this.#creationBy(request.stream), this.#parts.takeoverMs);
     this.#leases.add(lease);
     void this.#save();
     return lease;
@@ -252,6 +262,7 @@ export class LeasedConsumers implements ConsumerRegistry, StoredFollowers {
       const isFree = (record: ConsumerRecord): boolean => this.#watch.isFree(record, askedAt);
       const leases = [...this.#leases];
       const ended = leases.filter(({ isEnded }) => isEnded);
+      const head = this.#history.at(this.#parts.parts.log.head);
       try {
         this.#records = await this.#parts.log.positions!.update((records) => {
           for (const lease of leases) lease.propose(records, isFree);
@@ -263,6 +274,8 @@ export class LeasedConsumers implements ConsumerRegistry, StoredFollowers {
         throw error;
       }
       this.#watch.observe(this.#records);
+      const names = [...this.#lastSeen.keys(), ...leases.map(({ name }) => name)];
+      for (const name of names) if (this.#records.has(name)) this.#lastSeen.set(name, head);
       for (const lease of leases) lease.accept(this.#records, askedAt);
       // A late acknowledgement may have come meanwhile.
       if (this.#updates.size === 1) for (const lease of ended) this.#leases.delete(lease);

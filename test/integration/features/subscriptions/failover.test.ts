@@ -51,17 +51,18 @@ async function copied(options: object = {}) {
   return { database: await createDatabase(database), position: broker.messages[0]!.position };
 }
 
+async function failOver(store: { lineage: string }, lose?: () => Promise<void>): Promise<void> {
+  const { lineage } = store;
+  const standby = await server.startStandby();
+  await standby.detachFrom(server);
+  await lose?.();
+  await standby.takeOverFrom(server);
+  server = standby;
+  await expect.poll(() => store.lineage).not.toBe(lineage);
+}
+
 it('continues while standbys are promoted, and skips no batch that reuses a lost offset', async () => {
   const { store, pay, warnings } = await open('postgres');
-  async function failOver(lose?: () => Promise<void>): Promise<void> {
-    const { lineage } = store;
-    const standby = await server.startStandby();
-    await standby.detachFrom(server);
-    await lose?.();
-    await standby.takeOverFrom(server);
-    server = standby;
-    await expect.poll(() => store.lineage).not.toBe(lineage);
-  }
   await pay('a');
   const broker = subscribe(store, BROKER);
   const slow = subscribe(store, { ...BROKER, name: 'slow' });
@@ -71,12 +72,12 @@ it('continues while standbys are promoted, and skips no batch that reuses a lost
   for (const one of all) await one.gets('1: Paid');
   await copy.gets('reset orders', 'rows a', 'loaded orders');
 
-  await failOver();
+  await failOver(store);
   await copy.gets('reset orders', 'rows a', 'loaded orders');
   await pay('b');
   for (const one of all) await one.gets('2: Paid');
 
-  await failOver(async () => {
+  await failOver(store, async () => {
     await pay('lost');
     for (const one of all) await one.gets('3: Paid');
     slow.isHolding = true;
@@ -97,6 +98,30 @@ it('continues while standbys are promoted, and skips no batch that reuses a lost
   const next = await open('postgres');
   expect(next.store.consumers()).toContainEqual(expect.objectContaining({ name: 'slow', offset: 3 }));
   await subscribe(next.store, { ...BROKER, name: 'slow' }).gets('3: Paid', '4: Paid');
+});
+
+it('skips no batch of the new primary if that lacks the name, unless the name was removed', async () => {
+  const { store, pay } = await open(await createDatabase());
+  const options = { ...PAID, name: 'broker' };
+  await pay('a');
+  let broker!: ReturnType<typeof subscribe>;
+  await failOver(store, async () => {
+    broker = subscribe(store, options);
+    await pay('lost');
+    await broker.gets('2: Paid');
+  });
+  await broker.ends();
+  await pay('b', 'c');
+  broker = subscribe(store, options);
+  await broker.gets('2: Paid', '3: Paid');
+
+  broker.unsubscribe();
+  await store.removeConsumer('broker');
+  await failOver(store);
+  await pay('d');
+  broker = subscribe(store, options);
+  await pay('e');
+  await broker.gets('5: Paid');
 });
 
 it('continues after two moves with one warning, but refuses a follower', async () => {
