@@ -32,6 +32,7 @@ it('lists and moves the consumers of a folder', async () => {
 
 it('removes a consumer, and says what it had left', async () => {
   const { consumers } = await folder();
+  expect((await consumers('remove', 'billing', '--dry-run')).out).toContain('it begins at its `from`');
   expect(valuesIn(await consumers('remove', 'billing', '--json'))).toMatchObject([{ skipped: { from: 1, to: 3 } }]);
   expect((await consumers()).out).toBe('there are no named consumers\n');
 });

@@ -28,6 +28,8 @@ export function changeText(change: ConsumerChange, report: ConsumerChangeReport)
   const lines = [
     `${change.name} ${what}`,
     `skips ${skipped === undefined ? 'nothing' : batchesText(skipped)}`,
+    ...(skipped !== undefined && before.status === 'invalid' ? ['it may have had them in the replaced history'] : []),
+    ...(change.action === 'remove' ? ['if it subscribes again, it begins at its `from`, or at the present'] : []),
     ...(repeated === undefined ? [] : [`repeats ${batchesText(repeated)}`]),
     ...(reloaded.length === 0 ? [] : [`reloads ${reloaded.join(', ')}`]),
     ...(change.dryRun === true ? ['this was a dry run: nothing has changed'] : []),

@@ -1,5 +1,6 @@
 import type { ConsumerPosition } from '../../log/byte-log.js';
 import type { ReadOnlyLog } from '../../log/log.js';
+import { messageOf } from '../../platform/error-message.js';
 import { MemoirError, show } from '../../platform/errors.js';
 
 export function noConsumerError(name: string): MemoirError {
@@ -9,6 +10,11 @@ export function noConsumerError(name: string): MemoirError {
 export function removedError(name: string): MemoirError {
   const message = `the consumer ${show(name)} was removed: follow or subscribe again to create it`;
   return new MemoirError('OptionInvalid', message, { holder: name });
+}
+
+export function unsavedChangeError(name: string, cause: unknown): MemoirError {
+  const message = `the consumer ${show(name)} was changed, but a restart may undo that: ${messageOf(cause)}`;
+  return new MemoirError(cause instanceof MemoirError ? cause.code : 'LogRefused', message, { holder: name, cause });
 }
 
 export function followingError(name: string, where: 'already' | 'in another process' = 'already'): MemoirError {

@@ -4,7 +4,7 @@ import type { Marker } from '../../log/streams/cursor.js';
 import type { InteropIterator } from '../../log/streams/interop-iterator.js';
 import type { PositionTracker } from '../../log/streams/stream-iterator.js';
 import type { StoreParts } from '../../core/store-parts.js';
-import { explainPosition, noConsumerError } from './consumer-errors.js';
+import { explainPosition, noConsumerError, unsavedChangeError } from './consumer-errors.js';
 import type {
   ConsumerClaim,
   ConsumerRegistry,
@@ -104,7 +104,9 @@ export class NamedConsumers implements ConsumerRegistry {
     // It writes in a later turn. An interrupted subscriber may close the store in this one.
     const saved = this.#saver?.save();
     consumer.edit(patch);
-    await saved;
+    await saved?.catch((error: unknown) => {
+      throw unsavedChangeError(name, error);
+    });
     return before;
   }
 

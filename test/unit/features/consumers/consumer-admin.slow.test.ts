@@ -1,4 +1,4 @@
-import { cpSync } from 'node:fs';
+import { cpSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { retry } from 'rxjs';
@@ -238,4 +238,20 @@ describe('a new name is stored before the next batch', () => {
     await committed;
     expect(head).toBe(0);
   });
+});
+
+it('says that a change has taken effect if it cannot be saved', async () => {
+  const dir = scratch();
+  const store = await onFolder(QUIET, fileLog({ dir }));
+  await put(store);
+  const subscriber = subscribe(store, BROKER);
+  await subscriber.gets(...ALL);
+  subscriber.unsubscribe();
+  await seek(store, 2);
+  const file = join(dir, 'consumers');
+  rmSync(file);
+  mkdirSync(file);
+  await expect(seek(store, 1)).rejects.toThrow('was changed, but a restart may undo that');
+  expect(store.consumers()).toMatchObject([{ offset: 1 }]);
+  rmSync(file, { recursive: true });
 });
