@@ -149,7 +149,8 @@ function consumersOf(isNamed: boolean): Feature {
 
       async function readBatches(id: string, follower: Follower, count: number): Promise<void> {
         for (let left = count; left > 0; left--) {
-          if (follower.position.next[0]! > model.head) return follower.ask();
+          // After a restore, it may already have the newest batch.
+          if (follower.position.next.at(-1)! > model.head) return follower.ask();
           // The errors advise to remove the name.
           if (!(await follower.take())) return forget(id);
           tookEffect();
