@@ -24,8 +24,10 @@ export function firstUnacknowledged({ offset, status }: ConsumerPosition, { floo
 
 /** `oldest` is the batch whose age counts. */
 export function lagOf(position: ConsumerPosition, log: LogBounds): Omit<ConsumerStats, 'ageMs'> & { oldest: number } {
-  const { name, offset, status = 'held' } = position;
+  const { name, offset } = position;
   const first = firstUnacknowledged(position, log);
+  // Each attempt to read stores `held`, even if the batches are gone.
+  const status = first < log.floor ? 'released' : (position.status ?? 'held');
   return { name, status, offset, lag: Math.max(0, log.head + 1 - first), oldest: Math.max(first, log.floor) };
 }
 

@@ -1,6 +1,6 @@
 import type { BlockReader } from '../../log/blocks/block-reader.js';
 import { BlockPositions, positionOf } from '../../log/blocks/block-positions.js';
-import type { PositionStore, ReadableLog } from '../../log/byte-log.js';
+import type { ConsumerPosition, PositionStore, ReadableLog } from '../../log/byte-log.js';
 import { entryAt, timeOf } from '../../log/format/stored-entries.js';
 import { platform } from '../../platform/platform.js';
 import type { EditablePositions } from '../consumers/consumer-registry.js';
@@ -51,19 +51,18 @@ function ownPositions(log: ReadableLog, storage: PositionStore): EditablePositio
 
 /** The head does not count here, since other processes move it. Only subscriptions outlast a failover. */
 function sharedPositions(log: BlockReader, storage: BlockPositions): EditablePositions {
+  const checked = (position: ConsumerPosition): ConsumerPosition =>
+    position.lineage === log.lineage || isOfSubscription(position) ? position : { ...position, status: 'invalid' };
   const access: RecordAccess = {
     update: (change) => storage.update(change),
-    positionOf(record) {
-      const isCurrent =
-        record.generation === log.newest?.generation && (record.lineage === log.lineage || isOfSubscription(record));
-      return positionOf(isCurrent ? record : { ...record, status: 'invalid' });
-    },
+    positionOf: (record) =>
+      checked(positionOf(record.generation === log.newest?.generation ? record : { ...record, status: 'invalid' })),
     progressAt: (offset) => ({ lineage: log.lineage, generation: log.newest!.generation, offset, status: 'held' }),
     isOwn: () => false,
     wait: (ms) => platform.wait(ms).then(() => log.refresh()),
   };
   return {
-    read: () => storage.load(),
+    read: async () => (await storage.load()).map(checked),
     edit: (name, edit) => editRecord(access, name, edit),
   };
 }

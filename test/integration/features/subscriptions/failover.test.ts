@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import * as z from 'zod';
 
+import { memoir, valuesIn } from '../../../../cli/test/support/memoir.js';
 import { changeConsumer } from '../../../../src/entries/control.js';
 import { openStore, table, type MemoirError } from '../../../../src/entries/index.js';
 import { postgresLog } from '../../../../src/entries/log-postgres.js';
@@ -135,6 +136,8 @@ it('continues after two moves with one warning, but refuses a follower', async (
   const { store, pay, warnings } = await open(last, MOVED);
   await pay('d');
   expect(store.consumers()).toMatchObject([{ offset: 1, status: 'held' }, { status: 'invalid' }]);
+  const listed = await memoir('consumers', new URL(last, server.url).href, '--log', 'log', '--json');
+  expect(valuesIn(listed)).toMatchObject([{ status: 'held' }, { status: 'invalid' }]);
   await subscribe(store, BROKER).gets('2: Paid', '3: Paid', '4: Paid');
   expect(warnings()).toMatchObject([{ reason: 'SubscriptionContinued', holder: 'broker', offset: 1 }]);
   await subscribe(store, { ...PAID, after: position }).gets('progress 1', '2: Paid', '3: Paid', '4: Paid');

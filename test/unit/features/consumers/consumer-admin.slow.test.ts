@@ -10,6 +10,7 @@ import { openStore, type LogPlan } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { metrics } from '../../../../src/entries/metrics.js';
 import { fileLogs, openStores } from '../../../../src/entries/stores.js';
+import { lagOf } from '../../../../src/features/consumers/consumer-lag.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { tables } from '../../../support/sharing/counters.js';
 import { MAILER, offsetsOf, processesOn } from '../../../support/sharing/leased-consumers.js';
@@ -254,4 +255,9 @@ it('says that a change has taken effect if it cannot be saved', async () => {
   await expect(seek(store, 1)).rejects.toThrow('was changed, but a restart may undo that');
   expect(store.consumers()).toMatchObject([{ offset: 1 }]);
   rmSync(file, { recursive: true });
+});
+
+it('does not call a consumer held whose next batch is deleted', () => {
+  const position = { name, lineage: 'a', offset: 3, status: 'held', maxBytes: 1, maxAgeMs: 1 } as const;
+  expect([4, 5].map((floor) => lagOf(position, { lineage: 'a', floor, head: 9 }).status)).toEqual(['held', 'released']);
 });
