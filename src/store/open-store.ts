@@ -208,7 +208,7 @@ async function openToRead(options: FollowingOptions<Tables>): Promise<ReadableSt
   const settings = withLoadedTables(settingsWith(plan, rest, true), plan);
   if (typeof plan.follow !== 'function')
     throw invalid('log', 'cannot be followed while another process writes to it: open it without `readOnly`');
-  const follower = await followLog(settings, () => plan.follow!(settings.onError));
+  const follower = await followLog(settings, () => plan.follow!(settings.onError), 'readsOnlyWindow' in plan);
   try {
     const advice = 'open it once without `readOnly`, which runs the upgrade';
     refuseMissingUpgrades(pendingUpgrades(follower.parts), 'this log', advice);

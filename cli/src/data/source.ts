@@ -163,7 +163,7 @@ export class Source {
       this.checkTable(table, offset, newest.head);
       this.#checkComplete(table, offset, incomplete);
     };
-    const log = { ...(await this.#log(true)), checkTable };
+    const log = { ...(await this.#log(true)), checkTable, ...(batches !== undefined && { readsOnlyWindow: true }) };
     const store = await this.#openStore(
       batches === undefined ? withAllHistory(log, RECENT_BATCHES) : { log, keep: { batches } },
     );

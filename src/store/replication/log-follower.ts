@@ -32,9 +32,14 @@ const BACKOFF: Backoff = { firstMs: 50, maxMs: Infinity };
 /** Codes of errors that can mean that the writer has moved on, so that reading again may succeed. */
 const MOVED: readonly unknown[] = ['LineageChanged', 'OffsetCompacted', 'OffsetInvalid', 'Damaged'];
 
-/** Reads a log and returns what follows it while another process writes it. @throws `Damaged`, `SchemaIncompatible` */
-export async function followLog(settings: FullSettings, open: OpenLog): Promise<LogFollower> {
-  const holdsWindow = settings.retain === 'window';
+/**
+ * Reads a log and returns what follows it while another process writes it.
+ *
+ * @param readsOnlyWindow true if `keep` also limits what can be read, as for `memoir studio --keep`
+ * @throws `Damaged`, `SchemaIncompatible`
+ */
+export async function followLog(settings: FullSettings, open: OpenLog, readsOnlyWindow = false): Promise<LogFollower> {
+  const holdsWindow = settings.retain === 'window' && !readsOnlyWindow;
   return await attemptRead(open, async (source, compactions) => {
     let committer: Committer | undefined;
     const recovered = await recoverStore({
