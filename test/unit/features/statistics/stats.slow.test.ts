@@ -196,15 +196,17 @@ describe('the cost of stats', () => {
         restore.push(() => Object.defineProperty(prototype, name, { value }));
       }
     }
-    const unreadable = new Proxy([], {
+    const { rows: kept } = state!;
+    const sampled = new Proxy([], {
       get: (_, name) => {
         if (name === 'length') return rows;
-        throw new Error(`a row was read: ${String(name)}`);
+        if (name !== 'at') throw new Error(`the rows were scanned: ${String(name)}`);
+        count++;
+        return (slot: number) => kept.at(slot);
       },
     });
-    const { rows: kept } = state!;
     restore.push(() => Object.defineProperty(state!, 'rows', { value: kept }));
-    Object.defineProperty(state!, 'rows', { value: unreadable, configurable: true });
+    Object.defineProperty(state!, 'rows', { value: sampled, configurable: true });
     retention.versions.reset(engine.version, log.head);
     const reconstruction = { rangeCount: 0, checkpoints: { all: [], bytes: 0 } };
     const { tables: counted } = statsOf({
@@ -226,7 +228,7 @@ describe('the cost of stats', () => {
     return count;
   }
 
-  it('is the same for 100 rows and for 100,000, and no row is read', () => {
-    expect(calls(100_000)).toBe(calls(100));
+  it('is the same for 1,000 rows and for 100,000, of which it reads a sample', () => {
+    expect(calls(100_000)).toBe(calls(1000));
   });
 });

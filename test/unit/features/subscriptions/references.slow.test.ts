@@ -60,7 +60,7 @@ it('resets the children of a table with an erased row', async () => {
     const one = subscribe(store, { name: 'copy', initial: true, tables: ALL });
     await one.gets('3: insert ada lovelace');
     await store.erase({ table: 'users', key: 'ada lovelace' });
-    await one.gets('reset lines,orders,users', 'rows u', 'rows o', 'loaded users,orders,lines');
+    await one.gets('reset lines,orders,users', 'rows u', 'rows o', 'loaded users,orders,lines', '4: ');
     expect([...one.copy.keys()]).toEqual(['users u', 'orders o']);
   });
 });
