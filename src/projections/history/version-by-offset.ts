@@ -1,8 +1,13 @@
+import { binarySearch } from '../../platform/collections/binary-search.js';
+
 /** Dropped entries take room at the start of the arrays until there are this many. */
 const TRIMMED_MIN = 4096;
 
 /** What V8 needs for a batch beside its values, in bytes. */
 const BATCH_BYTES = 322;
+
+/** Metadata is counted in steps of at least this many bytes, so that small batches need no entry for it. */
+const META_STEP = 4096;
 
 /** The engine's version after each batch of the log, by offset, and the size of the batches between two offsets. */
 export class VersionByOffset {
@@ -11,8 +16,11 @@ export class VersionByOffset {
   #versions: number[] = [];
   /** The total size of all batches up to and including each one. */
   #bytes: number[] = [];
-  /** The same for their estimated memory. */
-  #memory: number[] = [];
+  /** The batches that complete a step of metadata, each with the total of the earlier steps. */
+  #metaSteps: { readonly offset: number; readonly before: number }[] = [];
+  #countedMeta = 0;
+  #uncountedMeta = 0;
+  #totalMemory = 0;
   #start = 0;
 
   constructor(version: number, base = 0) {
@@ -23,7 +31,8 @@ export class VersionByOffset {
     this.#base = base;
     this.#versions = [version];
     this.#bytes = [0];
-    this.#memory = [0];
+    this.#metaSteps = [];
+    this.#countedMeta = this.#uncountedMeta = this.#totalMemory = 0;
     this.#start = 0;
   }
 
@@ -38,19 +47,27 @@ export class VersionByOffset {
 
   /** The memory of all batches since the last reset, including trimmed ones. */
   get totalMemory(): number {
-    return this.#memory[this.#memory.length - 1]!;
+    return this.#totalMemory;
   }
 
   /** The memory of the batches from an offset on. */
   memoryFrom(offset: number): number {
-    return this.totalMemory - this.#memory[this.#start + offset - 1 - this.#base]!;
+    const steps = this.#metaSteps;
+    const step = steps[binarySearch(0, steps.length, (i) => steps[i]!.offset >= offset)];
+    const meta = step === undefined ? 0 : this.#countedMeta - step.before;
+    return BATCH_BYTES * (this.head + 1 - offset) + this.bytesBetween(offset - 1, this.head) + meta;
   }
 
   /** @param bytes what limits count: rows and events */
   push(version: number, bytes: number, metaBytes = 0): void {
-    this.#memory.push(this.totalMemory + BATCH_BYTES + bytes + metaBytes);
+    this.#totalMemory += BATCH_BYTES + bytes + metaBytes;
     this.#bytes.push(this.#bytes.at(-1)! + bytes);
     this.#versions.push(version);
+    this.#uncountedMeta += metaBytes;
+    if (this.#uncountedMeta < META_STEP) return;
+    this.#metaSteps.push({ offset: this.head, before: this.#countedMeta });
+    this.#countedMeta += this.#uncountedMeta;
+    this.#uncountedMeta = 0;
   }
 
   at(offset: number): number {
@@ -80,7 +97,7 @@ export class VersionByOffset {
     if (this.#start < TRIMMED_MIN || this.#start * 2 < this.#versions.length) return;
     this.#versions = this.#versions.slice(this.#start);
     this.#bytes = this.#bytes.slice(this.#start);
-    this.#memory = this.#memory.slice(this.#start);
+    this.#metaSteps = this.#metaSteps.filter(({ offset }) => offset > this.#base);
     this.#start = 0;
   }
 }
