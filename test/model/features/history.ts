@@ -1,3 +1,4 @@
+import type { MemoirError } from '../../../src/entries/index.js';
 import { feature } from '../harness/feature.js';
 import { expectMatch } from '../harness/match.js';
 import { difference } from '../harness/model.js';
@@ -86,6 +87,10 @@ export const history = feature({
           draw: (random) => ({ method: random.pick(methods), isAsync: random.bool(0.5) }),
           run: read,
         }),
+      },
+      expectsError(error) {
+        const { reason, path, projection } = error as MemoirError;
+        return world.redefinitions > 0 && reason === 'HistoryIncomplete' && path === 'diff' && projection !== undefined;
       },
       async finish() {
         for (const method of ['steps', 'history'] as const) await read({ method, isAsync: false });

@@ -48,7 +48,12 @@ export class Subscribers {
     this.#copy = subscriberOf('copy', dice.for('copy'));
     this.#broker = subscriberOf('broker', dice.for('broker'));
     this.#namesTables = dice.chance('names its tables', 40);
-    world.closingHooks.push((process) => process === this.#process && this.#copy.unsubscribe());
+    world.closingHooks.push((process) => {
+      if (process !== this.#process) return;
+      const error = this.#copy.takeError();
+      if (error !== undefined) world.isRefused('a subscription', process, error);
+      this.#copy.unsubscribe();
+    });
   }
 
   async check(dice: Dice): Promise<void> {
