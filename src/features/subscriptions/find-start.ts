@@ -1,6 +1,7 @@
 import type { HistoryStamp } from '../../log/history-stamp.js';
 import { streamFloor } from '../../log/streams/cursor.js';
 import type { Relay } from '../../log/streams/relay.js';
+import { onAbort } from '../../platform/async/abort.js';
 import { settled, type Steps } from '../../platform/async/steps.js';
 import { HangWatch } from '../../platform/scheduling/hang-watch.js';
 import { environmentMismatch } from '../effects/environment.js';
@@ -109,13 +110,14 @@ function* catchUp({ parts, store, emitter }: StartParts, { lineage, newest }: Ch
 
 /** Warns if steps take too long. */
 function* watched<A>({ settings, term, reports }: StartParts, what: () => string, steps: Steps<A>): Steps<A> {
-  const watch: HangWatch<unknown> = new HangWatch(settings.ackWaitMs, () =>
-    term.ending.aborted ? watch.stop() : reports.stuck(what()),
-  );
-  watch.begin(steps);
+  const watch = new HangWatch(settings.ackWaitMs, () => reports.stuck(what()));
+  if (!term.ending.aborted) watch.begin(steps);
+  // Also keeps the watch from being collected with a promise that nothing refers to: its timer holds it weakly.
+  const removeListener = onAbort(term.ending, () => watch.stop());
   try {
     return yield* steps;
   } finally {
+    removeListener();
     watch.stop();
   }
 }

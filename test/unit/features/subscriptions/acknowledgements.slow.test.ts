@@ -1,3 +1,6 @@
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+
 import { concatMap, defer, firstValueFrom, from, lastValueFrom, retry, take, tap } from 'rxjs';
 import { expect, it, onTestFinished } from 'vitest';
 
@@ -105,7 +108,11 @@ it('reports a forgotten `ack`, and a subscriber that keeps failing', async () =>
     retry({ delay: () => new Promise((resolve) => setTimeout(resolve, 5000)) }),
   );
   const subscription = failing.subscribe();
-  await pass(0.9);
+  await pass(0.1);
+  // Nothing refers to the promise of `after`.
+  setFlagsFromString('--expose-gc');
+  runInNewContext('gc()');
+  await pass(0.8);
   subscription.unsubscribe();
   const [reported] = await Promise.all([warnings(), pass(0.1)]);
   expect(new Set(reported.map(({ reason, holder }) => `${reason} ${holder}`))).toEqual(
