@@ -192,7 +192,7 @@ export class Delivery {
     }
   }
 
-  /** Starts over with the present rows. @throws if the subscriber needs batches that are gone */
+  /** Reloads the current rows. @throws if the subscriber needs batches that the log no longer has */
   *#recover(): Steps<void> {
     const { parts, settings, emitter, moveTo } = this.#parts;
     yield* emitter.whenReady(1);
