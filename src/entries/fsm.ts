@@ -7,12 +7,14 @@ export type {
   AnyRelease,
   ClusterNode,
   Committed,
+  DeleteHistoryOptions,
   MemberStatus,
   NodeOptions,
   NodeStatus,
   Release,
   ReleaseMethods,
   RequestOptions,
+  RunOptions,
 } from '../fsm/host/node-types.js';
 export { openNode } from '../fsm/host/open-node.js';
 export type { OnInvalid } from '../fsm/entry-applier.js';

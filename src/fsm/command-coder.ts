@@ -1,4 +1,5 @@
 import type { AnyCommand } from '../commands/command-types.js';
+import { Rejection } from '../commands/rejection.js';
 import type { Call } from '../commands/run-once.js';
 import { MemoirError, type ByteCodec } from '../core/facade.js';
 import { callCoder } from './call-encoding.js';
@@ -17,15 +18,28 @@ export interface CommandCoderParts {
 export interface DecodedCommand extends EncodedCommand {
   readonly value: unknown;
   readonly decodedCall: Call | undefined;
+  readonly handler: AnyCommand['handler'];
 }
 
 /** Converts between the commands of a machine and the data of entries. */
 export class CommandCoder {
-  readonly #inputs: ReadonlyMap<string, CommandInputCoder>;
+  #parts!: CommandCoderParts;
+  #inputs!: ReadonlyMap<string, CommandInputCoder>;
   readonly #calls = callCoder();
 
   constructor(parts: CommandCoderParts) {
+    this.#use(parts);
+  }
+
+  #use(parts: CommandCoderParts): void {
+    this.#parts = parts;
     this.#inputs = new Map(Array.from(parts.commands, ([name, it]) => [name, new CommandInputCoder(name, it, parts)]));
+  }
+
+  /** Replaces the commands of the program, and keeps the built-in ones. */
+  replace(commands: Readonly<Record<string, AnyCommand>>): void {
+    const builtIn = [...this.#parts.commands].filter(([name]) => isBuiltIn(name));
+    this.#use({ ...this.#parts, commands: new Map([...Object.entries(commands), ...builtIn]) });
   }
 
   /**
@@ -52,16 +66,29 @@ export class CommandCoder {
     return `unknown version ${version} of the command ${name}: the newest is ${newest}`;
   }
 
-  /** @throws `Damaged`, `ImpureFold`, and what upcasts throw */
-  decode({ name, version, at, input, call }: EncodedCommand): DecodedCommand {
+  /**
+   * @param isRejected replaces the handler by one that fails, and runs no upcast
+   * @throws `Damaged`, `ImpureFold`, and what upcasts throw
+   */
+  decode({ name, version, at, input, call }: EncodedCommand, isRejected = false): DecodedCommand {
     const decodedCall = call && this.#calls.decode(call);
-    const value = decodedCall?.refusal === undefined ? this.#inputs.get(name)!.decode(version, input) : undefined;
+    const hasInput = decodedCall?.refusal === undefined && (!isRejected || isBuiltIn(name));
+    const value = hasInput ? this.#inputs.get(name)!.decode(version, input) : undefined;
+    const handler = isRejected ? reject : this.#parts.commands.get(name)!.handler;
     // No spread: V8 (Node 20) creates a new hidden class whenever a field is added to a copied object.
-    return { name, version, at, input, value, decodedCall };
+    return { name, version, at, input, value, decodedCall, handler };
   }
 
   #unknown(name: string): string {
-    const known = [...this.#inputs.keys()].filter((one) => !SETUP_COMMANDS.includes(one) && one !== OUTBOX);
+    const known = [...this.#inputs.keys()].filter((one) => !isBuiltIn(one));
     return `unknown command ${JSON.stringify(name)}: the commands are ${known.join(', ')}`;
   }
+}
+
+function isBuiltIn(name: string): boolean {
+  return SETUP_COMMANDS.includes(name) || name === OUTBOX;
+}
+
+function reject(): never {
+  throw new Rejection('EntryInvalid', 'an operator has rejected the command, because it halted the cluster');
 }

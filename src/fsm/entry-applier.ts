@@ -10,7 +10,7 @@ import {
   type Tables,
   type Transaction,
 } from '../core/facade.js';
-import type { MachineSetup } from '../store/facade.js';
+import type { InternalWrites, MachineSetup } from '../store/facade.js';
 import { internalsOf, STORED_LAST_BATCH, type Firing, type OutboxEntry, type Store } from '../store/facade.js';
 import { answerOf } from './call-answer.js';
 import { CommandCoder, type CommandCoderParts, type DecodedCommand } from './command-coder.js';
@@ -112,7 +112,8 @@ export class EntryApplier {
     this.indexes.reset();
   }
 
-  apply(entry: Entry): Answer<unknown> {
+  /** @param isRejected makes the command fail without running it */
+  apply(entry: Entry, isRejected = false): Answer<unknown> {
     if (this.#halted !== undefined) throw this.#halted;
     const { index, term } = checkEntry(entry);
     const last = lastBatchOf(this.#parts.store);
@@ -126,7 +127,7 @@ export class EntryApplier {
     if (index !== applied + 1) this.indexes.recordGap();
     // The clock of a new leader may be behind; time must not go back.
     const before = last?.at ?? 0;
-    const command = this.#decode(entry);
+    const command = this.#decode(entry, isRejected);
     if ('problem' in command) {
       const { onInvalid, hasSameInputs } = this.#parts;
       if (onInvalid === 'halt' && !(command.isOfInput && hasSameInputs)) throw this.#invalid(index, command.problem);
@@ -143,14 +144,14 @@ export class EntryApplier {
   /**
    * Applies an entry that a node has proposed for itself.
    *
-   * @param sequences what its batch records; without them, the batch has the rows that have expired
+   * @param writes what its batch records; without them, the batch has the rows that have expired
    */
-  record(meta: EntryMeta, at: number, sequences?: Readonly<Record<string, number>>): number {
+  record(meta: EntryMeta, at: number, writes?: InternalWrites): number {
     const { store, setup, setTime } = this.#parts;
     const time = Math.max(lastBatchOf(store)?.at ?? 0, at);
-    if (sequences === undefined) return this.#append(meta, time).offset;
+    if (writes === undefined) return this.#append(meta, time).offset;
     setTime(time);
-    return setup.hosted.append(sequences, sortedMeta({ ...meta }), idOf(meta.index));
+    return setup.hosted.append(writes, sortedMeta({ ...meta }), idOf(meta.index));
   }
 
   /**
@@ -169,14 +170,14 @@ export class EntryApplier {
     throw this.#invalid(index, problem);
   }
 
-  #decode({ index, data }: Entry): DecodedCommand | Invalid {
+  #decode({ index, data }: Entry, isRejected: boolean): DecodedCommand | Invalid {
     const encoded = this.coder.find(data);
     if (typeof encoded === 'string') return { problem: encoded };
     const { name, call } = encoded;
     if (call !== undefined && !this.#hasSessions())
       return { problem: 'it comes from a server, and needs the sessionTables' };
     try {
-      return this.coder.decode(encoded);
+      return this.coder.decode(encoded, isRejected);
     } catch (error) {
       if (isImpure(error)) throw this.#halt(error);
       if (isStackFull(error)) throw this.#overflow(index, name);
@@ -198,7 +199,7 @@ export class EntryApplier {
       command,
       info,
       meta,
-      this.#handlerOf(name, index, () => info),
+      this.#handlerOf(command, index, () => info),
     );
     if ('offset' in done) return { status: 'accepted', index, offset: done.offset, value: done.result };
     const reason = rejectionReason(done.error);
@@ -217,7 +218,7 @@ export class EntryApplier {
       return { status: 'skipped', index, offset, message: 'its timer is no longer the first one that is due' };
     }
     if (timer.mismatch !== undefined) throw this.#invalid(index, `this node cannot fire its timer: ${timer.mismatch}`);
-    const handler = this.#handlerOf(FIRE_TIMER, index, () => info);
+    const handler = this.#handlerOf(command, index, () => info);
     const done = this.#transact(command, info, sortedMeta({ ...timer.meta, ...entry, outcome: 'accepted' }), handler);
     if ('offset' in done) return { status: 'accepted', index, offset: done.offset, value: undefined };
     const { code, message } = rejectionReason(done.error);
@@ -237,7 +238,7 @@ export class EntryApplier {
   #runCall(command: DecodedCommand, call: Call, info: EntryInfo, message?: string): Answer<unknown> {
     const { name } = command;
     const { index, term, at } = info;
-    const handler = this.#handlerOf(name, index, () => infoOfCall(call, at, index, term));
+    const handler = this.#handlerOf(command, index, () => infoOfCall(call, at, index, term));
     const meta = { ...metaOfCall(name, call), index, outcome: call.refusal ? 'rejected' : 'accepted', term };
     const done = this.#transact(command, info, meta, (tx, input) => {
       const result = runOnce(tx, call, () => handler(tx, input));
@@ -296,9 +297,8 @@ export class EntryApplier {
     return undefined;
   }
 
-  #handlerOf(name: string, index: number, infoOfRun: () => EntryInfo): Run {
-    const { commands, development, guard } = this.#parts;
-    const { handler } = commands.get(name)!;
+  #handlerOf({ name, handler }: DecodedCommand, index: number, infoOfRun: () => EntryInfo): Run {
+    const { development, guard } = this.#parts;
     const run: Run = (tx, input) => guard.run(name, index, () => handler(tx, input as never, infoOfRun()));
     return development ? (tx, input) => purely(`${name}, entry ${index},`, () => run(tx, input)) : run;
   }

@@ -1,3 +1,4 @@
+import type { AnyCommand } from '../commands/command-types.js';
 import {
   concatBytes,
   detached,
@@ -124,9 +125,24 @@ export class ReplicatedFsm {
   }
 
   apply(entry: Entry): Answer<unknown> {
+    return this.#apply(entry, false);
+  }
+
+  /** Applies an entry as if its handler had thrown. */
+  reject(entry: Entry): Answer<unknown> {
+    return this.#apply(entry, true);
+  }
+
+  /** Continues under a release that differs only in its commands. @param empty a machine of that release */
+  continueAs(empty: ReplicatedFsm, commands: Readonly<Record<string, AnyCommand>>): void {
+    this.setup.hosted.continueAs(empty.setup.hosted);
+    this.#applier.coder.replace(commands);
+  }
+
+  #apply(entry: Entry, isRejected: boolean): Answer<unknown> {
     this.#checkNotRestoring('apply');
     try {
-      return detached(() => this.#applier.apply(entry));
+      return detached(() => this.#applier.apply(entry, isRejected));
     } finally {
       if (this.#waits.size > 0) this.#wake();
     }

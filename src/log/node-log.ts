@@ -1,4 +1,4 @@
-import type { ByteLog, LogPlan, SnapshotStore } from './byte-log.js';
+import type { ByteLog, LogPlan, SnapshotStore, WrittenSchema } from './byte-log.js';
 import type { IndexableLog } from './indexed-log.js';
 
 /** The key of the `NodeFolder` of a log's plan. */
@@ -17,6 +17,27 @@ export interface NodeFolder {
   newestSnapshot(): Promise<Uint8Array | undefined>;
   /** Makes the next update of a backup replace it, as after an erasure, unless a higher number was recorded. */
   recordDeletions(number: number): Promise<void>;
+  /** The schema in the header of the newest segment. Changes nothing. */
+  newestSchema(): Promise<WrittenSchema | undefined>;
+  /** Up to `length` bytes of a snapshot; none if it has been removed. */
+  readSnapshot(offset: number, at: number, length: number): Promise<Uint8Array>;
+  /**
+   * Begins a copy of another node's history. The log must be open, and get no entries until the copy is discarded.
+   *
+   * @param floor the first offset of a copy that replaces the log; undefined for one that continues it
+   */
+  stageHistory(lineage: string, floor: number | undefined): Promise<StagedHistory>;
+  /** Moves a committed copy into place, if there is one. The log must be closed. */
+  finishHistory(): Promise<void>;
+}
+
+/** Entries and snapshots that are not part of the log yet. */
+export interface StagedHistory extends Pick<ByteLog, 'append'> {
+  /** Also makes the appended entries durable. @throws (rejects) `Damaged` if the checksum is wrong */
+  saveSnapshot(bytes: Uint8Array): Promise<void>;
+  /** The log has the copy when it is next opened. */
+  commit(): Promise<void>;
+  discard(): Promise<void>;
 }
 
 export type NodePlan = LogPlan & { readonly [NODE_FOLDER]?: NodeFolder };

@@ -57,8 +57,30 @@ export { isInHistory } from '../features/subscriptions/copy-validity.js';
 export type { StoreEffects } from '../features/effects/control-types.js';
 export type { Keep } from '../log/retention-options.js';
 export { releaseSequences, type ActiveRelease, type Digests } from '../features/state-machines/active-release.js';
-export { DELETED_BEFORE, DELETED_OFFSET, type HostedState } from '../features/state-machines/hosted-state.js';
-export { summarizeSnapshot } from '../features/state-machines/snapshot-summary.js';
+export {
+  DELETED_BEFORE,
+  DELETED_OFFSET,
+  type HostedState,
+  type InternalWrites,
+} from '../features/state-machines/hosted-state.js';
+export { summarizeSnapshot, type SnapshotSummary } from '../features/state-machines/snapshot-summary.js';
 export { asChunks } from '../codecs/bytes/byte-arrays.js';
-export type { NodeLog } from '../log/node-log.js';
-export { nodeFolderOf, openNodeStore, snapshotOfNodeFolder } from './node/open-node-store.js';
+export type { NodeLog, StagedHistory } from '../log/node-log.js';
+export { nodeFolderOf, openNodeStore, snapshotOfNodeFolder, type NodeStoreOptions } from './node/open-node-store.js';
+export { copyHistory } from './node/copy-history.js';
+export type { HistoryListing, HistoryPart, HistorySource } from './node/history-source.js';
+export type { OpenFolder } from './node/open-folder.js';
+export { SUBSCRIPTIONS_TABLE } from '../codecs/schema/table-roles.js';
+export type { ConsumerPosition } from '../log/byte-log.js';
+export { schemaInNotes } from '../log/format/schema-notes.js';
+export { SETTING_PREFIX } from '../log/format/snapshot-layout.js';
+export type {
+  ConsumerClaim,
+  ConsumerRequest,
+  ConsumerTerm,
+  HoldLimit,
+  PositionEdit,
+} from '../features/consumers/consumer-registry.js';
+export { recoverySequence } from '../features/state-machines/recoveries.js';
+export { readCheckpoint, writeCheckpoint } from '../features/subscriptions/checkpoint.js';
+export { REGISTRY } from '../features/subscriptions/subscription.js';

@@ -20,9 +20,9 @@ import { checkedFollower } from '../features/subscriptions/checked-follower.js';
 import { DurableSubscribers } from '../features/subscriptions/durable-subscribers.js';
 import type { SubscriptionHost } from '../features/subscriptions/subscriber.js';
 import type { AnyChangesOptions } from '../features/subscriptions/subscription-settings.js';
-import { boundsOf, ConsumerLag, readTime } from '../features/consumers/consumer-lag.js';
+import { ConsumerLag } from '../features/consumers/consumer-lag.js';
 import type { StoreStats } from '../features/statistics/stats.js';
-import { consumerAdmin, type ConsumerAdmin } from '../features/subscriptions/consumer-admin.js';
+import { storeConsumerAdmin, type ConsumerAdmin } from '../features/subscriptions/consumer-admin.js';
 import { CONSUMER_ADMIN, type LoggedInternals } from './internals.js';
 import { DURABLE_SUBSCRIPTIONS } from './store-reader.js';
 import { WritableStore, type WritableStoreParts } from './writable-store.js';
@@ -83,14 +83,7 @@ export class LoggedStore<S extends Tables, E extends Events, IsAsync extends boo
   }
 
   [CONSUMER_ADMIN](): ConsumerAdmin {
-    const { parts } = this.#parts;
-    parts.streams.checkOpen();
-    return consumerAdmin({
-      positions: this.#named,
-      bounds: () => boundsOf(parts),
-      timeOf: (offset) => readTime(parts, offset),
-      clock: parts.settings.clock,
-    });
+    return storeConsumerAdmin(this.#parts.parts, this.#named);
   }
 
   override stats(): StoreStats<S> {

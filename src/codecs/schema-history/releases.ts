@@ -50,7 +50,7 @@ export interface RunningSchema extends StoreSchema {
 
 /** The history of a log, as a running store knows it, and the place of the store's own release in it. */
 export class Releases {
-  readonly own: OwnRelease;
+  own: OwnRelease;
   #found: FoundHistory = { history: emptyHistory(), recorded: 0, newest: undefined };
   #catchUp: CatchUp = (found) => found;
   /** The history that was found, with the releases that the log has missed. */
@@ -104,6 +104,12 @@ export class Releases {
     const recorded = Math.max(0, ...schemas.map(({ record }) => record?.history.releases.length ?? 0));
     this.#countAtStart = recorded;
     this.#use({ history: inferHistory(schemas), recorded, newest: schemas.at(-1) });
+  }
+
+  /** Makes the store the next release of a node, with the same tables. @param written its schema until now */
+  continueAs({ nodeRelease, drop = [] }: OwnRelease, written: StoreSchema): void {
+    this.own = { ...this.own, nodeRelease, drop };
+    this.start([written]);
   }
 
   /** The same release, for other data: `start` it, and `adopt` it together with them. */

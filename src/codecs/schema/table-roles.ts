@@ -14,11 +14,12 @@ export const TIMERS_TABLE = 'memoir.timers';
 export const SESSIONS = 'memoir.sessions';
 export const OUTCOMES = 'memoir.outcomes';
 export const COMMAND_IDS = 'memoir.commandIds';
+export const SUBSCRIPTIONS_TABLE = 'memoir.subscriptions';
 
 export const TIMER_KEY = 'timerKey';
 
 export interface TableRole {
-  readonly owner: 'program' | 'projection' | 'effects' | 'streamsAsState' | 'timers' | 'sessions';
+  readonly owner: 'program' | 'projection' | 'effects' | 'streamsAsState' | 'timers' | 'sessions' | 'subscriptions';
   /** How changes of two writers are merged: field by field, as whole rows, or not at all. */
   readonly merge: 'fields' | 'rows' | 'skip';
   readonly undo: 'revert' | 'skip';
@@ -39,6 +40,7 @@ const STREAMS_ROLE: TableRole = { owner: 'streamsAsState', merge: 'skip', undo: 
 // These record what was sent, and what clients were told. That cannot be taken back, and must not happen twice.
 const OUTBOX_ROLE: TableRole = { owner: 'effects', merge: 'skip', undo: 'skip', replay: 'copy' };
 const SESSIONS_ROLE: TableRole = { owner: 'sessions', merge: 'skip', undo: 'skip', replay: 'copy' };
+const SUBSCRIPTIONS_ROLE: TableRole = { owner: 'subscriptions', merge: 'skip', undo: 'skip', replay: 'copy' };
 
 export const TIMERS_ROLE: Required<TableRole> = {
   owner: 'timers',
@@ -76,6 +78,7 @@ export const SYSTEM_TABLES: readonly SystemTable[] = [
   { name: SESSIONS, primaryKey: ['user', 'client'], role: SESSIONS_ROLE, copies: 'outcomes' },
   { name: OUTCOMES, primaryKey: ['user', 'client', 'sequence'], role: SESSIONS_ROLE, copies: 'outcomes' },
   { name: COMMAND_IDS, primaryKey: ['user', 'id'], role: SESSIONS_ROLE, copies: 'outcomes' },
+  { name: SUBSCRIPTIONS_TABLE, primaryKey: ['subscription'], role: SUBSCRIPTIONS_ROLE },
 ];
 
 /** For a table of a schema. Undefined if it belongs to the program or to a projection. */
@@ -119,6 +122,6 @@ export interface RoleSource {
 export function roleOf({ engine, settings }: RoleSource, name: string): TableRole {
   const role = systemTableOf(engine.tables.get(name))?.role;
   if (settings.derivedTables.has(name)) return role ?? PROJECTION_ROLE;
-  // Of the system tables, the program passes only those of `sessionTables`. The store adds the others.
-  return role === SESSIONS_ROLE ? role : PROGRAM_ROLE;
+  // A program or a node passes these system tables among its own. The store adds the others.
+  return role === SESSIONS_ROLE || role === SUBSCRIPTIONS_ROLE ? role : PROGRAM_ROLE;
 }

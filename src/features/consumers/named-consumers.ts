@@ -5,12 +5,14 @@ import type { InteropIterator } from '../../log/streams/interop-iterator.js';
 import type { PositionTracker } from '../../log/streams/stream-iterator.js';
 import type { StoreParts } from '../../core/store-parts.js';
 import { explainPosition, noConsumerError, unsavedChangeError } from './consumer-errors.js';
-import type {
-  ConsumerClaim,
-  ConsumerRegistry,
-  ConsumerRequest,
-  FollowerChecks,
-  PositionEdit,
+import {
+  holdLimitOf,
+  type ConsumerClaim,
+  type ConsumerRegistry,
+  type ConsumerRequest,
+  type FollowerChecks,
+  type HoldLimit,
+  type PositionEdit,
 } from './consumer-registry.js';
 import { localClaim } from './local-claim.js';
 import { NamedConsumer } from './named-consumer.js';
@@ -110,6 +112,19 @@ export class NamedConsumers implements ConsumerRegistry {
     return before;
   }
 
+  /** Stores a position that is maintained elsewhere, so that it holds batches here and shows in the lists. */
+  mirror(position: Omit<ConsumerPosition, keyof HoldLimit>, limit = holdLimitOf(this.#parts!)): void {
+    const known = this.#consumers.get(position.name);
+    this.#consumers.set(position.name, new NamedConsumer(this.#parts!, { ...position, ...limit }));
+    known?.remove();
+    this.#saver?.saveLater();
+  }
+
+  /** Resolves when the current positions are stored. */
+  async save(): Promise<void> {
+    if (this.#consumers.size > 0) await this.#saver?.save();
+  }
+
   whenNamesStored(): Promise<void> | undefined {
     return this.#saver?.barrier;
   }
@@ -130,7 +145,7 @@ export class NamedConsumers implements ConsumerRegistry {
   claim(request: ConsumerRequest): ConsumerClaim {
     const isNew = !this.#consumers.has(request.name);
     const consumer = this.#begin(request, isNew ? this.#parts!.streams.firstOffset(request.stream) - 1 : 0);
-    return localClaim(consumer, { saveLater: () => this.#saver?.saveLater(), save: async () => this.#saver?.save() });
+    return localClaim(consumer, { saveLater: () => this.#saver?.saveLater(), save: () => this.save() });
   }
 
   async close(): Promise<void> {

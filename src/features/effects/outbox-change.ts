@@ -29,7 +29,7 @@ export type OutboxChange =
   | { readonly kind: 'skip'; readonly key: string }
   | Resumption;
 
-const NO_LIMITS: Limits = { rowBytesMax: Infinity, batchChangesMax: Infinity, batchBytesMax: Infinity };
+export const NO_LIMITS: Limits = { rowBytesMax: Infinity, batchChangesMax: Infinity, batchBytesMax: Infinity };
 
 export function applyOutboxChange(tx: OpenTransaction, outbox: Outbox, effect: string, change: OutboxChange): void {
   // A delivery whose outcome is refused would be repeated for ever.

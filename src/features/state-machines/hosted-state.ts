@@ -1,9 +1,13 @@
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
+import { releaseDigests } from '../../codecs/schema-history/add-release.js';
 import type { AnyBatch, Meta } from '../../log/batch.js';
+import { schemaInNotes } from '../../log/format/schema-notes.js';
 import { SETTING_PREFIX } from '../../log/format/snapshot-layout.js';
 import { dependencySequence } from '../../txn/metadata/reserved-sequences.js';
+import { changeOf } from '../../txn/writes/row-change.js';
 import { isNamed, sequencesToName } from '../effects/environment.js';
+import { NO_LIMITS } from '../effects/outbox-change.js';
 import type { ExpiryParts } from '../expiry/expiry-feature.js';
 import type { EventParts } from '../events/events-feature.js';
 import { writeStall } from '../memory-budget/write-stall.js';
@@ -19,6 +23,7 @@ import {
   type Digests,
 } from './active-release.js';
 import { droppedParts, type DroppedPart } from './dropped-data.js';
+import { endOfLineage } from './recoveries.js';
 
 export type HostedParts = EventParts & ExpiryParts & { readonly settings: DigestedSettings };
 
@@ -27,6 +32,13 @@ export const DELETED_BEFORE = `${SETTING_PREFIX}deleted-before`;
 
 /** The sequence with the offset of the state at that index; −1 if the proposing node did not know it. */
 export const DELETED_OFFSET = `${SETTING_PREFIX}deleted-offset`;
+
+/** The content of a batch that a node makes for itself. */
+export interface InternalWrites {
+  readonly sequences?: Readonly<Record<string, number>>;
+  /** Rows to put, by system table. */
+  readonly rows?: Readonly<Record<string, readonly object[]>>;
+}
 
 /** What a node reads and writes in the store of its machine, beside commands. */
 export class HostedState {
@@ -49,6 +61,30 @@ export class HostedState {
 
   get deletedOffset(): number {
     return this.#parts.metadata.settings.get(DELETED_OFFSET) ?? -1;
+  }
+
+  /** The sequences that are settings. */
+  get settings(): ReadonlyMap<string, number> {
+    return this.#parts.metadata.settings;
+  }
+
+  /** As `endOfLineage`. */
+  endOf(lineage: string): number | undefined {
+    return endOfLineage(lineage, this.#parts.log.lineage, this.settings);
+  }
+
+  /** False if an alias, a default or `drop` was edited after the activation. Only a conversion applies that. */
+  get isAsActivated(): boolean {
+    const releases = this.#parts.settings.releases!;
+    const { history, release } = releases.of();
+    const { schema, options } = releaseDigests(releases.own);
+    return history.releases[release]?.schema === schema && history.releases[release].options === options;
+  }
+
+  /** Adds a release with the same tables to the history of the schema, as a conversion would. */
+  continueAs(next: HostedState): void {
+    const { settings, written } = this.#parts;
+    settings.releases!.continueAs(next.#parts.settings.releases!.own, schemaInNotes(written().schema.notes));
   }
 
   get hasEnvironment(): boolean {
@@ -109,15 +145,17 @@ export class HostedState {
     this.#parts.metadata.emptyNewest();
   }
 
-  /** Appends a batch without rows. No row expires in it, so it is the same under all definitions. */
-  append(sequences: Readonly<Record<string, number>>, meta: Meta, id: string): number {
+  /** Appends a batch that no limit can refuse. No row expires in it, so it is the same under all definitions. */
+  append({ sequences = {}, rows = {} }: InternalWrites, meta: Meta, id: string): number {
     const { transactions } = this.#parts;
     return transactions.append(
       (tx) => {
         // The first batch of a log records the versions of its projections.
         if (tx.offset === 1) transactions.hooks.derive?.(tx, []);
         for (const [name, value] of Object.entries(sequences)) tx.setSequence(name, value);
-        return [];
+        tx.limits = NO_LIMITS;
+        for (const [table, all] of Object.entries(rows)) for (const row of all) tx.writer(table).put(row);
+        return tx.engine.changes(changeOf);
       },
       meta,
       id,

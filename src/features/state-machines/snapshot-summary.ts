@@ -11,6 +11,7 @@ export interface SnapshotSummary {
   readonly offset: number;
   readonly codec: ByteCodec;
   readonly release: ActiveRelease;
+  readonly sequences: ReadonlyMap<string, number>;
 }
 
 /** Reads the beginning of a snapshot, without verifying the rest. @throws `Damaged`, `FormatUnknown` */
@@ -24,7 +25,8 @@ export function summarizeSnapshot(bytes: Uint8Array, codecs: readonly ByteCodec[
     // The offset and the time precede the sequences.
     state.long();
     if (readBranch(state, 2) === 1) state.long();
-    return { lineage, offset, codec, release: activeReleaseIn(new Map(readSequences(state))) };
+    const sequences = new Map(readSequences(state));
+    return { lineage, offset, codec, sequences, release: activeReleaseIn(sequences) };
   } catch (error) {
     throw toMemoirError(error, 'the snapshot');
   }

@@ -1,8 +1,9 @@
 // What an operator does with named consumers. The same code runs on an open store, and on a log without one.
+import type { StoreParts } from '../../core/store-parts.js';
 import type { ConsumerPosition } from '../../log/byte-log.js';
 import { checkFlag, checkOptions, MemoirError, show } from '../../platform/errors.js';
 import { noConsumerError } from '../consumers/consumer-errors.js';
-import { firstUnacknowledged, lagOf, type LogBounds } from '../consumers/consumer-lag.js';
+import { boundsOf, firstUnacknowledged, lagOf, readTime, type LogBounds } from '../consumers/consumer-lag.js';
 import { checkConsumerName, type EditablePositions, type PositionEdit } from '../consumers/consumer-registry.js';
 import type { ConsumerChange, ConsumerChangeReport, ConsumerStats } from '../consumers/consumer-types.js';
 import { inLineage, readCheckpoint, UNFINISHED, writeCheckpoint, type Checkpoint } from './checkpoint.js';
@@ -45,6 +46,13 @@ export function consumerAdmin({ positions, bounds, timeOf, clock }: AdminParts):
       return reportOf(change, change.dryRun === true ? found : await positions.edit(change.name, edit), bounds());
     },
   };
+}
+
+/** @throws `StoreClosed` */
+export function storeConsumerAdmin(parts: StoreParts, positions: EditablePositions): ConsumerAdmin {
+  parts.streams.checkOpen();
+  const timeOf = (offset: number) => readTime(parts, offset);
+  return consumerAdmin({ positions, bounds: () => boundsOf(parts), timeOf, clock: parts.settings.clock });
 }
 
 function checkChange(change: ConsumerChange): void {

@@ -31,7 +31,7 @@ export interface SubscriptionHost {
   /** Of a store that writes to a log. */
   readonly durable?: DurableSubscribers;
   /** The same, for a subscription with a name. */
-  readonly registry?: ConsumerRegistry;
+  readonly registry?: Pick<ConsumerRegistry, 'claim'>;
 }
 
 /** What the subscribers of one Observable share. All but `settings` is what a name would keep. */
@@ -83,8 +83,11 @@ export class ChangeSubscriber {
       }
       const claim = (this.#claim = this.#claimPosition());
       if (settings.isDurable) durable?.add(this);
-      for (let term = await claim.nextTerm(); term !== undefined && !this.#isOver; term = await claim.nextTerm())
+      for (let term = await claim.nextTerm(); term !== undefined && !this.#isOver; term = await claim.nextTerm()) {
         if (!term.ending.aborted) await this.#deliver(term);
+        // An operator has moved the position, so the next term must not continue behind this one.
+        if (term.ending.aborted && !this.isEnded) delete this.#source.relay?.reader;
+      }
       if (!this.#isClosing && this.#end()) this.#sink.complete();
     } catch (error) {
       if (this.#isOver) return;

@@ -12,9 +12,19 @@ import { Reports } from './subscription-reports.js';
 import { subscriptionSettings, type AnyChangesOptions } from './subscription-settings.js';
 import type { AnyMessage } from './subscription-types.js';
 
+/** The key of an internal option of `changes`: the registry of a name whose position the store does not keep. */
+export const REGISTRY = Symbol('registry');
+
+interface InternalOptions extends AnyChangesOptions {
+  readonly [RELAY]?: Relay<Delivery>;
+  readonly [REGISTRY]?: SubscriptionHost['registry'];
+}
+
 /** `changes` with `name`, `initial` or `after`. @throws `OptionInvalid`, `EventUnknown`, `StoreClosed` */
 export function subscription(host: SubscriptionHost, given: AnyChangesOptions): Observable<AnyMessage> {
-  const { [RELAY]: relay, ...options } = given as AnyChangesOptions & { readonly [RELAY]?: Relay<Delivery> };
+  const { [RELAY]: handover, [REGISTRY]: registry, ...options } = given as InternalOptions;
+  // That registry outlives the store, so it knows where to continue.
+  const relay = registry === undefined ? handover : undefined;
   if (relay?.reader !== undefined) delete options.from;
   const { parts, durable } = host;
   // `retry` calls `changes` again if that is within `defer`.
@@ -28,7 +38,8 @@ export function subscription(host: SubscriptionHost, given: AnyChangesOptions): 
   }
   const create = (): Attempts => ({ reports: new Reports(parts, settings), owner: {} });
   const attempts = name === undefined ? create() : getOrInsert(durable!.attempts, name, create);
-  const source: Source = { ...host, ...attempts, settings, relay, readers: { count: 0, lateAcks: 0 } };
+  const readers = { count: 0, lateAcks: 0 };
+  const source: Source = { ...host, ...(registry && { registry }), ...attempts, settings, relay, readers };
   return new GuardedObservable<AnyMessage>(parts.settings.onError, (sink) => {
     const subscriber = new ChangeSubscriber(source, sink);
     detached(() => void subscriber.run());

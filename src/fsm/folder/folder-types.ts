@@ -1,3 +1,4 @@
+import type { OpenFolder } from '../../store/facade.js';
 import type { ReplicatedFsm } from '../replicated-fsm.js';
 
 /** A whole snapshot of a state machine. */
@@ -11,6 +12,8 @@ export interface SnapshotBytes {
 export interface FolderMachine {
   /** Its `restore` replaces the content of the folder, too. */
   readonly fsm: ReplicatedFsm;
+  /** Undefined for a machine in memory. */
+  readonly folder: OpenFolder | undefined;
   /** Undefined unless so much waits for the disk that applying should pause. Never rejects. */
   backlog(): Promise<void> | undefined;
   /** Resolves when the batches up to now are synced. */

@@ -3,9 +3,10 @@ import {
   asChunks,
   nodeFolderOf,
   openNodeStore,
+  schemaInNotes,
   snapshotOfNodeFolder,
-  type Keep,
   type NodeLog,
+  type NodeStoreOptions,
   type Store,
 } from '../../store/facade.js';
 import type { AnyFsmOptions } from '../fsm-options.js';
@@ -20,10 +21,10 @@ import type { FolderMachine, SnapshotBytes } from './folder-types.js';
 export async function openMachine(
   options: AnyFsmOptions,
   hosting: Hosting | undefined,
-  { log, retain }: { readonly log: LogPlan; readonly retain?: Keep | undefined },
+  given: NodeStoreOptions,
 ): Promise<FolderMachine> {
   const { storeOptions, complete } = planMachine(options, hosting);
-  const { store, queue, deleteHistory } = await detached(() => openNodeStore(storeOptions, log, retain));
+  const { store, folder, queue, deleteHistory } = await detached(() => openNodeStore(storeOptions, given));
   let closed: Promise<void> | undefined;
   const closeStore = store.close.bind(store);
   // `fsm.close()` cannot wait, so its error is left to the `close` of the folder.
@@ -38,7 +39,7 @@ export async function openMachine(
       await closed;
       queue.checkWritable();
     };
-    return { fsm, backlog: () => queue.backlog(), flush: () => queue.flush(), deleteHistory, close };
+    return { fsm, folder, backlog: () => queue.backlog(), flush: () => queue.flush(), deleteHistory, close };
   } catch (error) {
     await store.close();
     throw error;
@@ -48,6 +49,13 @@ export async function openMachine(
 /** The snapshot that `openMachine` would load, if any. It changes nothing, and also reads a backup. */
 export async function newestSnapshot(log: LogPlan): Promise<Uint8Array | undefined> {
   return await nodeFolderOf(log).newestSnapshot();
+}
+
+/** The release that has written the newest segment; 0 if none has. */
+export async function newestWriter(log: LogPlan): Promise<number> {
+  const schema = await nodeFolderOf(log).newestSchema();
+  const record = schema && schemaInNotes(schema.notes).record;
+  return record?.history.releases[record.release]?.number ?? 0;
 }
 
 /** Saves the state at the head of a closed folder under the next definitions. The folder takes over its lineage. */

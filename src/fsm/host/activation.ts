@@ -2,7 +2,15 @@ import { releaseSequences } from '../../store/facade.js';
 import type { Answer, Entry } from '../types.js';
 import type { Activate } from './envelope.js';
 import type { LoadedMachine, NodeMachines } from './node-machines.js';
+import type { NodeState } from './node-state.js';
 import type { NodeRelease, Releases } from './releases.js';
+import { startSequences } from './subscriptions/position-rows.js';
+
+interface ActivationParts {
+  readonly machines: NodeMachines;
+  readonly releases: Releases;
+  readonly state: NodeState;
+}
 
 /** The name of an activation in the `meta` of its batch. */
 const COMMAND = 'memoir.activate';
@@ -13,25 +21,29 @@ const COMMAND = 'memoir.activate';
  * @throws (rejects) if this node cannot do what the others do, and must halt
  */
 export async function applyActivation(
-  { machines, releases }: { readonly machines: NodeMachines; readonly releases: Releases },
+  { machines, releases, state }: ActivationParts,
   { index, term }: Entry,
-  { at, release: number, digests, lineage }: Activate,
+  { at, release: number, digests, lineage, positions = {} }: Activate,
 ): Promise<Answer<unknown>> {
   const release = releases.find({ number, digests }, `entry ${index}`);
   const { head, lineage: own } = machines.current.fsm.store;
   if (head === 0 || own !== lineage)
     await machines.replace(await machines.convert(release, { isActive: false, lineage }), 'drop history');
-  const { fsm } = machines.current;
-  const next = await convertState(machines, release);
+  const { fsm, folder } = machines.current;
+  const next = machines.canContinueAs(release) ? undefined : await convertState(machines, release);
   const sequences = {
     ...releaseSequences(fsm.setup.hosted.release, { number, since: head === 0 ? 0 : index, digests }),
     // A folder gets the batch without their tables, and then the converted state.
-    ...next.fsm.setup.hosted.builtSequences(),
+    ...(next?.fsm ?? fsm).setup.hosted.builtSequences(),
+    ...startSequences(fsm, release.subscriptions, positions),
   };
   // The old machine gets the batch, too: for its subscribers, and for the folder.
-  for (const machine of [fsm, next.fsm])
-    machine.record({ command: COMMAND, index, term, outcome: 'accepted' }, at, sequences);
-  await machines.replace(next, 'keep history');
+  for (const machine of [fsm, next?.fsm])
+    machine?.record({ command: COMMAND, index, term, outcome: 'accepted' }, at, { sequences });
+  if (next === undefined) {
+    machines.continueAs(release);
+    folder?.saveSnapshot().catch((error: unknown) => state.report(error));
+  } else await machines.replace(next, 'keep history');
   return { status: 'accepted', index, offset: head + 1, value: undefined };
 }
 

@@ -1,8 +1,10 @@
 import { Cancellation, MemoirError, SerialQueue } from '../../core/facade.js';
+import type { ClockWarnings } from './clock-warnings.js';
 import type { Consensus } from './consensus.js';
 import { REPORT_MS, type Report } from './leader/members.js';
-import type { NodeMachines } from './node-machines.js';
+import { deleteRecordedHistory, type NodeMachines } from './node-machines.js';
 import { REPLACE, type NodeState } from './node-state.js';
+import type { NodeStatus } from './node-types.js';
 import { isRefusal } from './proposals.js';
 import type { Releases } from './releases.js';
 import type { LeaderClient } from './requests.js';
@@ -15,7 +17,9 @@ export interface BackgroundParts {
   readonly releases: Releases;
   readonly state: NodeState;
   readonly runtime: Runtime;
-  readonly isStale: () => boolean;
+  readonly status: () => NodeStatus;
+  readonly localOffsets: () => Readonly<Record<string, number>>;
+  readonly clocks: ClockWarnings;
   readonly staleAfterMs: number;
 }
 
@@ -49,7 +53,7 @@ export class Background {
   /** Takes the snapshot that an activation has asked for, if that is still to do. */
   async finishSnapshot(): Promise<void> {
     const { state } = this.#parts;
-    if (!state.wantsSnapshot || state.halted !== undefined) return;
+    if (!state.wantsSnapshot || state.halted !== undefined || state.waiting !== undefined) return;
     await this.#compactions.run(() => this.#compact()).catch((error: unknown) => state.report(error));
   }
 
@@ -71,27 +75,28 @@ export class Background {
   }
 
   async #report(): Promise<void> {
-    const { consensus, client, machines, releases, state, runtime } = this.#parts;
-    const { divergedAt } = state.digests;
+    const { consensus, client, machines, releases, state, runtime, status, localOffsets, clocks } = this.#parts;
+    const { leader, members: _, ...own } = status();
     const report: Report = {
+      ...own,
       kind: 'report',
-      id: consensus.id,
       clock: runtime.clock(),
-      appliedIndex: machines.current.fsm.appliedIndex,
       releases: releases.all.map(({ number }) => number),
       digests: releases.all.map(({ digest }) => digest),
       deletedBefore: state.deletedBefore,
-      ...(state.halted && { halted: state.halted.message }),
-      ...(divergedAt !== undefined && { divergedAt }),
+      consumers: localOffsets(),
+      rejecting: state.rejecting,
     };
     const sentAt = runtime.elapsed();
-    const { members, lineage, index, notReady } = await client.ask(report);
+    const { members, lineage, index, notReady, servesHistory = false } = await client.ask(report);
+    if (state.leader === leader) state.leaderServesHistory = servesHistory;
     if (members.length === 0) return;
     const { freshness } = state;
     const counts = freshness.hasStarted || notReady === undefined;
     state.members = members;
     state.leaderNotReady = notReady;
     state.hasReported = counts;
+    clocks.check(consensus.id);
     // A leader that is not ready may have yet to apply the entry that gives the cluster its lineage.
     const isForeign =
       machines.current.isActive && notReady === undefined && lineage !== machines.current.fsm.store.lineage;
@@ -103,14 +108,14 @@ export class Background {
 
   /** Once for each outage, and not at once: a process that has paused is stale only until its next report. */
   #reportIfStale(): void {
-    const { state, runtime, isStale, staleAfterMs } = this.#parts;
+    const { state, runtime, status, staleAfterMs } = this.#parts;
     const now = runtime.elapsed();
     const isForeign = now - this.#foreignSince > staleAfterMs;
-    if (!isStale() && !isForeign) this.#staleReportAt = undefined;
+    if (status().state !== 'stale' && !isForeign) this.#staleReportAt = undefined;
     else this.#staleReportAt ??= now + 2 * REPORT_MS;
     if (now < (this.#staleReportAt ?? Infinity)) return;
     this.#staleReportAt = Infinity;
-    const why = whyStale(state.leader, this.#foreignSince < now);
+    const why = whyStale(state, this.#foreignSince < now);
     const message = `the state of this node is out of date, because ${why}`;
     state.report(new MemoirError('LogRefused', message, { reason: 'NodeStale' }));
   }
@@ -120,11 +125,11 @@ export class Background {
     while (!this.#stopped.aborted) {
       const machine = this.#parts.machines.current;
       try {
-        if (!state.isReplacing && state.halted === undefined) await this.#compactions.run(() => this.#compact());
+        if (state.isSettled) await this.#compactions.run(() => this.#compact());
         await sleep(runtime, REPORT_MS / 2, this.#stopped);
       } catch (error) {
         // After a start, the folder can be ahead of what the consensus library has delivered.
-        const isEarly = isRefusal(error);
+        const isEarly = isRefusal(error) || state.waiting !== undefined;
         if (!isEarly && !machine.retired.aborted && !state.isClosed) state.report(error);
         await sleep(runtime, isEarly ? REPORT_MS : RETRY_MS, this.#stopped);
       }
@@ -134,12 +139,9 @@ export class Background {
   async #compact(): Promise<void> {
     const { consensus, machines, state } = this.#parts;
     const machine = machines.current;
-    const { fsm } = machine;
-    const { deletedBefore } = fsm.setup.hosted;
+    const { deletedBefore } = machine.fsm.setup.hosted;
     const isDeleting = deletedBefore > state.deletedBefore;
-    // Without that state, the files can still have more than the store reads.
-    const oldest = (): number => fsm.findOffset(deletedBefore) ?? fsm.store.retainedFrom - 1;
-    if (isDeleting) await machine.deleteHistory(oldest() + 1, deletedBefore);
+    if (isDeleting) await deleteRecordedHistory(machine);
     // A snapshot has the newest batch with its old rows, so the one at that index goes, too.
     const upTo = Math.max(state.obsolete, deletedBefore > 0 ? deletedBefore + 1 : 0);
     const { wantsSnapshot } = state;
@@ -153,8 +155,9 @@ export class Background {
   }
 }
 
-function whyStale(leader: string | undefined, hasOtherLineage: boolean): string {
+function whyStale({ leader, waiting }: NodeState, hasOtherLineage: boolean): string {
   if (leader === undefined) return 'it knows of no leader. It may be cut off, or was removed';
+  if (waiting !== undefined) return `it waits for ${waiting.what}`;
   if (!hasOtherLineage) return `it does not keep up with ${leader}. It may be cut off, or was removed`;
   const causes = 'Unless a snapshot is on its way, a restore was interrupted, or the folder is of another cluster';
   return `${leader} has another lineage. ${causes}. ${REPLACE}`;

@@ -20,7 +20,7 @@ export interface ConsensusListener {
   apply(entries: readonly Entry[]): Promise<void>;
   /**
    * Captures the state, which is written while later entries are applied. Compact the log only after `persist` has
-   * ended. Rejects if the node has halted.
+   * ended. Rejects if the node has halted, or has queued entries while it waits for the cluster.
    */
   snapshot(): Promise<FsmSnapshot>;
   /** Takes a snapshot in place of the entries that it covers. Rejects if the node cannot use it. */

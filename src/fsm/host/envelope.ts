@@ -2,6 +2,7 @@
 // float64), payload. The payload is an encoded command, or a control message as JSON. See docs/internals/format.md.
 
 import { setTimeOf } from '../command-encoding.js';
+import type { PositionChanges } from './subscriptions/position-rows.js';
 
 /** Formats 1 and 2 are commands without an envelope. */
 const FORMAT = 3;
@@ -29,6 +30,23 @@ export interface Activate {
   readonly offset: number;
   /** That of the cluster from now on. Only the first activation changes it. */
   readonly lineage: string;
+  /** The offsets of the local subscriptions whose names the release gives to the cluster. */
+  readonly positions?: Readonly<Record<string, number>>;
+}
+
+/** Says that a survivor has become a new cluster. It takes effect under any release and term. */
+export interface Recover {
+  readonly kind: 'recover';
+  /** 32 random hexadecimal digits, for the next lineage. */
+  readonly random: string;
+}
+
+/** Decides whether an earlier entry is rejected. Only the nodes that wait before that entry read it. */
+export interface Verdict {
+  readonly kind: 'verdict';
+  readonly index: number;
+  /** The members that have applied the entry. It is rejected if there are none. */
+  readonly appliedBy: readonly string[];
 }
 
 /** The leader's digests of the outcomes since the last such message. */
@@ -45,6 +63,9 @@ export interface Check {
 export type Control =
   | Activate
   | Check
+  | Recover
+  | Verdict
+  | PositionChanges
   | { readonly kind: 'environment'; readonly name: string | null }
   | { readonly kind: 'expire'; readonly at: number }
   | { readonly kind: 'delete-history'; readonly before: number; readonly offset: number };
@@ -58,6 +79,16 @@ export function encodeEnvelope({ release, term, id, payload }: Envelope): Uint8A
   view.setFloat64(ID_AT, id, true);
   bytes.set(payload, PAYLOAD_AT);
   return bytes;
+}
+
+/** Encodes a message outside any release and term. Version 0.5 skips such an entry. */
+export function encodeUnbound(message: Recover | Verdict): Uint8Array {
+  return encodeEnvelope({ release: 0, term: -1, id: -1, payload: toJson(message) });
+}
+
+/** The control message in an envelope; undefined if it has a command. */
+export function controlIn(envelope: Envelope | undefined): Control | undefined {
+  return envelope !== undefined && isJson(envelope.payload) ? (fromJson(envelope.payload) as Control) : undefined;
 }
 
 // One view for all entries: to create one for each would take longer than the rest of the decoding.

@@ -1,9 +1,15 @@
 import type { Runtime } from './runtime.js';
 
+/** A starting node has caught up when it is at most this far behind the leader, in ms. */
+const CAUGHT_UP_MS = 1000;
+
 /** Knows when the state of a node was last as new as the leader's. Times are those of the monotonic clock. */
 export class Freshness {
   readonly #runtime: Runtime;
   #currentAt = -Infinity;
+  #pausedAt: number | undefined;
+  /** How long the node took to reach the last target, in ms. */
+  #lagMs = Infinity;
   /** An index that the leader had at a time. */
   #target: { readonly index: number; readonly at: number } | undefined;
 
@@ -18,7 +24,17 @@ export class Freshness {
 
   /** By how much the state may be out of date, in ms. */
   get ageMs(): number {
-    return this.#runtime.elapsed() - this.#currentAt;
+    return (this.#pausedAt ?? this.#runtime.elapsed()) - this.#currentAt;
+  }
+
+  /** The state does not age during the work: the other nodes pause for an activation or a restore, too. */
+  async pause<A>(work: () => Promise<A>): Promise<A> {
+    this.#pausedAt = this.#runtime.elapsed();
+    const { ageMs } = this;
+    const result = await work();
+    this.#pausedAt = undefined;
+    this.confirm(this.#runtime.elapsed() - ageMs);
+    return result;
   }
 
   onLeaderIndex(index: number, at: number): void {
@@ -27,8 +43,12 @@ export class Freshness {
   }
 
   onApplied(index: number): void {
-    if (this.#target === undefined || index < this.#target.index) return;
-    this.confirm(this.hasStarted ? this.#target.at : undefined);
+    if (this.#target === undefined || index < this.#target.index || this.#pausedAt !== undefined) return;
+    const lagMs = this.#runtime.elapsed() - this.#target.at;
+    // The leader has moved on meanwhile, so a starting node takes another target as long as it gains on the leader.
+    if (this.hasStarted || lagMs >= this.#lagMs) this.confirm(this.#target.at);
+    else if (lagMs <= CAUGHT_UP_MS) this.confirm();
+    this.#lagMs = lagMs;
     this.#target = undefined;
   }
 

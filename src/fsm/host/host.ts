@@ -1,8 +1,10 @@
 import { detached, MemoirError, type Abort } from '../../core/facade.js';
 import type { Hosting } from '../plan-machine.js';
 import type { Answer } from '../types.js';
+import { ApplyQueue } from './apply-queue.js';
 import { Background } from './background.js';
 import { checkConversion } from './check-conversion.js';
+import { ClockWarnings } from './clock-warnings.js';
 import { CommandWindow } from './command-window.js';
 import type { Consensus, ConsensusListener, ConsensusPlan } from './consensus.js';
 import { Leader } from './leader/leader.js';
@@ -15,9 +17,11 @@ import { nodeStore } from './node-store.js';
 import type { NodeStatus } from './node-types.js';
 import { noLeader, Proposals } from './proposals.js';
 import { Reads } from './reads.js';
+import { Rejections, type RejectedEntries } from './rejections.js';
 import { Releases, type ReleaseOptions } from './releases.js';
 import { LeaderClient, NO_LEADER, respond } from './requests.js';
 import { Deadline, sleep, type Runtime } from './runtime.js';
+import { ClusterSubscriptions } from './subscriptions/cluster-subscriptions.js';
 
 /** The checked options of `openNode`. */
 export interface HostSettings extends Pick<NodeMachinesParts, 'folder'> {
@@ -26,6 +30,7 @@ export interface HostSettings extends Pick<NodeMachinesParts, 'folder'> {
   readonly previous: ReleaseOptions | undefined;
   readonly leader: LeaderSettings;
   readonly staleAfterMs: number;
+  readonly rejected: RejectedEntries;
   readonly runtime: Runtime;
   readonly onError: (error: unknown) => void;
 }
@@ -43,6 +48,7 @@ export class Host {
   consensus!: Consensus;
   client!: LeaderClient;
   reads!: Reads;
+  subscriptions!: ClusterSubscriptions;
   /** Undefined unless this node leads. */
   leader: Leader | undefined;
   readonly settings: HostSettings;
@@ -70,17 +76,28 @@ export class Host {
 
   async #start(): Promise<void> {
     const { state, runtime, releases } = this;
-    const { folder, plan } = this.settings;
+    const { folder, plan, rejected } = this.settings;
     await checkConversion(releases, this.hosting(true));
     const machines = await NodeMachines.open({ releases, folder, hosting: this.hosting });
     this.machines = machines;
+    this.subscriptions = new ClusterSubscriptions(this);
     // Once entries arrive, the machine can be closed at any time.
-    this.store = nodeStore(machines);
-    this.#applier = new LogApplier({ machines, releases, proposals: this.#proposals, state, runtime });
+    this.store = nodeStore(machines, this.subscriptions);
+    this.#applier = new LogApplier({
+      machines,
+      releases,
+      state,
+      runtime,
+      proposals: this.#proposals,
+      queue: new ApplyQueue(state),
+      rejections: new Rejections(rejected, state),
+      connection: () => this.#background && this,
+    });
     try {
       this.consensus = await plan.start(this.#listener());
     } catch (error) {
       state.isClosed = true;
+      state.changed.notify();
       await this.#applier.whenIdle();
       // The caller gets the first error.
       await machines.close().catch(() => undefined);
@@ -96,10 +113,13 @@ export class Host {
       releases,
       state,
       runtime,
-      isStale: () => this.#isStale(),
+      status: () => this.status(),
+      localOffsets: () => this.subscriptions.localOffsets(),
+      clocks: new ClockWarnings(state, runtime, this.settings.leader.clockSkewMax),
       staleAfterMs: this.settings.staleAfterMs,
     });
     this.#onLeader(state.leader);
+    this.subscriptions.start();
   }
 
   #listener(): ConsensusListener {
@@ -122,11 +142,13 @@ export class Host {
     const { state, consensus, machines, releases, runtime } = this;
     state.leader = id;
     state.hasReported = false;
+    state.leaderServesHistory = undefined;
     if (this.#background === undefined || state.isClosed) return;
     this.leader?.end();
     const parts = { consensus, machines, releases, runtime, state, proposals: this.#proposals };
     this.leader = id === consensus.id ? new Leader({ ...parts, settings: this.settings.leader }) : undefined;
     this.#background.reportNow();
+    this.subscriptions.onLeader();
     state.changed.notify();
   }
 
@@ -141,24 +163,24 @@ export class Host {
   });
 
   status(): NodeStatus {
-    const { halted, leader, members, isClosed, digests, freshness } = this.state;
+    const { halted, leader, members, isClosed, digests, freshness, waiting } = this.state;
     const { fsm } = this.machines.current;
-    const running = !freshness.hasStarted ? 'starting' : this.#isStale() ? 'stale' : 'running';
+    const running = !freshness.hasStarted
+      ? 'starting'
+      : freshness.ageMs > this.settings.staleAfterMs
+        ? 'stale'
+        : 'running';
     return {
       id: this.consensus.id,
       state: isClosed ? 'closed' : halted === undefined ? running : 'halted',
       ...(halted && { halted: halted.message }),
+      ...(waiting && { waitingFor: waiting.what }),
       leader,
       release: fsm.setup.hosted.release.number,
       appliedIndex: fsm.appliedIndex,
       ...(digests.divergedAt !== undefined && { divergedAt: digests.divergedAt }),
       members: members.map((member) => ({ ...member })),
     };
-  }
-
-  #isStale(): boolean {
-    const { freshness, isReplacing, halted } = this.state;
-    return freshness.hasStarted && !isReplacing && halted === undefined && freshness.ageMs > this.settings.staleAfterMs;
   }
 
   /** Whether a release that is not active here may be so in a moment. */
@@ -178,9 +200,12 @@ export class Host {
     const { state, machines, client } = this;
     if (this.#isDraining) throw new MemoirError('StoreClosed', 'the node is closed');
     // A node that lags would learn only much later that the term or the release has changed.
-    const isSettled = state.freshness.hasStarted && !state.isReplacing;
-    if (!isSettled && !(await state.until(() => state.freshness.hasStarted, deadline))) {
-      const why = state.leader === undefined ? NO_LEADER : state.leaderNotReady;
+    const isSettled = state.isFollowing && !state.isReplacing;
+    if (!isSettled && !(await state.until(() => state.isFollowing, deadline))) {
+      const why =
+        state.leader === undefined
+          ? NO_LEADER
+          : ((state.waiting && `this node waits for ${state.waiting.what}`) ?? state.leaderNotReady);
       throw noLeader('the command was not run', why);
     }
     const release = (): number => {
@@ -202,6 +227,7 @@ export class Host {
   async #close(): Promise<void> {
     const { state, machines, consensus } = this;
     await machines.current.fsm.setup.effects?.close();
+    await this.subscriptions.close();
     this.#isDraining = true;
     await this.#waitUntil(() => this.#proposals.size === 0 && this.#window.waiting === 0);
     const hasSuccessor = state.members.some(

@@ -1,36 +1,36 @@
-import { MemoirError, SerialQueue } from '../../core/facade.js';
-import { DELETED_BEFORE, DELETED_OFFSET, summarizeSnapshot } from '../../store/facade.js';
-import { GROUP_MAX, readAll } from '../replicated-fsm.js';
+import { MemoirError } from '../../core/facade.js';
+import { DELETED_BEFORE, DELETED_OFFSET } from '../../store/facade.js';
+import { GROUP_MAX, HALTED, readAll } from '../replicated-fsm.js';
 import type { Answer, Entry, FsmSnapshot } from '../types.js';
 import { applyActivation } from './activation.js';
 import {
+  controlIn,
   decodeEnvelope,
-  fromJson,
-  isJson,
   type Activate,
   type Check,
   type Control,
   type Envelope,
+  type Recover,
 } from './envelope.js';
-import type { NodeMachines } from './node-machines.js';
-import { REPLACE, type NodeState } from './node-state.js';
+import { installSnapshot, type InstallParts } from './history/install-snapshot.js';
+import { deleteRecordedHistory, type NodeMachines } from './node-machines.js';
+import { REPLACE } from './node-state.js';
 import { divergedError } from './outcome-digests.js';
-import type { Proposals } from './proposals.js';
-import type { Releases } from './releases.js';
-import { sleep, type Runtime } from './runtime.js';
+import { refused } from './proposals.js';
+import { applyRecovery, isRecoveryDue } from './recovery.js';
+import type { Rejections } from './rejections.js';
+import { sleep } from './runtime.js';
+import { changedRows } from './subscriptions/position-rows.js';
 
-export interface LogApplierParts {
-  readonly machines: NodeMachines;
-  readonly releases: Releases;
-  readonly proposals: Proposals;
-  readonly state: NodeState;
-  readonly runtime: Runtime;
+export interface LogApplierParts extends InstallParts {
+  readonly rejections: Rejections;
 }
 
-interface Activation {
-  readonly id: number | undefined;
-  readonly message: Activate;
-}
+/** The rest of an entry that cannot be applied synchronously. */
+type Rest = () => Promise<void>;
+
+/** The approximate memory of a queued entry without its data, in bytes. */
+const ENTRY_BYTES = 200;
 
 /** The pause before an entry is applied again that open views have held up, in ms. */
 const HISTORY_FULL_MS = 100;
@@ -38,7 +38,6 @@ const HISTORY_FULL_MS = 100;
 /** Applies the entries and snapshots of the replicated log to the machine of a node, one call at a time. */
 export class LogApplier {
   readonly #parts: LogApplierParts;
-  readonly #queue = new SerialQueue();
   #isHeldUp = false;
   /** Resolves when the snapshot that is being encoded is complete. */
   #saving: Promise<void> | undefined;
@@ -47,17 +46,21 @@ export class LogApplier {
     this.#parts = parts;
   }
 
-  apply(entries: readonly Entry[]): Promise<void> {
-    const { state, machines } = this.#parts;
-    return this.#queue.run(async () => {
+  apply(given: readonly Entry[]): Promise<void> {
+    const { state, machines, queue, rejections } = this.#parts;
+    rejections.readAhead(given);
+    // The library may reuse its buffers once the call has returned.
+    const entries = queue.isWaiting ? given.map((entry) => ({ ...entry, data: new Uint8Array(entry.data) })) : given;
+    const bytes = entries.reduce((sum, { data }) => sum + ENTRY_BYTES + data.length, 0);
+    return queue.run(bytes, async () => {
       const cursor = { entries, next: 0 };
       while (cursor.next < entries.length && state.halted === undefined && !state.isClosed) {
         try {
-          const activation = this.#applyGroup(cursor);
-          if (activation !== undefined) await this.#activate(entries[cursor.next++]!, activation);
+          const rest = this.#applyGroup(cursor);
+          if (rest !== undefined) await rest().then(() => cursor.next++);
           this.#isHeldUp = false;
         } catch (error) {
-          await this.#onFailure(error);
+          await this.#onFailure(error, entries[cursor.next]);
         }
         if (machines.current.isActive) state.freshness.onApplied(machines.current.fsm.appliedIndex);
         state.changed.notify();
@@ -68,27 +71,36 @@ export class LogApplier {
     });
   }
 
-  /** Applies entries, up to an activation, which it returns. */
-  #applyGroup(cursor: { readonly entries: readonly Entry[]; next: number }): Activation | undefined {
-    const { fsm } = this.#parts.machines.current;
+  /** Applies entries, and stops at one that has to wait for something. */
+  #applyGroup(cursor: { readonly entries: readonly Entry[]; next: number }): Rest | undefined {
     const end = Math.min(cursor.next + GROUP_MAX, cursor.entries.length);
-    let activation: Activation | undefined;
-    fsm.together(() => {
+    let rest: Rest | undefined;
+    this.#parts.machines.current.fsm.together(() => {
       for (; cursor.next < end; cursor.next++) {
-        const entry = cursor.entries[cursor.next]!;
-        const opened = this.#open(entry);
-        if (opened === undefined) continue;
-        const { id, content } = opened;
-        if (content instanceof Uint8Array)
-          this.#answer(id, fsm.apply({ index: entry.index, term: entry.term, data: content }));
-        else if (content.kind !== 'activate') this.#applyControl(entry, id, content);
-        else {
-          activation = { id, message: content };
-          break;
-        }
+        rest = this.#applyEntry(cursor.entries[cursor.next]!);
+        if (rest !== undefined) break;
       }
     });
-    return activation;
+    return rest;
+  }
+
+  #applyEntry(entry: Entry): Rest | undefined {
+    const { machines, rejections, state } = this.#parts;
+    const opened = this.#open(entry);
+    if (opened === undefined) return undefined;
+    const { id, content } = opened;
+    if (content instanceof Uint8Array) {
+      const command = { index: entry.index, term: entry.term, data: content };
+      if (rejections.has(entry)) return () => this.#reject(command, id);
+      this.#answer(id, machines.current.fsm.apply(command));
+      return undefined;
+    }
+    if (content.kind === 'activate') return () => this.#activate(entry, id, content);
+    if (content.kind === 'recover') return () => this.#recover(entry, content);
+    this.#applyControl(entry, id, content);
+    // A running node deletes in the background. One that was down must not begin to serve what is deleted.
+    if (content.kind !== 'delete-history' || state.freshness.hasStarted) return undefined;
+    return () => state.replacing(() => deleteRecordedHistory(machines.current));
   }
 
   /** The command or control message of an entry; undefined if the entry is to have no effect. */
@@ -100,10 +112,13 @@ export class LogApplier {
     const envelope = decodeEnvelope(entry.data);
     if (envelope === undefined) return isRepeated ? undefined : { id: undefined, content: entry.data };
     const { id, payload } = envelope;
-    const control = isJson(payload) ? (fromJson(payload) as Control) : undefined;
+    const control = controlIn(envelope);
+    if (control?.kind === 'recover') return isRecoveryDue(fsm, entry) ? { id, content: control } : undefined;
     // A folder can be ahead of what is delivered, but not have an entry that this process has just proposed.
     if (isRepeated && proposals.has(id)) throw foreignFolder(entry);
-    if (control?.kind === 'check' && control.lineage !== fsm.store.lineage) throw foreignFolder(entry);
+    const lineage = control?.kind === 'check' ? control.lineage : undefined;
+    if (lineage !== undefined && lineage !== fsm.store.lineage && fsm.setup.hosted.endOf(lineage) === undefined)
+      throw foreignFolder(entry);
     if (!isRepeated && this.#isInEffect(entry, envelope)) return { id, content: control ?? payload };
     proposals.onVoid(id);
     return undefined;
@@ -116,7 +131,7 @@ export class LogApplier {
     throw new MemoirError('EntryInvalid', `${problem}. ${REPLACE}`, { offset: index });
   }
 
-  #applyControl({ index, term }: Entry, id: number | undefined, control: Exclude<Control, Activate>): void {
+  #applyControl({ index, term }: Entry, id: number | undefined, control: Exclude<Control, Activate | Recover>): void {
     const { fsm } = this.#parts.machines.current;
     const meta = { command: `memoir.${control.kind}`, index, outcome: 'accepted', term } as const;
     const accept = (offset: number): void => this.#answer(id, { status: 'accepted', index, offset, value: undefined });
@@ -126,12 +141,17 @@ export class LogApplier {
       case 'expire':
         return accept(fsm.record(meta, control.at));
       case 'environment':
-        return accept(fsm.record(meta, 0, fsm.setup.hosted.environmentSequences(control.name ?? undefined)));
+        return accept(
+          fsm.record(meta, 0, { sequences: fsm.setup.hosted.environmentSequences(control.name ?? undefined) }),
+        );
+      case 'positions':
+        return accept(fsm.record(meta, 0, changedRows(fsm, control)));
       case 'delete-history': {
         const { before, offset } = control;
         // After a restore, the index may not be applied.
         const isNew = before > fsm.setup.hosted.deletedBefore && before <= fsm.appliedIndex;
-        return accept(fsm.record(meta, 0, isNew ? { [DELETED_BEFORE]: before, [DELETED_OFFSET]: offset } : {}));
+        const sequences = isNew ? { [DELETED_BEFORE]: before, [DELETED_OFFSET]: offset } : {};
+        return accept(fsm.record(meta, 0, { sequences }));
       }
       default:
         throw new MemoirError('EntryInvalid', `entry ${index} needs a newer version of memoir`, { offset: index });
@@ -152,19 +172,41 @@ export class LogApplier {
     proposals.onApplied(id, undefined);
   }
 
-  async #activate(entry: Entry, { id, message }: Activation): Promise<void> {
+  async #activate(entry: Entry, id: number | undefined, message: Activate): Promise<void> {
     const { state, machines, proposals } = this.#parts;
     const { head } = machines.current.fsm.store;
     if (message.offset !== head) return proposals.onApplied(id, undefined);
-    const answer = await this.#replacing(() => applyActivation(this.#parts, entry, message));
+    const answer = await state.replacing(() => applyActivation(this.#parts, entry, message));
     state.wantsSnapshot ||= head > 0;
     this.#answer(id, answer);
   }
 
-  async #onFailure(error: unknown): Promise<void> {
-    const { state, proposals, runtime } = this.#parts;
+  async #recover(entry: Entry, message: Recover): Promise<void> {
+    const { state, machines } = this.#parts;
+    await state.replacing(() => applyRecovery(machines, entry, message));
+    this.#compactUpTo(entry);
+  }
+
+  async #reject(entry: Entry, id: number | undefined): Promise<void> {
+    const { machines, queue, rejections } = this.#parts;
+    await queue.waitFor(`all members to reject entry ${entry.index}`, () => rejections.whenAgreed(entry));
+    this.#answer(id, machines.current.fsm.reject(entry));
+    this.#compactUpTo(entry);
+  }
+
+  /** Has a snapshot replace an entry, so that later starts and new members do not meet it. */
+  #compactUpTo({ index }: Entry): void {
+    const { state } = this.#parts;
+    state.wantsSnapshot = true;
+    state.obsolete = Math.max(state.obsolete, index);
+  }
+
+  async #onFailure(error: unknown, entry: Entry | undefined): Promise<void> {
+    const { state, proposals, runtime, machines, rejections } = this.#parts;
+    if (state.isClosed && state.waiting !== undefined) return;
     if (!(error instanceof MemoirError && error.code === 'HistoryFull' && !state.isReplacing)) {
-      state.halt(error);
+      const canReject = entry !== undefined && error === machines.current.fsm[HALTED] && !rejections.has(entry);
+      state.halt(error, canReject ? rejections.adviceFor(entry) : undefined);
       return proposals.giveUp('this node has halted');
     }
     if (!this.#isHeldUp) state.report(error);
@@ -172,23 +214,14 @@ export class LogApplier {
     await sleep(runtime, HISTORY_FULL_MS, undefined);
   }
 
-  /** After a failure, the state stays marked as being replaced. */
-  async #replacing<A>(work: () => Promise<A>): Promise<A> {
-    const { state } = this.#parts;
-    state.isReplacing = true;
-    const result = await work();
-    state.isReplacing = false;
-    // No node applies entries during an activation, and a snapshot is what the leader has.
-    if (state.freshness.hasStarted) state.freshness.confirm();
-    return result;
-  }
-
   snapshot(): Promise<FsmSnapshot> {
-    return this.#queue.run(() => {
-      this.#parts.state.checkRunning();
-      const machine = this.#parts.machines.current;
+    const { state, machines, queue } = this.#parts;
+    if (state.waiting !== undefined) return Promise.reject(refused(`this node waits for ${state.waiting.what}`));
+    return queue.ask(() => {
+      state.checkRunning();
+      const machine = machines.current;
       const snapshot = machine.fsm.snapshot();
-      return Promise.resolve({ ...snapshot, persist: () => this.#persist(snapshot, machine) });
+      return { ...snapshot, persist: () => this.#persist(snapshot, machine) };
     });
   }
 
@@ -208,14 +241,15 @@ export class LogApplier {
     await machine.flush();
   }
 
-  restore(source: Uint8Array | AsyncIterable<Uint8Array>): Promise<void> {
-    const { state, proposals } = this.#parts;
-    return this.#queue.run(async () => {
-      const bytes = source instanceof Uint8Array ? source : await readAll(source);
+  async restore(source: Uint8Array | AsyncIterable<Uint8Array>): Promise<void> {
+    const { state, proposals, queue, rejections } = this.#parts;
+    const bytes = source instanceof Uint8Array ? source : await readAll(source);
+    rejections.onSnapshot();
+    await queue.run(bytes.length, async () => {
       try {
-        await this.#install(bytes);
+        await installSnapshot(this.#parts, bytes);
       } catch (error) {
-        state.halt(error);
+        if (!state.isClosed) state.halt(error);
         proposals.giveUp('this node has halted');
         throw error;
       } finally {
@@ -224,29 +258,8 @@ export class LogApplier {
     });
   }
 
-  async #install(bytes: Uint8Array): Promise<void> {
-    const { machines, releases, proposals, state } = this.#parts;
-    if (state.isClosed) return state.checkRunning();
-    const { lineage, offset, release: active } = summarizeSnapshot(bytes, releases.codecs);
-    const { fsm, retired, ...present } = machines.current;
-    const { head } = fsm.store;
-    // A halted node has dropped entries, and gets only those after the snapshot.
-    if (lineage === fsm.store.lineage && offset <= head && state.halted === undefined) return;
-    const wanted = { release: releases.find(active, 'the snapshot'), isActive: active.number > 0 };
-    await this.#replacing(async () => {
-      if (wanted.release === present.release && wanted.isActive === present.isActive && !retired.aborted)
-        await fsm.restore(bytes);
-      else await machines.replace(await machines.load(wanted, bytes), 'drop history');
-    });
-    proposals.giveUp('this node has got a snapshot in place of entries');
-    state.digests.reset();
-    state.deletedBefore = 0;
-    state.halted = undefined;
-    if (machines.hasFolder) state.report(historyBegins(machines.current.fsm.appliedIndex, head));
-  }
-
   whenIdle(): Promise<void> {
-    return this.#queue.whenIdle();
+    return this.#parts.queue.whenIdle();
   }
 }
 
@@ -254,10 +267,4 @@ function foreignFolder({ index }: Entry): MemoirError {
   const problem = `entry ${index} shows that this node's state is of another cluster, or of an interrupted restore`;
   const advice = 'To start a cluster from the data of a folder, pass it to node.restore() of the new leader';
   return new MemoirError('LineageChanged', `${problem}. ${REPLACE}. ${advice}`, { offset: index });
-}
-
-function historyBegins(index: number, head: number): MemoirError {
-  const lost = head === 0 ? '' : ', and has deleted its earlier history';
-  const message = `this node has installed a snapshot${lost}: its history begins at index ${index}`;
-  return new MemoirError('OffsetCompacted', message, { reason: 'HistoryIncomplete', isWarning: true, floor: index });
 }

@@ -1,5 +1,3 @@
-import type { Observable } from 'rxjs';
-
 import type { AnyCommand } from '../../commands/command-types.js';
 import type { Tables } from '../../core/facade.js';
 import type { ReplicatedFsm } from '../replicated-fsm.js';
@@ -22,7 +20,7 @@ export interface GivenRelease {
 export interface RunningMachine {
   readonly fsm: ReplicatedFsm;
   readonly release: GivenRelease;
-  /** Aborted just before the machine is closed, because another one replaces it or the node closes. */
+  /** Aborted when another machine is about to replace it, or the node closes. */
   readonly retired: AbortSignal;
 }
 
@@ -33,8 +31,6 @@ export interface RunningMachine {
  */
 export interface Machines {
   readonly current: RunningMachine;
-  /** Emits each later machine once it is `current`, before it applies entries. Completes when the node closes. */
-  readonly replacements: Observable<RunningMachine>;
 }
 
 /** What `serve` needs of a node. */

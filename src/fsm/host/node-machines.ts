@@ -1,14 +1,24 @@
 import { Subject } from 'rxjs';
 
 import { MemoirError, type LogPlan } from '../../core/facade.js';
-import { COMPACT, internalsOf, summarizeSnapshot, type Keep } from '../../store/facade.js';
+import {
+  COMPACT,
+  internalsOf,
+  nodeFolderOf,
+  summarizeSnapshot,
+  type Keep,
+  type NodeStoreOptions,
+  type SnapshotSummary,
+  type StagedHistory,
+} from '../../store/facade.js';
 import { buildFsm } from '../create-fsm.js';
 import type { FolderMachine, SnapshotBytes } from '../folder/folder-types.js';
-import { newestSnapshot, openMachine, resetFolder, saveConverted } from '../folder/machine-folder.js';
+import { newestSnapshot, newestWriter, openMachine, resetFolder, saveConverted } from '../folder/machine-folder.js';
 import type { Hosting } from '../plan-machine.js';
 import { readAll, type ReplicatedFsm } from '../replicated-fsm.js';
 import type { Machines, RunningMachine } from './node-internals.js';
 import type { NodeRelease, Releases } from './releases.js';
+import { hasSameStore, hasSameStoreDigests } from './same-store.js';
 
 /** A machine in memory, with the definitions that it was made with. */
 export interface LoadedMachine {
@@ -20,6 +30,8 @@ export interface LoadedMachine {
 
 export interface NodeMachine extends LoadedMachine, FolderMachine, RunningMachine {
   readonly release: NodeRelease;
+  /** Aborted just before its store is closed. An activation in place retires a machine, and keeps the store. */
+  readonly closing: AbortSignal;
 }
 
 export interface NodeMachinesParts {
@@ -28,12 +40,16 @@ export interface NodeMachinesParts {
   readonly hosting: (isActive: boolean) => Hosting;
 }
 
+const NO_RELEASE = { number: 0, digests: {} };
+
 /** Holds the machine of a node, in memory or on its folder, and replaces it. */
 export class NodeMachines implements Machines {
+  /** Emits each machine with a new store once it is `current`, before it applies entries. */
   readonly replacements = new Subject<NodeMachine>();
   readonly #parts: NodeMachinesParts;
   #current!: NodeMachine;
   #retiring = new AbortController();
+  #closing = new AbortController();
 
   private constructor(parts: NodeMachinesParts) {
     this.#parts = parts;
@@ -56,23 +72,62 @@ export class NodeMachines implements Machines {
 
   async #open(): Promise<void> {
     const { releases, folder } = this.#parts;
-    const bytes = folder && (await newestSnapshot(folder.log));
-    const saved = bytes === undefined ? { number: 0, digests: {} } : summarizeSnapshot(bytes, releases.codecs).release;
-    const definitions = { release: releases.find(saved, 'the folder'), isActive: saved.number > 0 };
-    this.#use(
-      definitions,
-      folder === undefined ? inMemory(this.#build(definitions)) : await this.#openFolder(definitions),
+    if (folder === undefined) {
+      const definitions = { release: releases.find(NO_RELEASE, 'the node'), isActive: false };
+      return this.#use(definitions, inMemory(this.#build(definitions)));
+    }
+    await nodeFolderOf(folder.log).finishHistory();
+    const { release: saved = NO_RELEASE, sequences } = (await this.#newestSummary(folder.log)) ?? {};
+    // The process may have ended after an activation in place, and before the next snapshot.
+    const writer = await newestWriter(folder.log);
+    const later = releases.all.find(
+      ({ number, digests }) =>
+        number === writer && writer > saved.number && hasSameStoreDigests(saved.digests, digests),
     );
-    const active = this.#current.fsm.setup.hosted.release;
-    if (active.number === saved.number) return;
+    const definitions = { release: later ?? releases.find(saved, 'the folder'), isActive: saved.number > 0 };
+    const machine = await this.#openFolder(definitions, sequences);
+    const active = machine.fsm.setup.hosted.release;
     try {
+      const release = releases.find(active, 'the folder');
+      const isOpened = active.number === (later ?? saved).number;
+      if (isOpened && later !== undefined) await machine.folder!.saveSnapshot();
+      if (isOpened) await deleteRecordedHistory(machine);
+      this.#use(definitions, machine);
+      if (isOpened) return;
       // The process has ended after the batch of an activation, and before the converted snapshot was saved.
-      if (!endsWithActivation(this.#current.fsm)) throw lostConversion(active.number);
-      await this.replace(await this.convert(releases.find(active, 'the folder')), 'keep history');
+      if (!endsWithActivation(machine.fsm)) throw lostConversion(active.number);
+      await this.replace(await this.convert(release), 'keep history');
     } catch (error) {
-      await this.close().catch(() => undefined);
+      await machine.close().catch(() => undefined);
       throw error;
     }
+  }
+
+  async #newestSummary(log: LogPlan): Promise<SnapshotSummary | undefined> {
+    const bytes = await newestSnapshot(log);
+    return bytes && summarizeSnapshot(bytes, this.#parts.releases.codecs);
+  }
+
+  /** Commits the history of another node, and continues with the state that it ends with. */
+  async adopt(history: StagedHistory): Promise<void> {
+    await history.commit();
+    await this.#retire();
+    await this.#open();
+    this.replacements.next(this.#current);
+  }
+
+  /** True if a release can be activated without converting the state. */
+  canContinueAs({ options }: NodeRelease): boolean {
+    const { fsm, release, isActive } = this.#current;
+    return isActive && hasSameStore(release.options, options) && fsm.setup.hosted.isAsActivated;
+  }
+
+  /** Gives the open machine the commands of another release. */
+  continueAs(release: NodeRelease): void {
+    this.#retiring.abort();
+    this.#retiring = new AbortController();
+    this.#current.fsm.continueAs(release.encoder, release.commands);
+    this.#current = { ...this.#current, release, retired: this.#retiring.signal };
   }
 
   /** Loads the present state under the definitions of a release. */
@@ -102,7 +157,7 @@ export class NodeMachines implements Machines {
       const snapshot = await bytesOf(next.fsm).finally(() => next.fsm.close());
       await this.#retire();
       await (history === 'keep history' ? saveConverted : resetFolder)(folder.log, snapshot);
-      this.#use(next, await this.#openFolder(next));
+      this.#use(next, await this.#openFolder(next, next.fsm.setup.hosted.settings));
     }
     this.replacements.next(this.#current);
   }
@@ -115,27 +170,20 @@ export class NodeMachines implements Machines {
     return buildFsm(release.options, this.#parts.hosting(isActive));
   }
 
-  #openFolder({ release, isActive }: Definitions): Promise<FolderMachine> {
-    return openMachine(release.options, this.#parts.hosting(isActive), this.#parts.folder!);
+  #openFolder({ release, isActive }: Definitions, sequences: NodeStoreOptions['sequences']): Promise<FolderMachine> {
+    return openMachine(release.options, this.#parts.hosting(isActive), { ...this.#parts.folder!, sequences });
   }
 
   #use({ release, isActive }: Definitions, machine: FolderMachine): void {
     this.#retiring = new AbortController();
-    this.#current = {
-      release,
-      isActive,
-      retired: this.#retiring.signal,
-      fsm: machine.fsm,
-      backlog: () => machine.backlog(),
-      flush: () => machine.flush(),
-      deleteHistory: (before, index) => machine.deleteHistory(before, index),
-      close: () => machine.close(),
-    };
+    this.#closing = new AbortController();
+    this.#current = { ...machine, release, isActive, retired: this.#retiring.signal, closing: this.#closing.signal };
   }
 
   async #retire(): Promise<void> {
     if (this.#retiring.signal.aborted) return;
     this.#retiring.abort();
+    this.#closing.abort();
     await this.#current.fsm.setup.effects?.close();
     await this.#current.close();
   }
@@ -146,11 +194,23 @@ type Definitions = Omit<LoadedMachine, 'fsm'>;
 function inMemory(fsm: ReplicatedFsm): FolderMachine {
   return {
     fsm,
+    folder: undefined,
     backlog: () => undefined,
     flush: () => Promise.resolve(),
     deleteHistory: (before) => Promise.resolve(void internalsOf(fsm.store)[COMPACT]!(before)),
     close: () => Promise.resolve(fsm.close()),
   };
+}
+
+/** Deletes the history that the state records as deleted. Can be repeated. */
+export async function deleteRecordedHistory(machine: FolderMachine): Promise<void> {
+  const { deletedBefore } = machine.fsm.setup.hosted;
+  if (deletedBefore > 0) await machine.deleteHistory(lastOffsetUpTo(machine.fsm, deletedBefore) + 1, deletedBefore);
+}
+
+/** The offset of the state at an index, or of the oldest state if the history begins later. */
+export function lastOffsetUpTo(fsm: ReplicatedFsm, index: number): number {
+  return fsm.findOffset(index) ?? fsm.store.retainedFrom - 1;
 }
 
 export async function bytesOf(fsm: ReplicatedFsm): Promise<SnapshotBytes> {

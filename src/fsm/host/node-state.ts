@@ -24,13 +24,19 @@ export class NodeState {
   hasReported = false;
   /** Why the leader takes no commands, as it has last said. */
   leaderNotReady: string | undefined;
+  /** False if the leader is too old to send its history; undefined until it has answered a report. */
+  leaderServesHistory: boolean | undefined;
+  /** Set while delivered entries are queued behind a wait for the cluster. A read barrier does not cover those. */
+  waiting: { readonly what: string } | undefined;
+  /** The index of the entry before which this node waits for a verdict. */
+  rejecting: number | undefined;
   /** True after an activation, until the consensus library has taken a snapshot. */
   wantsSnapshot = false;
   /** True while the state is converted or replaced. The applied index says nothing about it then. */
   isReplacing = false;
   /** True while this node, as the leader, gives the cluster a backup. */
   isRestoring = false;
-  /** The index up to which the leader says that the log has only entries of earlier releases. */
+  /** The index up to which the log is to be compacted, because a later program may be unable to apply it. */
   obsolete = 0;
   /** The index before which this node has deleted its history. */
   deletedBefore = 0;
@@ -43,6 +49,16 @@ export class NodeState {
     this.#onError = onError;
   }
 
+  /** True while the machine is open, and applies entries as they are delivered. */
+  get isSettled(): boolean {
+    return !this.isReplacing && this.waiting === undefined && this.halted === undefined && !this.isClosed;
+  }
+
+  /** True if the node has caught up once, and does not wait for the cluster now. */
+  get isFollowing(): boolean {
+    return this.freshness.hasStarted && this.waiting === undefined;
+  }
+
   report(error: unknown): void {
     try {
       this.#onError(error);
@@ -51,9 +67,17 @@ export class NodeState {
     }
   }
 
-  halt(cause: unknown): void {
+  /** Runs work that converts or replaces the state. After a failure, the state stays marked as being replaced. */
+  async replacing<A>(work: () => Promise<A>): Promise<A> {
+    this.isReplacing = true;
+    const result = await this.freshness.pause(work);
+    this.isReplacing = false;
+    return result;
+  }
+
+  halt(cause: unknown, advice?: string): void {
     if (this.halted !== undefined) return;
-    const message = `this node has halted: ${messageOf(cause)}`;
+    const message = `this node has halted: ${messageOf(cause)}${advice === undefined ? '' : `. ${advice}`}`;
     this.halted = new MemoirError('LogRefused', message, { reason: 'NodeHalted', cause });
     this.changed.notify();
     this.report(this.halted);

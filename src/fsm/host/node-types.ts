@@ -30,11 +30,17 @@ export interface Release<
     Pick<StoreOptions<S, E>, 'effects'> {
   /** The number of the release, from 1. Raise it when tables, commands or their handlers change. Default: 1. */
   readonly release?: number;
+  /**
+   * The names of the subscriptions that belong to the cluster. Call `node.store.changes({ name })` on every node: the
+   * leader delivers, and the position is replicated. All nodes need `log`. Default: none, so names are local to a node.
+   */
+  readonly subscriptions?: readonly string[];
 }
 
 /** The definitions of a release, without their types. */
 export interface AnyRelease {
   readonly release?: number;
+  readonly subscriptions?: readonly string[];
   readonly tables: Tables;
   readonly commands: object;
 }
@@ -79,6 +85,11 @@ export interface NodeOptions<
    * reads without a majority. Default: 10,000.
    */
   readonly staleAfterMs?: number;
+  /**
+   * Entries that halt all nodes, as `index:term`, separated by commas. Their commands are rejected without running,
+   * once every member has this setting, and unless one has applied them. Default: the variable `MEMOIR_REJECT_ENTRIES`.
+   */
+  readonly rejectEntries?: string | undefined;
 }
 
 /** Options of the calls of a node that need the leader. */
@@ -88,6 +99,25 @@ export interface RequestOptions extends WaitOptions {
    * `restore`, 60,000.
    */
   readonly timeoutMs?: number;
+}
+
+/** Options of `node.run`. */
+export interface RunOptions extends RequestOptions {
+  /**
+   * Makes the call safe to repeat for 24 hours, on any node: a repetition gets the first value or rejection code, with
+   * an `index` of its own. Needs `sessionTables()`, and a result that is plain data. The handler's `user` is then
+   * `{ id: 'memoir.node' }`. Default: none.
+   */
+  readonly id?: string;
+}
+
+/** Options of `node.deleteHistory`. */
+export interface DeleteHistoryOptions extends RequestOptions {
+  /**
+   * First waits until the named subscribers of all members have acknowledged the batches. If the time is up, nothing is
+   * deleted, and the error names them. Default: false.
+   */
+  readonly waitForSubscribers?: boolean;
 }
 
 /** What a command has returned, and where its entry is. */
@@ -103,7 +133,17 @@ export interface Committed<A> {
 export interface MemberStatus extends Member {
   /** False if the leader has not heard from it for some seconds. The other fields are then missing, or out of date. */
   readonly isReachable: boolean;
+  readonly state?: NodeStatus['state'];
+  readonly waitingFor?: string;
   readonly appliedIndex?: number;
+  /** By how many entries it is behind the leader. */
+  readonly lag?: number;
+  /** Its clock minus that of the leader, in ms. The time that its report took makes this lower. */
+  readonly clockSkewMs?: number;
+  /** The offsets of its local named consumers, except those whose batches are lost. */
+  readonly consumers?: Readonly<Record<string, number>>;
+  /** The release that is active on it. */
+  readonly release?: number;
   /** The releases that its program has. */
   readonly releases?: readonly number[];
   /** Why it has halted. */
@@ -123,6 +163,8 @@ export interface NodeStatus {
    */
   readonly state: 'starting' | 'running' | 'stale' | 'halted' | 'closed';
   readonly halted?: string;
+  /** What the node needs of the cluster before it applies more entries, such as the history from the leader. */
+  readonly waitingFor?: string;
   /** The id of the leader; undefined if the node knows of none. */
   readonly leader: string | undefined;
   /** The active release; 0 before the first one. */
@@ -147,7 +189,7 @@ export interface ReleaseMethods<S extends Tables, C extends Commands<S, E>, E ex
   run<N extends keyof C & string>(
     name: N,
     input: InputOf<C[N]>,
-    options?: RequestOptions,
+    options?: RunOptions,
   ): Promise<Committed<AnswerOf<Pick<C, N>>>>;
   /**
    * A linearizable read: the query sees every command that any node has answered before this call.
@@ -198,7 +240,8 @@ export interface ClusterNode<
   /**
    * Activates the release of this node, and resolves when it is active here. The leader converts the state on trial
    * first, so commands wait two to three times as long as it takes to write and load a snapshot. Live queries and
-   * streams continue, unless they name what the release lacks.
+   * streams continue, unless they name what the release lacks. Nothing is converted if the release shares all its
+   * definitions but the commands with `previous`, as the same objects.
    * @throws (rejects) `LogRefused` if after 5 s a member lacks the release, or is down; `SchemaIncompatible` if the
    *   state cannot be converted. The previous release then stays active. `OutcomeUnknown` if the time is up.
    */
@@ -209,7 +252,7 @@ export interface ClusterNode<
    * page keeps the bytes, and takes no entries meanwhile.
    * @throws (rejects) `WaitAborted`, which names the members that have not, if the time is up. They do it later.
    */
-  deleteHistory(before: number, options?: RequestOptions): Promise<void>;
+  deleteHistory(before: number, options?: DeleteHistoryOptions): Promise<void>;
   /**
    * Replaces the state of the cluster by a backup, under a new lineage. Call it on the leader. If that fails meanwhile,
    * repeat it on the next one: a node that alone has got the backup reports `NodeStale`, or halts.

@@ -1,16 +1,26 @@
 import { Rejection } from '../../commands/rejection.js';
-import { checkOptions, MemoirError, type Abort, type LogPlan, type Tables } from '../../core/facade.js';
+import {
+  checkFlag,
+  checkOptions,
+  COMMAND_IDS,
+  MemoirError,
+  type Abort,
+  type LogPlan,
+  type Tables,
+} from '../../core/facade.js';
 import type { ReadableStore, StoreEffects } from '../../store/facade.js';
 import { checkIndex } from '../entry-indexes.js';
 import type { Answer, WaitOptions, Watched, WatchOptions } from '../types.js';
 import type { View } from '../watch.js';
 import { restoreBackup } from './backup.js';
+import { checkSessionTables, encodeWithId } from './call-with-id.js';
 import type { Consensus } from './consensus.js';
 import { toJson } from './envelope.js';
+import { deleteHistory } from './history/delete-history.js';
 import type { Host } from './host.js';
 import { nodeEffects } from './node-effects.js';
 import { NODE, type NodeInternals } from './node-internals.js';
-import type { Committed, NodeStatus, RequestOptions } from './node-types.js';
+import type { Committed, DeleteHistoryOptions, NodeStatus, RequestOptions, RunOptions } from './node-types.js';
 import type { NodeRelease } from './releases.js';
 import { Deadline, Deadlines } from './runtime.js';
 
@@ -82,24 +92,29 @@ export class Node {
     return this.#fsm.stateHash(index);
   }
 
-  run(name: string, input: unknown, options?: RequestOptions): Promise<Committed<unknown>> {
+  run(name: string, input: unknown, options?: RunOptions): Promise<Committed<unknown>> {
     return this.#run(this.#host.releases.newest, name, input, options);
   }
 
-  async #run(release: NodeRelease, name: string, input: unknown, options: RequestOptions = {}) {
+  async #run(release: NodeRelease, name: string, input: unknown, options: RunOptions = {}) {
     if (!Object.hasOwn(release.commands, name)) {
       const known = Object.keys(release.commands).join(', ');
       throw new MemoirError('OptionInvalid', `unknown command ${JSON.stringify(name)}: the commands are ${known}`);
     }
-    const data = release.encoder.encode(name, input);
+    checkOptions('the call', options, ['timeoutMs', 'signal', 'id']);
+    const { id } = options;
+    const data = id === undefined ? release.encoder.encode(name, input) : encodeWithId(release, name, input, id);
+    if (id !== undefined) checkSessionTables(release);
     const { machines, state } = this.#host;
     // The bytes also suit another release in which the command has the same input.
     const suited = (): NodeRelease => {
       const active = machines.current.release;
-      return active.digests[`command.${name}`] === release.digests[`command.${name}`] ? active : release;
+      const isSame = (definition: string): boolean => active.digests[definition] === release.digests[definition];
+      return isSame(`command.${name}`) && (id === undefined || isSame(`table.${COMMAND_IDS}`)) ? active : release;
     };
-    using deadline = this.#deadline(options);
-    await state.until(() => suited() === machines.current.release || !this.#host.expects(release), deadline);
+    using deadline = this.#deadlines.start(options);
+    const isDecided = (): boolean => suited() === machines.current.release || !this.#host.expects(release);
+    await state.until(() => state.waiting === undefined && isDecided(), deadline);
     return committed(await this.#host.propose(data, deadline, suited));
   }
 
@@ -122,8 +137,7 @@ export class Node {
     const { signal } = options;
     const { state, releases } = this.#host;
     const { number } = releases.newest;
-    if (await state.until(() => state.freshness.hasStarted && this.#fsm.setup.hosted.release.number === number, signal))
-      return;
+    if (await state.until(() => state.isFollowing && this.#fsm.setup.hosted.release.number === number, signal)) return;
     throw new MemoirError('WaitAborted', `the wait for release ${number} was aborted`);
   }
 
@@ -162,31 +176,20 @@ export class Node {
   }
 
   activate(options: RequestOptions = {}): Promise<void> {
-    const { client, releases } = this.#host;
+    const { client, releases, state } = this.#host;
     const { number } = releases.newest;
     return this.#request({ timeoutMs: SLOW_MS, ...options }, async (deadline) => {
       await client.activate(number, deadline, options.timeoutMs ?? MEMBERS_MS);
-      if (await this.#host.state.until(() => this.#fsm.setup.hosted.release.number >= number, deadline)) return;
+      if (await state.until(() => state.isSettled && this.#fsm.setup.hosted.release.number >= number, deadline)) return;
       throw new MemoirError('WaitAborted', `release ${number} is active, but this node has yet to convert its state`);
     });
   }
 
-  deleteHistory(before: number, options: RequestOptions = {}): Promise<void> {
-    const { state, machines } = this.#host;
-    return this.#request({ timeoutMs: SLOW_MS, ...options }, async (deadline) => {
-      await this.#host.reads.catchUp(deadline);
-      if (!Number.isSafeInteger(before) || before < 0 || before > this.appliedIndex)
-        throw new MemoirError('OffsetInvalid', `the index must be from 0 to ${this.appliedIndex}, got ${before}`);
-      const control = { kind: 'delete-history', before, offset: this.#fsm.findOffset(before) ?? -1 } as const;
-      await this.#host.propose(toJson(control), deadline, () => machines.current.release);
-      // The leader's list may lack a member that has just joined.
-      const ids = (await this.consensus.members()).map(({ id }) => id);
-      const hasDeleted = (id: string) => (state.members.find((one) => one.id === id)?.deletedBefore ?? 0) >= before;
-      const left = () => ids.filter((id) => !hasDeleted(id));
-      if (await state.until(() => left().length === 0, deadline)) return;
-      const message = `the history is not yet deleted on ${left().join(', ')}, which will do so later`;
-      throw new MemoirError('WaitAborted', message);
-    });
+  async deleteHistory(before: number, options: DeleteHistoryOptions = {}): Promise<void> {
+    checkOptions('the call', options, ['timeoutMs', 'signal', 'waitForSubscribers']);
+    const waits = checkFlag('waitForSubscribers', options.waitForSubscribers);
+    using deadline = this.#deadlines.start({ timeoutMs: SLOW_MS, ...options });
+    await deleteHistory(this.#host, before, waits, deadline);
   }
 
   restore(backup: Uint8Array | AsyncIterable<Uint8Array> | LogPlan, options: RequestOptions = {}): Promise<void> {

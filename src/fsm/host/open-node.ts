@@ -14,6 +14,7 @@ import type { Consensus } from './consensus.js';
 import { Host, type HostSettings } from './host.js';
 import { Node } from './node.js';
 import { LOCAL_OPTIONS, type AnyRelease, type ClusterNode, type NodeOptions, type Release } from './node-types.js';
+import { parseRejectedEntries } from './rejections.js';
 import type { ReleaseOptions } from './releases.js';
 import { REAL_RUNTIME, RUNTIME, type Runtime } from './runtime.js';
 
@@ -65,6 +66,7 @@ const NODE_OPTIONS: readonly string[] = [
   'retain',
   'clockSkewMax',
   'staleAfterMs',
+  'rejectEntries',
 ];
 
 /** A node needs the defaults of these. */
@@ -90,6 +92,7 @@ function settingsOf(options: AnyOptions): HostSettings {
   for (const [name, ms] of Object.entries<unknown>({ clockSkewMax, staleAfterMs }))
     if (typeof ms !== 'number' || !(ms > 0)) throw invalid(name, 'a number of ms above 0', ms);
   if (log === undefined && retain !== undefined) throw invalid('retain', 'left out without `log`: use `keep`', retain);
+  for (const release of [options, previous]) checkSubscriptions(release?.subscriptions, log !== undefined);
   const local = Object.fromEntries(Object.entries(options).filter(([name]) => isLocal(name)));
   return {
     plan: consensus,
@@ -98,9 +101,18 @@ function settingsOf(options: AnyOptions): HostSettings {
     folder: log && { log, ...(retain !== undefined && { retain }) },
     leader: { activation, clockSkewMax, hasLineage: options.lineage !== undefined },
     staleAfterMs,
+    rejected: parseRejectedEntries(options.rejectEntries),
     runtime: options[RUNTIME] ?? REAL_RUNTIME,
     onError: options.onError ?? platform.onError,
   };
+}
+
+function checkSubscriptions(names: unknown, hasFolder: boolean): void {
+  if (names === undefined) return;
+  if (!Array.isArray(names) || !names.every((name) => typeof name === 'string' && name !== '' && name.isWellFormed()))
+    throw invalid('subscriptions', 'a list of names', names);
+  if (names.length > 0 && !hasFolder)
+    throw invalid('log', 'a fileLog({ dir }), where `subscriptions` find their batches after a restart', undefined);
 }
 
 function isLocal(name: string): boolean {
@@ -112,14 +124,14 @@ function releaseOptions(given: AnyRelease, local: object): ReleaseOptions {
   const own = Object.entries(given).filter(([name]) => !NODE_OPTIONS.includes(name) && !isLocal(name));
   const fixed = own.find(([name]) => FIXED_OPTIONS.includes(name));
   if (fixed !== undefined) throw invalid(fixed[0], 'left out for a node', fixed[1]);
-  const unknown = own.find(([name]) => !['release', 'commands', ...STORE_OPTIONS].includes(name))?.[0];
+  const unknown = own.find(([name]) => !['release', 'commands', 'subscriptions', ...STORE_OPTIONS].includes(name))?.[0];
   if (unknown !== undefined) throw unknownOption(unknown);
   return { ...Object.fromEntries(own), ...local } as unknown as ReleaseOptions;
 }
 
 function unknownOption(path: string): MemoirError {
   const ofStore = STORE_OPTIONS.filter((name) => !FIXED_OPTIONS.includes(name) && !isRefusedOption(name, true));
-  const known = [...NODE_OPTIONS, 'release', 'commands', ...ofStore].join(', ');
+  const known = [...NODE_OPTIONS, 'release', 'commands', 'subscriptions', ...ofStore].join(', ');
   return new MemoirError('DefinitionInvalid', `${path}: unknown option: use ${known}`, { path });
 }
 

@@ -82,7 +82,7 @@ function mix(hash: number, word: number): number {
 }
 
 /** Hashes the plain data in any value. The order of an object's fields does not count. */
-function hashOf(value: unknown, depth = 0): number {
+export function hashOf(value: unknown, depth = 0): number {
   if (value === undefined || depth > DEPTH_MAX) return 0;
   let hash = 1;
   if (

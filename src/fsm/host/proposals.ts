@@ -59,7 +59,7 @@ export class Proposals {
       const attempt = await this.#attempt(proposal, deadline);
       if (attempt.kind === 'applied') return attempt.answer;
       if (attempt.kind === 'unknown') {
-        const advice = 'Repeat it only if its handler recognizes a repetition';
+        const advice = 'Repeat it only if it has an `id`, or its handler recognizes a repetition';
         throw new MemoirError('OutcomeUnknown', `the command may have run, or may still: ${attempt.why}. ${advice}`);
       }
       if (attempt.kind === 'void') continue;

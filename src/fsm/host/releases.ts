@@ -6,10 +6,13 @@ import { RELEASE, type Hosting } from '../plan-machine.js';
 import type { ReplicatedFsm } from '../replicated-fsm.js';
 import { toJson } from './envelope.js';
 import type { GivenRelease } from './node-internals.js';
+import { subscriptionDigests, subscriptionTables } from './subscriptions/position-rows.js';
 
 /** A release of the program, checked. */
 export interface NodeRelease extends GivenRelease {
   readonly options: AnyFsmOptions;
+  /** The names of the subscriptions that belong to the cluster. */
+  readonly subscriptions: readonly string[];
   readonly digests: Digests;
   /** Of all its definitions together. */
   readonly digest: string;
@@ -70,19 +73,23 @@ export class Releases {
   }
 }
 
-export type ReleaseOptions = AnyFsmOptions & { readonly release?: number };
+export type ReleaseOptions = AnyFsmOptions & { readonly release?: number; readonly subscriptions?: readonly string[] };
 
-function checkRelease({ release: number = 1, ...rest }: ReleaseOptions, hosting: Hosting): NodeRelease {
+function checkRelease(
+  { release: number = 1, subscriptions = [], ...rest }: ReleaseOptions,
+  hosting: Hosting,
+): NodeRelease {
   if (!Number.isInteger(number) || number < 1 || number > NUMBER_MAX) {
     const message = `release must be a whole number from 1 to ${NUMBER_MAX}, got ${show(number)}`;
     throw new MemoirError('DefinitionInvalid', message, { path: 'release' });
   }
-  const options = { ...rest, [RELEASE]: number };
+  const shared = subscriptions.length > 0 && { tables: { ...rest.tables, ...subscriptionTables() } };
+  const options = { ...rest, ...shared, [RELEASE]: number };
   const encoder = buildFsm(options, hosting);
-  const given = { tables: options.tables, commands: options.commands as GivenRelease['commands'] };
-  const digests = encoder.setup.hosted.digests(given);
+  const given = { tables: rest.tables ?? {}, commands: options.commands as GivenRelease['commands'] };
+  const digests = { ...encoder.setup.hosted.digests(given), ...subscriptionDigests(subscriptions) };
   const digest = toHex(sha256(toJson(Object.entries(digests).sort(([a], [b]) => (a < b ? -1 : 1))))).slice(0, 16);
-  return { ...given, number, options, digests, digest, encoder };
+  return { ...given, number, options, subscriptions: [...subscriptions], digests, digest, encoder };
 }
 
 /** Says in words how the definitions of a program differ from the recorded ones. */

@@ -1,8 +1,18 @@
-// A member sends the leader an entry as it is, and other requests as JSON. All responses are JSON.
+// A member sends the leader an entry as it is, and other requests as JSON. Responses are JSON, except for chunks of
+// history, which follow a zero byte.
 
-import { MemoirError, messageOf, type Abort, type ErrorCode, type ErrorFields } from '../../core/facade.js';
+import {
+  concatBytes,
+  MemoirError,
+  messageOf,
+  type Abort,
+  type ErrorCode,
+  type ErrorFields,
+} from '../../core/facade.js';
+import type { HistoryListing } from '../../store/facade.js';
 import type { Consensus } from './consensus.js';
 import { decodeEnvelope, fromJson, toJson } from './envelope.js';
+import type { ListHistory, ReadHistory } from './history/serve-history.js';
 import type { Leader } from './leader/leader.js';
 import type { Acknowledgement, Report } from './leader/members.js';
 import type { NodeState } from './node-state.js';
@@ -20,6 +30,8 @@ interface Exchanges {
   readonly report: [Report, Acknowledgement];
   readonly read: [{ readonly kind: 'read' }, LogPosition];
   readonly activate: [{ readonly kind: 'activate'; readonly release: number }, undefined];
+  readonly 'list-history': [ListHistory, HistoryListing];
+  readonly 'read-history': [ReadHistory, Uint8Array];
 }
 
 type Request = Exchanges[keyof Exchanges][0];
@@ -34,7 +46,10 @@ interface Response {
 export async function respond(leader: Leader | undefined, bytes: Uint8Array): Promise<Uint8Array> {
   try {
     if (leader === undefined) throw refused('the leader has changed');
-    return toJson({ result: await resultOf(leader, bytes) } satisfies Response);
+    const result = await resultOf(leader, bytes);
+    return result instanceof Uint8Array
+      ? concatBytes([Uint8Array.of(0), result])
+      : toJson({ result } satisfies Response);
   } catch (error) {
     const { code, reason } = error instanceof MemoirError ? error : { code: undefined, reason: undefined };
     const fallback = isRefusal(error) ? 'LogRefused' : 'OutcomeUnknown';
@@ -52,6 +67,9 @@ async function resultOf(leader: Leader, bytes: Uint8Array): Promise<unknown> {
       return leader.readIndex();
     case 'activate':
       return leader.activate(request.release);
+    case 'list-history':
+    case 'read-history':
+      return leader.serveHistory(request);
     default:
       throw refused('the leader needs a newer version of memoir');
   }
@@ -130,6 +148,7 @@ export class LeaderClient {
     if (state.leader === undefined) throw refused(NO_LEADER);
     const own = leader();
     const response = await (own === undefined ? consensus.requestLeader(request) : respond(own, request));
+    if (response[0] === 0) return response.subarray(1);
     const { result, error } = fromJson(response) as Response;
     if (error === undefined) return result;
     throw new MemoirError(error.code, error.message, error.reason && { reason: error.reason });

@@ -5,7 +5,7 @@ import { TIMER_MS_MAX } from '../../platform/platform.js';
 import { avro } from '../../codecs/avro/avro-codec.js';
 import { json } from '../../codecs/json/json-codec.js';
 import type { FollowedLog, LogPlan, SnapshotEvery } from '../byte-log.js';
-import { NODE_FOLDER, type NodeFolder, type NodePlan } from '../node-log.js';
+import { NODE_FOLDER, type NodePlan } from '../node-log.js';
 import { keepOptionError, type Keep } from '../retention-options.js';
 import type { FileLogSettings } from './file-log-settings.js';
 import { openFileLog } from './open-file-log.js';
@@ -14,8 +14,7 @@ import { countingDisk } from './host/counting-disk.js';
 import type { Host } from './host/host.js';
 import { nodeHost } from './host/node-host.js';
 import { summarizeLog, type LogSummary } from './log-summary.js';
-import { recordDeletions } from './node/node-mark.js';
-import { newestIntactSnapshot } from './node/recover-node-folder.js';
+import { nodeFolder } from './node/node-folder.js';
 import { repairFileLog, type LogRepair, type RepairOptions } from './repair/repair.js';
 import { verifyLiveLog, type LogReport } from './repair/verify.js';
 import { copyLog } from './backup/copy-log.js';
@@ -168,13 +167,8 @@ export function fileLog(options: FileLogOptions): FileLogPlan {
   const { dir, codec = avro, keep, snapshotEvery } = options;
   const codecs = [codec, avro, json];
   const settings = settingsOf(options, codecs);
-  const nodeFolder: NodeFolder = {
-    open: (lineage) => openFileLog({ ...settings, policy: 'always', blockingWrites: false, node: { lineage } }),
-    recordDeletions: (number) => recordDeletions(settings.host.disk, dir, number),
-    newestSnapshot: async () => (await newestIntactSnapshot(settings))?.bytes,
-  };
   const plan: FileLogPlan & NodePlan = {
-    [NODE_FOLDER]: nodeFolder,
+    [NODE_FOLDER]: nodeFolder(settings),
     dir,
     codec,
     ...(keep !== undefined && { keep: copyGraph(keep) }),

@@ -31,7 +31,7 @@ export function forkSettings(parent: FullParts, given: GivenOptions, clock: () =
     clockJumpMax: Infinity,
     expiry: 'transactions',
     timers: 'manual',
-    ...(settings.machine && { [MACHINE]: detachedMachine(settings.machine) }),
+    ...(settings.machine && { [MACHINE]: detachedMachine(settings.machine, settings.releases?.own.nodeRelease) }),
   });
   const skippedEvents = new SkippedEvents(settings.skippedEvents);
   if (given.tables !== undefined) {
@@ -78,7 +78,7 @@ function inheritedOptions({ options, linker, machine }: FullSettings, hasDefinit
 }
 
 /** What would halt a state machine only fails a transaction of its fork. */
-function detachedMachine({ lineage, release }: MachineSettings): MachineSettings {
+function detachedMachine({ lineage }: MachineSettings, release: number | undefined): MachineSettings {
   return {
     lineage,
     // A fork with definitions of its own converts the state as the next release would.

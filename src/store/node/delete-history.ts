@@ -1,16 +1,6 @@
-import type { NodeFolder, NodeLog } from '../../log/node-log.js';
 import { inFutureError } from '../../log/position.js';
 import type { FullParts } from '../full-parts.js';
-import type { DurableWriter } from '../writers/durable-writer.js';
-import type { WriteBehind } from './write-behind.js';
-
-interface DeletionParts {
-  readonly parts: FullParts;
-  readonly folder: NodeFolder;
-  readonly log: NodeLog;
-  readonly queue: WriteBehind;
-  readonly writer: DurableWriter;
-}
+import type { FolderParts } from './open-folder.js';
 
 /**
  * Deletes the batches and snapshots before an offset, whoever has yet to read them. The state just before it is then
@@ -19,7 +9,7 @@ interface DeletionParts {
  * @param index identifies the deletion: it grows with each one
  */
 export async function deleteHistory(
-  { parts, folder, log, queue, writer }: DeletionParts,
+  { parts, folder, log, queue, writer, consumers }: FolderParts,
   before: number,
   index: number,
 ): Promise<void> {
@@ -28,6 +18,8 @@ export async function deleteHistory(
   if (before <= 1) return;
   await writer.alone(async (saveSnapshot) => {
     await queue.flush();
+    // After a crash, an older position would point into the deleted batches.
+    await consumers.save();
     try {
       // A backup that is updated meanwhile must accept the gap, and be replaced again afterwards.
       await folder.recordDeletions(2 * index - 1);

@@ -9,7 +9,8 @@ import { dropSnapshotsAfterHead } from '../../features/snapshots/newest-snapshot
 import { readState } from '../../features/snapshots/read-state.js';
 import { takeSnapshot } from '../../features/snapshots/snapshot.js';
 import { MachineSetup } from '../../features/state-machines/machine-setup.js';
-import type { LogPlan, PositionStore } from '../../log/byte-log.js';
+import { endOfLineage } from '../../features/state-machines/recoveries.js';
+import type { ConsumerPosition, LogPlan, PositionStore } from '../../log/byte-log.js';
 import { NODE_FOLDER, type NodeFolder, type NodeLog, type NodePlan } from '../../log/node-log.js';
 import type { Keep } from '../../log/retention-options.js';
 import { invalidDefinition, MemoirError } from '../../platform/errors.js';
@@ -22,12 +23,14 @@ import type { FullSettings } from '../full-settings.js';
 import { memoryPartsWith } from '../memory-parts.js';
 import { checkPlan, settingsWith } from '../open-log.js';
 import { recoverStore } from '../recovery/recover-store.js';
+import { DURABLE_SUBSCRIPTIONS, type StoreReader } from '../store-reader.js';
 import type { StoreOptions } from '../types/options.js';
 import type { SyncStore } from '../types/writable-store.js';
 import { DurableWriter } from '../writers/durable-writer.js';
 import { SnapshotSchedule } from '../writers/snapshot-schedule.js';
 import { SyncWriter } from '../writers/sync-writer.js';
 import { deleteHistory } from './delete-history.js';
+import { openFolder, type OpenFolder } from './open-folder.js';
 import { WriteBehind } from './write-behind.js';
 
 type Options = StoreOptions<Tables, Events>;
@@ -36,6 +39,7 @@ type Options = StoreOptions<Tables, Events>;
 export interface NodeStore {
   readonly store: SyncStore<Tables, Events>;
   readonly queue: Pick<WriteBehind, 'backlog' | 'flush' | 'checkWritable'>;
+  readonly folder: OpenFolder;
   readonly deleteHistory: (before: number, index?: number) => Promise<void>;
 }
 
@@ -47,15 +51,23 @@ export function nodeFolderOf(plan: NodePlan): NodeFolder {
   throw invalidDefinition('log', 'of a node must be a `fileLog({ dir })` of its own, from memoir/log/file');
 }
 
+export interface NodeStoreOptions {
+  readonly log: LogPlan;
+  readonly retain?: Keep | undefined;
+  /** The sequences of the newest snapshot. */
+  readonly sequences?: ReadonlyMap<string, number> | undefined;
+}
+
 /** Recovers the store of a state machine from its folder. Unlike `openStore`, it never appends a batch. */
-export async function openNodeStore(options: Options, plan: LogPlan, retain: Keep = 'all'): Promise<NodeStore> {
+export async function openNodeStore(options: Options, own: NodeStoreOptions): Promise<NodeStore> {
+  const { log: plan, retain = 'all' } = own;
   const folder = nodeFolderOf(plan);
   const given = nodeSettings(options, plan, retain);
   const log = await folder.open(options.lineage);
   try {
     if (log.warning !== undefined) given.onError(log.warning);
     await dropSnapshotsAfterHead(log);
-    return await recover(recordRetention(given, log, plan), log, plan);
+    return await recover(recordRetention(given, log, plan), log, own);
   } catch (error) {
     // The caller gets the first error.
     await log.close().catch(() => undefined);
@@ -63,13 +75,12 @@ export async function openNodeStore(options: Options, plan: LogPlan, retain: Kee
   }
 }
 
-async function recover(settings: FullSettings, log: NodeLog, plan: LogPlan): Promise<NodeStore> {
+async function recover(settings: FullSettings, log: NodeLog, own: NodeStoreOptions): Promise<NodeStore> {
+  const { log: plan, sequences = new Map<string, number>() } = own;
   let queue!: WriteBehind;
   const metadata = new StoredMetadata(settings.idWindow, settings.stateHash);
   const positions: PositionStore = {
-    // A consumer that began before the first activation has read nothing, so it goes on in the cluster's lineage.
-    load: async () =>
-      (await log.positions!.load()).map((one) => (one.offset === 0 ? { ...one, lineage: log.lineage } : one)),
+    load: async () => (await log.positions!.load()).map((one) => inLineage(one, log.lineage, sequences)),
     // After a crash, a position must not be ahead of the log.
     save: (all) => queue.flush().then(() => log.positions!.save(all)),
   };
@@ -98,18 +109,26 @@ async function recover(settings: FullSettings, log: NodeLog, plan: LogPlan): Pro
   if (settings.releases !== undefined) await recordRelease(log, parts.written().schema);
   writer.start();
   consumers.start();
-  const store = durableStore(parts, new SyncWriter(parts, queue, writer), consumers) as NodeStore['store'];
+  const store = durableStore(parts, new SyncWriter(parts, queue, writer), consumers);
   settings.machine!.attach(new MachineSetup(parts));
+  const subscribers = (store as unknown as StoreReader<Tables, Events>)[DURABLE_SUBSCRIPTIONS]({}).durable!;
+  const folderParts = { parts, folder: nodeFolderOf(plan), log, queue, writer, consumers, subscribers };
   return {
-    store,
+    store: store as NodeStore['store'],
+    folder: openFolder(folderParts),
     queue: {
       backlog: () => queue.backlog() ?? writer.stall?.then(() => undefined),
       flush: () => queue.flush(),
       checkWritable: () => queue.checkWritable(),
     },
-    deleteHistory: (before, index = before) =>
-      deleteHistory({ parts, folder: nodeFolderOf(plan), log, queue, writer }, before, index),
+    deleteHistory: (before, index = before) => deleteHistory(folderParts, before, index),
   };
+}
+
+/** A position stays valid if it precedes the first activation, or if a recovery has kept its batch. */
+function inLineage(position: ConsumerPosition, lineage: string, sequences: ReadonlyMap<string, number>) {
+  const end = endOfLineage(position.lineage, lineage, sequences) ?? 0;
+  return position.offset <= end ? { ...position, lineage } : position;
 }
 
 /** A rebuild would append a batch that other nodes lack. */

@@ -188,7 +188,7 @@ export class DurableWriter implements FullWriter {
   }
 
   /** Runs work while no other snapshot is saved, and the log is neither restored nor erased from. */
-  alone(work: (saveSnapshot: () => Promise<number>) => Promise<void>): Promise<void> {
+  alone<A>(work: (saveSnapshot: () => Promise<number>) => Promise<A>): Promise<A> {
     return this.#logWork.run(() => work(() => this.#save()));
   }
 

@@ -5,7 +5,7 @@ import { commandOn } from '../../../src/entries/commands.js';
 import { table, type CheckableStore } from '../../../src/entries/index.js';
 import { buildFsm } from '../../../src/fsm/create-fsm.js';
 import type { AnyFsmOptions } from '../../../src/fsm/fsm-options.js';
-import type { RunningMachine } from '../../../src/fsm/host/node-internals.js';
+import type { NodeMachine } from '../../../src/fsm/host/node-machines.js';
 import { nodeStore } from '../../../src/fsm/host/node-store.js';
 import type { ReplicatedFsm } from '../../../src/fsm/replicated-fsm.js';
 
@@ -36,12 +36,8 @@ export function fakeNode() {
       ...options,
     } as unknown as AnyFsmOptions);
   let retiring = new AbortController();
-  const running = (fsm: ReplicatedFsm): RunningMachine => ({
-    fsm,
-    release: { number: 1, tables, commands: {}, encoder: fsm },
-    retired: retiring.signal,
-  });
-  const machines = { current: running(machine()), replacements: new Subject<RunningMachine>() };
+  const running = (fsm: ReplicatedFsm) => ({ fsm, closing: retiring.signal }) as NodeMachine;
+  const machines = { current: running(machine()), replacements: new Subject<NodeMachine>() };
   const retire = (): void => {
     retiring.abort();
     machines.current.fsm.close();
@@ -59,7 +55,7 @@ export function fakeNode() {
     return next;
   };
   return {
-    store: nodeStore(machines) as unknown as CheckableStore<typeof tables>,
+    store: nodeStore(machines, { has: () => false } as never) as unknown as CheckableStore<typeof tables>,
     errors,
     machine,
     retire,

@@ -105,13 +105,15 @@ export class Activator {
       const { head: offset, lineage: own } = machine.fsm.store;
       if (offset > 0) {
         this.#refuseIfAny(release, []);
-        await this.#convertOnTrial(release);
+        if (!machines.canContinueAs(release)) await this.#convertOnTrial(release);
         this.#refuseIfAny(release, members.obstacles(release));
       }
       // A new cluster must not have the lineage of an earlier one, whose positions would then seem valid.
       const lineage = machine.isActive || (settings.hasLineage && offset > 0) ? own : runtime.randomId();
       const message = { kind: 'activate', at: runtime.clock(), release: number, digests, offset, lineage } as const;
-      if ((await propose(message, machine)) === undefined) throw refused('the state has changed meanwhile');
+      const adopted = release.subscriptions.length > 0 && { positions: members.localOffsets(release.subscriptions) };
+      if ((await propose({ ...message, ...adopted }, machine)) === undefined)
+        throw refused('the state has changed meanwhile');
     } finally {
       this.isRunning = false;
       state.changed.notify();

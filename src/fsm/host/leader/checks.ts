@@ -29,7 +29,7 @@ export class Checks {
     this.#checkedAt = runtime.elapsed();
   }
 
-  /** A member that lacks deleted entries gets a snapshot, and loses its history. */
+  /** A member that lacks deleted entries gets a snapshot, and has to copy the history. */
   #obsolete(index: number): number {
     const { runtime, members } = this.#parts;
     if (this.#activation.index !== index) this.#activation = { index, seenAt: runtime.elapsed() };

@@ -1,5 +1,6 @@
 import { Cancellation, MemoirError, messageOf, SerialQueue } from '../../../core/facade.js';
-import { decodeEnvelope, stamp, toJson, type Control } from '../envelope.js';
+import { decodeEnvelope, encodeUnbound, stamp, toJson, type Control } from '../envelope.js';
+import { serveHistory, type ListHistory, type ReadHistory } from '../history/serve-history.js';
 import type { NodeMachine } from '../node-machines.js';
 import { divergedError } from '../outcome-digests.js';
 import { isRefusal, refused, type Applied } from '../proposals.js';
@@ -36,6 +37,8 @@ export class Leader {
   #listedAt = -Infinity;
   #skewedSince = Infinity;
   #hasReportedClock = false;
+  /** The index of the last entry on which this leader has appended a verdict. */
+  #decided = 0;
 
   constructor(parts: LeaderParts) {
     this.#parts = parts;
@@ -47,6 +50,11 @@ export class Leader {
     void this.#run();
   }
 
+  /** True while it has caught up, and takes commands. */
+  get isReady(): boolean {
+    return this.#ready === this.#parts.machines.current;
+  }
+
   end(): void {
     this.#ended.abort();
     this.#setReady(undefined);
@@ -56,7 +64,7 @@ export class Leader {
   async accept(entry: Uint8Array): Promise<void> {
     const { machines, runtime, state } = this.#parts;
     state.checkRunning();
-    if (this.#ready !== machines.current) throw refused(this.#whyNotReady());
+    if (!this.isReady) throw refused(this.#whyNotReady());
     // It would halt the nodes. Its member has yet to install a backup of an earlier release.
     if (decodeEnvelope(entry)!.release > machines.current.release.number) throw refused('the state was replaced');
     this.#checkClock();
@@ -93,6 +101,8 @@ export class Leader {
   }
 
   #whyNotReady(): string {
+    const { waiting } = this.#parts.state;
+    if (waiting !== undefined) return `the leader waits for ${waiting.what}`;
     if (this.#activator.obstacles.length === 0) return 'the leader is not ready yet';
     const advice = 'Run openNode on all members, or remove those that are gone';
     return `no release is active yet, because ${this.#activator.obstacles.join(', and ')}. ${advice}`;
@@ -104,7 +114,7 @@ export class Leader {
     await this.#sharedBarrier();
     state.checkRunning();
     const { fsm, isActive } = machines.current;
-    if (!isActive || state.isReplacing) throw refused(this.#whyNotReady());
+    if (!isActive || state.isReplacing || state.waiting !== undefined) throw refused(this.#whyNotReady());
     return { lineage: fsm.store.lineage, index: fsm.appliedIndex };
   }
 
@@ -119,18 +129,22 @@ export class Leader {
 
   onReport(report: Report): Acknowledgement {
     const { state, consensus, machines } = this.#parts;
-    const before = this.#members.add(report);
+    const { store, appliedIndex: index } = machines.current.fsm;
+    const before = this.#members.add(report, index);
     if (report.divergedAt !== undefined && before?.divergedAt === undefined && report.id !== consensus.id)
       state.report(divergedError(`the node ${report.id}`, report.divergedAt));
     state.changed.notify();
     const notReady = this.#ready === undefined && { notReady: this.#whyNotReady() };
-    const { store, appliedIndex } = machines.current.fsm;
-    return { members: this.#members.statuses(), lineage: store.lineage, index: appliedIndex, ...notReady };
+    return { members: this.#members.statuses(), lineage: store.lineage, index, servesHistory: true, ...notReady };
+  }
+
+  serveHistory(request: ListHistory | ReadHistory): Promise<unknown> {
+    return serveHistory(this.#parts, request);
   }
 
   /** Implements `node.activate`. @throws (rejects) `LogRefused`, `SchemaIncompatible` */
   async activate(number: number): Promise<void> {
-    if (this.#ready !== this.#parts.machines.current) throw refused(this.#whyNotReady());
+    if (!this.isReady) throw refused(this.#whyNotReady());
     await this.#activator.activate(number);
   }
 
@@ -158,9 +172,11 @@ export class Leader {
     if (runtime.elapsed() - this.#listedAt >= REPORT_MS) {
       this.#members.list = await consensus.members();
       this.#listedAt = runtime.elapsed();
+      await this.#appendVerdictIfDue();
     }
     if (state.halted !== undefined) return this.#stepDown();
-    if (state.isReplacing || state.isRestoring || this.#activator.isRunning) return REPORT_MS;
+    if (state.isReplacing || state.isRestoring || state.waiting !== undefined || this.#activator.isRunning)
+      return REPORT_MS;
     if (machines.current.isActive) await this.#checks.proposeIfDue(machines.current);
     const clocks = this.#members.compareClocks(settings.clockSkewMax);
     this.#skewedSince = clocks === 'skewed' ? Math.min(this.#skewedSince, runtime.elapsed()) : Infinity;
@@ -171,6 +187,13 @@ export class Leader {
     if (this.#ready !== machine) await this.#prepare(machine);
     const dueMs = await this.#dueEntries.propose(machine);
     return state.digests.hasFullCheck ? 0 : Math.min(dueMs, CHECK_MS);
+  }
+
+  async #appendVerdictIfDue(): Promise<void> {
+    const verdict = this.#members.verdict();
+    if (verdict === undefined || verdict.index === this.#decided) return;
+    await this.#append(encodeUnbound(verdict), true);
+    this.#decided = verdict.index;
   }
 
   async #prepare(machine: NodeMachine): Promise<void> {

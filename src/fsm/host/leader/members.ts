@@ -1,4 +1,5 @@
 import type { Member } from '../consensus.js';
+import type { Verdict } from '../envelope.js';
 import type { MemberStatus } from '../node-types.js';
 import type { NodeRelease } from '../releases.js';
 import type { Runtime } from '../runtime.js';
@@ -10,13 +11,15 @@ export const REPORT_MS = 500;
 const SILENCE_MS = 3000;
 
 /** What a member tells the leader. */
-export interface Report extends Pick<MemberStatus, 'id' | 'halted' | 'divergedAt' | 'deletedBefore'> {
+export interface Report extends Omit<MemberStatus, 'isVoter' | 'isReachable' | 'lag' | 'clockSkewMs'> {
   readonly kind: 'report';
   readonly clock: number;
   readonly appliedIndex: number;
   readonly releases: readonly number[];
   /** One for each of the releases. */
   readonly digests: readonly string[];
+  /** The index of the entry before which it waits for a verdict. */
+  readonly rejecting?: number | undefined;
 }
 
 /** What the leader answers to a report. */
@@ -28,13 +31,23 @@ export interface Acknowledgement {
   readonly index: number;
   /** Why it takes no commands. */
   readonly notReady?: string;
+  /** Absent in version 0.5. */
+  readonly servesHistory?: true;
+}
+
+interface Received {
+  readonly report: Report;
+  readonly receivedAt: number;
+  /** The applied index of the leader at that time. */
+  readonly index: number;
 }
 
 /** The reports that a leader has got in its term. */
 export class Members {
   readonly #id: string;
   readonly #runtime: Runtime;
-  readonly #reports = new Map<string, { readonly report: Report; readonly receivedAt: number }>();
+  readonly #reports = new Map<string, Received>();
+  #index = 0;
   /** Empty until the consensus library has listed them. */
   list: readonly Member[] = [];
 
@@ -43,10 +56,11 @@ export class Members {
     this.#runtime = runtime;
   }
 
-  /** Returns the report of the member that came before. */
-  add(report: Report): Report | undefined {
+  /** Returns the report of the member that came before. @param index the applied index of the leader */
+  add(report: Report, index: number): Report | undefined {
     const before = this.#reports.get(report.id)?.report;
-    this.#reports.set(report.id, { report, receivedAt: this.#runtime.elapsed() });
+    this.#reports.set(report.id, { report, receivedAt: this.#runtime.elapsed(), index });
+    this.#index = index;
     return before;
   }
 
@@ -54,9 +68,33 @@ export class Members {
     return this.list.map(({ id, isVoter }) => {
       const found = this.#reports.get(id);
       if (found === undefined) return { id, isVoter, isReachable: false };
-      const { kind: _, clock: _clock, digests: _digests, ...told } = found.report;
-      return { ...told, isVoter, isReachable: this.#runtime.elapsed() - found.receivedAt < SILENCE_MS };
+      const { kind: _, clock: _clock, digests: _digests, rejecting: _rejecting, ...told } = found.report;
+      const isReachable = this.#runtime.elapsed() - found.receivedAt < SILENCE_MS;
+      const lag = Math.max(0, (isReachable ? found.index : this.#index) - told.appliedIndex);
+      return { ...told, isVoter, isReachable, lag, clockSkewMs: Math.round(this.#skewOf(found)) };
     });
+  }
+
+  /** The member's clock is advanced by the monotonic time since its report, so a jump of this clock shows at once. */
+  #skewOf({ report, receivedAt }: Received): number {
+    return report.clock + this.#runtime.elapsed() - receivedAt - this.#runtime.clock();
+  }
+
+  /** The verdict on the first entry before which a member waits; undefined while other members may still apply it. */
+  verdict(): Verdict | undefined {
+    const reports = this.list.map(({ id }) => this.#reports.get(id)?.report);
+    const index = Math.min(...reports.map((report) => report?.rejecting ?? Infinity));
+    if (index === Infinity) return undefined;
+    const statuses = this.statuses();
+    const appliedBy = statuses.filter(({ appliedIndex = 0 }) => appliedIndex >= index).map(({ id }) => id);
+    const isAgreed = statuses.every(({ isReachable }, i) => isReachable && reports[i]?.rejecting === index);
+    return isAgreed || appliedBy.length > 0 ? { kind: 'verdict', index, appliedBy } : undefined;
+  }
+
+  /** For each of these names that members have as a local subscription, the furthest offset. */
+  localOffsets(names: readonly string[]): Readonly<Record<string, number>> {
+    const all = this.statuses().flatMap(({ consumers = {} }) => Object.entries(consumers));
+    return Object.fromEntries(all.filter(([name]) => names.includes(name)).sort(([, a], [, b]) => a - b));
   }
 
   haveReported(since: number): boolean {
@@ -82,20 +120,15 @@ export class Members {
     });
   }
 
-  /**
-   * Whether a majority of the voters has the time of this node. The clocks of the others are advanced by the monotonic
-   * time since their reports, so a jump of this clock shows at once.
-   */
+  /** Whether a majority of the voters has the time of this node. */
   compareClocks(skewMax: number): 'agreed' | 'skewed' | 'unknown' {
-    const ownOffset = this.#runtime.clock() - this.#runtime.elapsed();
     const counts = { voters: 0, near: 0, far: 0 };
     for (const { id, isVoter } of this.list) {
       if (!isVoter) continue;
       counts.voters++;
       const found = this.#reports.get(id);
       if (id === this.#id) counts.near++;
-      else if (found !== undefined)
-        counts[Math.abs(found.report.clock - found.receivedAt - ownOffset) <= skewMax ? 'near' : 'far']++;
+      else if (found !== undefined) counts[Math.abs(this.#skewOf(found)) <= skewMax ? 'near' : 'far']++;
     }
     if (2 * counts.near > counts.voters) return 'agreed';
     return counts.far > 0 && 2 * counts.far >= counts.voters ? 'skewed' : 'unknown';

@@ -7,6 +7,7 @@ import type { Host } from '../host/host.js';
 import { acquireWriterLock } from '../lock/writer-lock.js';
 import { writeShutdownMarker } from '../recovery/shutdown-marker.js';
 import { verifyFileLog, type LogReport } from '../repair/verify.js';
+import type { EntryRef } from '../segments/hash-chain.js';
 import { parseDigest } from '../segments/segment-header.js';
 import { completeBackup } from './backup-record.js';
 import { copyContents, originOf, type CopySettings, type FrozenLog } from './copy-contents.js';
@@ -50,8 +51,7 @@ export async function fillFolder(settings: FolderCopySettings, from: FrozenLog, 
   const { disk } = host;
   const { floor, head } = from.log;
   const lineage = lineageOfCopy(host.token());
-  // Entry 1 follows a digest of zeros.
-  const last = { offset: floor - 1, digest: floor === 1 ? new Uint8Array(DIGEST_BYTES) : parseDigest(host.token()) };
+  const last = entryBefore(host, floor);
   await writeAtomically(disk, dir, UNFINISHED, []);
   await writeShutdownMarker(disk, dir, { ...last, lineage, isReset: floor > 1 });
   const writer = new CopyWriter(host, dir, { lineage, floor, last, hasMarker: true });
@@ -62,4 +62,9 @@ export async function fillFolder(settings: FolderCopySettings, from: FrozenLog, 
   const report = await verifyFileLog(host, dir, codecs);
   if (!report.isWhole || report.head !== head) throw new Error('the disk has not stored what was written');
   return report;
+}
+
+/** Begins the hash chain of a copy. Entry 1 follows a digest of zeros. */
+export function entryBefore(host: Host, floor: number): EntryRef {
+  return { offset: floor - 1, digest: floor === 1 ? new Uint8Array(DIGEST_BYTES) : parseDigest(host.token()) };
 }

@@ -1,17 +1,12 @@
-import type { ByteCodec } from '../../../codecs/schema/byte-codec.js';
-import { toMemoirError } from '../../../codecs/bytes/value-error.js';
-import { MemoirError } from '../../../platform/errors.js';
-import { platform } from '../../../platform/platform.js';
-import { inSlices, SLICE_MS } from '../../../platform/scheduling/time-slices.js';
-import { readSnapshotHeader, verifyChecksum, type SnapshotFile } from '../../format/snapshot-decoder.js';
 import type { FileLogSettings } from '../file-log-settings.js';
 import type { FoundFolder } from '../lock/lock-record.js';
 import type { RecoveredLog } from '../recovery/crash-recovery.js';
 import { recoverFolder, repairFolder, type RecoveredFolder } from '../recovery/recover-folder.js';
 import { writeShutdownMarker } from '../recovery/shutdown-marker.js';
-import { readableSnapshotStore } from '../snapshots/file-snapshot-store.js';
 import { finishCut } from './cut-segment.js';
 import { markForNode } from './node-mark.js';
+import { isDamage, newestIntactSnapshot } from './node-snapshots.js';
+import { finishStagedHistory } from './staged-history.js';
 
 /**
  * Recovers the folder of a node. The cluster can send whatever it lacks, so it is repaired if need be. Its entries are
@@ -21,6 +16,7 @@ export async function recoverNodeFolder(settings: FileLogSettings, found: FoundF
   const { host, dir, codecs, node } = settings;
   await markForNode(host.disk, dir);
   await finishCut(host.disk, dir);
+  await finishStagedHistory(host.disk, dir);
   const recovered = await recoverFolder(host, dir, codecs, found).catch((error: unknown) => {
     if (!isDamage(error)) throw error;
     return repairFolder(host, dir, codecs, found, `is damaged (${error.message})`);
@@ -36,31 +32,4 @@ export async function recoverNodeFolder(settings: FileLogSettings, found: FoundF
 /** That of the newest state; undefined for an empty folder. */
 async function storedLineage(settings: FileLogSettings, { segments, last }: RecoveredLog): Promise<string | undefined> {
   return (await newestIntactSnapshot(settings, last.offset))?.lineage ?? segments.at(-1)?.header.lineage;
-}
-
-/** @param oldest the least offset that is of interest @throws `FormatUnknown` */
-export async function newestIntactSnapshot(
-  { host, dir, codecs }: FileLogSettings,
-  oldest = 0,
-): Promise<SnapshotFile | undefined> {
-  const shelf = readableSnapshotStore(host.disk, dir);
-  for (const offset of (await shelf.list()).filter((one) => one >= oldest)) {
-    try {
-      return await verified(await shelf.open(offset), codecs);
-    } catch (cause) {
-      const error = toMemoirError(cause, shelf.pathOf!(offset));
-      if (!isDamage(error)) throw error;
-    }
-  }
-  return undefined;
-}
-
-async function verified(bytes: Uint8Array, codecs: readonly ByteCodec[]): Promise<SnapshotFile> {
-  const file = readSnapshotHeader(bytes, codecs);
-  for await (const _ of inSlices(verifyChecksum(file), SLICE_MS, platform));
-  return file;
-}
-
-function isDamage(error: unknown): error is MemoirError {
-  return error instanceof MemoirError && error.code === 'Damaged';
 }

@@ -29,15 +29,16 @@ describe('a node with a folder', () => {
     expect(errors).toEqual([]);
   });
 
-  it('starts again from a snapshot if the folder is lost, and says where its history begins', async () => {
+  it('starts again from a snapshot if the folder is lost, and gets the history from the leader', async () => {
     const { openThree, open, errors, root } = testCluster({ hasFolders: true });
     const [, n2] = await openThree();
     const { index } = await n2.run('add', job('a'));
     await n2.consensus.compact(index);
     await n2.close();
     rmSync(join(root, 'n2'), { recursive: true });
-    expect(await idsOf(await open('n2'))).toEqual(['a']);
-    expect(errors).toMatchObject([{ node: 'n2', reason: 'HistoryIncomplete', floor: index }]);
+    const restarted = await open('n2');
+    expect([await idsOf(restarted), restarted.store.retainedFrom]).toEqual([['a'], 1]);
+    expect(errors).toEqual([]);
   });
 
   it.each(['leads', 'follows'])('halts if it %s a cluster that its folder is not from', async (role) => {

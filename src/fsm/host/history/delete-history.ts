@@ -1,0 +1,49 @@
+import { MemoirError, show, type Abort } from '../../../core/facade.js';
+import { toJson } from '../envelope.js';
+import type { Host } from '../host.js';
+import { lastOffsetUpTo } from '../node-machines.js';
+
+/** Implements `node.deleteHistory`. */
+export async function deleteHistory(host: Host, before: number, waitForSubscribers: boolean, deadline: Abort) {
+  const { state, machines, consensus } = host;
+  await host.reads.catchUp(deadline);
+  const { fsm } = machines.current;
+  if (!Number.isSafeInteger(before) || before < 0 || before > fsm.appliedIndex)
+    throw new MemoirError('OffsetInvalid', `the index must be from 0 to ${fsm.appliedIndex}, got ${before}`);
+  const control = { kind: 'delete-history', before, offset: fsm.findOffset(before) ?? -1 } as const;
+  if (waitForSubscribers) await whenRead(host, before, deadline);
+  await host.propose(toJson(control), deadline, () => machines.current.release);
+  // The leader's list may lack a member that has just joined.
+  const ids = (await consensus.members()).map(({ id }) => id);
+  const hasDeleted = (id: string) => (state.members.find((one) => one.id === id)?.deletedBefore ?? 0) >= before;
+  const left = () => ids.filter((id) => !hasDeleted(id));
+  if (await state.until(() => left().length === 0, deadline)) return;
+  throw new MemoirError(
+    'WaitAborted',
+    `the history is not yet deleted on ${left().join(', ')}, which will do so later`,
+  );
+}
+
+/** Waits until the named subscribers of all members have acknowledged the batches up to an index. */
+async function whenRead({ state, machines, consensus, subscriptions }: Host, index: number, deadline: Abort) {
+  const last = lastOffsetUpTo(machines.current.fsm, index);
+  const ids = (await consensus.members()).map(({ id }) => id);
+  const behind = (offsets: Readonly<Record<string, number>>, place: string): string[] =>
+    Object.entries(offsets).flatMap(([name, offset]) =>
+      offset < last ? `${show(name)} ${place} is at offset ${offset}` : [],
+    );
+  const ofMember = (id: string): string[] => {
+    if (id === consensus.id) return behind(subscriptions.localOffsets(), `on ${id}`);
+    const { consumers, appliedIndex = 0 } = state.members.find((one) => one.id === id) ?? {};
+    if (consumers !== undefined && appliedIndex >= index) return behind(consumers, `on ${id}`);
+    return [`${id} has not reported its subscribers`];
+  };
+  let reasons: readonly string[] = [];
+  const isRead = (): boolean => {
+    reasons = [...behind(subscriptions.clusterOffsets(), 'of the cluster'), ...ids.flatMap(ofMember)];
+    return reasons.length === 0;
+  };
+  if (await state.until(isRead, deadline)) return;
+  const message = `no history was deleted, because subscribers may need the batches up to ${last}: ${reasons.join(', ')}`;
+  throw new MemoirError('WaitAborted', message, { reasons });
+}

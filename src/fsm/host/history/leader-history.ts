@@ -1,0 +1,95 @@
+import { MemoirError } from '../../../core/facade.js';
+import type { HistoryListing, HistoryPart, HistorySource } from '../../../store/facade.js';
+import type { ApplyQueue } from '../apply-queue.js';
+import type { Consensus } from '../consensus.js';
+import type { NodeState } from '../node-state.js';
+import { refused } from '../proposals.js';
+import { NO_ANSWER, NO_LEADER, RETRY_MS, type LeaderClient } from '../requests.js';
+import { Deadline, sleep, type Runtime } from '../runtime.js';
+import type { HistoryEnd, ListHistory, ReadHistory } from './serve-history.js';
+
+export interface Connection {
+  readonly consensus: Consensus;
+  readonly client: LeaderClient;
+}
+
+export interface LeaderHistoryParts {
+  readonly state: NodeState;
+  readonly runtime: Runtime;
+  readonly queue: ApplyQueue;
+  /** Undefined until the consensus library has started. */
+  readonly connection: () => Connection | undefined;
+}
+
+/** How long a known leader may fail to answer a request, in ms. */
+const FAILING_MS = 60_000;
+
+/** How long a request may keep the cluster from taking commands, in ms. */
+const BLOCKING_MS = 10_000;
+
+/** With these codes, the leader says that it cannot send what was asked for. */
+const FINAL: readonly string[] = ['OffsetCompacted', 'LineageChanged', 'Damaged'];
+
+/** The history in the folder of whichever node leads. Requests are repeated across elections. */
+export class LeaderHistory implements HistorySource {
+  readonly #parts: LeaderHistoryParts;
+  readonly #end: HistoryEnd;
+
+  constructor(parts: LeaderHistoryParts, { lineage, offset }: HistoryEnd) {
+    this.#parts = parts;
+    this.#end = { lineage, offset };
+  }
+
+  list(): Promise<HistoryListing> {
+    return this.#insist({ kind: 'list-history', ...this.#end }) as Promise<HistoryListing>;
+  }
+
+  read(part: HistoryPart, at: number): Promise<Uint8Array> {
+    return this.#insist({ kind: 'read-history', ...this.#end, part, at }) as Promise<Uint8Array>;
+  }
+
+  /** Waits for a leader without a time limit, unless this node may be the reason that there is none. */
+  async #insist(request: ListHistory | ReadHistory): Promise<unknown> {
+    const { state, runtime, queue, connection } = this.#parts;
+    let failingMs = 0;
+    let blockingMs = 0;
+    for (;;) {
+      state.checkRunning();
+      const { leader } = state;
+      const start = runtime.elapsed();
+      try {
+        return await this.#attempt(request);
+      } catch (error) {
+        if (error instanceof MemoirError && FINAL.includes(error.code)) throw error;
+        if (failingMs > FAILING_MS || blockingMs > BLOCKING_MS) throw error;
+      }
+      await sleep(runtime, RETRY_MS, undefined);
+      const ms = runtime.elapsed() - start;
+      const id = connection()?.consensus.id;
+      if (leader === undefined || id === undefined) blockingMs += queue.isFull ? ms : 0;
+      else if (leader === id) blockingMs += ms;
+      else failingMs += ms;
+    }
+  }
+
+  async #attempt(request: ListHistory | ReadHistory): Promise<unknown> {
+    const { state, runtime } = this.#parts;
+    const connection = this.#parts.connection();
+    if (connection === undefined || state.leader === undefined) throw refused(NO_LEADER);
+    const { consensus, client } = connection;
+    if (state.leader === consensus.id) return handOver(consensus);
+    if (state.leaderServesHistory === false) throw new MemoirError('OffsetCompacted', 'the leader runs memoir 0.5');
+    using deadline = new Deadline(runtime, { timeoutMs: FAILING_MS / 3 });
+    const outcome = await client.attempt(request, deadline);
+    if (outcome?.status === 'fulfilled') return outcome.value;
+    throw outcome?.reason ?? refused(NO_ANSWER);
+  }
+}
+
+async function handOver(consensus: Consensus): Promise<never> {
+  const members = await consensus.members();
+  if (!members.some(({ id, isVoter }) => isVoter && id !== consensus.id))
+    throw new MemoirError('OffsetCompacted', 'the cluster has no other voter');
+  await consensus.transferLeadership();
+  throw refused('no node with the history has taken the leadership');
+}

@@ -1,0 +1,140 @@
+// The replicated positions of a cluster's subscriptions, and the entry that changes them. See ADR 078.
+
+import * as t from 'io-ts';
+
+import { getOwn, table, type Tables } from '../../../core/facade.js';
+import {
+  readCheckpoint,
+  SETTING_PREFIX,
+  SUBSCRIPTIONS_TABLE,
+  writeCheckpoint,
+  type ConsumerPosition,
+  type Digests,
+  type HoldLimit,
+  type InternalWrites,
+} from '../../../store/facade.js';
+import type { ReplicatedFsm } from '../../replicated-fsm.js';
+
+const PositionRow = t.strict({
+  subscription: t.string,
+  /** The node that has claimed the name last. */
+  owner: t.union([t.string, t.null]),
+  /** Changes with each claim, and with each edit by an operator. */
+  token: t.string,
+  lineage: t.string,
+  offset: t.number,
+  checkpoint: t.union([t.string, t.null]),
+  /** True until a position is saved. The subscriber's `from` applies then. */
+  isNew: t.boolean,
+  hasAfter: t.boolean,
+  lateAcks: t.number,
+});
+
+export type PositionRow = Readonly<t.TypeOf<typeof PositionRow>>;
+
+export type StoredPosition = Omit<ConsumerPosition, keyof HoldLimit>;
+
+export interface PositionChange {
+  readonly name: string;
+  /** The token that the row must have. Default: any. */
+  readonly token?: string;
+  readonly set: Partial<PositionRow>;
+  /** Counts a late acknowledgement: always, or only if the row has another token. */
+  readonly late?: 'always' | 'if lost' | undefined;
+}
+
+export interface PositionChanges {
+  readonly kind: 'positions';
+  /** The entry changes nothing in another lineage. */
+  readonly lineage: string;
+  readonly changes: readonly PositionChange[];
+}
+
+/** Followed by a name: the offset before the activation that has listed it. */
+const LISTED_PREFIX = `${SETTING_PREFIX}subscription-listed.`;
+
+/** Followed by a name: the offset that a local subscription had then; -1 if there was none. */
+const ADOPTED_PREFIX = `${SETTING_PREFIX}subscription-adopted.`;
+
+let tables: Tables | undefined;
+
+export function subscriptionTables(): Tables {
+  tables ??= { [SUBSCRIPTIONS_TABLE]: table(PositionRow, { primaryKey: 'subscription' }) };
+  return tables;
+}
+
+export function subscriptionDigests(names: readonly string[]): Digests {
+  return Object.fromEntries(names.map((name) => [digestName(name), 1]));
+}
+
+function digestName(name: string): string {
+  return `subscription.${name}`;
+}
+
+/** What an activation records for the names that it adds. */
+export function startSequences(
+  { store, setup }: ReplicatedFsm,
+  names: readonly string[],
+  adopted: Readonly<Record<string, number>>,
+) {
+  const added = names.filter((name) => !(digestName(name) in setup.hosted.release.digests));
+  return Object.fromEntries(
+    added.flatMap((name): [string, number][] => [
+      [LISTED_PREFIX + name, store.head],
+      [ADOPTED_PREFIX + name, (getOwn(adopted, name) as number | undefined) ?? -1],
+    ]),
+  );
+}
+
+function storedRows({ store }: ReplicatedFsm): readonly PositionRow[] {
+  return store.read((db) => [...db[SUBSCRIPTIONS_TABLE]!.scan()]) as PositionRow[];
+}
+
+/** The row of a name that the active release lists, or the row that it begins with. */
+export function rowOf(fsm: ReplicatedFsm, name: string): PositionRow {
+  const { store, setup } = fsm;
+  const stored = store.read((db) => db[SUBSCRIPTIONS_TABLE]!.get(name as never)) as PositionRow | undefined;
+  if (stored !== undefined) return stored;
+  const adopted = setup.hosted.settings.get(ADOPTED_PREFIX + name) ?? -1;
+  const isNew = adopted < 0;
+  const offset = isNew ? (setup.hosted.settings.get(LISTED_PREFIX + name) ?? 0) : adopted;
+  const unclaimed = { owner: null, token: '', checkpoint: null, hasAfter: false, lateAcks: 0 };
+  return { subscription: name, lineage: store.lineage, offset, isNew, ...unclaimed };
+}
+
+/** The batch of an entry. Names that have caught up move over that batch, or each save would cause another one. */
+export function changedRows(fsm: ReplicatedFsm, { lineage, changes }: PositionChanges): InternalWrites {
+  const { head } = fsm.store;
+  if (lineage !== fsm.store.lineage) return {};
+  const rows = new Map(storedRows(fsm).map((row) => [row.subscription, row]));
+  for (const { name, token, set, late } of changes) {
+    const row = rows.get(name) ?? rowOf(fsm, name);
+    const isLost = token !== undefined && token !== row.token;
+    const lateAcks = row.lateAcks + Number(late === 'always' || (late === 'if lost' && isLost));
+    rows.set(name, { ...row, ...(!isLost && set), lateAcks });
+  }
+  const moved = Array.from(rows.values(), (row) =>
+    row.offset === head && row.lineage === lineage ? { ...row, offset: head + 1 } : row,
+  );
+  return { rows: { [SUBSCRIPTIONS_TABLE]: moved } };
+}
+
+/** A position continues after a recovery of the cluster, but not after a restore. */
+export function positionOf({ store, setup }: ReplicatedFsm, row: PositionRow): StoredPosition {
+  const { subscription: name, offset, hasAfter } = row;
+  const isValid = row.lineage === store.lineage || setup.hosted.endOf(row.lineage) !== undefined;
+  const position = {
+    name,
+    offset,
+    hasAfter,
+    ...(row.checkpoint !== null && { checkpoint: movedTo(row.checkpoint, offset) }),
+  };
+  return isValid
+    ? { ...position, lineage: store.lineage, status: 'held' }
+    : { ...position, lineage: row.lineage, status: 'invalid' };
+}
+
+function movedTo(text: string, offset: number): string {
+  const checkpoint = readCheckpoint(text);
+  return offset > checkpoint.newest ? writeCheckpoint({ ...checkpoint, offset, newest: offset, at: undefined }) : text;
+}

@@ -1,0 +1,200 @@
+// One subscription of the cluster, on one node.
+//
+// - The leader claims the name by writing a random token into its row. It delivers while it leads, and the row has that
+//   token.
+// - Acknowledgements move a position in memory, which outlives subscribers and machines. It is saved only while the row
+//   has the token, also by a node that no longer leads.
+// - A save that finds another token may follow writes of the next owner to the target. So a copy of rows is reloaded.
+
+import { Cancellation, MemoirError, show } from '../../../core/facade.js';
+import {
+  readCheckpoint,
+  type ConsumerClaim,
+  type ConsumerRequest,
+  type ConsumerTerm,
+  type HoldLimit,
+} from '../../../store/facade.js';
+import type { Host } from '../host.js';
+import { positionOf, rowOf, type PositionChange, type PositionRow } from './position-rows.js';
+
+/** What a name needs of the loop that replicates the positions. */
+export interface Replication {
+  /** Whether the active release lists the name. @throws if no release of this program will */
+  isActive(name: string): boolean;
+  /** Starts the next round without a pause. */
+  hurry(): void;
+}
+
+/** A claim of this node that the log has accepted. */
+interface Ownership {
+  readonly token: string;
+  readonly lineage: string;
+  progress: Partial<PositionRow>;
+  /** Counts the changes of `progress`, so that a save can tell whether it was the last. */
+  version: number;
+}
+
+interface Term {
+  readonly ending: Cancellation;
+  onLateAck?: () => void;
+}
+
+/** A change to propose, and what to do once it is applied. */
+export interface PendingChange {
+  readonly change: PositionChange;
+  readonly onApplied?: () => void;
+}
+
+/** How long a new leader leaves the last owner to save its position, in ms. */
+const HANDOVER_MS = 500;
+
+export class SharedName {
+  /** The `holdLimit` of the newest subscriber. */
+  limit: HoldLimit | undefined;
+  readonly #name: string;
+  readonly #host: Host;
+  readonly #replication: Replication;
+  readonly #unsaved = new Set<Ownership>();
+  #row: PositionRow | undefined;
+  #owned: Ownership | undefined;
+  /** The token of a claim that may be in the log. */
+  #claimed: string | undefined;
+  #hasSubscriber = false;
+  #hasLateAck = false;
+  /** The newest term. The acknowledgements of earlier ones move nothing. */
+  #term: Term | undefined;
+
+  constructor(name: string, host: Host, replication: Replication) {
+    this.#name = name;
+    this.#host = host;
+    this.#replication = replication;
+  }
+
+  /** Reads the row, and ends a term whose claim is over. Call it while the machine is open. */
+  refresh(): PositionRow {
+    const { fsm } = this.#host.machines.current;
+    const { lineage } = fsm.store;
+    const before = this.#row;
+    const row = (this.#row = rowOf(fsm, this.#name));
+    if (this.#owned?.token !== row.token || this.#owned.lineage !== lineage) {
+      this.#owned = row.token === this.#claimed ? { token: row.token, lineage, progress: {}, version: 0 } : undefined;
+      if (this.#owned !== undefined) this.#claimed = undefined;
+      this.endTerm();
+    }
+    for (const one of this.#unsaved) if (one.lineage !== lineage) this.#unsaved.delete(one);
+    if (row.lateAcks !== before?.lateAcks) this.#term?.onLateAck?.();
+    return row;
+  }
+
+  endTerm(): void {
+    this.#term?.ending.abort();
+  }
+
+  /** @param leadingMs for how long this node has been the leader */
+  pending(leadingMs: number): PendingChange[] {
+    const { consensus, leader, runtime } = this.#host;
+    const name = this.#name;
+    const { owner, token } = this.refresh();
+    const all = Array.from(this.#unsaved, (ownership) => this.#saving(ownership));
+    if (this.#hasLateAck)
+      all.push({ change: { name, set: {}, late: 'always' }, onApplied: () => (this.#hasLateAck = false) });
+    const isFree = owner === null || owner === consensus.id || leadingMs >= HANDOVER_MS;
+    if (this.#owned === undefined && this.#hasSubscriber && leader?.isReady === true && isFree) {
+      this.#claimed ??= runtime.randomId();
+      all.push({ change: { name, token, set: { owner: consensus.id, token: this.#claimed } } });
+    }
+    return all;
+  }
+
+  #saving(ownership: Ownership): PendingChange {
+    const { token, progress, version } = ownership;
+    const isCopy = typeof progress.checkpoint === 'string' && readCheckpoint(progress.checkpoint).loads.size > 0;
+    return {
+      change: { name: this.#name, token, set: progress, late: isCopy ? 'if lost' : undefined },
+      onApplied: () => ownership.version === version && this.#unsaved.delete(ownership),
+    };
+  }
+
+  /** @throws `OptionInvalid` if the name has a subscriber on this node */
+  claim(request: ConsumerRequest): ConsumerClaim {
+    if (this.#hasSubscriber)
+      throw new MemoirError(
+        'OptionInvalid',
+        `the subscription ${show(this.#name)} has a subscriber on this node already`,
+      );
+    const released = new Cancellation();
+    this.#hasSubscriber = true;
+    this.limit = request.limit;
+    this.#replication.hurry();
+    return {
+      nextTerm: () => this.#nextTerm(request, released),
+      release: () => {
+        this.#hasSubscriber = false;
+        released.abort();
+        this.endTerm();
+      },
+    };
+  }
+
+  async #nextTerm(request: ConsumerRequest, released: Cancellation): Promise<ConsumerTerm | undefined> {
+    const host = this.#host;
+    for (; !released.aborted; await host.state.changed.next(released)) {
+      if (!this.#replication.isActive(this.#name) || !host.state.isSettled || host.leader?.isReady !== true) continue;
+      const row = this.refresh();
+      if (this.#owned !== undefined) return this.#beginTerm(request, this.#owned, row);
+    }
+    return undefined;
+  }
+
+  #beginTerm({ stream, hasAfter = false }: ConsumerRequest, ownership: Ownership, stored: PositionRow): ConsumerTerm {
+    const row = { ...stored, ...ownership.progress };
+    const start = positionOf(this.#host.machines.current.fsm, row.isNew ? { ...row, ...startAt(stream.from) } : row);
+    const term: Term = { ending: new Cancellation() };
+    this.#term = term;
+    const lateAcks = (): number => this.#row!.lateAcks;
+    let reached: number | undefined;
+    return {
+      start,
+      ending: term.ending,
+      isFresh: true,
+      renew: () => Promise.resolve(),
+      stepDown: () => undefined,
+      advance: (offset, checkpoint) => {
+        if (this.#term !== term) return;
+        // A term begins by confirming its start. The row is ahead only by batches that have saved positions.
+        const isStored =
+          reached === undefined
+            ? checkpoint === start.checkpoint
+            : offset > reached && offset <= this.#row!.offset && this.#owned === ownership;
+        reached = offset;
+        ownership.progress = { lineage: ownership.lineage, offset, checkpoint, hasAfter, isNew: false };
+        if (!isStored) this.#markUnsaved(ownership, term.ending.aborted);
+      },
+      reportLateAck: () => {
+        if (this.#term === term) this.#markUnsaved(ownership, true);
+        else this.#hasLateAck = true;
+      },
+      get lateAcks() {
+        return lateAcks();
+      },
+      watchLateAcks: (act) => void (term.onLateAck = act),
+      save: async () => {
+        this.#markUnsaved(ownership, true);
+        while (this.#unsaved.has(ownership) && !term.ending.aborted) await this.#host.state.changed.next(term.ending);
+      },
+    };
+  }
+
+  #markUnsaved(ownership: Ownership, isUrgent: boolean): void {
+    ownership.version++;
+    this.#unsaved.add(ownership);
+    if (isUrgent) this.#replication.hurry();
+  }
+}
+
+/** The position before the first batch that a new subscriber wants. It has located a Date by now. */
+function startAt(from: ConsumerRequest['stream']['from']): Partial<PositionRow> {
+  if (from === undefined || from instanceof Date) return {};
+  if (typeof from === 'number') return { offset: Math.max(0, from - 1) };
+  return { lineage: from.lineage, offset: Math.max(0, from.offset - 1) };
+}

@@ -1,0 +1,26 @@
+import type { NodeFolder } from '../../node-log.js';
+import { newestHeader } from '../backup/contents-id.js';
+import type { FileLogSettings } from '../file-log-settings.js';
+import { listIfExists } from '../host/disk.js';
+import { openFileLog } from '../open-file-log.js';
+import { recordDeletions } from './node-mark.js';
+import { newestIntactSnapshot, readSnapshotRange } from './node-snapshots.js';
+import { hasCommittedHistory, stageHistory } from './staged-history.js';
+
+export function nodeFolder(settings: FileLogSettings): NodeFolder {
+  const { dir } = settings;
+  const { disk } = settings.host;
+  const open = (lineage?: string) =>
+    openFileLog({ ...settings, policy: 'always', blockingWrites: false, node: { lineage } });
+  return {
+    open,
+    recordDeletions: (number) => recordDeletions(disk, dir, number),
+    newestSnapshot: async () => (await newestIntactSnapshot(settings))?.bytes,
+    newestSchema: async () => (await newestHeader(disk, dir, await listIfExists(disk, dir)))?.schema,
+    readSnapshot: (offset, at, length) => readSnapshotRange(settings, offset, at, length),
+    stageHistory: (lineage, floor) => stageHistory(settings, lineage, floor),
+    async finishHistory() {
+      if (await hasCommittedHistory(disk, dir)) await (await open()).close();
+    },
+  };
+}

@@ -1,0 +1,72 @@
+// History from another node is written to a subfolder. Renaming that folder commits it, and the next writer moves its
+// files into place. A copy that replaces the log has a name of its own until the old files are removed.
+
+import { asChunks } from '../../../codecs/bytes/byte-arrays.js';
+import { runSteps } from '../../../platform/async/steps.js';
+import type { StagedHistory } from '../../node-log.js';
+import { CopyWriter } from '../backup/copy-writer.js';
+import { readFolderEnd } from '../backup/folder-end.js';
+import { logFilesIn, removeAll, removeCopy } from '../backup/folders.js';
+import { entryBefore } from '../backup/write-folder.js';
+import type { FileLogSettings } from '../file-log-settings.js';
+import { CONSUMERS, indexesIn, segmentsIn, snapshotsIn } from '../files/file-names.js';
+import { listIfExists, type Disk } from '../host/disk.js';
+import { removeShutdownMarker } from '../recovery/shutdown-marker.js';
+import { verifiedSnapshot } from './node-snapshots.js';
+
+const STAGED = 'history.tmp';
+const REPLACING = 'history-replacing';
+const COMMITTED = 'history-next';
+
+/** Implements `NodeFolder.stageHistory`. */
+export async function stageHistory(
+  { host, dir, codecs }: FileLogSettings,
+  lineage: string,
+  floor: number | undefined,
+): Promise<StagedHistory> {
+  const { disk } = host;
+  const path = `${dir}/${STAGED}`;
+  const last = floor === undefined ? (await readFolderEnd(host, dir)).last : entryBefore(host, floor);
+  await removeCopy(disk, path);
+  await disk.makeDir(path);
+  const writer = new CopyWriter(host, path, { lineage, floor: last.offset + 1, last, hasMarker: false });
+  return {
+    append: (bodies, schema) => writer.append(bodies, schema),
+    saveSnapshot: async (bytes) => writer.shelf.save((await verifiedSnapshot(bytes, codecs)).offset, asChunks(bytes)),
+    commit: () => rename(disk, dir, STAGED, floor === undefined ? COMMITTED : REPLACING),
+    discard: () => removeCopy(disk, path),
+  };
+}
+
+export async function hasCommittedHistory(disk: Disk, dir: string): Promise<boolean> {
+  return (await listIfExists(disk, dir)).some((name) => name === COMMITTED || name === REPLACING);
+}
+
+/** Moves committed history into place, and removes uncommitted history. The caller holds the lock. */
+export async function finishStagedHistory(disk: Disk, dir: string): Promise<void> {
+  const names = await disk.list(dir);
+  if (names.includes(STAGED)) await removeCopy(disk, `${dir}/${STAGED}`);
+  if (names.includes(REPLACING)) {
+    const old = logFilesIn(names).filter((name) => name !== CONSUMERS);
+    await removeAll(disk, dir, old);
+    await disk.syncDir(dir);
+    await rename(disk, dir, REPLACING, COMMITTED);
+  } else if (!names.includes(COMMITTED)) return;
+  const staged = await disk.list(`${dir}/${COMMITTED}`);
+  const segments = segmentsIn(staged);
+  // The first segment may replace an empty one.
+  const outdated = indexesIn(names)
+    .filter(([base]) => base === segments[0]?.[0])
+    .map(([, name]) => name);
+  await removeAll(disk, dir, outdated);
+  await runSteps(removeShutdownMarker(disk, dir));
+  // In this order, a reader of the folder sees a valid log at every moment.
+  for (const [, name] of [...segments, ...snapshotsIn(staged)]) await rename(disk, dir, `${COMMITTED}/${name}`, name);
+  await removeCopy(disk, `${dir}/${COMMITTED}`);
+  await disk.syncDir(dir);
+}
+
+async function rename(disk: Disk, dir: string, from: string, to: string): Promise<void> {
+  await disk.rename(`${dir}/${from}`, `${dir}/${to}`);
+  await disk.syncDir(dir);
+}

@@ -1,0 +1,38 @@
+import type { EditablePositions } from '../../features/consumers/consumer-registry.js';
+import type { NamedConsumers } from '../../features/consumers/named-consumers.js';
+import { storeConsumerAdmin, type ConsumerAdmin } from '../../features/subscriptions/consumer-admin.js';
+import type { DurableSubscribers } from '../../features/subscriptions/durable-subscribers.js';
+import type { NodeFolder, NodeLog } from '../../log/node-log.js';
+import type { FullParts } from '../full-parts.js';
+import type { DurableWriter } from '../writers/durable-writer.js';
+import { historySource, type HistorySource } from './history-source.js';
+import type { WriteBehind } from './write-behind.js';
+
+export interface FolderParts {
+  readonly parts: FullParts;
+  readonly folder: NodeFolder;
+  readonly log: NodeLog;
+  readonly queue: WriteBehind;
+  readonly writer: DurableWriter;
+  readonly consumers: NamedConsumers;
+  readonly subscribers: DurableSubscribers;
+}
+
+/** What a node does with its folder while a store writes to it. */
+export interface OpenFolder extends Pick<FolderParts, 'consumers' | 'subscribers'> {
+  readonly history: HistorySource;
+  readonly stageHistory: NodeFolder['stageHistory'];
+  saveSnapshot(): Promise<unknown>;
+  adminOf(positions: EditablePositions): ConsumerAdmin;
+}
+
+export function openFolder({ parts, folder, log, queue, writer, consumers, subscribers }: FolderParts): OpenFolder {
+  return {
+    consumers,
+    subscribers,
+    history: historySource(folder, log, () => queue.flush()),
+    stageHistory: (lineage, floor) => writer.alone(() => queue.flush().then(() => folder.stageHistory(lineage, floor))),
+    saveSnapshot: () => writer.saveSnapshot(),
+    adminOf: (positions) => storeConsumerAdmin(parts, positions),
+  };
+}
