@@ -10,7 +10,14 @@ export { binarySearch } from '../platform/collections/binary-search.js';
 export { DURATION_LIMITS, type DurationStats } from '../platform/collections/duration-histogram.js';
 export { getOrInsert, groupBy } from '../platform/collections/maps.js';
 export { messageOf } from '../platform/error-message.js';
-export { checkOptions, MemoirError, show, type ErrorCode, type ErrorFields } from '../platform/errors.js';
+export {
+  checkOptions,
+  invalidDefinition,
+  MemoirError,
+  show,
+  type ErrorCode,
+  type ErrorFields,
+} from '../platform/errors.js';
 export { platform, startTimer } from '../platform/platform.js';
 export { recognizeAcrossCopies } from '../platform/runtime/copies.js';
 export { v8HeapLimit } from '../platform/runtime/heap.js';
@@ -30,7 +37,8 @@ export type {
   NoEvents,
 } from '../codecs/definitions/event-types.js';
 export type { KeyOf, RowOf, Table, Tables } from '../codecs/definitions/table-types.js';
-export type { TableDefinition } from '../codecs/definitions/table.js';
+export { dataFields } from '../codecs/definitions/row-fields.js';
+export { definitionOf, type TableDefinition } from '../codecs/definitions/table.js';
 export type { CurrentSchema } from '../codecs/evolution/current-schema.js';
 export { json } from '../codecs/json/json-codec.js';
 export { decodeKey, encodeKey } from '../codecs/keys/key-encoding.js';
@@ -43,7 +51,7 @@ export type { FieldShape, Shape } from '../codecs/shapes/shape.js';
 export { outputCodec } from '../codecs/standard-schema/output-codec.js';
 export type { StandardSchema } from '../codecs/standard-schema/standard-schema.js';
 export type { Schema, WrittenOf } from '../codecs/standard-schema/standard-types.js';
-export type { Codec, TypeOf } from '../codecs/values/codec.js';
+export { isCodec, tagged, type Codec, type TypeOf } from '../codecs/values/codec.js';
 export { equalPlain } from '../codecs/values/equality.js';
 export { cloneData, freezePlain, getOwn, isPlainObject, setOwn, sizeOf } from '../codecs/values/plain-data.js';
 export { plainToJson } from '../codecs/values/plain-json.js';

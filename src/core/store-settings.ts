@@ -90,7 +90,7 @@ export function tableDefinitions(tables: Tables, mayBeEmpty = false): ReadonlyMa
     definitions.set(name, definitionOf(name, table));
   }
   if (definitions.size === 0 && !mayBeEmpty)
-    throw invalid('tables', 'must have at least one table, unless there are projections');
+    throw invalid('tables', 'must have at least one table, unless there are projections or events');
   return definitions;
 }
 

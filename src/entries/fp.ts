@@ -1,3 +1,4 @@
+export { eventsOf, type EventsOf } from '../tools/fp/events-of.js';
 export { openStoreTask } from '../tools/fp/open-store-task.js';
 export { runTask } from '../tools/fp/run-task.js';
 export { transactAsyncTask, transactTask } from '../tools/fp/transact-task.js';

@@ -11,7 +11,7 @@ import { resolveStoreOptions } from './full-settings.js';
 import { checkRelease } from './planning/check-release.js';
 import { pendingUpgrades } from '../features/upgrades/pending-upgrades.js';
 import { runUpgradesNow } from '../features/upgrades/run-upgrades.js';
-import type { StoreOptions } from './types/options.js';
+import type { NoTables, OptionalTables, StoreOptions } from './types/options.js';
 import type { Store } from './types/writable-store.js';
 
 /**
@@ -34,10 +34,10 @@ import type { Store } from './types/writable-store.js';
  * ```
  */
 export function createStore<
-  const S extends Tables,
+  const S extends Tables = NoTables,
   E extends Events = NoEvents,
   const P extends readonly Projection[] = readonly [],
->(options: StoreOptions<S, E> & { readonly projections?: P }): Store<S & TablesOf<P>, E> {
+>(options: OptionalTables<StoreOptions<S, E>, S> & { readonly projections?: P }): Store<S & TablesOf<P>, E> {
   const settings = resolveStoreOptions(options);
   const parts = createMemoryParts(settings);
   const { references, onError, snapshot } = settings;

@@ -2,6 +2,7 @@
 export type { AsyncTransaction, AsyncTransactOptions } from '../features/async-transactions/async-types.js';
 export type { Projection, TablesOf } from '../features/derived-tables/definition/projection-types.js';
 export type { AnyFact, Decider } from '../features/events/decider.js';
+export { isCodecEvent } from '../features/events/event.js';
 export type { OldEvents } from '../features/events/old-events.js';
 export type { PersonalFields } from '../features/events/personal-fields.js';
 export type { MergePreview } from '../features/merge/merge-types.js';
@@ -32,7 +33,7 @@ export type {
   NamedConsumerMethods,
 } from '../features/consumers/consumer-types.js';
 export type { FollowingOptions, FollowingStore } from './types/following-store.js';
-export type { OpenOptions, Sampling, StoreOptions, SyncOptions } from './types/options.js';
+export type { NoTables, OpenOptions, OptionalTables, Sampling, StoreOptions, SyncOptions } from './types/options.js';
 export type { CheckableStore, ProjectedStore, ReadableStore } from './types/readable-store.js';
 export type { SharedStore } from './types/shared-store.js';
 export type { AnyStore, DurableStore, ForkMethod, Store, SyncStore } from './types/writable-store.js';

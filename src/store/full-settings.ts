@@ -112,8 +112,9 @@ export const STORE_OPTIONS = [
  * @param isReadOnly true if no transactions will run, so that references need no indexes
  * @throws `DefinitionInvalid`
  */
-export function resolveStoreOptions(options: StoreOptions<Tables, Events>, isReadOnly = false): FullSettings {
-  checkOptionNames(options, STORE_OPTIONS);
+export function resolveStoreOptions(given: Partial<StoreOptions<Tables, Events>>, isReadOnly = false): FullSettings {
+  checkOptionNames(given, STORE_OPTIONS);
+  const options = (given.tables === undefined ? { ...given, tables: {} } : given) as StoreOptions<Tables, Events>;
   const core = coreSettings(options);
   const { snapshot, stateHash = false } = options;
   if (typeof stateHash !== 'boolean') throw invalid('stateHash', `must be true or false, got ${show(stateHash)}`);
@@ -172,7 +173,7 @@ function resolveDefinitions(options: StoreOptions<Tables, Events>, isReadOnly: b
   const inStoredForm = machine === undefined ? <D>(definitions: D): D => definitions : withSortedMaps;
   const events = inStoredForm(eventDefinitionsOf(options.events === undefined ? {} : options.events));
   const { projections: given = [] } = options;
-  const own = tableDefinitions(options.tables, Array.isArray(given) && given.length > 0);
+  const own = tableDefinitions(options.tables, events.size > 0 || (Array.isArray(given) && given.length > 0));
   const resolved = resolveProjections(given, markMigrated(own, options.migrate), new Set(events.keys()));
   const { projections } = resolved;
   const { limits } = quotaSettings(options);

@@ -18,7 +18,7 @@ import { followLog } from './replication/log-follower.js';
 import { restrictViews, withLoadedTables } from './replication/restricted-reads.js';
 import { initializeLog } from './recovery/initialize-log.js';
 import type { AnyStore, DurableStore, SyncStore } from './types/writable-store.js';
-import type { OpenOptions, SyncOptions } from './types/options.js';
+import type { NoTables, OpenOptions, OptionalTables, SyncOptions } from './types/options.js';
 import type { SharedStore } from './types/shared-store.js';
 import { openSharedStore } from './sharing/open-shared-store.js';
 import type { FollowingOptions, FollowingStore } from './types/following-store.js';
@@ -34,11 +34,11 @@ import { prepareStore } from './prepare-store.js';
  * @throws (rejects) the same errors as for a `DurableStore`, except `LogLocked`
  */
 export function openStore<
-  const S extends Tables,
+  const S extends Tables = NoTables,
   E extends Events = NoEvents,
   const P extends readonly Projection[] = readonly [],
 >(
-  options: OpenOptions<S, E> & { readonly log: SharedLogPlan; readonly projections?: P },
+  options: OptionalTables<OpenOptions<S, E>, S> & { readonly log: SharedLogPlan; readonly projections?: P },
 ): Promise<SharedStore<S & TablesOf<P>, E>>;
 /**
  * Opens a store whose transactions are synchronous: `transact` returns once the batch is in the log. This suits scripts
@@ -66,10 +66,10 @@ export function openStore<
  * ```
  */
 export function openStore<
-  const S extends Tables,
+  const S extends Tables = NoTables,
   E extends Events = NoEvents,
   const P extends readonly Projection[] = readonly [],
->(options: SyncOptions<S, E> & { readonly projections?: P }): Promise<SyncStore<S & TablesOf<P>, E>>;
+>(options: OptionalTables<SyncOptions<S, E>, S> & { readonly projections?: P }): Promise<SyncStore<S & TablesOf<P>, E>>;
 /**
  * Opens a store with a durable log. Its state is recovered from the log, and a transaction resolves once the log has
  * its batch.
@@ -101,10 +101,12 @@ export function openStore<
  * ```
  */
 export function openStore<
-  const S extends Tables,
+  const S extends Tables = NoTables,
   E extends Events = NoEvents,
   const P extends readonly Projection[] = readonly [],
->(options: OpenOptions<S, E> & { readonly projections?: P }): Promise<DurableStore<S & TablesOf<P>, E>>;
+>(
+  options: OptionalTables<OpenOptions<S, E>, S> & { readonly projections?: P },
+): Promise<DurableStore<S & TablesOf<P>, E>>;
 /**
  * Opens a read-only store that follows a log while another process writes to it. It takes no lock and writes nothing,
  * so any number of read-only stores can follow one log.
@@ -134,13 +136,14 @@ export function openStore<
  * ```
  */
 export function openStore<
-  const S extends Tables,
+  const S extends Tables = NoTables,
   E extends Events = NoEvents,
   const P extends readonly Projection[] = readonly [],
->(options: FollowingOptions<S, E> & { readonly projections?: P }): Promise<FollowingStore<S & TablesOf<P>, E>>;
-export async function openStore(
-  options: OpenOptions<Tables, Events> | SyncOptions<Tables, Events> | FollowingOptions<Tables, Events>,
-): Promise<unknown> {
+>(
+  options: OptionalTables<FollowingOptions<S, E>, S> & { readonly projections?: P },
+): Promise<FollowingStore<S & TablesOf<P>, E>>;
+export async function openStore(given: object): Promise<unknown> {
+  const options = given as OpenOptions<Tables, Events> | SyncOptions<Tables, Events> | FollowingOptions<Tables, Events>;
   if (typeof options !== 'object' || (options as unknown) === null)
     throw invalid('options', `must be an object such as { tables, log }, got ${show(options)}`);
   const { readOnly = false } = options;

@@ -15,6 +15,7 @@ import { withLoadedTables } from './replication/restricted-reads.js';
 import { decodeBatches } from '../features/encoding/stored-batches.js';
 import type { FollowingOptions } from './types/following-store.js';
 import { loadHistory } from '../features/encoding/log-history.js';
+import type { NoTables, OptionalTables } from './types/options.js';
 
 /** Options of `readLog`. */
 export interface ReadLogOptions<S extends Tables, E extends Events = NoEvents, Time = never> extends Pick<
@@ -55,11 +56,11 @@ export interface ReadLogOptions<S extends Tables, E extends Events = NoEvents, T
  * ```
  */
 export async function* readLog<
-  const S extends Tables,
+  const S extends Tables = NoTables,
   E extends Events = NoEvents,
   const P extends readonly Projection[] = readonly [],
 >(
-  options: ReadLogOptions<S, E, Date> & { readonly projections?: P },
+  options: OptionalTables<ReadLogOptions<S, E, Date>, S> & { readonly projections?: P },
 ): AsyncGenerator<Batch<S & TablesOf<P>, E>, void, undefined> {
   const { log: plan, from, follow = false, signal, ...definitions } = options as ReadLogOptions<Tables, Events, Date>;
   checkPlan(plan);

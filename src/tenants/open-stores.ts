@@ -2,6 +2,7 @@ import type { Events, NoEvents } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import type { Projection, TablesOf } from '../features/derived-tables/definition/projection-types.js';
 import type { FollowingStore } from '../store/types/following-store.js';
+import type { NoTables, OptionalTables } from '../store/types/options.js';
 import type { SharedStore } from '../store/types/shared-store.js';
 import type { DurableStore } from '../store/types/writable-store.js';
 import { detached } from '../platform/async/async-context.js';
@@ -17,11 +18,11 @@ import type { AnyStoresOptions, ReadOnlyStores, ReadOnlyStoresOptions, Stores, S
  * @throws (rejects) `DefinitionInvalid`; `LogRefused`, also if no program has used these `logs` yet
  */
 export function openStores<
-  const S extends Tables,
+  const S extends Tables = NoTables,
   E extends Events = NoEvents,
   const P extends readonly Projection[] = readonly [],
 >(
-  options: ReadOnlyStoresOptions<S, E> & { readonly projections?: P },
+  options: OptionalTables<ReadOnlyStoresOptions<S, E>, S> & { readonly projections?: P },
 ): Promise<ReadOnlyStores<FollowingStore<S & TablesOf<P>, E>>>;
 /**
  * Gives access to many stores with the same definitions, such as one for each tenant. A store opens when it is used,
@@ -56,15 +57,15 @@ export function openStores<
  * ```
  */
 export function openStores<
-  const S extends Tables,
+  const S extends Tables = NoTables,
   E extends Events = NoEvents,
   const P extends readonly Projection[] = readonly [],
   IsShared extends boolean = boolean,
 >(
-  options: StoresOptions<S, E, IsShared> & { readonly projections?: P },
+  options: OptionalTables<StoresOptions<S, E, IsShared>, S> & { readonly projections?: P },
 ): Promise<Stores<[IsShared] extends [true] ? SharedStore<S & TablesOf<P>, E> : DurableStore<S & TablesOf<P>, E>>>;
-export async function openStores(options: AnyStoresOptions): Promise<unknown> {
-  const settings = storesSettings(options);
+export async function openStores(options: object): Promise<unknown> {
+  const settings = storesSettings(options as AnyStoresOptions);
   return detached(async () => {
     const { logs, readOnly } = settings;
     const catalog = readOnly ? readOnlyCatalog(await logs.read()) : await logs.open();

@@ -124,6 +124,11 @@ export function eventCodecOf(path: string, value: unknown): Codec {
   return schemaOf(path, value).codec;
 }
 
+/** True if an event type is defined by an io-ts codec, directly or through `event`, and not by a Standard Schema. */
+export function isCodecEvent(value: Schema): value is Codec {
+  return isCodec(value) && eventOptions.get(value)?.schema.schema === undefined;
+}
+
 function schemaOf(path: string, value: unknown): ReadSchema {
   const schema = eventOptions.get(value as object)?.schema ?? readSchema(value as Schema);
   if (isCodec(schema.codec)) return schema;

@@ -74,5 +74,6 @@ export function checkCompatibility<const S extends Tables>(
 }
 
 function todayOf({ tables, events = {}, migrate }: SchemaSource<Tables>): CurrentSchema {
-  return currentSchema({ definitions: tableDefinitions(tables), events: eventDefinitionsOf(events), migrate });
+  const types = eventDefinitionsOf(events);
+  return currentSchema({ definitions: tableDefinitions(tables, types.size > 0), events: types, migrate });
 }

@@ -25,7 +25,7 @@ import { isWarning } from '../../platform/warnings.js';
 import type { FullSettings } from '../full-settings.js';
 import { checkPlan, settingsWith } from '../open-log.js';
 import { prepareStore } from '../prepare-store.js';
-import type { OpenOptions } from '../types/options.js';
+import type { NoTables, OpenOptions, OptionalTables } from '../types/options.js';
 import { comparisonOf } from './check-release.js';
 import { RehearsalLog } from './rehearsal-log.js';
 import { timerProblems } from './timer-problems.js';
@@ -79,8 +79,8 @@ const PROBLEMS_MAX = 20;
  * console.log(problems, changes[0]?.description, goingBack); // [] renames the table jobs to tasks safe
  * ```
  */
-export async function planRelease<const S extends Tables, E extends Events = NoEvents>(
-  options: OpenOptions<S, E> & { readonly projections?: readonly Projection[] },
+export async function planRelease<const S extends Tables = NoTables, E extends Events = NoEvents>(
+  options: OptionalTables<OpenOptions<S, E>, S> & { readonly projections?: readonly Projection[] },
 ): Promise<ReleasePlan> {
   if (typeof options !== 'object' || (options as unknown) === null)
     throw invalid('options', `must be an object such as { tables, log }, got ${show(options)}`);

@@ -14,7 +14,7 @@ import { SerialQueue } from '../../platform/async/serial-queue.js';
 import { resolveStoreOptions } from '../full-settings.js';
 import { applyToReplica } from '../../features/erasure/storage/erase-from-memory.js';
 import { BatchApplier } from './batch-applier.js';
-import type { RestoreOptions } from '../types/options.js';
+import type { NoTables, OptionalTables, RestoreOptions } from '../types/options.js';
 import { checkReceivedBatch } from './check-received-batch.js';
 import type { Replica, ReplicaOptions } from '../types/replica.js';
 
@@ -48,11 +48,11 @@ import type { Replica, ReplicaOptions } from '../types/replica.js';
  * ```
  */
 export function openReplica<
-  const S extends Tables,
+  const S extends Tables = NoTables,
   E extends Events = NoEvents,
   const P extends readonly Projection[] = readonly [],
->(options: ReplicaOptions<S, E> & { readonly projections?: P }): Replica<S & TablesOf<P>, E> {
-  return new AppliedReplica<S & TablesOf<P>, E>(options);
+>(options: OptionalTables<ReplicaOptions<S, E>, S> & { readonly projections?: P }): Replica<S & TablesOf<P>, E> {
+  return new AppliedReplica<S & TablesOf<P>, E>(options as ReplicaOptions<S, E>);
 }
 
 /** `ReplicaSource` without the types of the tables. */

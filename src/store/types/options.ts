@@ -204,3 +204,12 @@ export interface ForkOptions extends Pick<StoreOptions<Tables>, 'history' | 'sta
    */
   readonly keep?: Keep;
 }
+
+/** The tables of a store that has only events or projections. */
+export type NoTables = Readonly<Record<never, never>>;
+
+/** The options `O`, in which a store with events or projections can omit `tables`. */
+export type OptionalTables<O, S> = Omit<O, 'tables'> & {
+  /** The tables by name, each created by `table`. Required unless the store has events or projections. */
+  readonly tables?: S;
+};

@@ -2,9 +2,9 @@
 // extensions in https://github.com/cloudevents/spec/tree/v1.0.2/cloudevents. Names of attributes have only lower-case
 // letters and digits. Integers have only 32 bits, so offsets and positions are strings.
 
+import { encodeData } from './encode-value.js';
 import { formatSettings, type FormatInput, type FormatOptions } from './format-input.js';
 import { messageId } from './message-id.js';
-import { fieldsToJson } from './untagged-json.js';
 
 /** An event in the JSON format of CloudEvents 1.0. */
 export type CloudEvent = {
@@ -71,7 +71,7 @@ export function toCloudEvents(batch: FormatInput, options: FormatOptions = {}): 
       sequence: `${String(offset).padStart(OFFSET_DIGITS, '0')}-${String(index).padStart(INDEX_DIGITS, '0')}`,
       ...(stream !== undefined && { subject: stream, partitionkey: stream, streamposition: String(position) }),
       datacontenttype: 'application/json',
-      data: fieldsToJson(data),
+      data: encodeData(type, data, options),
     };
   });
 }

@@ -2,9 +2,10 @@
 // https://debezium.io/documentation/reference/stable/connectors/postgresql.html#postgresql-events
 
 import { systemTableOfChange, type AnyChange } from '../../core/facade.js';
+import { encodeRow } from './encode-value.js';
 import { formatSettings, type FormatInput, type FormatOptions } from './format-input.js';
 import { messageId } from './message-id.js';
-import { fieldsToJson, toJson } from './untagged-json.js';
+import { toJson } from './untagged-json.js';
 
 /** A change in Debezium's envelope, with an id and a key for the broker. */
 export interface DebeziumChange {
@@ -66,8 +67,8 @@ export function toDebezium(batch: FormatInput, options: FormatOptions = {}): Deb
     id: messageId(lineage, offset, ['change', load ?? null, op, table, change?.key ?? null]),
     key: toJson(change?.key),
     op,
-    before: change?.before === undefined ? null : fieldsToJson(change.before),
-    after: change?.after === undefined ? null : fieldsToJson(change.after),
+    before: encodeRow(table, change?.before, options),
+    after: encodeRow(table, change?.after, options),
     source: { connector: 'memoir', name, table, lineage, offset, snapshot: isLoad ? 'true' : 'false', ts_ms: at },
     ts_ms: at,
   });

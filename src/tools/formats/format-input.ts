@@ -1,4 +1,4 @@
-import { checkOptions, MemoirError, show, type AnyBatch } from '../../core/facade.js';
+import { checkOptions, MemoirError, show, type AnyBatch, type EventSchemas, type Tables } from '../../core/facade.js';
 
 /** A batch, or a message of a subscription. */
 interface BatchOrMessage extends Pick<AnyBatch, 'offset' | 'at' | 'changes' | 'events'> {
@@ -19,6 +19,12 @@ export interface FormatOptions {
   readonly lineage?: string;
   /** The name of the store for the readers, as a URI reference such as `shop` or `/eu/shop`. Default: `memoir`. */
   readonly source?: string;
+  /**
+   * Passes rows and event data through the `encode` of their io-ts codecs, so that a reader can decode them with the
+   * same codecs. It must have every table or event type that is converted. Ids, keys and the values of Standard Schemas
+   * do not change. Default: values are published as they are stored.
+   */
+  readonly encode?: { readonly tables?: Tables; readonly events?: EventSchemas };
 }
 
 /** The characters of RFC 3986. */
@@ -29,8 +35,8 @@ export function formatSettings(
   subject: string,
   batch: BatchOrMessage,
   options: FormatOptions,
-): Required<FormatOptions> {
-  checkOptions(subject, options, ['lineage', 'source']);
+): Required<Omit<FormatOptions, 'encode'>> {
+  checkOptions(subject, options, ['lineage', 'source', 'encode']);
   const { source = 'memoir' } = options;
   if (typeof source !== 'string' || !URI_REFERENCE.test(source)) {
     const message = `source must be a URI reference, such as "shop" or "/eu/shop", got ${show(source)}`;

@@ -1,6 +1,6 @@
 import { toBase64Url } from '../../core/facade.js';
 
-type Fields = Readonly<Record<string, unknown>>;
+export type Fields = Readonly<Record<string, unknown>>;
 
 /** Copies plain data, with strings for the values that JSON lacks. Other systems do not know tags such as `$date`. */
 export function toJson(value: unknown): unknown {

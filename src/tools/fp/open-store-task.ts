@@ -5,7 +5,9 @@ import {
   type DurableStore,
   type FollowingOptions,
   type FollowingStore,
+  type NoTables,
   type OpenOptions,
+  type OptionalTables,
   type Projection,
   type SharedStore,
   type SyncOptions,
@@ -35,33 +37,35 @@ import { taskOf } from './outcomes.js';
  * ```
  */
 export function openStoreTask<
-  const S extends Tables,
+  const S extends Tables = NoTables,
   E extends EventSchemas = NoEvents,
   const P extends readonly Projection[] = readonly [],
 >(
-  options: OpenOptions<S, E> & { readonly log: SharedLogPlan; readonly projections?: P },
+  options: OptionalTables<OpenOptions<S, E>, S> & { readonly log: SharedLogPlan; readonly projections?: P },
 ): TE.TaskEither<MemoirError, SharedStore<S & TablesOf<P>, E>>;
 /** Opens a store whose transactions are synchronous. */
 export function openStoreTask<
-  const S extends Tables,
-  E extends EventSchemas = NoEvents,
-  const P extends readonly Projection[] = readonly [],
->(options: SyncOptions<S, E> & { readonly projections?: P }): TE.TaskEither<MemoirError, SyncStore<S & TablesOf<P>, E>>;
-/** Opens a store with a durable log. */
-export function openStoreTask<
-  const S extends Tables,
+  const S extends Tables = NoTables,
   E extends EventSchemas = NoEvents,
   const P extends readonly Projection[] = readonly [],
 >(
-  options: OpenOptions<S, E> & { readonly projections?: P },
+  options: OptionalTables<SyncOptions<S, E>, S> & { readonly projections?: P },
+): TE.TaskEither<MemoirError, SyncStore<S & TablesOf<P>, E>>;
+/** Opens a store with a durable log. */
+export function openStoreTask<
+  const S extends Tables = NoTables,
+  E extends EventSchemas = NoEvents,
+  const P extends readonly Projection[] = readonly [],
+>(
+  options: OptionalTables<OpenOptions<S, E>, S> & { readonly projections?: P },
 ): TE.TaskEither<MemoirError, DurableStore<S & TablesOf<P>, E>>;
 /** Opens a read-only store that follows a log. */
 export function openStoreTask<
-  const S extends Tables,
+  const S extends Tables = NoTables,
   E extends EventSchemas = NoEvents,
   const P extends readonly Projection[] = readonly [],
 >(
-  options: FollowingOptions<S, E> & { readonly projections?: P },
+  options: OptionalTables<FollowingOptions<S, E>, S> & { readonly projections?: P },
 ): TE.TaskEither<MemoirError, FollowingStore<S & TablesOf<P>, E>>;
 export function openStoreTask(options: object): TE.TaskEither<MemoirError, unknown> {
   return taskOf<never, unknown>(() => openStore(options as OpenOptions<Tables>));
