@@ -1,6 +1,7 @@
 // What the outer folders use of the engine and the core store. It reaches no feature, so a client can import it.
 export { Cancellation, onAbort, unlessAborted, type Abort } from '../platform/async/abort.js';
 export { detached } from '../platform/async/async-context.js';
+export { CANCEL, isLeft } from '../platform/async/callback-results.js';
 export { ignoreRejection, isThenable } from '../platform/async/promises.js';
 export { SerialQueue } from '../platform/async/serial-queue.js';
 export { settlesWithin } from '../platform/async/settles-within.js';
@@ -15,6 +16,7 @@ export {
   invalidDefinition,
   MemoirError,
   show,
+  showOutline,
   type ErrorCode,
   type ErrorFields,
 } from '../platform/errors.js';
@@ -73,7 +75,8 @@ export { MAINTAINER, type Maintainer, type MaintainerHost } from '../projections
 export type { View } from '../projections/views/view-types.js';
 export { DEFINITION_OF, type HasDefinitions } from '../projections/views/view-definitions.js';
 export { INSPECT } from '../projections/views/summary.js';
-export type { Appended, Repeated, Transaction, TransactOptions, Unchanged } from '../txn/transaction-types.js';
+export { noteCommandResult } from '../txn/committed-left.js';
+export type { Appended, Emitter, Repeated, Transaction, TransactOptions, Unchanged } from '../txn/transaction-types.js';
 export { DEFER_CONSTRAINTS, type DefersConstraints } from '../txn/writes/defer-constraints.js';
 export { createStore, type CoreStoreOptions } from './core-store.js';
 export type { CoreStore, RowChange } from './store-types.js';

@@ -3,6 +3,7 @@ import {
   isStackFull,
   MemoirError,
   messageOf,
+  noteCommandResult,
   purely,
   SESSIONS,
   type Batch,
@@ -299,7 +300,8 @@ export class EntryApplier {
   #handlerOf(name: string, index: number, infoOfRun: () => EntryInfo): Run {
     const { commands, development, guard } = this.#parts;
     const { handler } = commands.get(name)!;
-    const run: Run = (tx, input) => guard.run(name, index, () => handler(tx, input as never, infoOfRun()));
+    const run: Run = (tx, input) =>
+      guard.run(name, index, () => noteCommandResult(tx, name, handler(tx, input as never, infoOfRun())));
     return development ? (tx, input) => purely(`${name}, entry ${index},`, () => run(tx, input)) : run;
   }
 

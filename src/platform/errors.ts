@@ -53,6 +53,7 @@ export type WarningReason =
   | 'FoldChanged' | 'FoldPending'
   // background work
   | 'EffectFailing' | 'EffectHanging' | 'EffectMissing' | 'WriteNotAwaited' | 'ConsumerHanging'
+  | 'ResultIgnored' | 'LeftCommitted'
   | 'OverdueRunDropped' | 'RunPostponed' | 'FailuresIgnored' | 'JobFinished'
   // stored values and events
   | 'CodecChanged' | 'EventsSkipped' | 'MigratedRowInvalid' | 'StepLosesField' | 'StepAmbiguous'

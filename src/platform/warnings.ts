@@ -36,6 +36,8 @@ const CODES: Readonly<Record<WarningReason, ErrorCode>> = {
   EffectHanging: 'ProjectionFailed',
   EffectMissing: 'SchemaIncompatible',
   WriteNotAwaited: 'OptionInvalid',
+  ResultIgnored: 'OptionInvalid',
+  LeftCommitted: 'OptionInvalid',
   ConsumerHanging: 'ProjectionFailed',
   OverdueRunDropped: 'OptionInvalid',
   RunPostponed: 'OptionInvalid',

@@ -1,7 +1,16 @@
 // What the outer folders use of the full store and its features.
 export type { AsyncTransaction, AsyncTransactOptions } from '../features/async-transactions/async-types.js';
 export type { Projection, TablesOf } from '../features/derived-tables/definition/projection-types.js';
-export type { AnyFact, Decider } from '../features/events/decider.js';
+export type { EffectContext } from '../features/effects/effect-types.js';
+export {
+  decideOn,
+  decider,
+  type AnyFact,
+  type Decided,
+  type DecideOptions,
+  type Decider,
+  type FactOf,
+} from '../features/events/decider.js';
 export { isCodecEvent } from '../features/events/event.js';
 export type { OldEvents } from '../features/events/old-events.js';
 export type { PersonalFields } from '../features/events/personal-fields.js';
@@ -26,7 +35,11 @@ export { createStore } from './create-store.js';
 export { readAt, timeline, workOnPast } from './past-functions.js';
 export { openStore } from './open-store.js';
 export { STORE_OPTIONS } from './full-settings.js';
+export type { Block, Policy } from '../features/consumers/backpressure.js';
+export type { Consumption } from '../features/consumers/consumer.js';
 export type {
+  Consumed,
+  ConsumeOptions,
   ConsumerChange,
   ConsumerChangeReport,
   ConsumerStats,

@@ -9,10 +9,12 @@ import { handOutBatch, handOutChanges, handOutEvent } from '../log/hand-out.js';
 import type { Log } from '../log/log.js';
 import type { Engine } from '../projections/tables/engine.js';
 import type { Retention } from '../projections/history/retention.js';
+import { isLeft } from '../platform/async/callback-results.js';
 import { ignoreRejection, isThenable } from '../platform/async/promises.js';
 import { TransactionHooks } from './transaction-hooks.js';
 import { changeOf } from './writes/row-change.js';
 import type { ChangedKeys } from './changed-keys.js';
+import { warnOfCommittedLeft } from './committed-left.js';
 import { checkExpectations, type ExpectationParts, type TrackReads } from './expectation.js';
 import type { FacadeClasses } from './facade-classes.js';
 import { TransactionClock } from './transaction-clock.js';
@@ -113,7 +115,7 @@ export class TransactionRunner {
     retention.checkPinLimit();
     const labels = this.#withId(given);
 
-    const { result, batch, bytes } = this.#run(
+    const { result, batch, bytes, left } = this.#run(
       (tx) => {
         const returned = this.#call(body, tx);
         const changes = engine.changes(changeOf);
@@ -121,12 +123,14 @@ export class TransactionRunner {
         const isEmpty = !hasChanges && tx.changedSequences === undefined && tx.batchEvents?.isEmpty !== false;
         if (isEmpty && options.evenEmpty !== true) {
           engine.rollback(0);
-          return { result: returned, batch: undefined, bytes: 0 };
+          return { result: returned, batch: undefined, bytes: 0, left: undefined };
         }
+        if (!isEmpty && isLeft(returned)) tx.leftReturnedBy ??= {};
         const made = batchOf(tx, this.#complete(tx, changes), labels);
         if (options.at !== undefined) this.hooks.checkDated?.(tx);
         committer.prepare(made);
-        return { result: returned, batch: made, bytes: tx.bytes + (tx.housekeeping?.bytes ?? 0) };
+        const size = tx.bytes + (tx.housekeeping?.bytes ?? 0);
+        return { result: returned, batch: made, bytes: size, left: tx.leftReturnedBy };
       },
       labels,
       at,
@@ -139,6 +143,7 @@ export class TransactionRunner {
 
     this.#commit(batch, bytes);
     if (watchedId !== undefined) this.#unrecorded.warnIfKnown(watchedId, batch.offset);
+    if (left !== undefined) warnOfCommittedLeft(engine.warn, batch.offset, left.command);
     const appended = resultOf(batch, result, this.#parts.development);
     this.#parts.deliverWarnings();
     return appended;

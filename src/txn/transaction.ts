@@ -55,6 +55,8 @@ export class OpenTransaction implements WriteContext {
   statements = 0;
   /** The number and size of the writes of `beforeBody`. They count against no limit, and alone they make no batch. */
   housekeeping: { readonly writes: number; readonly bytes: number } | undefined;
+  /** Set if the body, or the command that it runs, has written and returned a Left. */
+  leftReturnedBy: { readonly command?: string } | undefined;
   #abortReason: MemoirError | undefined;
   readonly #sequences: ReadonlyMap<string, number>;
   readonly #hooks: TransactionStart['hooks'];

@@ -1,3 +1,4 @@
+import { CANCEL } from '../../platform/async/callback-results.js';
 import { isThenable } from '../../platform/async/promises.js';
 import type { HangWatch } from '../../platform/scheduling/hang-watch.js';
 import type { AnyBatch } from '../../log/batch.js';
@@ -12,11 +13,13 @@ export type AnyConsumed = AnyBatch | AnyCoalesced | Gap | Marker;
 /** Handles one item at a time; may return a promise. */
 export type AnyHandler = (item: never) => unknown;
 
+type HandlerPromise = PromiseLike<unknown> & { readonly [CANCEL]?: () => void };
+
 /** A running consumer. */
 export interface Consumption {
   /** True if the handler will not be called again. */
   readonly closed: boolean;
-  /** Stops the consumer. A running handler is not interrupted. */
+  /** Stops the consumer. A running handler is not interrupted, except that of `consumeTasks`. */
   close(): void;
   [Symbol.dispose](): void;
 }
@@ -28,6 +31,8 @@ export interface ConsumerParts {
   readonly handler: AnyHandler;
   /** Watches the promises of the handler, by the offsets of their items. */
   readonly calls: HangWatch<number>;
+  /** Receives what the handler has returned, or what its promise has resolved with. */
+  readonly onResult: (result: unknown) => void;
   /** Called if the consumer ends with an error. */
   readonly onError: (error: unknown) => void;
   /** Called when the buffer may have room for more batches. */
@@ -53,6 +58,8 @@ export class Consumer implements Listener, Consumption {
   #handled: number;
   /** The offsets of erasures that came while the handler was busy. The filter or the policy may skip their batches. */
   #erasures: number[] = [];
+  /** Aborts the running handler, if its promise supports that. */
+  #cancel: (() => void) | undefined;
   readonly #endCallbacks: (() => void)[] = [];
 
   constructor(parts: ConsumerParts) {
@@ -117,6 +124,7 @@ export class Consumer implements Listener, Consumption {
     this.#parts.cursor.close();
     for (const end of this.#endCallbacks) end();
     this.#parts.onRoom();
+    this.#cancel?.();
   }
 
   [Symbol.dispose](): void {
@@ -180,24 +188,31 @@ export class Consumer implements Listener, Consumption {
   #handle(item: PendingItem | Marker): void {
     const outcome = this.#parts.handler(item as never);
     if (isThenable(outcome)) void this.#settle(outcome, item);
-    else this.#finish(item);
+    else this.#finish(item, outcome);
   }
 
-  async #settle(outcome: PromiseLike<unknown>, item: PendingItem | Marker): Promise<void> {
+  async #settle(outcome: HandlerPromise, item: PendingItem | Marker): Promise<void> {
     const { calls } = this.#parts;
     calls.begin(item.offset);
+    let result: unknown;
     try {
-      await outcome;
+      // A proxy of a remote call can have a function under any key.
+      if (Object.hasOwn(outcome, CANCEL)) this.#cancel = outcome[CANCEL];
+      if (this.#closed) this.#cancel?.();
+      result = await outcome;
     } catch (error) {
       this.#fail(error);
       return;
+    } finally {
+      this.#cancel = undefined;
     }
     calls.end(item.offset);
-    this.#finish(item);
+    this.#finish(item, result);
     this.pump();
   }
 
-  #finish({ offset }: PendingItem | Marker): void {
+  #finish({ offset }: PendingItem | Marker, result: unknown): void {
+    if (result !== undefined) this.#parts.onResult(result);
     this.#busy = false;
     this.#handled = offset;
   }

@@ -1,8 +1,10 @@
+import { describeIgnored } from '../../platform/async/callback-results.js';
 import type { Warn } from '../../platform/warnings.js';
 
 /**
  * Warns of a handler that ends before its transaction: the delivery then counts as done even if the transaction fails.
- * Only transactions that begin before the handler's first `await` are known to be its own.
+ * Only transactions that begin before the handler's first `await` are known to be its own. Also warns of a result that
+ * needs `effectTask`.
  */
 export class HandlerTransactions {
   readonly #warn: Warn;
@@ -31,11 +33,20 @@ export class HandlerTransactions {
     } finally {
       this.#current = undefined;
     }
-    await result;
+    this.#checkResult(effect, event, await result);
     if (current.pending === 0) return;
     const message = (): string =>
       `the handler for ${event} of the effect ${effect} has ended before its transaction, so the delivery counts as ` +
       'done even if the transaction fails. Await the transaction, or return it';
     this.#warn('WriteNotAwaited', { effect, event }, message);
+  }
+
+  #checkResult(effect: string, event: string, result: unknown): void {
+    const ignored = describeIgnored(result);
+    if (ignored === undefined) return;
+    const message = (): string =>
+      `the handler for ${event} of the effect ${effect} returned ${ignored}, and the delivery counts as done. ` +
+      'Wrap the handler in `effectTask` from memoir/fp, or return nothing';
+    this.#warn('ResultIgnored', { effect, event }, message);
   }
 }

@@ -1,22 +1,22 @@
 // Converts between the values of fp-ts and the exceptions by which a transaction is rolled back.
 import { either as E, type taskEither as TE } from 'fp-ts';
 
-import { MemoirError } from '../../core/facade.js';
+import { invalidDefinition, MemoirError, show } from '../../core/facade.js';
 
 /** Thrown to abort the transaction when the body returns `left`. */
-class Left<L> extends Error {
+export class Left<L> extends Error {
   constructor(readonly left: L) {
     super('the body returned left');
   }
 }
 
-/** The value of a body's `right`. @throws for `left`; `OptionInvalid` if the body has returned no `Either` */
-export function rightOrThrow(outcome: unknown): unknown {
+/** The value of a body's `right`. @throws the error for a `left`; `OptionInvalid` if it has returned no `Either` */
+export function rightOrThrow(outcome: unknown, toError = (left: unknown): Error => new Left(left)): unknown {
   const given = outcome as (E.Either<unknown, unknown> & { readonly then?: unknown }) | null | undefined;
   // `transact` refuses a promise with an error of its own.
   if (typeof given?.then === 'function') return given;
   if (given?._tag === 'Right') return given.right;
-  if (given?._tag === 'Left') throw new Left(given.left);
+  if (given?._tag === 'Left') throw toError(given.left);
   throw new MemoirError('OptionInvalid', 'the body must return an Either: return right(…) or left(…)');
 }
 
@@ -39,4 +39,9 @@ export function taskOf<L, A>(
       return toLeft(error);
     }
   };
+}
+
+/** An adapter always returns a function, so it has to check the one that it wraps. @throws `DefinitionInvalid` */
+export function checkHandler(handler: unknown): void {
+  if (typeof handler !== 'function') throw invalidDefinition('handler', `must be a function, got ${show(handler)}`);
 }

@@ -3,6 +3,7 @@ import { infoOfCall, metaOfCall, refusalAfter, runOnce, type CallResult } from '
 import {
   cloneData,
   MemoirError,
+  noteCommandResult,
   RECORDING,
   type ErrorCode,
   type Meta,
@@ -151,7 +152,8 @@ function mayBeDueToMeta(error: unknown): boolean {
 function handlerWork({ command, input, call, record }: Job, warn: Warn | undefined): Work {
   // A handler can run again after it has changed its input. Each run must get what is recorded.
   const inputOfRun = () => (record === undefined ? input : cloneData(input));
-  const run: Work['run'] = (tx) => command.definition.handler(tx, inputOfRun() as never, infoOfCall(call, tx.at));
+  const run: Work['run'] = (tx) =>
+    noteCommandResult(tx, command.name, command.definition.handler(tx, inputOfRun() as never, infoOfCall(call, tx.at)));
   return { run: warn === undefined ? run : (tx) => warnIfImpure(warn, command, () => run(tx)) };
 }
 

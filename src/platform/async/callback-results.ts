@@ -1,0 +1,27 @@
+// Recognises results of callbacks that need an adapter of `memoir/fp`. A getter or a proxy can throw when it is
+// inspected. These checks ignore such errors, because a warning must not change the outcome of the callback.
+import { isObservable } from 'rxjs';
+
+/** The key of a function on the promise of a consumer's handler. The consumer calls it if it ends first. */
+export const CANCEL = Symbol.for('memoir.cancel');
+
+/** True for `Left` as the module `Either` of fp-ts declares it. */
+export function isLeft(value: unknown): value is { readonly left: unknown } {
+  if (typeof value !== 'object' || value === null) return false;
+  try {
+    return (value as { readonly _tag?: unknown })._tag === 'Left' && 'left' in value;
+  } catch {
+    return false;
+  }
+}
+
+/** Describes the result of a handler if it is work that has not started, or a failure. */
+export function describeIgnored(result: unknown): string | undefined {
+  if (typeof result === 'function') return 'a function, such as a Task, which was not called';
+  if (isLeft(result)) return 'a Left, which was not treated as a failure';
+  try {
+    return isObservable(result) ? 'an Observable, which was not subscribed to' : undefined;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,39 @@
+import type { either as E } from 'fp-ts';
+
+import { Rejection } from '../../commands/rejection.js';
+import { messageOf } from '../../core/facade.js';
+import { checkHandler, rightOrThrow } from './outcomes.js';
+
+/**
+ * Adapts a command handler that returns an `Either`. A `right` is the command's result. A `left` rejects the command
+ * and rolls back its writes. An `Error`, such as a `Rejection` with your own code, counts as thrown. Any other value
+ * becomes the `data` of a `Rejection` with the code `Left`, so the caller receives it.
+ *
+ * @example
+ * ```ts
+ * import { either as E } from 'fp-ts';
+ * import * as t from 'io-ts';
+ * import { table } from 'memoir';
+ * import { commandOn } from 'memoir/commands';
+ * import { eitherHandler } from 'memoir/fp';
+ * import { createFsm } from 'memoir/fsm';
+ *
+ * const tables = { seats: table(t.strict({ id: t.number }), { primaryKey: 'id' }) };
+ * const book = commandOn(tables)(
+ *   t.number,
+ *   eitherHandler((tx, id) => (id > 40 ? E.left('no such seat') : E.right(tx.seats.insert({ id })))),
+ * );
+ * const fsm = createFsm({ tables, commands: { book } });
+ * console.log(fsm.apply({ index: 1, term: 1, data: fsm.encode('book', 41) }).status); // rejected
+ * ```
+ */
+export function eitherHandler<Tx, I, Info, A>(
+  handler: (tx: Tx, input: I, info: Info) => E.Either<unknown, A>,
+): (tx: Tx, input: I, info: Info) => A {
+  checkHandler(handler);
+  return (tx, input, info) => rightOrThrow(handler(tx, input, info), errorOfLeft) as A;
+}
+
+export function errorOfLeft(left: unknown): Error {
+  return left instanceof Error ? left : new Rejection('Left', messageOf(left), left);
+}

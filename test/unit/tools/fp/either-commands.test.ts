@@ -1,0 +1,171 @@
+import { either as E } from 'fp-ts';
+import * as t from 'io-ts';
+import { describe, expect, expectTypeOf, it, onTestFinished } from 'vitest';
+import { z } from 'zod';
+
+import { connect } from '../../../../src/entries/client.js';
+import { commandOn, Rejection } from '../../../../src/entries/commands.js';
+import { eitherDecider, eitherHandler, tryDecideOn, tryTransact } from '../../../../src/entries/fp.js';
+import { createFsm, openNode } from '../../../../src/entries/fsm.js';
+import { createStore, decideOn, table, type FactOf, type MemoirError } from '../../../../src/entries/index.js';
+import { queryOn } from '../../../../src/entries/query.js';
+import { serve, sessionTables } from '../../../../src/entries/server.js';
+import { simulateNodes, specificationOf } from '../../../../src/entries/testing.js';
+import { authenticate } from '../../../support/servers/served-bank.js';
+
+const own = { seats: table(t.strict({ id: t.number }), { primaryKey: 'id' }) };
+const tables = { ...own, ...sessionTables() };
+const events = { Opened: t.strict({ by: t.string }), Closed: t.strict({}) };
+const door = eitherDecider({
+  initialState: () => false,
+  evolve: (_isOpen: boolean, { type }: FactOf<typeof events>) => type === 'Opened',
+  decide: (by: string, isOpen) => (isOpen ? E.left('open' as const) : E.right([{ type: 'Opened', data: { by } }])),
+});
+const command = commandOn(own, events);
+const commands = {
+  book: command(
+    t.number,
+    eitherHandler((tx, id) => {
+      tx.seats.put({ id });
+      if (id === 0) return E.left(new Rejection('Reserved', 'for the driver'));
+      if (id < 0) return E.left(new Error('internal'));
+      return id > 40 ? E.left({ max: 40 }) : E.right(id);
+    }),
+  ),
+  greet: command.forUser<{ id: string }>()(
+    z.string(),
+    eitherHandler((_tx, word, { user }) => E.right(word.concat(user.id))),
+  ),
+  open: command(t.string, (tx, by) => decideOn(tx, 'door', door, by).position),
+  write: command(t.number, (tx, id) => E.left(tx.seats.put({ id }).id)),
+  read: command(t.number, (tx, id) => E.left(tx.seats.has(id))),
+};
+const ada = { user: { id: 'ada' } };
+const TOO_HIGH = { code: 'Left', data: { max: 40 } };
+const WARNING = { reason: 'LeftCommitted', isWarning: true };
+
+function served() {
+  const errors: unknown[] = [];
+  const store = createStore({ tables, events, onError: (error) => errors.push(error) });
+  const handler = serve(store, { commands, authenticate, access: { seats: { read: true } }, onError: () => {} });
+  onTestFinished(() => handler.close());
+  return { store, handler, errors };
+}
+
+describe('eitherHandler', () => {
+  it('answers with a right, and rolls back a left', async () => {
+    const { store, handler, errors } = served();
+    const seat = await handler.run('book', 7, ada);
+    expectTypeOf(seat).toEqualTypeOf<number>();
+    expect([seat, await handler.run('greet', 'hi ', ada)]).toEqual([7, 'hi ada']);
+    await expect(handler.run('book', 41, ada)).rejects.toMatchObject(TOO_HIGH);
+    await expect(handler.run('book', 0, ada)).rejects.toMatchObject({ code: 'Reserved' });
+    await expect(handler.run('book', -1, ada)).rejects.toMatchObject({ code: 'CommandFailed', data: undefined });
+    expect([store.now().seats.size, errors]).toEqual([1, []]);
+  });
+
+  it('shows only a right optimistically, and sends a left over HTTP', async () => {
+    const { handler, errors } = served();
+    using client = connect({
+      url: 'http://bus.test',
+      tables: own,
+      commands,
+      ...ada,
+      headers: { authorization: 'Bearer ada' },
+      fetch: (url, init) => handler(new Request(url, init)),
+      onError: (error) => errors.push(error),
+    });
+    let shown: unknown;
+    client.live(queryOn(own)('seats')).subscribe(({ value, isLoading }) => (shown = isLoading ? undefined : value));
+    await expect.poll(() => shown).toEqual([]);
+    const answers = Promise.allSettled([
+      client.run('book', 41),
+      client.run('book', 7),
+      client.run('open', 'ada'),
+      client.run('open', 'ada'),
+    ]);
+    expect(shown).toEqual([{ id: 7 }]);
+    expect(await answers).toMatchObject([
+      { reason: TOO_HIGH },
+      { value: 7 },
+      { value: 1 },
+      { reason: { data: 'open' } },
+    ]);
+    expect(errors).toEqual([]);
+  });
+
+  it('has the same outcomes on every node of a cluster', async () => {
+    const cluster = simulateNodes({
+      seed: 1,
+      faults: { lost: 0, crashes: 0, partitions: 0 },
+      open: (options) => openNode({ tables, events, commands, streamsAsState: true, ...options }),
+    });
+    onTestFinished(() => cluster.close());
+    await cluster.settle();
+    const nodes = cluster.names.map((name) => cluster.node(name)!);
+    const booked = Promise.allSettled(nodes.flatMap((node) => [node.run('book', 41), node.run('book', 7)]));
+    const opened = Promise.all(
+      nodes.map((node) =>
+        node.run('open', 'ada').then(
+          ({ value }) => value,
+          ({ data }: Rejection) => data,
+        ),
+      ),
+    );
+    await cluster.settle();
+    expect(await booked).toMatchObject(nodes.flatMap(() => [{ reason: TOO_HIGH }, { value: { value: 7 } }]));
+    expect(new Set(await opened)).toEqual(new Set([1, 'open']));
+    expect(nodes.map(({ store }) => store.now().seats.size)).toEqual([1, 1, 1]);
+  });
+});
+
+describe('eitherDecider', () => {
+  it('returns a typed left from tryDecideOn, and throws other errors', () => {
+    using store = createStore({ events });
+    const open = (options = {}) => tryTransact(store, (tx) => tryDecideOn(tx, 'door', door, 'ada', options));
+    expectTypeOf(open).returns.toExtend<E.Either<'open' | MemoirError, unknown>>();
+    expect(open()).toMatchObject(E.right({ result: { state: true, position: 1 } }));
+    expect(open()).toEqual(E.left('open'));
+    expect(open({ expect: 'absent' })).toMatchObject(E.left({ code: 'Conflict' }));
+  });
+
+  it('works in a specification', () => {
+    const opened = specificationOf(door)([{ type: 'Opened', data: { by: 'ada' } }]);
+    expect(() => opened.when('bob').thenThrows('open')).not.toThrow();
+  });
+});
+
+describe('a Left without an adapter', () => {
+  it.each(['transact', 'transactAsync'] as const)('is committed by %s, with one warning', async (method) => {
+    const { store, errors } = served();
+    store.transact(() => E.left(0), { evenEmpty: true });
+    store.with((tx) => E.left(tx.seats.put({ id: 0 })));
+    for (const id of [1, 2]) {
+      if (method === 'transact') store.transact((tx) => E.left(tx.seats.put({ id })));
+      else await store.transactAsync((tx) => Promise.resolve(E.left(tx.seats.put({ id }))));
+    }
+    expect(store.now().seats.size).toBe(2);
+    expect(errors).toMatchObject([{ ...WARNING, offset: 2 }]);
+  });
+
+  it('is the result of a served command, with one warning if that writes', async () => {
+    const { handler, errors } = served();
+    expect(await handler.run('read', 1, ada)).toEqual(E.left(false));
+    for (const id of [1, 2]) expect(await handler.run('write', id, ada)).toEqual(E.left(id));
+    expect(errors).toMatchObject([{ ...WARNING, path: 'commands.write' }]);
+  });
+
+  it('is accepted by a state machine, even if onError reads the clock and throws', () => {
+    const errors: unknown[] = [];
+    const onError = (error: unknown) => {
+      errors.push(error);
+      throw new Error(`failed at ${Date.now()}`);
+    };
+    const fsm = createFsm({ tables, events, commands, onError, checkPurity: { every: 1 } });
+    const answers = (['read', 'write', 'write'] as const).map((name, i) =>
+      fsm.apply({ index: i + 1, term: 1, data: fsm.encode(name, i) }),
+    );
+    expect(answers).toMatchObject([false, 1, 2].map((left) => ({ status: 'accepted', value: E.left(left) })));
+    expect(errors).toMatchObject([{ ...WARNING, path: 'commands.write' }]);
+  });
+});

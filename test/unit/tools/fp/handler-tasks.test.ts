@@ -1,0 +1,177 @@
+import { either as E, task as T, taskEither as TE } from 'fp-ts';
+import * as t from 'io-ts';
+import { concat, EMPTY, NEVER, of, Subject, throwError } from 'rxjs';
+import { describe, expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
+
+import { consumeTasks, effectTask } from '../../../../src/entries/fp.js';
+import { createStore, effects, openStore, table, type Effects } from '../../../../src/entries/index.js';
+import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
+
+const events = { Placed: t.strict({ id: t.string }), Paid: t.strict({ sum: t.number }) };
+const policy = { buffer: 10 };
+
+function shop(...all: Effects[]) {
+  const errors: unknown[] = [];
+  const store = createStore({ events, effects: all, onError: (error) => errors.push(error) });
+  onTestFinished(() => store.close());
+  return { store, errors, place: (id = 'o1') => store.transact((tx) => tx.emit('Placed', { id })) };
+}
+
+const FAILURES = Object.entries({
+  'a TaskEither': () => TE.left('down'),
+  'a promise of a TaskEither': () => Promise.resolve(TE.left('down')),
+  'a Left': () => E.left('down'),
+  'an emitted Left': () => concat(of(E.right(1), E.left('down')), NEVER),
+  'an error of an Observable': () => throwError(() => 'down'),
+});
+
+describe('effectTask', () => {
+  it('runs a task with the typed event', async () => {
+    const sent: string[] = [];
+    const { store, errors, place } = shop(
+      effects({
+        name: 'mails',
+        events,
+        on: {
+          Placed: effectTask(({ data }, { attempt }) => {
+            expectTypeOf(data).toEqualTypeOf<{ id: string }>();
+            return T.fromIO(() => sent.push(`${data.id} ${attempt}`));
+          }),
+        },
+      }),
+    );
+    place();
+    await store.effects.idle();
+    expect([sent, errors]).toEqual([['o1 1'], []]);
+  });
+
+  it.each(FAILURES)('retries after %s', async (_, fail) => {
+    const when = vi.fn<(error: unknown) => boolean>(() => true);
+    const Placed = effectTask((_event, { attempt }) => (attempt === 1 ? fail() : EMPTY));
+    const { store, errors, place } = shop(
+      effects({ name: 'mails', events, on: { Placed }, retry: { firstMs: 0, when } }),
+    );
+    place();
+    await store.effects.idle();
+    expect([when.mock.calls, errors]).toEqual([[['down']], []]);
+  });
+
+  it('unsubscribes when the store closes', async () => {
+    const request = new Subject();
+    const { store, place } = shop(effects({ name: 'mails', events, on: { Placed: effectTask(() => request) } }));
+    place();
+    await expect.poll(() => request.observed).toBe(true);
+    store.close();
+    expect(request.observed).toBe(false);
+  });
+
+  it('rejects on an abort, and starts no work after it', async () => {
+    const controller = new AbortController();
+    const context = { key: 'k', attempt: 1, at: 0, meta: {}, signal: controller.signal };
+    const request = new Subject();
+    const running = effectTask(() => request)(null, context);
+    await expect.poll(() => request.observed).toBe(true);
+    controller.abort('stop');
+    await expect(running).rejects.toBe('stop');
+    await expect(effectTask(() => T.of(1))(null, context)).rejects.toBe('stop');
+  });
+});
+
+describe('consumeTasks', () => {
+  it('waits for each Observable to complete, and aborts when it is closed', async () => {
+    const { store, errors, place } = shop();
+    const requests = [new Subject<void>(), new Subject<void>()];
+    const signals: AbortSignal[] = [];
+    const consumer = consumeTasks(
+      store,
+      (batch, { signal }) => {
+        expectTypeOf(batch.events[0]!.type).toEqualTypeOf<'Placed' | 'Paid'>();
+        signals.push(signal);
+        return requests[batch.offset - 1]!;
+      },
+      { policy },
+    );
+    const observed = () => requests.map((one) => one.observed);
+    place();
+    place();
+    await expect.poll(observed).toEqual([true, false]);
+    requests[0]!.complete();
+    await expect.poll(observed).toEqual([false, true]);
+    consumer.close();
+    await expect.poll(observed).toEqual([false, false]);
+    expect([signals.map(({ aborted }) => aborted), errors]).toEqual([[false, true], []]);
+  });
+
+  it.each(FAILURES)('stops after %s', async (_, fail) => {
+    const { store, errors, place } = shop();
+    const consumer = consumeTasks(store, fail, { policy });
+    place();
+    await expect.poll(() => errors).toEqual(['down']);
+    expect(consumer.closed).toBe(true);
+  });
+
+  it('refuses other handlers and results', async () => {
+    const { store, errors, place } = shop();
+    expect(() => consumeTasks(store, undefined as never, { policy })).toThrow('must be a function');
+    // @ts-expect-error the handler returns no work
+    consumeTasks(store, () => undefined, { policy });
+    place();
+    await expect.poll(() => errors).toMatchObject([{ code: 'OptionInvalid' }]);
+  });
+
+  it('warns of a task that resolves with another task', async () => {
+    const { store, errors, place } = shop();
+    consumeTasks(store, () => TE.right(TE.right(1)), { policy });
+    place();
+    await expect.poll(() => errors).toMatchObject([{ reason: 'ResultIgnored' }]);
+  });
+
+  it('takes the options of a durable store, and types the item by them', async () => {
+    const tables = {
+      orders: table(events.Placed, { primaryKey: 'id' }),
+      sums: table(events.Paid, { primaryKey: 'sum' }),
+    };
+    await using store = await openStore({ tables, log: new MemoryMedium().plan() });
+    const seen: (string | undefined)[] = [];
+    consumeTasks(store, ({ changes }) => of(seen.push(changes[0]?.after?.id)), {
+      policy: { block: 1 },
+      tables: ['orders'],
+    });
+    await store.transact((tx) => [tx.sums.insert({ sum: 1 }), tx.orders.insert({ id: 'o1' })]);
+    await expect.poll(() => seen).toEqual(['o1']);
+  });
+});
+
+describe('a plain handler', () => {
+  const unreadable = Object.defineProperties(
+    {},
+    { _tag: { get: expect.unreachable }, lift: { get: expect.unreachable } },
+  );
+
+  it.each([
+    ['a function', () => expect.unreachable, true],
+    ['an Observable', () => NEVER, true],
+    ['a Left', () => E.left(1), true],
+    ['a promise of a Left', TE.left(1), true],
+    ['a Right', () => E.right(1), false],
+    ['an object whose getters throw', () => unreadable, false],
+  ])('that returns %s succeeds, with at most one warning', async (_, Placed, isWarned) => {
+    const { store, errors, place } = shop(effects({ name: 'mails', events, on: { Placed } }));
+    const handler = vi.fn<(item: unknown) => unknown>(Placed);
+    store.consume(handler, { policy, label: 'audit', events: ['Placed'] });
+    place();
+    place();
+    await store.effects.idle();
+    expect(store.stats().effects).toMatchObject([{ due: 0, parked: 0 }]);
+    expect(handler.mock.calls.map((args) => args.length)).toEqual([1, 1]);
+    const warning = { reason: 'ResultIgnored', isWarning: true };
+    expect(errors).toMatchObject(
+      isWarned
+        ? [
+            { ...warning, holder: 'audit' },
+            { ...warning, effect: 'mails' },
+          ]
+        : [],
+    );
+  });
+});
