@@ -1,6 +1,7 @@
 // What the outer folders use of the engine and the core store. It reaches no feature, so a client can import it.
 export { Cancellation, onAbort, unlessAborted, type Abort } from '../platform/async/abort.js';
 export { detached } from '../platform/async/async-context.js';
+export { CANCEL, isLeft } from '../platform/async/callback-results.js';
 export { ignoreRejection, isThenable } from '../platform/async/promises.js';
 export { SerialQueue } from '../platform/async/serial-queue.js';
 export { settlesWithin } from '../platform/async/settles-within.js';
@@ -10,7 +11,16 @@ export { binarySearch } from '../platform/collections/binary-search.js';
 export { DURATION_LIMITS, type DurationStats } from '../platform/collections/duration-histogram.js';
 export { getOrInsert, groupBy } from '../platform/collections/maps.js';
 export { messageOf } from '../platform/error-message.js';
-export { checkFlag, checkOptions, MemoirError, show, type ErrorCode, type ErrorFields } from '../platform/errors.js';
+export {
+  checkFlag,
+  checkOptions,
+  invalidDefinition,
+  MemoirError,
+  show,
+  showOutline,
+  type ErrorCode,
+  type ErrorFields,
+} from '../platform/errors.js';
 export { platform, startTimer } from '../platform/platform.js';
 export { recognizeAcrossCopies } from '../platform/runtime/copies.js';
 export { v8HeapLimit } from '../platform/runtime/heap.js';
@@ -30,7 +40,8 @@ export type {
   NoEvents,
 } from '../codecs/definitions/event-types.js';
 export type { KeyOf, RowOf, Table, Tables } from '../codecs/definitions/table-types.js';
-export type { TableDefinition } from '../codecs/definitions/table.js';
+export { dataFields } from '../codecs/definitions/row-fields.js';
+export { definitionOf, type TableDefinition } from '../codecs/definitions/table.js';
 export type { CurrentSchema } from '../codecs/evolution/current-schema.js';
 export { json } from '../codecs/json/json-codec.js';
 export { decodeKey, encodeKey } from '../codecs/keys/key-encoding.js';
@@ -43,7 +54,7 @@ export type { FieldShape, Shape } from '../codecs/shapes/shape.js';
 export { outputCodec } from '../codecs/standard-schema/output-codec.js';
 export type { StandardSchema } from '../codecs/standard-schema/standard-schema.js';
 export type { Schema, WrittenOf } from '../codecs/standard-schema/standard-types.js';
-export type { Codec, TypeOf } from '../codecs/values/codec.js';
+export { isCodec, tagged, type Codec, type TypeOf } from '../codecs/values/codec.js';
 export { equalPlain } from '../codecs/values/equality.js';
 export { cloneData, freezePlain, getOwn, isPlainObject, setOwn, sizeOf } from '../codecs/values/plain-data.js';
 export { plainToJson } from '../codecs/values/plain-json.js';
@@ -65,7 +76,8 @@ export { MAINTAINER, type Maintainer, type MaintainerHost } from '../projections
 export type { View } from '../projections/views/view-types.js';
 export { DEFINITION_OF, type HasDefinitions } from '../projections/views/view-definitions.js';
 export { INSPECT } from '../projections/views/summary.js';
-export type { Appended, Repeated, Transaction, TransactOptions, Unchanged } from '../txn/transaction-types.js';
+export { noteCommandResult } from '../txn/committed-left.js';
+export type { Appended, Emitter, Repeated, Transaction, TransactOptions, Unchanged } from '../txn/transaction-types.js';
 export { DEFER_CONSTRAINTS, type DefersConstraints } from '../txn/writes/defer-constraints.js';
 export { createStore, type CoreStoreOptions } from './core-store.js';
 export type { CoreStore, RowChange } from './store-types.js';

@@ -1,7 +1,17 @@
 // What the outer folders use of the full store and its features.
 export type { AsyncTransaction, AsyncTransactOptions } from '../features/async-transactions/async-types.js';
 export type { Projection, TablesOf } from '../features/derived-tables/definition/projection-types.js';
-export type { AnyFact, Decider } from '../features/events/decider.js';
+export type { EffectContext } from '../features/effects/effect-types.js';
+export {
+  decideOn,
+  decider,
+  type AnyFact,
+  type Decided,
+  type DecideOptions,
+  type Decider,
+  type FactOf,
+} from '../features/events/decider.js';
+export { isCodecEvent } from '../features/events/event.js';
 export type { OldEvents } from '../features/events/old-events.js';
 export type { PersonalFields } from '../features/events/personal-fields.js';
 export type { MergePreview } from '../features/merge/merge-types.js';
@@ -25,14 +35,18 @@ export { createStore } from './create-store.js';
 export { readAt, timeline, workOnPast } from './past-functions.js';
 export { openStore } from './open-store.js';
 export { STORE_OPTIONS } from './full-settings.js';
+export type { Block, Policy } from '../features/consumers/backpressure.js';
+export type { Consumption } from '../features/consumers/consumer.js';
 export type {
+  Consumed,
+  ConsumeOptions,
   ConsumerChange,
   ConsumerChangeReport,
   ConsumerStats,
   NamedConsumerMethods,
 } from '../features/consumers/consumer-types.js';
 export type { FollowingOptions, FollowingStore } from './types/following-store.js';
-export type { OpenOptions, Sampling, StoreOptions, SyncOptions } from './types/options.js';
+export type { NoTables, OpenOptions, OptionalTables, Sampling, StoreOptions, SyncOptions } from './types/options.js';
 export type { CheckableStore, ProjectedStore, ReadableStore } from './types/readable-store.js';
 export type { SharedStore } from './types/shared-store.js';
 export type { AnyStore, DurableStore, ForkMethod, Store, SyncStore } from './types/writable-store.js';

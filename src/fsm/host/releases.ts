@@ -86,7 +86,7 @@ function checkRelease(
   const shared = subscriptions.length > 0 && { tables: { ...rest.tables, ...subscriptionTables() } };
   const options = { ...rest, ...shared, [RELEASE]: number };
   const encoder = buildFsm(options, hosting);
-  const given = { tables: rest.tables ?? {}, commands: options.commands as GivenRelease['commands'] };
+  const given = { tables: rest.tables, commands: options.commands as GivenRelease['commands'] };
   const digests = { ...encoder.setup.hosted.digests(given), ...subscriptionDigests(subscriptions) };
   const digest = toHex(sha256(toJson(Object.entries(digests).sort(([a], [b]) => (a < b ? -1 : 1))))).slice(0, 16);
   return { ...given, number, options, subscriptions: [...subscriptions], digests, digest, encoder };
