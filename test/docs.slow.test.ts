@@ -92,6 +92,7 @@ describe.skipIf(blocks.length === 0)('the code in the documentation', () => {
       'zod/v3',
       'valibot',
       'arktype',
+      'avsc',
       'croner',
       'minisearch',
       'xstate',

@@ -1,1 +1,2 @@
 export { avro } from '../codecs/avro/avro-codec.js';
+export { fromAvsc, type FromAvscOptions } from '../codecs/avro/from-avsc.js';

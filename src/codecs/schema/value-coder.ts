@@ -5,6 +5,7 @@ import { ByteWriter } from '../bytes/byte-writer.js';
 import type { Codec, TypeOf } from '../values/codec.js';
 import { toMemoirError, ValueError } from '../bytes/value-error.js';
 import { json } from '../json/json-codec.js';
+import { cloneData } from '../values/plain-data.js';
 import { normalizerOf } from '../values/validate-and-copy.js';
 import { shapeOf } from '../shapes/shape-from-codec.js';
 import { readSchema } from '../standard-schema/read-schema.js';
@@ -14,6 +15,12 @@ import { TraversalLimits } from '../values/traversal-limits.js';
 
 /** Encodes and decodes the values of one codec. `W` is the input type of a Standard Schema. */
 export interface ValueCoder<A, W = A> {
+  /**
+   * The Avro schema of the encoded bytes, as plain data; `valueCoder` always provides it. Other programs must use it as
+   * the writer's schema. memoir sorts enum symbols and union branches, so a schema in the declared order would decode
+   * wrong values without an error. With the `json` format, it describes only a string of JSON.
+   */
+  readonly schema?: unknown;
   /**
    * Encodes a value. Equal values have the same bytes on every platform.
    * @throws `RowInvalid`, `UnknownField` with the path in the value
@@ -52,8 +59,12 @@ export function valueCoder<C extends Codec>(codec: C, bytes?: ByteCodec): ValueC
 export function valueCoder(schema: Schema, bytes: ByteCodec = json): ValueCoder<unknown> {
   const { codec, validate = normalizerOf(codec) } = readSchema(schema);
   const normalize = normalizerOf(codec);
-  const { write, read } = bytes.coder(shapeOf(codec), 'memoir.Value');
+  const { write, read, schema: avroSchema } = bytes.coder(shapeOf(codec), 'memoir.Value');
   return {
+    // The caller gets a copy, because the headers of log files share parts of the schema.
+    get schema() {
+      return cloneData(avroSchema);
+    },
     encode(value) {
       try {
         const normal = validate(value, new TraversalLimits('RowInvalid'));
