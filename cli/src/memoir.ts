@@ -18,9 +18,9 @@ const CLEAR_LINE = '\r\u001b[K';
 let hasProgress = false;
 
 const terminal: Terminal = {
-  async write(text) {
+  async write(output) {
     terminal.progress('');
-    if (!process.stdout.write(text)) await once(process.stdout, 'drain');
+    if (!process.stdout.write(output)) await once(process.stdout, 'drain');
   },
   warn(line) {
     terminal.progress('');

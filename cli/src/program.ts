@@ -15,6 +15,7 @@ import { planCommand } from './subcommands/plan.js';
 import { repairCommand } from './subcommands/repair.js';
 import { replayCommand } from './subcommands/replay.js';
 import { rowsCommand } from './subcommands/rows.js';
+import { schemaCommand } from './subcommands/schema.js';
 import { sqlCommand } from './subcommands/sql.js';
 import { storesCommand } from './subcommands/stores.js';
 import { studioCommand } from './subcommands/studio.js';
@@ -32,6 +33,7 @@ const COMMANDS = [
   logCommand,
   diffCommand,
   studioCommand,
+  schemaCommand,
   exportCommand,
   importCommand,
   undoCommand,

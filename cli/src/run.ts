@@ -29,7 +29,7 @@ export async function run(args: readonly string[], given: Terminal): Promise<num
 
 function hidingPasswords(terminal: Terminal, args: readonly string[]): Terminal {
   return {
-    write: (text) => terminal.write(text),
+    write: (output) => terminal.write(output),
     warn: (line) => terminal.warn(withoutPasswords(line, args)),
     progress: (line) => terminal.progress(line),
     columns: terminal.columns,

@@ -6,7 +6,8 @@ import { expect, it } from 'vitest';
 
 import { fromPairs, NAMES, rows, samples, type Sample } from '../../test/support/codecs/random-codecs.js';
 import { runs } from '../../test/support/setup/runs.js';
-import { parseSchema } from '../src/data/schema.js';
+import { writeContainer } from '../src/avro/write-container.js';
+import { parseSchema, type Row, type TableSchema } from '../src/data/schema.js';
 import { writeTable } from '../src/output/table-file.js';
 import { readRows } from './support/read-file.js';
 
@@ -72,6 +73,15 @@ function tableOf(codec: t.Mixed) {
   }
 }
 
+async function checkAvro(schema: TableSchema, stored: readonly Row[]): Promise<void> {
+  const chunks: Buffer[] = [];
+  const write = (piece: string | Uint8Array) => Promise.resolve(void chunks.push(Buffer.from(piece)));
+  await writeContainer({ write }, schema, stored, 'null');
+  const found = (await readRows(schema, Buffer.concat(chunks))).map((one) => one.problem ?? one.row);
+  if (!equalPlain(found, stored)) expect(found).toEqual(stored);
+  expect(equalPlain(found, stored)).toBe(true);
+}
+
 it('import reads what export wrote, for any table and any values', async () => {
   await fc.assert(
     fc.asyncProperty(tables, async ({ codec, values }) => {
@@ -93,6 +103,7 @@ it('import reads what export wrote, for any table and any values', async () => {
         if (!equalPlain(found, stored)) expect(found, file).toEqual(stored);
         expect(equalPlain(found, stored), file).toBe(true);
       }
+      await checkAvro(schema, stored);
     }),
     { numRuns: runs(3000) },
   );

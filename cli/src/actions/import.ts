@@ -11,7 +11,7 @@ import { rowsOf } from '../import/file-rows.js';
 import { planImport, type Refusal } from '../import/import-plan.js';
 import { printReport } from '../import/import-report.js';
 import { openTarget } from '../import/import-target.js';
-import { openInput, type InputFile } from '../import/input-file.js';
+import { openInput, type AvroFile, type InputFile } from '../import/input-file.js';
 import type { GivenRow } from '../import/input-rows.js';
 import { type ReadingOptions } from '../import/reading-options.js';
 import { writeInBatches, type OnConflict } from '../import/row-writer.js';
@@ -43,7 +43,7 @@ export async function runImport(
   await using _claim = options.dryRun === true ? undefined : await claimStore(data, options);
   const stored = await locate(data, options);
   const hasLog = await checkLog(stored, options.create === true || options.store !== undefined);
-  const file = await openInput(path, options.encoding, terminal.input);
+  const file = await openInput(path, options.encoding, terminal.input, options.format);
   const { rows, refusals } = await readRows(terminal, file, input, options);
   const { dryRun = false, skipRefused = false, json = false, onConflict } = options;
   const about = { table: name, rows: rows.length + refusals.length, dryRun };
@@ -93,7 +93,7 @@ async function checkLog(stored: StoredLog, mayCreate: boolean): Promise<boolean>
 /** Reads the whole file, since all rows are held in memory anyway. */
 async function readRows(
   terminal: Terminal,
-  file: InputFile,
+  file: InputFile | AvroFile,
   { table, complete }: TableInput,
   options: ReadingOptions,
 ): Promise<{ readonly rows: readonly GivenRow[]; readonly refusals: readonly Refusal[] }> {

@@ -1,18 +1,20 @@
 import { extname } from 'node:path';
 
 import type { TableSchema } from '../data/schema.js';
+import { avroRows } from './avro-rows.js';
 import { csvRows } from './csv-rows.js';
-import { beginningOf, type InputFile } from './input-file.js';
+import { beginningOf, type AvroFile, type InputFile } from './input-file.js';
 import type { InputRow } from './input-rows.js';
 import { jsonRows } from './json-rows.js';
 import type { ReadingOptions } from './reading-options.js';
 
 /** The rows of a file, in its order. */
 export async function rowsOf(
-  file: InputFile,
+  file: InputFile | AvroFile,
   table: TableSchema,
   options: ReadingOptions,
 ): Promise<AsyncIterable<InputRow>> {
+  if ('bytes' in file) return avroRows(file, table, options);
   const { format = await formatOf(file) } = options;
   if (format === 'json' || format === 'ndjson') return jsonRows(file, table, options);
   return csvRows(file, table, format === 'tsv' ? { separator: '\t', ...options } : options);

@@ -2,6 +2,8 @@ import { createReadStream } from 'node:fs';
 import { Readable } from 'node:stream';
 import { TextDecoder } from 'node:util';
 
+import { MAGIC } from 'memoir/internal/avro';
+
 import { EXIT, Failure } from '../failure.js';
 
 type Bytes = AsyncIterable<Uint8Array>;
@@ -14,17 +16,34 @@ export interface InputFile {
   text(): AsyncGenerator<string, void, undefined>;
 }
 
+/** An Avro container file, which has not been checked yet. */
+export interface AvroFile {
+  readonly name: string;
+  bytes(): Bytes;
+}
+
 const BEGINNING_BYTES = 4096;
 const WORKBOOK = [0x50, 0x4b, 0x03, 0x04];
 
-/** @param path `-` for standard input @param encoding the name of the encoding, if the user has said it */
-export async function openInput(path: string, encoding: string | undefined, input: Bytes): Promise<InputFile> {
+/**
+ * @param path `-` for standard input
+ * @param encoding the value of `--encoding`
+ * @param format the value of `--format`
+ */
+export async function openInput(
+  path: string,
+  encoding: string | undefined,
+  input: Bytes,
+  format?: string,
+): Promise<InputFile | AvroFile> {
   const bytes = path === '-' ? await collected(input) : (): Bytes => createReadStream(path);
   const name = path === '-' ? 'standard input' : path;
   let found = encoding;
   let check: TextDecoder | undefined;
   let lines = 1;
   try {
+    const isNamedAvro = format === undefined ? /\.avro$/i.test(path) : format === 'avro';
+    if ((await beginsAsAvro(bytes())) || isNamedAvro) return { name, bytes };
     for await (const chunk of bytes()) {
       if (found === undefined) refuseWorkbook(chunk, name);
       found ??= encodingOf(chunk);
@@ -43,6 +62,15 @@ export async function openInput(path: string, encoding: string | undefined, inpu
   }
   const known = found ?? 'utf-8';
   return { name, encoding: known, text: () => decoded(bytes(), known) };
+}
+
+async function beginsAsAvro(bytes: Bytes): Promise<boolean> {
+  const beginning: number[] = [];
+  for await (const chunk of bytes) {
+    beginning.push(...chunk.subarray(0, MAGIC.length));
+    if (beginning.length >= MAGIC.length) break;
+  }
+  return MAGIC.every((byte, i) => beginning[i] === byte);
 }
 
 function encodingAdvice(given: string | undefined): string {

@@ -8,7 +8,7 @@ import { LongNumber, parseJson } from '../output/exact-numbers.js';
 import { JsonValues, ValueProblem } from '../output/json-values.js';
 import type { Row, TableSchema } from '../data/schema.js';
 import type { InputFile } from './input-file.js';
-import type { InputRow } from './input-rows.js';
+import { mapFields, type InputRow } from './input-rows.js';
 
 export interface JsonStyle extends DateStyle, Omit<NumberStyle, 'separator'> {
   /** The field for a name in the file; an empty one leaves the value out. */
@@ -74,11 +74,8 @@ function rowOf(json: unknown, line: number, values: JsonValues, map: JsonStyle['
   if (json instanceof LongNumber) return { line, problem: `is ${json.text}, and not an object` };
   if (typeof json !== 'object' || json === null || Array.isArray(json))
     return { line, problem: `is ${JSON.stringify(json)}, and not an object` };
-  const entries = Object.entries(json)
-    .filter(([name]) => map.get(name) !== '')
-    .map(([name, value]) => [map.get(name) ?? name, value] as const);
   try {
-    return { line, row: values.fromJson(Object.fromEntries(entries)) as Row };
+    return { line, row: values.fromJson(mapFields(json, map)) as Row };
   } catch (error) {
     if (!(error instanceof ValueProblem)) throw error;
     return { line, problem: `${error.path} ${error.message}` };

@@ -5,7 +5,7 @@ import { isZone } from '../csv/dates.js';
 
 /** How to read a file, as far as it does not say so itself. */
 export interface ReadingOptions {
-  readonly format?: 'csv' | 'tsv' | 'ndjson' | 'json';
+  readonly format?: 'csv' | 'tsv' | 'ndjson' | 'json' | 'avro';
   readonly encoding?: string;
   readonly separator?: string;
   readonly columns?: readonly string[];
@@ -24,7 +24,13 @@ export function addReadingOptions(command: Command): void {
     new Option(flags, description).choices(choices);
   command
     .addOption(
-      choice('--format <format>', 'by default, as the name and the content say', ['csv', 'tsv', 'ndjson', 'json']),
+      choice('--format <format>', 'by default, as the name and the content say', [
+        'csv',
+        'tsv',
+        'ndjson',
+        'json',
+        'avro',
+      ]),
     )
     .option('--encoding <name>', 'such as windows-1252; UTF-8 and UTF-16 are recognised')
     .option('--separator <character>', 'what separates the columns; by default, found in the file')

@@ -10,11 +10,16 @@ export function keepsItsDigits(text: string): boolean {
   if (!MAY_BE_ROUNDED.test(text)) return true;
   const number = Number(text);
   if (!Number.isFinite(number)) return false;
+  if (printsAs(number, text)) return true;
   const given = canonical(text);
-  if (given.value === canonical(String(number)).value) return true;
   // Many programs write doubles with 17 digits, such as 0.10000000000000001. An integer may be an id, though.
   const isInteger = /^[+-]?\d+(\.0*)?$/.test(text);
   return !isInteger && given.digits <= 100 && given.value === canonical(number.toPrecision(given.digits)).value;
+}
+
+/** Whether JavaScript prints a finite number with the significant digits of a decimal text. */
+export function printsAs(number: number, text: string): boolean {
+  return canonical(text).value === canonical(String(number)).value;
 }
 
 /** The significant digits and the exponent, which are the same however a number is written. */

@@ -149,7 +149,8 @@ function convertParts(shape: Shape, value: unknown, context: Context, convert: C
 
 const fieldMaps = new WeakMap<readonly FieldShape[], ReadonlyMap<string, FieldShape>>();
 
-function fieldMap(fields: readonly FieldShape[]): ReadonlyMap<string, FieldShape> {
+/** The fields of a record by name. */
+export function fieldMap(fields: readonly FieldShape[]): ReadonlyMap<string, FieldShape> {
   let map = fieldMaps.get(fields);
   if (map === undefined) {
     map = new Map(fields.map((field) => [field.name, field]));

@@ -1,7 +1,7 @@
 /** Where a command reads and writes, so that tests can replace it. */
 export interface Terminal {
   /** Writes to standard output; resolves when it can take more. */
-  write(text: string): Promise<void>;
+  write(output: string | Uint8Array): Promise<void>;
   /** Writes a line to standard error. */
   warn(line: string): void;
   /** Shows a line that the next one replaces; an empty one removes it. Only on a terminal. */

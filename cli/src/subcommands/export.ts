@@ -12,7 +12,10 @@ export function exportCommand(terminal: Terminal): Command {
     )
     .argument('<data>', 'the data folder, or a PostgreSQL URL')
     .argument('<table>', 'the name of the table')
-    .addOption(new Option('--format <format>', 'the format').choices(['csv', 'ndjson', 'json']).default('csv'))
+    .addOption(new Option('--format <format>', 'the format').choices(['csv', 'ndjson', 'json', 'avro']).default('csv'))
+    .addOption(
+      new Option('--compression <codec>', 'for Avro (default: deflate)').choices(['deflate', 'snappy', 'null']),
+    )
     .option('--at <offset|time>', 'the rows after this batch, or at this time')
     .option('--bom', 'begin with a byte order mark, by which Excel recognises UTF-8')
     .addOption(
@@ -27,6 +30,7 @@ export function exportCommand(terminal: Terminal): Command {
       examples({
         'For a spreadsheet': 'memoir export ./data tasks --bom > tasks.csv',
         'For a database': 'memoir export ./data tasks --plain > tasks.csv',
+        'For Avro tools': 'memoir export ./data tasks --format avro > tasks.avro',
         'The rows as they were, to import them again':
           'memoir export ./data tasks --format ndjson --at 1200 > tasks.ndjson',
       }),

@@ -8,9 +8,9 @@ import type { Terminal } from '../output/terminal.js';
 export function importCommand(terminal: Terminal): Command {
   const command = new Command('import')
     .description(
-      'Write the rows of a CSV, TSV, NDJSON or JSON file to a table: all of them, or none if a line is refused. An ' +
-        'interrupted import goes on where it was when you repeat the command. While the program runs, it must have ' +
-        'opened a control socket.',
+      'Write the rows of a CSV, TSV, NDJSON, JSON or Avro file to a table: all of them, or none if a line is ' +
+        'refused. An interrupted import continues when you repeat the command. While the program runs, it must ' +
+        'have opened a control socket.',
     )
     .argument('<data>', 'the data folder, or a PostgreSQL URL')
     .argument('<table>', 'the name of the table')

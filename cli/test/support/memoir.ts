@@ -21,6 +21,8 @@ interface Session {
   readonly input?: AsyncIterable<Uint8Array>;
   /** Called with each text that is written. */
   readonly onWrite?: (text: string) => void;
+  /** Receives binary output, which is not part of `out`. */
+  readonly onBytes?: (bytes: Uint8Array) => unknown;
   readonly onProgress?: (line: string) => unknown;
 }
 
@@ -37,9 +39,11 @@ export async function memoirIn(session: Session, ...args: readonly string[]): Pr
     input: session.input ?? nothing(),
     progress: (line) => void session.onProgress?.(line),
     warn: (line) => (err += `${line}\n`),
-    async write(text) {
-      out += text;
-      session.onWrite?.(text);
+    async write(output) {
+      if (typeof output === 'string') {
+        out += output;
+        session.onWrite?.(output);
+      } else session.onBytes?.(output);
       await Promise.resolve();
     },
   };

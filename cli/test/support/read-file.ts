@@ -26,7 +26,7 @@ export async function readRows(
   async function* input(): AsyncGenerator<Uint8Array> {
     yield await Promise.resolve(Buffer.from(content));
   }
-  const file = await openInput('-', reading.encoding, input());
+  const file = await openInput('-', reading.encoding, input(), reading.format);
   const rows: InputRow[] = [];
   for await (const row of await rowsOf(file, table, reading)) rows.push(row);
   return rows;

@@ -110,7 +110,8 @@ function fieldReaders(type: avsc.Type): readonly RowReader[] {
   return (type as avsc.types.RecordType).fields.map((field) => avscReader(field.type));
 }
 
-function avscReader(type: avsc.Type): RowReader {
+/** Decodes by an avsc type, and reports malformed bytes as `Damaged`. */
+export function avscReader(type: avsc.Type): RowReader {
   return (from) => {
     const { byteOffset } = from.bytes;
     const found = decode(type, from, byteOffset);

@@ -1,5 +1,5 @@
 import { fromEnumValue } from '../shapes/enum-value.js';
-import { avroName } from '../shapes/avro-names.js';
+import { avroName, fromAvroName } from '../shapes/avro-names.js';
 import type { EnumValue, FieldShape, ScalarShape, Shape } from '../shapes/shape.js';
 
 /** An Avro schema as plain data. The attribute `memoir` marks types that Avro lacks; other tools ignore it. */
@@ -98,4 +98,13 @@ export class AvroSchemaBuilder {
 function symbolOf(value: EnumValue): string {
   const literal = fromEnumValue(value);
   return typeof literal === 'string' ? avroName(literal) : `_xof_${typeof literal}${avroName(`_${literal}`)}`;
+}
+
+/** The literal that `symbolOf` has turned into a symbol. */
+export function fromSymbol(symbol: string): string | number | boolean | bigint {
+  const [, type, escaped = symbol] = /^_xof_(boolean|number|bigint)_(.+)$/.exec(symbol) ?? [];
+  const text = fromAvroName(escaped);
+  if (type === 'boolean') return text === 'true';
+  if (type === 'number') return Number(text);
+  return type === 'bigint' ? BigInt(text) : text;
 }

@@ -45,6 +45,8 @@ interface RecordClass extends TapType {
 export const types = avsc.types as unknown as {
   readonly StringType: TypeClass<TapType>;
   readonly BytesType: TypeClass<TapType>;
+  readonly FixedType: TypeClass<TapType>;
+  readonly IntType: TypeClass<TapType>;
   readonly LongType: TypeClass<TapType>;
   readonly DoubleType: TypeClass<TapType>;
   readonly EnumType: TypeClass<TapType>;

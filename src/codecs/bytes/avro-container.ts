@@ -7,7 +7,9 @@ import { hash128 } from './hash128.js';
 // Avro object container files (Avro 1.11, "Object Container Files") with codec `null`. A file is a header (magic, a map
 // of names to bytes, a sync marker) and blocks: a count of objects, a size in bytes, the data, the sync marker again.
 
-const MAGIC = Uint8Array.of(0x4f, 0x62, 0x6a, 0x01); // Obj 1
+/** The first bytes of every container file. */
+export const MAGIC = Uint8Array.of(0x4f, 0x62, 0x6a, 0x01); // Obj 1
+/** The length of a sync marker. */
 export const SYNC_BYTES = 16;
 const SCHEMA = 'avro.schema';
 const CODEC = 'avro.codec';
@@ -37,12 +39,15 @@ export interface ContainerBlock {
 /**
  * Encodes the header of a container file. The sync marker is a hash of the rest, and names are sorted, so that equal
  * contents make equal files.
+ *
+ * @param codec the compression that the caller applies to blocks. Logs and snapshots have none.
  */
 export function containerHead(
   schema: string,
   notes: Readonly<Record<string, string>>,
+  codec = 'null',
 ): { readonly bytes: Uint8Array; readonly sync: Uint8Array } {
-  const metadata: Readonly<Record<string, string>> = { ...notes, [SCHEMA]: schema, [CODEC]: 'null' };
+  const metadata: Readonly<Record<string, string>> = { ...notes, [SCHEMA]: schema, [CODEC]: codec };
   const names = Object.keys(metadata).sort();
   const to = new ByteWriter(1024);
   to.fixed(MAGIC);

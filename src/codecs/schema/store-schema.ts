@@ -32,10 +32,12 @@ export interface StoreSchema {
   readonly writer?: WriterNote | undefined;
 }
 
+/** The Avro namespace of the types in a table's rows. */
 export function tableNamespace(table: string): string {
   return `memoir.${avroName(table)}`;
 }
 
+/** The Avro namespace of the types in an event's data. */
 export function eventNamespace(type: string): string {
   return `memoir.events.${avroName(type)}`;
 }

@@ -16,6 +16,12 @@ export function avroName(name: string): string {
   return name.replace(INVALID, escape);
 }
 
+/** Reverses `avroName`. */
+export function fromAvroName(name: string): string {
+  if (name === '_x_') return '';
+  return name.replace(/_x([\da-f]+)_/g, (_, hex: string) => String.fromCodePoint(Number.parseInt(hex, 16)));
+}
+
 function escape(character: string): string {
   return `_x${character.codePointAt(0)!.toString(16)}_`;
 }

@@ -25,7 +25,7 @@ it('keeps a backup of PostgreSQL up to date through a restart and an erasure, an
   const lines: string[] = [];
   const printed = (text: string) => expect.poll(() => lines.join('\n'), { timeout: 20_000 }).toContain(text);
   const running = run(['backup', server.url, backup, '--log', 'people', '--every', '0.02'], {
-    write: (text) => Promise.resolve(void lines.push(text)),
+    write: (text) => Promise.resolve(void lines.push(String(text))),
     warn: (line) => lines.push(line),
     progress: () => undefined,
     columns: undefined,
