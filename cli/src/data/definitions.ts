@@ -82,7 +82,8 @@ export async function loadDefinitions(path: string): Promise<Program> {
     const advice = isSource ? '. Give the compiled file, or set NODE_OPTIONS to "--import tsx"' : '';
     throw new Failure(EXIT.usage, `cannot load ${path}: ${message}${advice}`);
   });
-  const exported = { ...(module['default'] as object | undefined), ...module } as Readonly<Record<string, unknown>>;
+  const exported = { ...(module['default'] as object | undefined), ...module } as Record<string, unknown>;
+  if (exported['events'] !== undefined) exported['tables'] ??= {};
   if (typeof exported['tables'] !== 'object' || exported['tables'] === null)
     throw new Failure(
       EXIT.usage,
