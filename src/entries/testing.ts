@@ -5,6 +5,7 @@ export {
   type Outcome,
   type Thrown,
 } from '../tools/testing/decider-specification.js';
+export { checkPipeline } from '../tools/testing/check-pipeline.js';
 export { fsmContract, type Check, type FsmContractOptions } from '../tools/testing/fsm-contract.js';
 export { byteLogContract, type ByteLogContractOptions } from '../tools/testing/log-contract/byte-log-contract.js';
 export type { LogPlace, SecondWriter } from '../tools/testing/log-contract/log-check.js';

@@ -97,6 +97,7 @@ export interface ErrorFields {
     | 'NodeFolder'
     | 'DependencyChanged'
     | 'ProjectionDiffers'
+    | 'HiddenState'
     | 'LogRewound'
     | 'MirrorFailed'
     | 'EventsLost'

@@ -28,6 +28,7 @@ import { modifyingCaller } from './features/modifying-caller.js';
 import { partialReads } from './features/partial-reads.js';
 import { pending } from './features/pending.js';
 import { personalFields } from './features/personal-fields.js';
+import { pipelines } from './features/pipelines.js';
 import { projections } from './features/projections.js';
 import { rebuilds } from './features/rebuilds.js';
 import { recordedCommands } from './features/recorded-commands.js';
@@ -68,6 +69,7 @@ export const features = [
   projections,
   rebuilds,
   followingProjections,
+  pipelines,
   effects,
   timers,
   liveQueries,

@@ -9,7 +9,7 @@ import type { ProjectionDefinition } from './definition/projection.js';
 import { UntypedTableReader } from '../../projections/views/table-reader.js';
 import type { TableState } from '../../projections/tables/table-state.js';
 import { ERASURE_SEQUENCE } from '../../log/erasure-batch.js';
-import { insertBatches, tablesForRebuild } from './build/standalone-projection.js';
+import { insertBatches, tablesForRebuild, type StandaloneProjection } from './build/standalone-projection.js';
 import { HEAD_SCOPE } from './build/table-replacement.js';
 import { emptyState } from './new-build.js';
 import type { ProjectionParts } from './projections-feature.js';
@@ -44,6 +44,8 @@ export function checkProjection(
   const compareWithLog = (): Difference | undefined => compare(log.read(1, owner.log.head));
   const isErased = metadata.sequences.has(ERASURE_SEQUENCE);
   if (definition.from === 'rows') {
+    // Inserts cannot reveal what a pipeline remembers about a row, since each row occurs once.
+    if (definition.pipeline !== undefined && log.floor === 1 && !isErased) compareWithLog();
     const difference = compare(insertsOf(definition, owner));
     // Folds from rows may depend on the order of their input, so agreeing with the log is enough.
     if (difference === undefined || (log.floor === 1 && !isErased && compareWithLog() === undefined)) return undefined;
@@ -78,7 +80,7 @@ function checkAfterErasure(name: string, compare: () => Difference | undefined):
     const why = `whose table ${difference.table.name} differs from a new fold, because of an erasure or a fault`;
     return skippedProjection(name, 'Erased', `${why}: \`rebuild\` corrects it`);
   } catch (error) {
-    if (!(error instanceof MemoirError)) throw error;
+    if (!(error instanceof MemoirError) || error.reason === 'HiddenState') throw error;
     return skippedProjection(name, 'Erased', `which cannot be folded again after an erasure (${error.message})`);
   }
 }
@@ -89,11 +91,36 @@ function rowsOf(table: TableState, { retention, log }: ProjectionParts): Iterabl
   return new UntypedTableReader(table, { ...HEAD_SCOPE, version, snapshotVersion: () => version }).scan();
 }
 
-function* insertsOf({ sources }: ProjectionDefinition, owner: ProjectionParts): Iterable<AnyBatch> {
+function* insertsOf({ sources, pipeline }: ProjectionDefinition, owner: ProjectionParts): Iterable<AnyBatch> {
   const { engine, log } = owner;
   for (const name of sources.keys()) {
     const table = engine.tables.get(name)!;
-    yield* insertBatches(table, rowsOf(table, owner), { offset: log.head, at: log.lastAt });
+    const last = { offset: log.head, at: log.lastAt };
+    // A pipeline gets a batch for each row, so that it resumes between any two.
+    if (pipeline === undefined) yield* insertBatches(table, rowsOf(table, owner), last);
+    else for (const row of rowsOf(table, owner)) yield* insertBatches(table, [row], last);
+  }
+}
+
+/** @throws `Defect` if a pipeline has state outside its tables */
+function foldAgain(
+  definition: ProjectionDefinition,
+  owner: ProjectionParts,
+  batches: Iterable<AnyBatch>,
+): StandaloneProjection {
+  const tables = tablesForRebuild(definition, owner.engine);
+  const state = emptyState(owner, definition, tables);
+  if (definition.pipeline === undefined) {
+    for (const batch of batches) state.buildFold(batch);
+    return state;
+  }
+  const resuming = emptyState(owner, definition, tables);
+  try {
+    definition.pipeline.compareRuns(state, resuming, batches);
+    return state;
+  } finally {
+    state.unsubscribe();
+    resuming.unsubscribe();
   }
 }
 
@@ -103,8 +130,7 @@ function compareWithFold(
   batches: Iterable<AnyBatch>,
 ): Difference | undefined {
   const { engine, retention, log } = owner;
-  const state = emptyState(owner, definition, tablesForRebuild(definition, engine));
-  for (const batch of batches) state.buildFold(batch);
+  const state = foldAgain(definition, owner, batches);
   const version = retention.versions.at(log.head);
   for (const name of definition.tables.keys()) {
     const table = engine.tables.get(name)!;
@@ -130,7 +156,7 @@ export function isClose(a: unknown, b: unknown): boolean {
   return isPlainObject(a) && isPlainObject(b) && Object.keys({ ...a, ...b }).every((name) => isClose(a[name], b[name]));
 }
 
-function howItDiffers(stored: Difference['stored'], folded: Difference['folded']): string {
+export function howItDiffers(stored: Difference['stored'], folded: Difference['folded']): string {
   if (stored === undefined) return 'is missing';
   if (folded === undefined) return 'should not exist';
   const fields = Object.keys({ ...stored, ...folded }).filter((name) => !isClose(stored[name], folded[name]));

@@ -7,6 +7,7 @@ import type { OpenTransaction } from '../../txn/transaction.js';
 import { changeOf } from '../../txn/writes/row-change.js';
 import { MIXED, type DependencyChange, type DependencySources } from './build/dependency-record.js';
 import { markMissed, withReaders } from './build/projection-versions.js';
+import type { PipelineRun } from './definition/pipeline-contract.js';
 import type { ProjectionDefinition } from './definition/projection.js';
 import { foldGuarded, foldOne, runnable, type Runnable } from './run-folds.js';
 
@@ -15,6 +16,7 @@ export interface ProjectorSettings extends DependencySources {
   readonly development: boolean;
   /** Folds every n-th batch twice and compares the results; 0 for never. */
   readonly purityCheckEvery: number;
+  readonly onError: (error: MemoirError) => void;
 }
 
 /** Marks the batch that replaced a projection, until that batch is in the log. */
@@ -54,6 +56,11 @@ export class Projector {
 
   get definitions(): readonly ProjectionDefinition[] {
     return this.#all.map(({ definition }) => definition);
+  }
+
+  /** The run of the pipeline, if this folds one. A pipeline is always the only projection of its projector. */
+  get pipeline(): PipelineRun | undefined {
+    return this.#all[0]?.pipeline;
   }
 
   has(projection: string): boolean {
@@ -146,7 +153,7 @@ export class Projector {
     const { savepoint } = engine;
     const { bytes, changes: count } = tx;
     const changes = this.#fold(tx, own, events);
-    if (purityCheckEvery === 0 || offset % purityCheckEvery !== 0) return changes;
+    if (purityCheckEvery === 0 || offset % purityCheckEvery !== 0 || this.pipeline !== undefined) return changes;
     engine.rollback(savepoint);
     tx.bytes = bytes;
     tx.changes = count;

@@ -45,6 +45,7 @@ async function* foldAll(
     }
   } finally {
     release();
+    state.unsubscribe();
   }
 }
 
@@ -53,7 +54,8 @@ function folded(state: StandaloneProjection, batch: AnyBatch): AnyBatch {
   const { offset, at, id, hasGeneratedId, meta } = batch;
   let changes: readonly AnyChange[] = [];
   const take = (made: readonly AnyChange[]): void => void (changes = made);
-  if (foldError(() => state.fold(batch, take)) !== undefined) state.skip(batch, take);
+  if (state.definition.pipeline !== undefined) state.fold(batch, take);
+  else if (foldError(() => state.fold(batch, take)) !== undefined) state.skip(batch, take);
   // Nobody reads the past of this state.
   state.engine.trim(state.engine.version, Infinity);
   return createBatch({ offset, at, id, hasGeneratedId, meta: withoutRecording(meta), changes, events: NO_EVENTS });

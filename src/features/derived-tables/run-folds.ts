@@ -13,6 +13,7 @@ import { seededRandom } from '../../txn/seeded-random.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { UntypedTableWriter } from '../../txn/writes/table-writer.js';
 import { DependencyRecord, type DependencySources } from './build/dependency-record.js';
+import type { PipelineRun } from './definition/pipeline-contract.js';
 import type { FoldedBatch } from './definition/projection-types.js';
 import type { AnyFold, ProjectionDefinition } from './definition/projection.js';
 import { withoutRecording } from '../../log/command-record.js';
@@ -71,11 +72,12 @@ export interface Runnable {
   readonly record: DependencyRecord;
   /** The indexes that its folds have read so far. */
   readonly indexesRead: Set<IndexDefinition>;
+  readonly pipeline: PipelineRun | undefined;
 }
 
 export function runnable(
   definition: ProjectionDefinition,
-  settings: DependencySources & { readonly development: boolean },
+  settings: DependencySources & { readonly development: boolean; readonly onError: (error: MemoirError) => void },
   onRead: () => void,
 ): Runnable {
   const Context = FoldContext.of(definition, onRead);
@@ -87,13 +89,14 @@ export function runnable(
   return {
     definition,
     Context: settings.development ? withProtectedTables(Context, names) : Context,
-    label: `a fold of ${definition.name}`,
+    label: `${definition.pipeline === undefined ? 'a fold of' : 'the pipeline'} ${definition.name}`,
     versionSequence: versionSequence(definition.name),
     get record() {
       if (known.version !== history?.version) known = newRecord();
       return known.record;
     },
     indexesRead: new Set(),
+    pipeline: definition.pipeline?.newRun(settings.onError),
   };
 }
 
@@ -113,12 +116,28 @@ export function foldGuarded(
 }
 
 export function foldOne(
-  { definition, Context }: Runnable,
+  one: Runnable,
   tx: OpenTransaction,
   changes: readonly AnyChange[],
   events: readonly AnyEvent[],
 ): void {
-  let context: FoldContext | undefined;
+  const { pipeline } = one;
+  if (pipeline === undefined) return foldItems(one, tx, changes, events);
+  try {
+    pipeline.enter(new one.Context(tx, one.definition.name), tx.offset);
+    foldItems(one, tx, changes, events);
+  } finally {
+    pipeline.leave();
+  }
+}
+
+function foldItems(
+  { definition, Context, pipeline }: Runnable,
+  tx: OpenTransaction,
+  changes: readonly AnyChange[],
+  events: readonly AnyEvent[],
+): void {
+  let context: FoldContext | PipelineRun | undefined = pipeline;
   const { offset, at, id, development } = tx;
   const meta = withoutRecording(tx.meta);
   const batch = { offset, at, id, meta: development ? watchedCopy(meta, tx, definition) : meta };
@@ -144,7 +163,7 @@ function watchedCopy<A extends object>(value: A, { warn }: OpenTransaction, { na
 function run(
   { name }: ProjectionDefinition,
   fold: AnyFold,
-  context: FoldContext,
+  context: FoldContext | PipelineRun,
   item: AnyChange | AnyEvent,
   batch: FoldedBatch,
 ): void {

@@ -31,6 +31,7 @@ import type { FullSettings } from '../full-settings.js';
 import type { ProjectOptions } from '../types/readable-store.js';
 import { ProjectionFollower } from './projected-store.js';
 import {
+  discard,
   projectionMetadata,
   type FollowPlan,
   type Hold,
@@ -49,13 +50,19 @@ export async function followStore(
   given: unknown,
   options: ProjectOptions,
 ): Promise<ProjectionFollower<Tables>> {
-  checkOptions('project', options, ['snapshot', 'batches', 'keep', 'hold', 'retry', 'parkedMax']);
+  checkOptions('project', options, ['snapshot', 'batches', 'keep', 'hold', 'retry', 'parkedMax', 'catchUp']);
   const { streams, settings, engine, log } = source;
   streams.checkOpen();
   const definition = projectionOf('projection', given);
   checkSources('projection', definition, definitionsOf(engine), new Set(settings.events.keys()));
   const plan = resolveFollowPlan(options, settings.onError);
-  const { snapshot } = options;
+  const { snapshot, catchUp = false } = options;
+  if (typeof catchUp !== 'boolean')
+    throw new MemoirError('OptionInvalid', `catchUp must be true or false, got ${show(catchUp)}`);
+  const isPipeline = definition.pipeline !== undefined;
+  if (isPipeline && (options.retry ?? options.parkedMax) !== undefined)
+    throw new MemoirError('OptionInvalid', 'retry and parkedMax do not apply to a pipeline, which stops at an error');
+  const { head } = log;
   const keep = options.keep === undefined ? settings.keep : copyGraph(options.keep);
   checkKeep(keep);
   const stamp = log.stamp();
@@ -67,12 +74,15 @@ export async function followStore(
     // The source may have closed or been restored while the state was built.
     streams.checkOpen();
     if (stamp.wasRestored) throw buildAborted(definition.name);
-    return new ProjectionFollower(
-      { source, older, ...createProjectionParts(source, start, keep), start, plan, build },
-      followStore,
-    );
+    const prepared = { source, older, ...createProjectionParts(source, start, keep), start, plan, build };
+    if (!catchUp && !isPipeline) return new ProjectionFollower({ ...prepared, waiter: undefined }, followStore);
+    let follower: ProjectionFollower<Tables>;
+    await new Promise<void>((resolve, reject) => {
+      follower = new ProjectionFollower({ ...prepared, waiter: { head, resolve, reject } }, followStore);
+    });
+    return follower!;
   } catch (error) {
-    start.hold.release();
+    discard(start);
     throw error;
   }
 }
@@ -86,7 +96,7 @@ async function betweenErasures(source: FullParts, build: () => Promise<StartStat
     try {
       const built = await build();
       if (!stamp.wasErased) return built;
-      built.hold.release();
+      discard(built);
     } catch (error) {
       // An erasure by another process changes the log, or makes the store open it again, before the store knows of it.
       if (error instanceof MemoirError && ['LineageChanged', 'StoreClosed'].includes(error.code))
@@ -110,7 +120,8 @@ async function buildState(
   const stop = (): void => stopped.abort();
   const leave = source.feed.add({ deliver: () => undefined, reset: stop, end: stop });
   const wait = (ms: number): Promise<void> => platform.wait(ms, stopped.signal);
-  const build = newBuild(source, older, empty, { sliceMs: SLICE_MS, signal, wait, retryPolicy: plan });
+  const retryPolicy = definition.pipeline === undefined ? plan : undefined;
+  const build = newBuild(source, older, empty, { sliceMs: SLICE_MS, signal, wait, retryPolicy });
   const hold = holdBatches(source, definition, () => build.head);
   const stopListening = onAbort(signal, () => {
     stop();
@@ -124,7 +135,7 @@ async function buildState(
     const rows = await hashRows(state.engine, source.settings.stateHash, platform);
     return { state, rows, head, at, parked, hold };
   } catch (error) {
-    hold.release();
+    discard({ state: empty, hold });
     throw error;
   } finally {
     leave();

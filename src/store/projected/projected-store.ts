@@ -2,7 +2,7 @@ import type { NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import { detached } from '../../platform/async/async-context.js';
 import type { Abort } from '../../platform/async/abort.js';
-import { checkOptions, type MemoirError } from '../../platform/errors.js';
+import { checkOptions, MemoirError } from '../../platform/errors.js';
 import { createBatch, type AnyBatch, type AnyChange } from '../../log/batch.js';
 import { NO_EVENTS } from '../../log/format/batch-coder.js';
 import type { Listener } from '../../log/memory/feed.js';
@@ -25,16 +25,18 @@ import { CHECK_PROJECTIONS, StoreReader } from '../store-reader.js';
 import type { ProjectedStore, ProjectOptions } from '../types/readable-store.js';
 import { checkProjection, skippedProjection } from '../../features/derived-tables/check-projection.js';
 import {
+  discard,
   projectionMetadata,
+  type CatchUpWaiter,
   type Hold,
   type ProjectedStart,
   type ProjectionState,
   type StartState,
 } from './projection-start.js';
 import { Restart } from './restart.js';
-import type { Parked } from '../../features/derived-tables/build/parked-batches.js';
+import { buildAborted } from '../../features/derived-tables/build/online-build.js';
+import { withParked, type Parked } from '../../features/derived-tables/build/parked-batches.js';
 import { retry, foldError } from '../../features/derived-tables/build/fold-retry.js';
-import { withParked } from '../../features/derived-tables/build/parked-batches.js';
 import { StandaloneProjection } from '../../features/derived-tables/build/standalone-projection.js';
 import { approximateBytes } from '../../features/encoding/stored-batches.js';
 import { parkedSequences } from '../../txn/metadata/reserved-sequences.js';
@@ -61,6 +63,8 @@ export class ProjectionFollower<S extends Tables>
   #parked: readonly Parked[];
   #hold: Hold;
   #failure: MemoirError | undefined;
+  /** The caller of `project`, while it waits. It gets a failure instead of `onError`. */
+  #waiter: CatchUpWaiter | undefined;
   /** True if `replay` has changed the folds, so that earlier batches were folded by others. */
   #hasMixedFolds = false;
   readonly #closing = new AbortController();
@@ -86,6 +90,7 @@ export class ProjectionFollower<S extends Tables>
     });
     this.#start = start;
     this.#parts = parts;
+    this.#waiter = start.waiter;
     this.#state = state.state;
     this.#definition = state.state.definition;
     this.#parked = state.parked;
@@ -148,6 +153,7 @@ export class ProjectionFollower<S extends Tables>
   override close(): void {
     if (this.#isOver()) return;
     this.#closing.abort();
+    this.#waiter?.reject(new MemoirError('StoreClosed', `the store closed before ${this.#definition.name} caught up`));
     this.#restart.close();
     for (const leave of this.#leave) leave();
     this.#erasures.close();
@@ -155,6 +161,7 @@ export class ProjectionFollower<S extends Tables>
     this.#wake();
     this.#parts.streams.close();
     this.#parts.log.close();
+    this.#state.unsubscribe();
   }
 
   async replay(offset: number, next?: unknown): Promise<void> {
@@ -170,6 +177,7 @@ export class ProjectionFollower<S extends Tables>
   async #follow(): Promise<void> {
     try {
       while (!this.#isOver()) {
+        this.#beginTurn();
         if (this.#isOutdated) await this.#work.run(() => this.#rebuild());
         else if (this.lag > 0) await this.#work.run(() => this.#foldSome());
         else await this.#nextBatch();
@@ -179,9 +187,25 @@ export class ProjectionFollower<S extends Tables>
       if (this.#isOver()) return;
       this.#failure = error as MemoirError;
       this.#parts.feed.failure = storeFailedError(error);
-      this.#parts.settings.onError(error);
+      if (this.#waiter === undefined) this.#parts.settings.onError(error);
+      else this.#waiter.reject(error);
       this.close();
     }
+  }
+
+  /** Keeps a pipeline subscribed, and resolves `project` once the projection has caught up. */
+  #beginTurn(): void {
+    if (!this.#isOutdated) this.#withoutWrites(() => this.#state.subscribe(this.head, () => this.#wake()));
+    if (this.#waiter === undefined) return;
+    if (this.#isOutdated) throw buildAborted(this.#definition.name);
+    if (this.head < this.#waiter.head) return;
+    this.#waiter.resolve();
+    this.#waiter = undefined;
+  }
+
+  /** Folds must write neither to this store nor to the source. */
+  #withoutWrites(work: () => void): void {
+    this.#start.source.transactions.forbidDuring(() => this.#parts.transactions.forbidDuring(work));
   }
 
   /** Waits for a batch. Having folded everything, the projection stops holding batches, unless `hold` is set. */
@@ -212,10 +236,11 @@ export class ProjectionFollower<S extends Tables>
     });
   }
 
-  /** Folds a batch, retries as the plan says, and skips it if that fails. */
+  /** Folds a batch, retries as the plan says, and skips it if that fails. A pipeline has only one attempt. */
   async #foldNext(batch: AnyBatch, correction?: Correction): Promise<void> {
     const fold = (): void =>
       this.#apply(batch, (take) => this.#state.fold(batch, take, correction), correction?.sequences);
+    if (this.#state.definition.pipeline !== undefined) return fold();
     const first = foldError(fold);
     if (first === undefined) return;
     const tries = retry(this.#start.plan, first, fold);
@@ -238,8 +263,8 @@ export class ProjectionFollower<S extends Tables>
   }
 
   #apply({ offset, at, id, hasGeneratedId, meta }: AnyBatch, work: Work, sequencesOf: Sequences | undefined): void {
-    const { transactions, engine, metadata } = this.#parts;
-    const { committer, source } = this.#start;
+    const { engine, metadata } = this.#parts;
+    const { committer } = this.#start;
     let made: AnyBatch | undefined;
     const folding = (): void =>
       work((changes) => {
@@ -256,8 +281,7 @@ export class ProjectionFollower<S extends Tables>
         });
         committer.prepare(made);
       });
-    // Folds must write neither to this store nor to the source.
-    source.transactions.forbidDuring(() => transactions.forbidDuring(folding));
+    this.#withoutWrites(folding);
     metadata.apply(made!);
     committer.commit(made!, engine.version, approximateBytes(made!));
   }
@@ -285,7 +309,7 @@ export class ProjectionFollower<S extends Tables>
       if (!before.isOutdated) this.#definition = before.definition;
       throw error;
     }
-    if (this.#isOver() || this.#isRestored()) return built.hold.release();
+    if (this.#isOver() || this.#isRestored()) return discard(built);
     // Before the new state is adopted, since a listener that hears of the reset may close the projection.
     this.#hold.release();
     this.#hold = this.#heldBy(built);
@@ -333,18 +357,16 @@ export class ProjectionFollower<S extends Tables>
     streams.checkOpen();
     if (this.#isRestored()) return;
     const parked = this.#parked.filter((one) => one.offset <= before);
-    this.#take({ state: this.#stateOn(made, definition), rows, head: before, at, parked });
-  }
-
-  #stateOn(engine: Engine, definition: ProjectionDefinition): StandaloneProjection {
-    const { settings } = this.#parts;
-    return new StandaloneProjection({ engine, definition, settings });
+    const state = new StandaloneProjection({ engine: made, definition, settings });
+    this.#take({ state, rows, head: before, at, parked });
   }
 
   #take(reached: ProjectionState): void {
-    const { engine, definition } = reached.state;
+    const { engine } = reached.state;
+    this.#state.unsubscribe();
+    this.#state = reached.state;
     // `adopt` moves the tables into the store's own engine.
-    this.#state = this.#stateOn(this.#parts.engine, definition);
+    this.#state.engine = this.#parts.engine;
     this.#parked = reached.parked;
     this.#restart.end();
     const { head, at } = reached;

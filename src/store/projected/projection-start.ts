@@ -19,6 +19,13 @@ export interface FollowPlan extends RetryPolicy {
   readonly hold: boolean;
 }
 
+export interface CatchUpWaiter {
+  /** The head of the source when `project` was called. */
+  readonly head: number;
+  resolve(): void;
+  reject(error: unknown): void;
+}
+
 export interface ProjectedStart {
   /** The store that is followed. */
   readonly source: FullParts;
@@ -29,6 +36,8 @@ export interface ProjectedStart {
   readonly committer: Committer;
   readonly start: StartState;
   readonly plan: FollowPlan;
+  /** Set if the caller of `project` waits for the projection to catch up. */
+  readonly waiter: CatchUpWaiter | undefined;
   /** Builds a new state from the source. When the signal aborts, it stops holding batches there. */
   readonly build: (definition: ProjectionDefinition, signal?: AbortSignal) => Promise<StartState>;
 }
@@ -47,6 +56,12 @@ export interface ProjectionState {
 /** A state to start from, with a hold on the batches after it. */
 export interface StartState extends ProjectionState {
   readonly hold: Hold;
+}
+
+/** Releases a state that will not be used. */
+export function discard({ state, hold }: Pick<StartState, 'state' | 'hold'>): void {
+  hold.release();
+  state.unsubscribe();
 }
 
 /** Keeps the batches in the source that a projection has yet to fold. */

@@ -29,6 +29,11 @@ export interface ProjectOptions {
    * or from the current rows, depending on its `from` option.
    */
   readonly snapshot?: VerifiedSnapshot;
+  /**
+   * Makes `project` wait until the projection has reached the head that the store had at the call. If the projection
+   * stops before that, `project` rejects with its failure. Default: false, but `project` always waits for a pipeline.
+   */
+  readonly catchUp?: boolean;
   /** Batches folded per turn of the event loop. Default: 256. */
   readonly batches?: number;
   /** How much history the projection keeps. Default: as much as the store. */
@@ -114,17 +119,20 @@ export interface ReadableStore<S extends Tables, E extends Events = NoEvents, Ti
    * to compare their tables. The time is linear in the number of rows and retained batches. It warns of each
    * projection that it cannot verify.
    *
-   * @throws `Defect`, with the reason `ProjectionDiffers` for a projection; `ProjectionFailed` if a fold throws
+   * @throws `Defect`, with the reason `ProjectionDiffers` for a projection, or `HiddenState` for a pipeline that gives
+   *   other rows when it resumes; `ProjectionFailed` if a fold throws
    */
   check(): void;
   /**
    * Starts a projection that follows this store at its own pace, outside its transactions, with tables of its own.
    *
-   * @param projection created by `projection`; it may read and follow any of the store's tables
-   * @returns (a promise of) the projection as a read-only store, once its initial state is built
+   * @param projection created by `projection` or `pipeline`; it may read and follow any of the store's tables
+   * @returns (a promise of) the projection as a read-only store. It may still be empty or behind the store, unless it
+   *   is a pipeline or you pass `catchUp: true`
    * @throws (rejects) `DefinitionInvalid`; `OffsetCompacted` if batches that it is built from are gone;
    *   `ProjectionStale` for a snapshot of another version, `LineageChanged` for one of another log, `OffsetInFuture`
-   *   for one that is ahead; `WaitAborted` if the store is restored in the meantime
+   *   for one that is ahead; `WaitAborted` if the store is restored in the meantime; `ProjectionFailed` or
+   *   `ImpureFold` if it stops while the call waits
    */
   project<O extends Tables, P extends Tables>(
     projection: Projection<O, P>,

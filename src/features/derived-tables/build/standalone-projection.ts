@@ -42,16 +42,16 @@ export class SourceCopyNeeded extends Error {}
  * folds read none; building without copies takes half the time.
  */
 export class StandaloneProjection {
-  readonly engine: Engine;
+  /** Replaced when another engine adopts the tables. */
+  engine: Engine;
   readonly definition: ProjectionDefinition;
-  readonly #parts: StandaloneProjectionParts;
+  readonly #settings: StandaloneProjectionParts['settings'];
   readonly #projector: Projector;
   readonly #hasSources: boolean;
   #needsCopy = false;
 
-  constructor(parts: StandaloneProjectionParts) {
-    this.#parts = parts;
-    const { engine, definition, settings } = parts;
+  constructor({ engine, definition, settings }: StandaloneProjectionParts) {
+    this.#settings = settings;
     this.engine = engine;
     this.definition = definition;
     this.#hasSources = [...definition.sources.keys()].every((name) => engine.tables.has(name));
@@ -62,6 +62,8 @@ export class StandaloneProjection {
    * Applies a batch to the copies of the sources, and folds it. @throws `ProjectionFailed`; nothing has changed then
    */
   fold(batch: AnyBatch, prepare: Prepare = () => {}, revision?: Revision): void {
+    // A revision changes the tables before and after the fold, which makes the state of a pipeline's operators stale.
+    if (revision !== undefined) this.unsubscribe();
     this.engine.begin();
     this.#transact(batch, (tx) => {
       const changes = this.#projector.fold(
@@ -71,6 +73,26 @@ export class StandaloneProjection {
       );
       prepare(revision?.after(tx) ?? changes);
     });
+    if (revision !== undefined) this.unsubscribe();
+  }
+
+  /**
+   * Subscribes a pipeline without waiting for its next batch, unless it is subscribed. Does nothing for folds.
+   *
+   * @param offset the last batch that was folded
+   * @param onFailure called when the pipeline fails between batches
+   * @throws `ProjectionFailed` or `ImpureFold` if the pipeline cannot start, or has failed
+   */
+  subscribe(offset: number, onFailure: () => void): void {
+    const { pipeline } = this.#projector;
+    if (pipeline === undefined) return;
+    pipeline.onFailure = onFailure;
+    if (!pipeline.isSubscribed) this.fold({ offset, at: 0, id: undefined, meta: {}, changes: [], events: NO_EVENTS });
+  }
+
+  /** Ends the subscription of a pipeline. Another batch would start a new one. */
+  unsubscribe(): void {
+    this.#projector.pipeline?.unsubscribe();
   }
 
   /** Applies a batch to the copies of the sources, but does not fold it. */
@@ -117,8 +139,8 @@ export class StandaloneProjection {
   }
 
   #transact(batch: AnyBatch, work: (tx: OpenTransaction) => void): void {
-    const { engine, settings } = this.#parts;
-    const tx = transactionFor(batch, engine, settings);
+    const { engine } = this;
+    const tx = transactionFor(batch, engine, this.#settings);
     try {
       work(tx);
     } catch (error) {

@@ -23,6 +23,11 @@ export function resolveProjections(
   const definitions = new Map(base);
   for (const [i, projection] of all.entries()) {
     const path = `projections.${i}`;
+    if (projection.pipeline !== undefined)
+      throw invalid(
+        path,
+        `${projection.name} is a pipeline, which cannot run in transactions. Pass it to store.project`,
+      );
     if (all.slice(0, i).some(({ name }) => name === projection.name))
       throw invalid(path, `another projection is also named ${show(projection.name)}. Rename one of them`);
     for (const [name, definition] of projection.tables) {
@@ -45,8 +50,13 @@ export function hasSameRows(one: TableDefinition, other: TableDefinition): boole
 }
 
 /** Checks that a projection has the same tables and indexes as the one it replaces. @throws `DefinitionInvalid` */
-export function checkReplacement({ name, tables }: ProjectionDefinition, replacement: unknown): ProjectionDefinition {
+export function checkReplacement(
+  { name, tables, pipeline }: ProjectionDefinition,
+  replacement: unknown,
+): ProjectionDefinition {
   const next = projectionOf('projection', replacement);
+  if ((next.pipeline === undefined) !== (pipeline === undefined))
+    throw invalid('projection', `a pipeline and folds cannot replace each other. Pass ${next.name} to store.project`);
   const isInBoth = ([table, definition]: [string, TableDefinition]): boolean =>
     tables.has(table) && hasSameRows(tables.get(table)!, definition);
   if (next.name !== name || next.tables.size !== tables.size || ![...next.tables].every(isInBoth))
@@ -90,7 +100,7 @@ export function checkIndexes(
 /** Checks that the store has the tables and events that a projection reads. @throws `DefinitionInvalid` */
 export function checkSources(
   path: string,
-  { sources, events }: ProjectionDefinition,
+  { sources, events, pipeline }: ProjectionDefinition,
   definitions: ReadonlyMap<string, TableDefinition>,
   known: ReadonlySet<string>,
 ): void {
@@ -103,7 +113,11 @@ export function checkSources(
   }
   for (const type of events.keys()) {
     if (known.has(type)) continue;
-    throw invalid(`${path}.on.${type}`, `the store has no such event type; it has ${[...known].join(', ') || 'none'}`);
+    const option = pipeline === undefined ? 'on' : 'events';
+    throw invalid(
+      `${path}.${option}.${type}`,
+      `the store has no such event type; it has ${[...known].join(', ') || 'none'}`,
+    );
   }
 }
 

@@ -15,6 +15,7 @@ import { TraversalLimits } from '../../../codecs/values/traversal-limits.js';
 import type { Normalize } from '../../../codecs/values/validate-and-copy.js';
 import { isThenable } from '../../../platform/async/promises.js';
 import { declaredIndexes, indexesNamedIn, type FoldIndex } from './fold-indexes.js';
+import type { PipelineDefinition } from './pipeline-contract.js';
 import type {
   DerivedTables,
   FoldedBatch,
@@ -42,6 +43,8 @@ export interface ProjectionDefinition {
   readonly events: ReadonlyMap<string, AnyFold>;
   readonly indexes: readonly FoldIndex[];
   readonly parameters: FoldParameters;
+  /** Set if the folds feed an RxJS pipeline. */
+  readonly pipeline?: PipelineDefinition;
 }
 
 /** What the result of folds depends on besides their input, as plain data. */
@@ -171,6 +174,17 @@ export function valueProjection<
 /** Defines a projection of `memoir/folds`, whose folds are determined by its parameters. */
 export function readyMadeProjection(options: AnyProjection, parameters: FoldParameters): never {
   return define(options, 'projection', ['tables'], parameters) as never;
+}
+
+/** Defines a projection whose folds feed a pipeline. */
+export function pipelineProjection(
+  options: AnyProjection,
+  pipelineOf: (definition: ProjectionDefinition) => PipelineDefinition,
+): never {
+  const made = define(options, 'pipeline', ['tables']);
+  const definition = definitions.get(made)!;
+  definitions.set(made, { ...definition, pipeline: pipelineOf(definition) });
+  return made as never;
 }
 
 /** @param extra the options that only this kind of projection has */

@@ -148,6 +148,7 @@ export class FollowerErasures {
       throw error;
     } finally {
       history.close();
+      refold.unsubscribe();
     }
   }
 

@@ -131,6 +131,11 @@ export class Refold {
     this.#transact(batch, () => this.#applyToSources(batch));
   }
 
+  /** Ends the subscription of a pipeline. The tables stay readable. */
+  unsubscribe(): void {
+    this.#projector.pipeline?.unsubscribe();
+  }
+
   /** Gives tables of the store the rows that they have here. Default: those of the projections. */
   replaceTables(tx: OpenTransaction, tables: Iterable<string> = this.#owners.keys()): void {
     for (const name of tables) {

@@ -1,0 +1,148 @@
+import { filter, map, share, type OperatorFunction } from 'rxjs';
+
+import type { Row } from '../../../codecs/definitions/index-definition.js';
+import type { KeyOf, RowOf, SchemaInputOf } from '../../../codecs/definitions/table-types.js';
+import type { Written } from '../../../codecs/standard-schema/standard-types.js';
+import { equalPlain } from '../../../codecs/values/equality.js';
+import { MemoirError, show } from '../../../platform/errors.js';
+import type { RowWrite, SavedTable, ScannedRow } from './pipeline-types.js';
+import { PipelineWrite, targetOf, type WriteTarget } from './saved-table.js';
+
+type NewRow<T> = Written<RowOf<T>, SchemaInputOf<T>>;
+
+/**
+ * An RxJS operator that keeps the events of the given types, and narrows their TypeScript type.
+ *
+ * @example
+ * ```ts
+ * import * as t from 'io-ts';
+ * import { createStore, table } from 'memoir';
+ * import { ofType, pipeline, put } from 'memoir/folds';
+ * import { map } from 'rxjs';
+ *
+ * const users = table(t.strict({ id: t.string }), { primaryKey: 'id' });
+ * const events = { Joined: t.strict({ id: t.string }), Closed: t.strict({ why: t.string }) };
+ * const seen = pipeline({
+ *   name: 'seen',
+ *   events,
+ *   tables: { seen: users },
+ *   pipe: ({ events, saved }) => events.pipe(ofType('Joined'), map(({ data }) => put(saved.seen, data))),
+ * });
+ * const store = createStore({ tables: { users }, events });
+ * store.transact((tx) => tx.emit('Joined', { id: 'ada' }));
+ * console.log((await store.project(seen)).now().seen.has('ada')); // true
+ * ```
+ */
+export function ofType<A extends { readonly type: string }, const N extends A['type']>(
+  ...types: readonly [N, ...N[]]
+): OperatorFunction<A, Extract<A, { readonly type: N }>> {
+  return filter((event): event is Extract<A, { readonly type: N }> => types.includes(event.type as N));
+}
+
+/**
+ * Returns a write that inserts or replaces a row when a pipeline emits it.
+ *
+ * @example
+ * ```ts
+ * import * as t from 'io-ts';
+ * import { createStore, table } from 'memoir';
+ * import { pipeline, put } from 'memoir/folds';
+ * import { map } from 'rxjs';
+ *
+ * const users = table(t.strict({ id: t.string }), { primaryKey: 'id' });
+ * const seen = pipeline({
+ *   name: 'seen',
+ *   sources: { users },
+ *   tables: { seen: users },
+ *   pipe: ({ changes, saved }) => changes.pipe(map(({ key }) => put(saved.seen, { id: key }))),
+ * });
+ * const store = createStore({ tables: { users } });
+ * store.transact((tx) => tx.users.insert({ id: 'ada' }));
+ * console.log((await store.project(seen)).now().seen.has('ada')); // true
+ * ```
+ */
+export function put<T>(table: SavedTable<T>, row: NoInfer<NewRow<T>>): RowWrite {
+  return new PipelineWrite('put', targetOf('put', table), undefined, row) as never;
+}
+
+/**
+ * Returns a write that deletes a row, if it exists, when a pipeline emits it.
+ *
+ * @example
+ * ```ts
+ * import * as t from 'io-ts';
+ * import { createStore, table } from 'memoir';
+ * import { pipeline, put, remove } from 'memoir/folds';
+ * import { map } from 'rxjs';
+ *
+ * const users = table(t.strict({ id: t.string }), { primaryKey: 'id' });
+ * const seen = pipeline({
+ *   name: 'seen',
+ *   sources: { users },
+ *   tables: { seen: users },
+ *   pipe: ({ changes, saved }) =>
+ *     changes.pipe(map(({ key, after }) => (after ? put(saved.seen, after) : remove(saved.seen, key)))),
+ * });
+ * const store = createStore({ tables: { users } });
+ * store.transact((tx) => tx.users.insert({ id: 'ada' }));
+ * store.transact((tx) => tx.users.delete('ada'));
+ * console.log((await store.project(seen)).now().seen.has('ada')); // false
+ * ```
+ */
+export function remove<T>(table: SavedTable<T>, key: NoInfer<KeyOf<T>>): RowWrite {
+  return new PipelineWrite('remove', targetOf('remove', table), key, undefined) as never;
+}
+
+/**
+ * A `scan` for each key, whose state is a row of a pipeline's table, so that it resumes from a snapshot. It writes the
+ * row itself, whatever operators follow, and then emits `{ key, row }`. Several branches can subscribe to it.
+ *
+ * @param table a table of `saved`
+ * @param keyOf returns the primary key of the row that a value affects
+ * @param next returns the next row, which must have that key, or undefined to delete the row
+ *
+ * @example
+ * ```ts
+ * import * as t from 'io-ts';
+ * import { createStore, table } from 'memoir';
+ * import { pipeline, scanBy } from 'memoir/folds';
+ *
+ * const payments = table(t.strict({ id: t.number, user: t.string }), { primaryKey: 'id' });
+ * const activity = pipeline({
+ *   name: 'activity',
+ *   sources: { payments },
+ *   tables: { edits: table(t.strict({ id: t.number, n: t.number }), { primaryKey: 'id' }) },
+ *   pipe: ({ changes, saved }) =>
+ *     changes.pipe(scanBy(saved.edits, ({ key }) => key, (row, { key }) => ({ id: key, n: (row?.n ?? 0) + 1 }))),
+ * });
+ * const store = createStore({ tables: { payments } });
+ * for (const user of ['ada', 'bob']) store.transact((tx) => tx.payments.put({ id: 1, user }));
+ * console.log((await store.project(activity)).now().edits.get(1)); // { id: 1, n: 2 }
+ * ```
+ */
+export function scanBy<A, T>(
+  table: SavedTable<T>,
+  keyOf: (value: A) => NoInfer<KeyOf<T>>,
+  next: (row: NoInfer<RowOf<T>> | undefined, value: A) => NoInfer<NewRow<T>> | undefined,
+): OperatorFunction<A, ScannedRow<T>> {
+  const target = targetOf('scanBy', table);
+  const step = (value: A): ScannedRow<T> => {
+    const writer = target.writer();
+    const key = keyOf(value);
+    const row = next(writer.get(key) as RowOf<T> | undefined, value);
+    const stored = row === undefined ? undefined : writer.put(row);
+    if (stored === undefined) writer.delete(key);
+    else checkKey(target, key, stored);
+    return new PipelineWrite('scanned', target, key, stored) as never;
+  };
+  // Without `share`, each branch would apply every value to the same row.
+  return (values) => values.pipe(map(step), share());
+}
+
+/** A row under another key would never be read back, so the scan would restart with each value. */
+function checkKey({ name, definition: { primaryKey, bare } }: WriteTarget, key: unknown, row: Row): void {
+  const found = bare ? row[primaryKey[0]!] : primaryKey.map((field) => row[field]);
+  if (found === key || equalPlain(found, key)) return;
+  const message = `scanBy must return a row of ${name} with the key ${show(key)}, got the key ${show(found)}`;
+  throw new MemoirError('KeyInvalid', message, { table: name });
+}

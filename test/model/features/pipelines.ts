@@ -1,0 +1,89 @@
+// RxJS pipelines. The scan keeps its counts in operators, so it goes wrong unless memoir subscribes again in time.
+import * as t from 'io-ts';
+import { groupBy, map, mergeMap, scan, type OperatorFunction } from 'rxjs';
+
+import { pipeline, put, remove, scanBy, type RowWrite, type SavedTable } from '../../../src/entries/folds.js';
+import { readSnapshot, table, type ProjectedStore, type Table } from '../../../src/entries/index.js';
+import { avro } from '../../../src/entries/avro.js';
+import { feature } from '../harness/feature.js';
+import { expectMatch } from '../harness/match.js';
+import { attemptAsync } from '../harness/outcome.js';
+import { step } from '../harness/part.js';
+import type { Tables } from '../harness/store-types.js';
+import { checkFold } from './folds.js';
+
+const Count = t.strict({ city: t.string, n: t.number });
+const cities = table(Count, { primaryKey: 'city' });
+
+type Counter = (saved: SavedTable<typeof cities>) => OperatorFunction<t.TypeOf<typeof Count>, RowWrite>;
+
+const COUNTERS = {
+  scanBy: (saved) =>
+    scanBy(
+      saved,
+      ({ city }) => city,
+      (row, { city, n }) => (row?.n === -n ? undefined : { city, n: (row?.n ?? 0) + n }),
+    ),
+  scan: (saved) => (deltas) =>
+    deltas.pipe(
+      groupBy(({ city }) => city),
+      mergeMap((group) =>
+        group.pipe(
+          scan((total, { n }) => total + n, saved.get(group.key)?.n ?? 0),
+          map((n) => (n === 0 ? remove(saved, group.key) : put(saved, { city: group.key, n }))),
+        ),
+      ),
+    ),
+} satisfies Record<string, Counter>;
+
+type Name = keyof typeof COUNTERS;
+
+const define = ({ people }: Tables, name: Name) =>
+  pipeline({
+    name,
+    from: 'rows',
+    sources: { people: people as unknown as Table<{ readonly city: string }> },
+    tables: { cities },
+    pipe: ({ changes, saved }) =>
+      changes.pipe(
+        mergeMap(({ before, after }) => [
+          ...(before ? [{ city: before.city, n: -1 }] : []),
+          ...(after ? [{ city: after.city, n: 1 }] : []),
+        ]),
+        COUNTERS[name](saved.cities),
+      ),
+  });
+
+export const pipelines = feature({
+  name: 'pipelines',
+  start(world, tookEffect) {
+    const running = new Map<Name, ProjectedStore<Tables>>();
+    return {
+      steps: {
+        'start or resume a pipeline': step({
+          weight: 1.5,
+          draw: (random) => random.pick<Name>(['scanBy', 'scan']),
+          async run(name) {
+            const old = running.get(name);
+            old?.check({ report: true });
+            const options = old && { snapshot: await readSnapshot(await old.snapshot().toBytes(), { codec: avro }) };
+            old?.close();
+            running.set(name, (await world.reader.project(define(world.tables, name), options)) as never);
+          },
+        }),
+      },
+      async check() {
+        for (const projected of running.values()) {
+          await attemptAsync(() => projected.waitFor(world.reader.head));
+          expectMatch('the failure of a pipeline', projected.failure, undefined);
+          projected.read((db) => checkFold('cities', db, world.model.last.state, 0));
+          tookEffect();
+        }
+      },
+      onClosing() {
+        for (const projected of running.values()) projected.close();
+        running.clear();
+      },
+    };
+  },
+});

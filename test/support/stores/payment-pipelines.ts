@@ -1,0 +1,73 @@
+import * as t from 'io-ts';
+import { createStore, table, type MemoirError } from 'memoir';
+import { ofType, pipeline, put, scanBy, type PipelineOptions } from 'memoir/folds';
+import { filter, finalize, groupBy, map, mergeMap, scan } from 'rxjs';
+
+export const users = table(t.strict({ id: t.string, city: t.string }), { primaryKey: 'id' });
+export const events = { Paid: t.strict({ user: t.string, sum: t.number }), Left: t.strict({ user: t.string }) };
+const Total = t.strict({ user: t.string, sum: t.number });
+export const tables = { totals: table(Total, { primaryKey: 'user', indexes: { bySum: ['sum'] } }) };
+
+export type Pipe = PipelineOptions<typeof tables, { users: typeof users }, typeof events>['pipe'];
+
+export const totalsOf = (pipe: Pipe) => pipeline({ name: 'totals', sources: { users }, events, tables, pipe });
+
+export const payments = (input: Parameters<Pipe>[0]) =>
+  input.events.pipe(
+    ofType('Paid'),
+    map(({ data }) => data),
+  );
+
+export const keyed = (input: Parameters<Pipe>[0]) =>
+  payments(input).pipe(
+    filter(({ sum }) => sum > 0),
+    scanBy(
+      input.saved.totals,
+      ({ user }) => user,
+      (row, { user, sum }) => ({ user, sum: (row?.sum ?? 0) + sum }),
+    ),
+  );
+
+const grouped =
+  (isSeeded: boolean): Pipe =>
+  (input) =>
+    payments(input).pipe(
+      groupBy(({ user }) => user),
+      mergeMap((group) =>
+        group.pipe(
+          scan((total, { sum }) => total + sum, isSeeded ? (input.saved.totals.get(group.key)?.sum ?? 0) : 0),
+          map((sum) => put(input.saved.totals, { user: group.key, sum })),
+        ),
+      ),
+    );
+
+export const seeded = grouped(true);
+export const unseeded = grouped(false);
+
+/** A pipeline that counts its subscriptions. */
+export function counted(pipe: Pipe) {
+  const subscriptions = { started: 0, open: 0 };
+  const definition = totalsOf((input) => {
+    subscriptions.started++;
+    subscriptions.open++;
+    return pipe(input).pipe(finalize(() => subscriptions.open--));
+  });
+  return { definition, subscriptions };
+}
+
+interface Options {
+  readonly mode?: 'development' | 'production';
+  readonly keep?: { readonly batches: number };
+}
+
+export function paymentStore(options: Options = {}) {
+  const errors: MemoirError[] = [];
+  const onError = (error: unknown): void => void errors.push(error as MemoirError);
+  const store = createStore({ tables: { users }, events, onError, checkPurity: { every: 1 }, ...options });
+  /** Appends one batch, and returns its offset. */
+  const pay = (user: string, ...sums: readonly number[]): number => {
+    store.transact((tx) => sums.map((sum) => tx.emit('Paid', { user, sum })));
+    return store.head;
+  };
+  return { store, errors, pay };
+}
