@@ -61,7 +61,7 @@ export function ofType<A extends { readonly type: string }, const N extends A['t
  * console.log((await store.project(seen)).now().seen.has('ada')); // true
  * ```
  */
-export function put<T>(table: SavedTable<T>, row: NoInfer<NewRow<T>>): RowWrite {
+export function put<T>(table: SavedTable<T>, row: NewRow<T>): RowWrite {
   return new PipelineWrite('put', targetOf('put', table), undefined, row) as never;
 }
 
@@ -89,7 +89,7 @@ export function put<T>(table: SavedTable<T>, row: NoInfer<NewRow<T>>): RowWrite 
  * console.log((await store.project(seen)).now().seen.has('ada')); // false
  * ```
  */
-export function remove<T>(table: SavedTable<T>, key: NoInfer<KeyOf<T>>): RowWrite {
+export function remove<T>(table: SavedTable<T>, key: KeyOf<T>): RowWrite {
   return new PipelineWrite('remove', targetOf('remove', table), key, undefined) as never;
 }
 
@@ -120,10 +120,11 @@ export function remove<T>(table: SavedTable<T>, key: NoInfer<KeyOf<T>>): RowWrit
  * console.log((await store.project(activity)).now().edits.get(1)); // { id: 1, n: 2 }
  * ```
  */
-export function scanBy<A, T>(
+export function scanBy<A, T, const K extends KeyOf<T>>(
   table: SavedTable<T>,
-  keyOf: (value: A) => NoInfer<KeyOf<T>>,
-  next: (row: NoInfer<RowOf<T>> | undefined, value: A) => NoInfer<NewRow<T>> | undefined,
+  keyOf: (value: A) => K,
+  // `const K` and this `NoInfer` keep TypeScript from widening the tuples and literals that the callbacks return.
+  next: NoInfer<(row: RowOf<T> | undefined, value: A) => NewRow<T> | undefined>,
 ): OperatorFunction<A, ScannedRow<T>> {
   const target = targetOf('scanBy', table);
   const step = (value: A): ScannedRow<T> => {
