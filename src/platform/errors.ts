@@ -98,6 +98,7 @@ export interface ErrorFields {
     | 'NodeFolder'
     | 'DependencyChanged'
     | 'ProjectionDiffers'
+    | 'HiddenState'
     | 'LogRewound'
     | 'MirrorFailed'
     | 'EventsLost'
