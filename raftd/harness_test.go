@@ -59,6 +59,7 @@ type process struct {
 	t                *testing.T
 	options          options
 	link             *link
+	kill             func()
 	logPath          string
 	snapshots        atomic.Int32
 	refusesSnapshots atomic.Bool
@@ -91,9 +92,12 @@ func start(t *testing.T, o options, wrapper ...string) *process {
 	command.Stderr = log
 	p.link = newLink(must(command.StdoutPipe()), must(command.StdinPipe()))
 	check(command.Start())
-	t.Cleanup(func() {
+	p.kill = func() {
 		command.Process.Kill()
 		command.Wait()
+	}
+	t.Cleanup(func() {
+		p.kill()
 		if t.Failed() || strings.Contains(p.log(), "DATA RACE") {
 			t.Error(p.log())
 		}
@@ -174,21 +178,28 @@ func (p *process) expectEnd(message string) {
 // fakePeer is a node of memoir 0.5 that grants every vote, and accepts every entry. Its id is its address.
 type fakePeer struct {
 	*raft.NetworkTransport
-	address string
+	address  string
+	identity *identity
 }
 
 // newFakePeer fails the requests for which onRequest returns an error.
 func newFakePeer(onRequest func(command any) error) *fakePeer {
+	return newAnsweringPeer(onRequest, func(byte, []byte) ([]byte, error) { return long(1), nil })
+}
+
+func newAnsweringPeer(onRequest func(command any) error, answer answerer) *fakePeer {
 	w := newNetwork()
 	w.takesRaft.Store(true)
-	go w.serve(func(byte, []byte) ([]byte, error) { return append(long(1), w.options.Advertise...), nil })
-	p := &fakePeer{raft.NewNetworkTransport(w, 1, testTimeout, io.Discard), w.options.Advertise}
+	go w.serve(answer)
+	p := &fakePeer{raft.NewNetworkTransport(w, 1, testTimeout, io.Discard), w.options.Advertise, w.identity}
 	go func() {
 		for rpc := range p.Consumer() {
 			err := onRequest(rpc.Command)
 			switch rpc.Command.(type) {
 			case *raft.RequestPreVoteRequest:
-				err = io.EOF
+				if d, _ := parseDescription(must(answer(kindProbe, nil))); d.isLegacy {
+					err = io.EOF
+				}
 			case *raft.InstallSnapshotRequest:
 				io.Copy(io.Discard, rpc.Reader)
 			}
@@ -199,7 +210,10 @@ func newFakePeer(onRequest func(command any) error) *fakePeer {
 }
 
 func newNetwork() *network {
-	w := must(listen(options{Address: "127.0.0.1:0", ElectionMs: 60_000, RequestMs: 60_000}, hclog.NewNullLogger()))
+	store := raft.NewInmemStore()
+	check(store.Set(keyCluster, []byte("{}")))
+	o := options{Address: "127.0.0.1:0", ElectionMs: 60_000, RequestMs: 60_000}
+	w := must(listen(o, must(loadIdentity(store)), hclog.NewNullLogger()))
 	w.options.Advertise = w.Listener.Addr().String()
 	return w
 }

@@ -107,6 +107,7 @@ func TestHaltsAfterAnInterruptedRestore(t *testing.T) {
 
 func TestDeposedLeaderAppendsNothing(t *testing.T) {
 	s := scripted{startLeader(t, optionsOf(t, 1000)), newFakePeer(acceptAll)}
+	check(s.peer.identity.set(s.cluster()))
 	before := s.status()
 	s.append(before.Term+1, request(0, 0, 0))
 	s.ask(kindPropose, []byte("late"))

@@ -2,6 +2,8 @@ package main
 
 import (
 	"errors"
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -65,6 +67,8 @@ func (n *node) answerPeer(kind byte, data []byte) ([]byte, error) {
 	switch {
 	case kind == kindProbe:
 		return n.answerProbe(data)
+	case kind == kindStoreID:
+		return nil, n.storeID(data)
 	case kind == kindJoin:
 		return n.askLeader(kindAdmit, data)
 	case n.raft.State() != raft.Leader:
@@ -78,15 +82,32 @@ func (n *node) answerPeer(kind byte, data []byte) ([]byte, error) {
 
 // transferLeadership returns when another node leads, or at once if no other node can.
 func (n *node) transferLeadership() error {
-	var voters []member
-	for _, one := range n.members() {
-		if one.IsVoter && one.ID != n.options.ID {
-			voters = append(voters, one)
-		}
-	}
+	voters := slices.DeleteFunc(n.otherMembers(), func(one member) bool { return !one.IsVoter })
 	if len(voters) == 0 || n.raft.State() != raft.Leader {
 		return nil
 	}
+	return n.handOver(voters)
+}
+
+// transferTo runs on the leader, and returns when the successor leads.
+func (n *node) transferTo(successor member) error {
+	if !successor.IsVoter {
+		return fail(invalid, "%q has no vote yet", successor.ID)
+	}
+	if successor.ID != n.options.ID {
+		if _, err := n.network.peer(successor.Address).probe(); err != nil {
+			return fail(refused, "cannot reach %q: %v", successor.ID, err)
+		}
+		n.handOver([]member{successor}) // the outcome shows in who leads next
+	}
+	if n.idAt(n.raft.Leader()) != successor.ID {
+		return fmt.Errorf("%q has not taken the leadership", successor.ID)
+	}
+	return nil
+}
+
+// handOver offers the leadership to the voters until another node leads.
+func (n *node) handOver(voters []member) error {
 	// Raft's own choice can be a dead node (pickServer in raft.go), and it takes no entries while it waits for that.
 	since, index := time.Now(), n.raft.LastIndex()
 	for deadline := since.Add(3 * n.options.election()); time.Now().Before(deadline); time.Sleep(pollPause) {

@@ -23,6 +23,7 @@ const (
 	// In both directions.
 	kindRead = 8
 	// From Node to raftd.
+	kindRecover        = 15
 	kindStart          = 16
 	kindPropose        = 17
 	kindBarrier        = 18
@@ -32,13 +33,15 @@ const (
 	kindTransfer       = 22
 	kindProposeInOrder = 29
 	// From Node to raftd, which passes them to the leader.
-	kindRequest = 23
-	kindRemove  = 24
+	kindRequest    = 23
+	kindRemove     = 24
+	kindTransferTo = 30
 	// Between nodes.
 	kindProbe   = 25
 	kindJoin    = 26
 	kindAdmit   = 27
 	kindPromote = 28
+	kindStoreID = 31
 
 	kindReply = 32
 	kindError = 33
@@ -117,16 +120,8 @@ func (l *link) isOpen() bool {
 func (l *link) serve(bytesMax uint32, onRequest func(frame)) {
 	defer close(l.closed)
 	for {
-		var header [headerBytes]byte
-		if _, err := io.ReadFull(l.in, header[:]); err != nil {
-			return
-		}
-		length := binary.BigEndian.Uint32(header[:]) - (headerBytes - lengthBytes)
-		if length > bytesMax {
-			return
-		}
-		f := frame{header[lengthBytes], binary.BigEndian.Uint64(header[lengthBytes+1:]), make([]byte, length)}
-		if _, err := io.ReadFull(l.in, f.data); err != nil {
+		f, err := readFrame(l.in, bytesMax)
+		if err != nil {
 			return
 		}
 		if f.kind < kindReply {
@@ -137,15 +132,32 @@ func (l *link) serve(bytesMax uint32, onRequest func(frame)) {
 	}
 }
 
-// send queues a frame. The caller must not modify the parts afterwards.
-func (l *link) send(kind byte, id uint64, parts ...[]byte) {
+func readFrame(in io.Reader, bytesMax uint32) (frame, error) {
+	var header [headerBytes]byte
+	if _, err := io.ReadFull(in, header[:]); err != nil {
+		return frame{}, err
+	}
+	length := binary.BigEndian.Uint32(header[:]) - (headerBytes - lengthBytes)
+	if length > bytesMax {
+		return frame{}, fmt.Errorf("a frame has more than %d bytes", bytesMax)
+	}
+	f := frame{header[lengthBytes], binary.BigEndian.Uint64(header[lengthBytes+1:]), make([]byte, length)}
+	_, err := io.ReadFull(in, f.data)
+	return f, err
+}
+
+func headerOf(kind byte, id uint64, parts ...[]byte) []byte {
 	length := headerBytes - lengthBytes
 	for _, part := range parts {
 		length += len(part)
 	}
 	header := binary.BigEndian.AppendUint32(make([]byte, 0, headerBytes), uint32(length))
-	header = binary.BigEndian.AppendUint64(append(header, kind), id)
-	l.unsent.add(append([][]byte{header}, parts...)...)
+	return binary.BigEndian.AppendUint64(append(header, kind), id)
+}
+
+// send queues a frame. The caller must not modify the parts afterwards.
+func (l *link) send(kind byte, id uint64, parts ...[]byte) {
+	l.unsent.add(append([][]byte{headerOf(kind, id, parts...)}, parts...)...)
 }
 
 // ask sends a request and waits for its reply. A nil timeout never fires.

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"errors"
 	"io"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -11,12 +13,17 @@ import (
 const (
 	chunkBytes    = 1 << 20
 	groupBytesMax = 4 << 20
+	// The approximate memory of an entry without its data.
+	entryOverheadBytes = 256
 )
 
 // machine is the state machine in the process at the other end of the link. Raft calls ApplyBatch, Snapshot and Restore
 // from one goroutine (runFSM in fsm.go).
 type machine struct {
-	link *link
+	link    *link
+	backlog *backlog
+	// Counts the snapshots that Raft has installed.
+	restores atomic.Uint64
 	// Is called with the newest committed entry, before Node applies it.
 	onCommitted func(*raft.Log)
 	// The index of the newest command that was sent to Node.
@@ -27,12 +34,19 @@ type machine struct {
 
 func (m *machine) Apply(entry *raft.Log) any { return m.ApplyBatch([]*raft.Log{entry})[0] }
 
+// ApplyBatch responds to each entry with a channel that is closed when Node has applied it.
 func (m *machine) ApplyBatch(entries []*raft.Log) []any {
 	m.onCommitted(entries[len(entries)-1])
-	for _, group := range splitBySize(entries) {
-		m.apply(group)
+	bytes := 0
+	for _, entry := range entries {
+		bytes += entryOverheadBytes + len(entry.Data)
 	}
-	return make([]any, len(entries))
+	applied := m.backlog.add(bytes, func() {
+		for _, group := range splitBySize(entries) {
+			m.apply(group)
+		}
+	})
+	return slices.Repeat([]any{applied}, len(entries))
 }
 
 func (m *machine) apply(entries []*raft.Log) {
@@ -61,8 +75,8 @@ func splitBySize(entries []*raft.Log) (groups [][]*raft.Log) {
 	return append(groups, entries[first:])
 }
 
-// deliver fails only if Node has gone, and then waits for the end of this process. It must not return: Raft would count
-// entries as applied, and panics if a restore fails on the leader (restoreUserSnapshot in raft.go).
+// deliver fails only if Node has gone, and then waits for the end of this process. It must not return: the entries
+// would count as applied.
 func (m *machine) deliver(kind byte, parts ...[]byte) {
 	if _, err := m.link.ask(nil, kind, parts...); err != nil {
 		select {}
@@ -70,18 +84,20 @@ func (m *machine) deliver(kind byte, parts ...[]byte) {
 }
 
 func (m *machine) Snapshot() (raft.FSMSnapshot, error) {
-	handle, err := m.link.ask(nil, kindSnapshot)
-	if err != nil {
-		return nil, err
-	}
-	return &snapshot{link: m.link, handle: handle}, nil
+	c := &capture{snapshot: snapshot{link: m.link}, machine: m, restores: m.restores.Load()}
+	c.done = m.backlog.add(0, func() { c.handle, c.err = m.link.ask(nil, kindSnapshot) })
+	return c, nil
 }
 
-func (m *machine) Restore(source io.ReadCloser) error {
-	m.setSource(source)
-	defer m.setSource(nil)
-	m.deliver(kindRestore)
-	return nil
+// restore closes the source, and then the channel, when Node has restored it.
+func (m *machine) restore(source io.ReadCloser) <-chan struct{} {
+	m.restores.Add(1)
+	return m.backlog.add(0, func() {
+		defer source.Close()
+		m.setSource(source)
+		defer m.setSource(nil)
+		m.deliver(kindRestore)
+	})
 }
 
 func (m *machine) setSource(source io.Reader) {
@@ -121,10 +137,29 @@ func (s *snapshot) Read(into []byte) (n int, err error) {
 	return n, nil
 }
 
+// capture is a snapshot that Node takes when it has worked through the backlog before it.
+type capture struct {
+	snapshot
+	machine  *machine
+	restores uint64
+	done     <-chan struct{}
+	err      error
+}
+
 // Persist runs while later entries are applied. Raft closes or cancels the sink (takeSnapshot in snapshot.go).
-func (s *snapshot) Persist(sink raft.SnapshotSink) error {
-	_, err := io.Copy(sink, s)
+func (c *capture) Persist(sink raft.SnapshotSink) error {
+	if <-c.done; c.err != nil {
+		return c.err
+	}
+	_, err := io.Copy(sink, c)
+	if c.machine.restores.Load() != c.restores {
+		return errors.New("a newer snapshot was installed meanwhile") // Raft would record this one as its newest
+	}
 	return err
 }
 
-func (s *snapshot) Release() { s.link.send(kindRelease, 0, s.handle) }
+func (c *capture) Release() {
+	if <-c.done; c.err == nil {
+		c.link.send(kindRelease, 0, c.handle)
+	}
+}

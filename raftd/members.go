@@ -2,14 +2,11 @@ package main
 
 // A node with an empty folder may be a member that has lost its disk, and with it its votes and its entries. So it
 // takes no traffic of Raft until it has founded the cluster, or until the leader has admitted it: removed its id, and
-// added it without a vote. When it has the log up to there, it asks for the vote.
+// added it without a vote. When it has applied the log up to there, it asks for the vote.
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -59,9 +56,8 @@ func (n *node) becomeVoter() {
 }
 
 func (n *node) tryToBecomeVoter() error {
-	self, _ := json.Marshal(member{ID: n.options.ID, Address: n.options.Advertise})
 	if !n.network.takesRaft.Load() {
-		if err := n.enter(self); err != nil {
+		if err := n.enter(); err != nil {
 			return err
 		}
 		n.network.takesRaft.Store(true)
@@ -75,64 +71,36 @@ func (n *node) tryToBecomeVoter() error {
 	if n.raft.LastIndex() < admitted {
 		return fmt.Errorf("waiting for the leader to send its log to %s", n.options.Advertise)
 	}
+	if err := n.setElectionTimeout(n.options.election()); err != nil {
+		return err
+	}
+	n.machine.backlog.flush()
+	self, _ := json.Marshal(memberRequest{ID: n.options.ID, Address: n.options.Advertise})
 	if _, err := n.askLeader(kindPromote, self); err != nil {
 		return err
 	}
 	return n.storage.SetUint64(keyAdmitted, 0)
 }
 
-// enter joins the cluster if a node knows of one, and otherwise founds it, if the options allow that.
-func (n *node) enter(self []byte) error {
-	o := n.options
-	// A sole founder may start before the nodes that will join it. Several founders wait for each other.
-	isRequired := map[string]bool{}
-	for _, address := range o.Join {
-		isRequired[address] = len(o.Bootstrap) == 0
-	}
-	var founders raft.Configuration
-	// Sorted, so that all founders write the same first entry.
-	for _, id := range slices.Sorted(maps.Keys(o.Bootstrap)) {
-		address := o.Bootstrap[id]
-		isRequired[address] = true
-		founders.Servers = append(founders.Servers, raft.Server{ID: raft.ServerID(id), Address: raft.ServerAddress(address)})
-	}
-	delete(isRequired, o.Advertise)
-	var silence, refusal error
-	for address := range isRequired {
-		other, err := n.network.peer(address).probe()
-		if err != nil && (isRequired[address] || !errors.As(err, &unreachable{})) {
-			silence = fmt.Errorf("%s: %w", address, err)
-		}
-		// Founding writes entry 1 (BootstrapCluster in api.go); only a leader writes more.
-		if other.LastIndex > 1 {
-			if err = n.joinAt(address, self); err == nil {
-				return nil
-			}
-			refusal = fmt.Errorf("%s: %w", address, err)
-		}
-	}
-	switch {
-	case refusal != nil:
-		return refusal
-	case silence != nil:
-		return silence
-	case len(o.Bootstrap) == 0:
-		return errors.New("no address of join belongs to a cluster")
-	}
-	return n.raft.BootstrapCluster(founders).Error()
+// The election timeout of a node that lacks the entry which has admitted it. Earlier configurations can list its id as
+// a voter, and after a recovery, new nodes could form a majority of one of those.
+const never = 10 * 365 * 24 * time.Hour
+
+func (n *node) setElectionTimeout(timeout time.Duration) error {
+	config := n.raft.ReloadableConfig()
+	config.HeartbeatTimeout, config.ElectionTimeout = timeout, timeout
+	return n.raft.ReloadConfig(config)
 }
 
-func (n *node) joinAt(address string, self []byte) error {
-	index, err := n.network.peer(address).ask(n.options.request(), kindJoin, self)
-	if err != nil {
-		return err
-	}
-	return n.storage.Set(keyAdmitted, index)
+type memberRequest struct {
+	ID        string `json:"id"`
+	Address   string `json:"address"`
+	ClusterID string `json:"clusterId,omitempty"` // of a node that joins
 }
 
 // changeMembers runs on the leader.
 func (n *node) changeMembers(kind byte, data []byte) ([]byte, error) {
-	var asked member
+	var asked memberRequest
 	if err := json.Unmarshal(data, &asked); err != nil {
 		return nil, fail(refused, "the request is not valid: %v", err)
 	}
@@ -142,6 +110,9 @@ func (n *node) changeMembers(kind byte, data []byte) ([]byte, error) {
 	known, isMember := n.member(asked.ID)
 	switch {
 	case kind == kindAdmit:
+		if own, _ := n.network.identity.get(); own.ID != "" && own.ID != asked.ClusterID {
+			return nil, fail(refused, "%q lacks the id of this cluster, which needs the raftd of memoir 0.6", asked.ID)
+		}
 		if isMember {
 			if err := n.removeForgetful(known); err != nil {
 				return nil, err
@@ -152,6 +123,8 @@ func (n *node) changeMembers(kind byte, data []byte) ([]byte, error) {
 		return long(future.Index()), err
 	case !isMember:
 		return nil, fail(invalid, "%q is not a member", asked.ID)
+	case kind == kindTransferTo:
+		return nil, n.transferTo(known)
 	case kind == kindPromote:
 		return nil, classify(n.raft.AddVoter(id, address, 0, timeout).Error())
 	case kind == kindRemove:

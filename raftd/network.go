@@ -30,13 +30,18 @@ type network struct {
 	logger     hclog.Logger
 	reportedIn atomic.Int64 // the minute of the last failed handshake
 	tls        *tls.Config  // nil for plain text
+	identity   *identity
+	refusal    atomic.Pointer[refusal] // the latest, of a node of another cluster
 	takesRaft  atomic.Bool
 	forRaft    chan net.Conn
 	peers      sync.Map // *peer by address
 }
 
-func listen(o options, logger hclog.Logger) (w *network, err error) {
-	w = &network{options: o, logger: logger, forRaft: make(chan net.Conn)}
+// answerer executes the request of a node.
+type answerer func(kind byte, data []byte) ([]byte, error)
+
+func listen(o options, i *identity, logger hclog.Logger) (w *network, err error) {
+	w = &network{options: o, identity: i, logger: logger, forRaft: make(chan net.Conn)}
 	if o.TLS != nil {
 		certificate, err := tls.X509KeyPair([]byte(o.TLS.Cert), []byte(o.TLS.Key))
 		if err != nil {
@@ -80,7 +85,7 @@ func checkCertificate(certificate tls.Certificate, address string) error {
 	return fail(invalid, "tls.cert must be a certificate for servers and clients: give it serverAuth and clientAuth")
 }
 
-func (w *network) serve(answer func(kind byte, data []byte) ([]byte, error)) {
+func (w *network) serve(answer answerer) {
 	for {
 		if conn, err := w.Listener.Accept(); err == nil {
 			go w.route(conn, answer)
@@ -90,12 +95,28 @@ func (w *network) serve(answer func(kind byte, data []byte) ([]byte, error)) {
 	}
 }
 
-func (w *network) route(conn net.Conn, answer func(kind byte, data []byte) ([]byte, error)) {
+func (w *network) route(conn net.Conn, answer answerer) {
 	if w.tls != nil {
 		conn = tls.Server(conn, w.tls)
 	}
 	conn.SetDeadline(time.Now().Add(w.options.request()))
 	in := bufio.NewReader(conn)
+	other, err := answerGreeting(conn, in, answer)
+	if err != nil {
+		if err != io.EOF && w.tls != nil {
+			w.reportHandshake(conn, err)
+		}
+		conn.Close()
+		return
+	}
+	host, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
+	validity, err := w.checkPeer(other, host)
+	if err != nil {
+		explainRefusal(conn, in, err)
+		conn.Close()
+		return
+	}
+	conn = closeAfter(validity, conn)
 	first, err := in.Peek(1)
 	conn.SetDeadline(time.Time{})
 	switch {
@@ -111,11 +132,9 @@ func (w *network) route(conn net.Conn, answer func(kind byte, data []byte) ([]by
 				l.reply(f.id, data, err)
 			}()
 		})
-	case err == nil && w.takesRaft.Load():
+	case err == nil && w.takesRaft.Load() && validity.Err() == nil:
 		w.forRaft <- peekedConn{conn, in}
 		return
-	case err != nil && err != io.EOF && w.tls != nil:
-		w.reportHandshake(conn, err)
 	}
 	conn.Close()
 }
@@ -143,7 +162,7 @@ func (w *network) Dial(address raft.ServerAddress, _ time.Duration) (net.Conn, e
 func (w *network) peer(address string) *peer {
 	found, ok := w.peers.Load(address)
 	if !ok {
-		found, _ = w.peers.LoadOrStore(address, &peer{address: address, options: w.options, tls: w.tls})
+		found, _ = w.peers.LoadOrStore(address, &peer{address: address, network: w})
 	}
 	return found.(*peer)
 }

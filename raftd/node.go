@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"math"
 	"os"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -58,7 +59,11 @@ func startNode(text []byte, m *machine) (n *node, err error) {
 	if n.storage, err = openStorage(o, n.logger); err != nil {
 		return nil, err
 	}
-	if n.network, err = listen(o, n.logger); err != nil {
+	identity, err := loadIdentity(n.storage)
+	if err != nil {
+		return nil, err
+	}
+	if n.network, err = listen(o, identity, n.logger); err != nil {
 		return nil, err
 	}
 	isNew, err := n.storage.isNew()
@@ -67,6 +72,9 @@ func startNode(text []byte, m *machine) (n *node, err error) {
 	}
 	if isNew && len(o.Bootstrap) == 0 && len(o.Join) == 0 {
 		return nil, fail(invalid, "%s has no state: set bootstrap to found a cluster, or join to join one", o.Dir)
+	}
+	if isNew && len(o.Bootstrap) > 0 && o.Bootstrap[o.ID] != o.Advertise {
+		return nil, fail(invalid, "bootstrap must have %s for %q", o.Advertise, o.ID)
 	}
 	if err = n.checkID(isNew); err != nil {
 		return nil, err
@@ -83,6 +91,7 @@ func startNode(text []byte, m *machine) (n *node, err error) {
 	go n.watchMachine()
 	go n.snapshotRegularly()
 	go n.becomeVoter()
+	go n.agreeOnID()
 	return n, nil
 }
 
@@ -92,6 +101,9 @@ func (n *node) startRaft() (err error) {
 	config.LocalID = raft.ServerID(o.ID)
 	config.Logger = n.logger
 	config.HeartbeatTimeout, config.ElectionTimeout, config.LeaderLeaseTimeout = o.election(), o.election(), o.election()
+	if admitted, _ := n.storage.GetUint64(keyAdmitted); admitted > 0 {
+		config.HeartbeatTimeout, config.ElectionTimeout = never, never
+	}
 	// An idle leader confirms the position of each follower at this interval, which a handover waits for.
 	config.CommitTimeout = min(o.election()/10, config.CommitTimeout)
 	config.BatchApplyCh, config.MaxAppendEntries = true, groupMax
@@ -102,7 +114,7 @@ func (n *node) startRaft() (err error) {
 	config.SnapshotInterval = 24 * time.Hour
 	t := newTransport(n.network, n.storage)
 	n.followers, n.machine.onCommitted = t.followers, t.followers.onCommitted
-	n.raft, err = raft.NewRaft(config, trimmingMachine{n.machine, n.storage}, n.storage, n.storage, n.storage, t)
+	n.raft, err = raft.NewRaft(config, trimmingMachine{n.machine, n.storage, &t.raft}, n.storage, n.storage, n.storage, t)
 	t.raft.Store(n.raft)
 	return err
 }
@@ -110,7 +122,11 @@ func (n *node) startRaft() (err error) {
 // barrier commits an empty entry, which takes a majority in this term, and waits until all before it are applied.
 // VerifyLeader needs no write, but it counts members without a vote, too (verifyLeader in raft.go).
 func (n *node) barrier() error {
-	return classify(n.raft.Barrier(0).Error())
+	err := n.raft.Barrier(0).Error()
+	if err == nil {
+		n.machine.backlog.flush()
+	}
+	return classify(err)
 }
 
 type member struct {
@@ -126,6 +142,10 @@ func (n *node) members() []member {
 		members = append(members, member{string(server.ID), string(server.Address), server.Suffrage == raft.Voter})
 	}
 	return members
+}
+
+func (n *node) otherMembers() []member {
+	return slices.DeleteFunc(n.members(), func(one member) bool { return one.ID == n.options.ID })
 }
 
 func (n *node) member(id string) (member, bool) {
@@ -152,6 +172,12 @@ func (n *node) status() map[string]any {
 	}
 	if problem := n.joinProblem.Load(); problem != nil {
 		status["joinProblem"] = *problem
+	}
+	if id := n.clusterID(); id != "" {
+		status["clusterId"] = id
+	}
+	if last := n.network.refusal.Load(); last != nil && time.Since(last.at) < time.Minute {
+		status["refusedPeer"] = last.reason.Error()
 	}
 	return status
 }

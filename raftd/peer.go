@@ -14,8 +14,7 @@ import (
 // peer has the outgoing connections to another node.
 type peer struct {
 	address string
-	options options
-	tls     *tls.Config // nil for plain text
+	network *network
 
 	mutex sync.Mutex
 	conns map[net.Conn]bool // nil while no keepalive runs
@@ -26,23 +25,43 @@ type peer struct {
 	failedAt time.Time
 }
 
-// unreachable says that nothing has accepted a connection.
+// unreachable says that nothing has accepted a connection, or only a node outside this cluster.
 type unreachable struct{ error }
 
 // patience is how long the peer may take to answer a handshake or a probe.
-func (p *peer) patience() time.Duration { return max(p.options.election(), time.Second) }
+func (p *peer) patience() time.Duration { return max(p.network.options.election(), time.Second) }
 
-// connect opens a connection that the keepalive does not close.
+// connect opens a connection to a node of this cluster. The keepalive does not close it.
 func (p *peer) connect() (net.Conn, error) {
+	conn, other, err := p.greet()
+	if err != nil {
+		return nil, err
+	}
+	validity, err := p.network.checkPeer(other, p.address)
+	if err != nil {
+		conn.Close()
+		return nil, unreachable{err}
+	}
+	if other.isLegacy {
+		// memoir 0.5 takes only frames after the greeting.
+		conn.Close()
+		if conn, err = p.open(); err != nil {
+			return nil, err
+		}
+	}
+	return closeAfter(validity, conn), nil
+}
+
+func (p *peer) open() (net.Conn, error) {
 	// Long enough for TCP to repeat a lost SYN once, and short enough that its backoff does not grow.
 	conn, err := net.DialTimeout("tcp", p.address, 2*p.patience())
 	if err != nil {
 		return nil, unreachable{err}
 	}
-	if p.tls == nil {
+	if p.network.tls == nil {
 		return conn, nil
 	}
-	config := p.tls.Clone()
+	config := p.network.tls.Clone()
 	config.ServerName, _, _ = net.SplitHostPort(p.address)
 	secured := tls.Client(conn, config)
 	conn.SetDeadline(time.Now().Add(p.patience()))
@@ -136,7 +155,7 @@ func (p *peer) sharedLink() (*link, error) {
 }
 
 func (p *peer) linkOn(conn net.Conn) *link {
-	l := newLink(conn, timedWriter{conn, p.options.request()})
+	l := newLink(conn, timedWriter{conn, p.network.options.request()})
 	l.unsent.add([]byte{framesFollow})
 	go func() {
 		l.serve(requestBytesMax, func(frame) {})

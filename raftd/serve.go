@@ -17,7 +17,7 @@ type server struct {
 }
 
 func newServer(l *link) *server {
-	s := &server{link: l, machine: &machine{link: l}, proposals: newQueue[frame]()}
+	s := &server{link: l, machine: &machine{link: l, backlog: newBacklog(l.closed)}, proposals: newQueue[frame]()}
 	go s.proposals.drain(l.closed, s.propose)
 	return s
 }
@@ -42,6 +42,9 @@ func (s *server) propose(frames []frame) {
 	go func() {
 		for i, future := range futures {
 			err := classify(future.Error())
+			if err == nil {
+				<-future.Response().(<-chan struct{})
+			}
 			s.link.reply(frames[i].id, long(future.Index()), err)
 		}
 	}()
@@ -54,6 +57,8 @@ func (s *server) execute(f frame) ([]byte, error) {
 		n, err := startNode(f.data, s.machine)
 		s.node.Store(n)
 		return nil, err
+	case kindRecover:
+		return recoverFolder(f.data)
 	case kindRead:
 		return s.machine.nextChunk()
 	case kindBarrier:

@@ -29,7 +29,11 @@ func (n *node) snapshotRegularly() {
 }
 
 func (n *node) takeSnapshot() error {
+	restores := n.machine.restores.Load()
 	err := n.whenStable(func() error { return n.raft.Snapshot().Error() })
+	if err != nil && n.machine.restores.Load() != restores {
+		return n.takeSnapshot() // the leader's snapshot has overtaken this one
+	}
 	if err == raft.ErrNothingNewToSnapshot {
 		return nil
 	}

@@ -11,6 +11,8 @@ import (
 	bolterrors "go.etcd.io/bbolt/errors"
 )
 
+const logFileName = "raft.db"
+
 // Snapshots kept by each node, in case the newest is damaged.
 const snapshotsKept = 2
 
@@ -34,7 +36,7 @@ func openStorage(o options, logger hclog.Logger) (s *storage, err error) {
 		return nil, failure{invalid, err}
 	}
 	// Long enough for the raftd of a process that has just ended to hand over its leadership.
-	s.logFile, err = openLogFile(filepath.Join(o.Dir, "raft.db"), 3*o.election())
+	s.logFile, err = openLogFile(filepath.Join(o.Dir, logFileName), 3*o.election())
 	if err == bolterrors.ErrTimeout {
 		return nil, fail(locked, "another process is using %s: each node needs a folder of its own", o.Dir)
 	}
@@ -137,9 +139,16 @@ type openedSnapshot struct {
 	meta *raft.SnapshotMeta
 }
 
+// detach passes the file to the caller, so that it stays open when Raft closes the snapshot.
+func (o *openedSnapshot) detach() io.ReadCloser {
+	file := o.ReadCloser
+	o.ReadCloser = io.NopCloser(file)
+	return file
+}
+
 func (s *storage) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	meta, source, err := s.FileSnapshotStore.Open(id)
-	return meta, openedSnapshot{source, meta}, err
+	return meta, &openedSnapshot{source, meta}, err
 }
 
 // trimmingMachine deletes the entries before a restored snapshot, unless they lead to it. Raft keeps them
@@ -150,15 +159,18 @@ func (s *storage) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 type trimmingMachine struct {
 	*machine
 	storage *storage
+	raft    *atomic.Pointer[raft.Raft] // nil until it has started
 }
 
 func (t trimmingMachine) Restore(source io.ReadCloser) error {
 	// This panics if a version of Raft passes anything else. To go on without the snapshot's index would not be safe.
-	opened := source.(raft.ReadCloserWrapper).WrappedReadCloser().(openedSnapshot)
-	// The entries last: while a leader restores, it needs its newest entry to reach the followers.
-	if err := t.machine.Restore(source); err != nil {
-		return err
+	opened := source.(raft.ReadCloserWrapper).WrappedReadCloser().(*openedSnapshot)
+	restored := t.restore(opened.detach())
+	// A start and a restore on the leader report their outcome, so they wait for it.
+	if r := t.raft.Load(); r == nil || r.State() == raft.Leader {
+		<-restored
 	}
+	// The entries last: while a leader restores, it needs its newest entry to reach the followers.
 	return t.storage.trimFor(opened.meta)
 }
 

@@ -137,7 +137,7 @@ func (t *transport) RequestPreVote(
 	if err != nil {
 		return err
 	}
-	if voter.HasPreVote {
+	if !voter.isLegacy {
 		return pastClosedConns(func() error { return t.NetworkTransport.RequestPreVote(id, address, request, response) })
 	}
 	response.Term, response.Granted = request.Term, true

@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"io"
-	"net"
 	"os"
 	"reflect"
 	"sync/atomic"
@@ -89,9 +88,15 @@ func TestSendsALargeRequestInParts(t *testing.T) {
 }
 
 func TestClosesConnectionsToASilentPeer(t *testing.T) {
-	silent := must(net.Listen("tcp", "127.0.0.1:0"))
-	defer silent.Close()
-	conn := must((&peer{address: silent.Addr().String(), options: options{RequestMs: 60_000}}).dial())
+	silent, w := newNetwork(), newNetwork()
+	go silent.serve(func(_ byte, greeting []byte) ([]byte, error) {
+		if len(greeting) == 0 {
+			<-t.Context().Done()
+		}
+		return []byte("{}"), nil
+	})
+	w.options.ElectionMs = 1000
+	conn := must(w.peer(silent.options.Advertise).dial())
 	conn.SetDeadline(time.Now().Add(testTimeout))
 	if _, err := conn.Read(make([]byte, 1)); errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Error("the connection has stayed open")

@@ -107,6 +107,11 @@ export class Cluster {
     return Promise.all([...this.nodes.values()].map((node) => node.call(name, ...([] as never))));
   }
 
+  /** The ids that the nodes report, without duplicates. */
+  async clusterIds(): Promise<(string | undefined)[]> {
+    return [...new Set((await this.all('raftStatus')).map(({ clusterId }) => clusterId))];
+  }
+
   /** Waits until all nodes follow one of them. */
   leader(): Promise<string> {
     return until(async () => {

@@ -72,13 +72,17 @@ it('restores a backup into a running cluster, whose clients and streams start ov
   for (const id of FOUNDERS)
     await until(async () => expect(await (await changes(cluster, id, lastId)).text()).toContain('LineageChanged'));
 
+  const oldIds = await cluster.clusterIds();
   await Promise.all(FOUNDERS.map((id) => cluster.stop(id, 'a crash')));
   const fresh = await Cluster.found();
+  const freshIds = await fresh.clusterIds();
+  expect(freshIds).not.toEqual(oldIds);
   await restore(fresh, backup);
   await fresh.node('a').call('run', 'note', 'anew');
   await Promise.all(FOUNDERS.map((id) => fresh.stop(id, 'a crash')));
   await Promise.all(FOUNDERS.map((id) => fresh.start(id, [1])));
   expect(await notesOf(fresh)).toEqual(FOUNDERS.map(() => 'anew,saved'));
+  expect(await fresh.clusterIds()).toEqual(freshIds);
   expect(await fresh.hashes()).toHaveLength(1);
   // The effect waits after a restore, and its leader says so.
   for (const { message } of [...cluster.reports, ...fresh.reports])

@@ -1,5 +1,9 @@
-import { expect, it } from 'vitest';
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
 
+import { expect, inject, it } from 'vitest';
+
+import { recoverRaft } from '../../src/fsm/raft/recover.js';
 import { Cluster, FOUNDERS, until } from './cluster.js';
 import { filesWith } from './files.js';
 import type { Version } from './node-process.js';
@@ -62,4 +66,53 @@ it('upgrades a cluster of 0.5 node by node, with a rollback and with the raftd o
   await deploy(leader, CURRENT);
   expect(await cluster.hashes()).toHaveLength(1);
   for (const report of cluster.reports) expect(report.reason).toBeOneOf(['HistoryIncomplete', 'NodeStale']);
+});
+
+it('gives a cluster of 0.5 an id when its last member is upgraded, and refuses 0.5 from then on', async () => {
+  const cluster = await Cluster.found({ version: OLD });
+  await cluster.start('d', [1]);
+  await cluster.untilActive(1);
+  let count = 0;
+  const increment = async (id: string) => expect(await cluster.node(id).call('increment', 'counter')).toBe(++count);
+  for (const [id, version] of [
+    ['a', CURRENT],
+    ['b', CURRENT],
+    ['d', OLD],
+    ['c', CURRENT],
+    ['d', CURRENT],
+  ] as const) {
+    expect(await cluster.clusterIds()).toEqual([undefined]);
+    await cluster.stop(id, 'SIGTERM');
+    await cluster.start(id, [1], version);
+    await increment(id);
+  }
+  while ((await cluster.clusterIds()).includes(undefined)) for (const id of FOUNDERS) await increment(id);
+  const ids = await cluster.clusterIds();
+  expect(ids).toHaveLength(1);
+
+  await cluster.stop('d', 'SIGTERM');
+  rmSync(join(cluster.folder, 'd'), { recursive: true });
+  await cluster.start('d', [1], OLD);
+  await until(async () => expect((await cluster.node('d').call('raftStatus')).joinProblem).toContain(ids[0]));
+});
+
+it('recovers a folder of 0.5, and refuses the old majority, upgraded or not', async () => {
+  const cluster = await Cluster.found({ version: OLD });
+  await cluster.node('c').call('increment', 'counter');
+  await cluster.stop('c', 'SIGTERM');
+  for (let i = 0; i < 20; i++) await cluster.node('a').call('increment', 'counter');
+  await Promise.all(['a', 'b'].map((id) => cluster.stop(id, 'a crash')));
+  const recoverWith = (folder: string) =>
+    recoverRaft({ dir: join(cluster.folder, 'c/raft'), binary: join(inject('installed'), folder, 'raftd/bin/raftd') });
+  await expect(recoverWith('0.5')).rejects.toThrow('raftd of memoir 0.6');
+  const { clusterId } = await recoverWith('node_modules/memoir');
+
+  for (const [i, version] of [OLD, CURRENT].entries()) {
+    await Promise.all([cluster.start('a', [1], version), cluster.start('b', [1], version), cluster.start('c', [1])]);
+    await cluster.node('a').call('increment', 'counter');
+    const refusal = { clusterId, refusedPeer: expect.stringContaining('without an id') };
+    await until(async () => expect(await cluster.node('c').call('raftStatus')).toMatchObject(refusal));
+    expect(await cluster.node('c').call('increment', 'counter')).toBe(2 + i);
+    await Promise.all(FOUNDERS.map((id) => cluster.stop(id, 'a crash')));
+  }
 });

@@ -9,6 +9,7 @@ export const Kind = {
   leader: 6,
   ping: 7,
   read: 8,
+  recover: 15,
   start: 16,
   propose: 17,
   barrier: 18,
@@ -19,6 +20,7 @@ export const Kind = {
   request: 23,
   remove: 24,
   proposeInOrder: 29,
+  transferTo: 30,
   reply: 32,
   error: 33,
 } as const;

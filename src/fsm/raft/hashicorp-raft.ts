@@ -100,8 +100,9 @@ class RaftNode implements RaftConsensus {
     return await (this.#isLeader && link.isOpen ? this.#listener.respond(request) : link.ask(Kind.request, request));
   }
 
-  async transferLeadership(): Promise<void> {
-    await this.#bridge.link.ask(Kind.transfer);
+  async transferLeadership(to?: string): Promise<void> {
+    if (to === undefined) await this.#bridge.link.ask(Kind.transfer);
+    else await this.#bridge.link.ask(Kind.transferTo, memberRequest('transferLeadership', to));
   }
 
   async compact(upTo: number): Promise<void> {
@@ -117,8 +118,7 @@ class RaftNode implements RaftConsensus {
   }
 
   async remove(id: string): Promise<void> {
-    if (typeof id !== 'string') throw new MemoirError('OptionInvalid', `remove takes an id, got ${show(id)}`);
-    await this.#bridge.link.ask(Kind.remove, Buffer.from(JSON.stringify({ id })));
+    await this.#bridge.link.ask(Kind.remove, memberRequest('remove', id));
   }
 
   async leave(): Promise<void> {
@@ -141,6 +141,11 @@ class RaftNode implements RaftConsensus {
   #onFailure(error: unknown): void {
     if (this.#phase === 'running') this.#listener.onFailure(error);
   }
+}
+
+function memberRequest(method: string, id: string): Buffer {
+  if (typeof id !== 'string') throw new MemoirError('OptionInvalid', `${method} takes an id, got ${show(id)}`);
+  return Buffer.from(JSON.stringify({ id }));
 }
 
 function checkSize({ length }: Uint8Array): void {

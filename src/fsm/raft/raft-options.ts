@@ -1,3 +1,6 @@
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+
 import { checkOptions, MemoirError, show } from '../../core/facade.js';
 
 /** Certificates for mutual TLS: the contents of PEM files. */
@@ -70,7 +73,7 @@ export function raftdOptionsOf(options: RaftOptions): string {
   check(onLog === undefined || typeof onLog === 'function', 'onLog', 'a function', onLog);
   check(typeof insecure === 'boolean', 'insecure', 'a boolean', insecure);
   check(isAddress(address), 'address', 'host:port', address);
-  check(isAddress(advertise) && !WILDCARD.test(advertise), 'advertise', 'a host:port that others can reach', advertise);
+  check(isAdvertisable(advertise), 'advertise', 'a host:port that others can reach', advertise);
   check(Array.isArray(join) && join.every(isAddress), 'join', 'an array of host:port', join);
   if (tls === undefined && !insecure && !LOOPBACK.test(address)) {
     const message = `hashicorpRaft: whoever connects to ${address} could write to the log: set tls, or insecure: true`;
@@ -81,11 +84,13 @@ export function raftdOptionsOf(options: RaftOptions): string {
   return JSON.stringify({ id, dir, address, advertise, bootstrap, join, tls: pems, ...numbersOf(options) });
 }
 
-function foundersOf({ id, bootstrap = false }: RaftOptions, advertise: string): Readonly<Record<string, string>> {
+function foundersOf({ id, dir, bootstrap = false }: RaftOptions, advertise: string): Readonly<Record<string, string>> {
   if (typeof bootstrap === 'boolean') return bootstrap ? { [id]: advertise } : {};
   const founders = { ...bootstrap };
   const addresses = Object.values(founders);
-  const isValid = founders[id] === advertise && addresses.every(isAddress);
+  // A recovered node can have another address than in its old map, which raftd ignores once the folder has state.
+  const hasSelf = founders[id] === advertise || (id in founders && existsSync(resolve(dir, 'raft.db')));
+  const isValid = hasSelf && addresses.every(isAddress);
   const expected = `true, or distinct addresses by id, with ${advertise} for ${show(id)}`;
   check(isValid && new Set(addresses).size === addresses.length, 'bootstrap', expected, bootstrap);
   return founders;
@@ -118,6 +123,10 @@ function numbersOf(options: RaftOptions): Record<string, number> {
 
 function isText(value: unknown): value is string {
   return typeof value === 'string' && value !== '';
+}
+
+export function isAdvertisable(address: string): boolean {
+  return isAddress(address) && !WILDCARD.test(address);
 }
 
 function isAddress(value: unknown): boolean {

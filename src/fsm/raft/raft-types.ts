@@ -8,6 +8,13 @@ export interface RaftMember extends Member {
 /** What a node knows of itself and its cluster. */
 export interface RaftStatus {
   readonly state: 'Leader' | 'Follower' | 'Candidate';
+  /**
+   * The random id that the cluster got when it was founded or recovered. Absent until this node has joined, and in a
+   * cluster from memoir 0.5 until every member has stored it.
+   */
+  readonly clusterId?: string;
+  /** Describes the latest node of another cluster that this node has refused, for a minute afterwards. */
+  readonly refusedPeer?: string;
   /** The id of the leader, if one is known. */
   readonly leader?: string;
   readonly term: number;
@@ -33,6 +40,13 @@ export interface RaftConsensus extends Consensus {
    * @throws (rejects) `OptionInvalid` if there is no such member; `LogRefused` without a leader
    */
   remove(id: string): Promise<void>;
+  /**
+   * Makes the voter `to` the leader, from any node. Without `to`, a leader hands over to any voter, and other nodes do
+   * nothing.
+   * @throws (rejects) `OptionInvalid` if `to` is not a voter; `LogRefused` if it is unreachable, or there is no leader;
+   *   `OutcomeUnknown` if it has not taken over in time
+   */
+  transferLeadership(to?: string): Promise<void>;
   /** Hands over the leadership, and removes this node. Close it afterwards. */
   leave(): Promise<void>;
   status(): Promise<RaftStatus>;

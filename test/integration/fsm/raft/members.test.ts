@@ -105,6 +105,22 @@ describe('leadership', () => {
     expect(await alive.raft.status()).toMatchObject({ state: 'Leader' });
   });
 
+  it('goes to a named voter, at the request of any member', async () => {
+    const [first, second, third] = await (await raftNodes()).three({ electionMs: 1000 });
+    for (const [caller, successor] of [
+      [second, third],
+      [third, second],
+      [first, first],
+      [second, first],
+    ] as const) {
+      await caller.raft.transferLeadership(successor.raft.id);
+      expect(await leaderOf([first, second, third])).toBe(successor);
+    }
+    await third.raft.close();
+    await expect(second.raft.transferLeadership(third.raft.id)).rejects.toMatchObject({ code: 'LogRefused' });
+    await expect(second.raft.transferLeadership('nobody')).rejects.toMatchObject({ code: 'OptionInvalid' });
+  });
+
   it('is handed over on SIGTERM to the process group, and both processes end', async () => {
     const nodes = await raftNodes();
     const options = JSON.stringify({ ...nodes.optionsOf('a'), bootstrap: true, electionMs: 1000 });

@@ -1,0 +1,186 @@
+package main
+
+// A connection begins with a greeting, in which both nodes name their cluster. Each side then decides for itself.
+// The greeting is a probe with the id 0, so that memoir 0.5 answers it, too: with its last index and its id.
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"time"
+)
+
+const greetingBytesMax = 1 << 20
+
+// description is what a node says of itself in a greeting.
+type description struct {
+	ID      string  `json:"id"`
+	Cluster cluster `json:"cluster"`
+	// True until it has founded or joined a cluster.
+	IsEmpty bool `json:"isEmpty"`
+	// Only in the reply. Members has addresses by id: for an empty node, those of its option bootstrap.
+	LastIndex uint64            `json:"lastIndex,omitempty"`
+	Members   map[string]string `json:"members,omitempty"`
+	// True for the raftd of memoir 0.5.
+	isLegacy bool
+}
+
+func (w *network) describe() description {
+	isEmpty := !w.takesRaft.Load() // first, since a node stores its cluster before it takes traffic
+	own, _ := w.identity.get()
+	return description{ID: w.options.ID, Cluster: own, IsEmpty: isEmpty}
+}
+
+func (n *node) answerProbe(greeting []byte) ([]byte, error) {
+	if len(greeting) == 0 {
+		return append(long(n.raft.LastIndex()), n.options.ID...), nil
+	}
+	d := n.network.describe()
+	d.Members = n.options.Bootstrap
+	if !d.IsEmpty {
+		d.LastIndex, d.Members = n.raft.LastIndex(), map[string]string{}
+		for _, one := range n.members() {
+			d.Members[one.ID] = one.Address
+		}
+	}
+	return json.Marshal(d)
+}
+
+// greet opens a connection to a node of any cluster.
+func (p *peer) greet() (conn net.Conn, other description, err error) {
+	if conn, err = p.open(); err != nil {
+		return nil, other, err
+	}
+	conn.SetDeadline(time.Now().Add(p.patience()))
+	own, _ := json.Marshal(p.network.describe())
+	conn.Write(slices.Concat([]byte{framesFollow}, headerOf(kindProbe, 0, own), own)) // if it fails, so does the read
+	reply, err := readFrame(conn, greetingBytesMax)
+	if err == nil {
+		other, err = parseDescription(reply.data)
+	}
+	if err != nil {
+		conn.Close()
+		return nil, description{}, fmt.Errorf("no reply to the greeting: %w", err)
+	}
+	conn.SetDeadline(time.Time{})
+	return conn, other, nil
+}
+
+func parseDescription(data []byte) (d description, err error) {
+	// Indexes are below 2^53, so their first byte is 0.
+	if len(data) >= 8 && data[0] == 0 {
+		return description{ID: string(data[8:]), LastIndex: binary.BigEndian.Uint64(data), isLegacy: true}, nil
+	}
+	if json.Unmarshal(data, &d) != nil {
+		return d, errors.New("this is not raftd")
+	}
+	return d, nil
+}
+
+// identify describes a node of any cluster.
+func (p *peer) identify() (description, error) {
+	conn, other, err := p.greet()
+	if err == nil {
+		conn.Close()
+	}
+	return other, err
+}
+
+// probe describes a node of this cluster.
+func (p *peer) probe() (description, error) {
+	other, err := p.identify()
+	if err == nil {
+		_, err = p.network.checkPeer(other, p.address)
+	}
+	if err != nil {
+		return description{}, err
+	}
+	return other, nil
+}
+
+// answerGreeting reads nothing if the connection has no greeting, as one from memoir 0.5.
+func answerGreeting(conn net.Conn, in *bufio.Reader, answer answerer) (other description, err error) {
+	if first, err := in.Peek(1); err != nil || first[0] != framesFollow {
+		return description{isLegacy: true}, err
+	}
+	start, err := in.Peek(1 + headerBytes)
+	if err != nil || !bytes.HasSuffix(start, headerOf(kindProbe, 0)[lengthBytes:]) {
+		return description{isLegacy: true}, err
+	}
+	in.Discard(1)
+	greeting, err := readFrame(in, greetingBytesMax)
+	if err != nil {
+		return other, err
+	}
+	own, err := answer(kindProbe, greeting.data)
+	if err != nil {
+		return other, err
+	}
+	conn.Write(append(headerOf(kindReply, 0, own), own...))
+	return parseDescription(greeting.data)
+}
+
+// explainRefusal fails the first request of a node of memoir 0.5, which shows the error as its joinProblem.
+func explainRefusal(conn net.Conn, in *bufio.Reader, reason error) {
+	if first, _ := in.ReadByte(); first != framesFollow {
+		return
+	}
+	if request, err := readFrame(in, requestBytesMax); err == nil {
+		data := append([]byte{refused}, reason.Error()...)
+		conn.Write(append(headerOf(kindError, request.id, data), data...))
+	}
+}
+
+// checkPeer refuses a node of another cluster. The decision is valid until the context ends.
+func (w *network) checkPeer(other description, address string) (context.Context, error) {
+	if other.Cluster.IsFinal {
+		if err := w.identity.finalize(other.Cluster.ID); err != nil {
+			return nil, err
+		}
+	}
+	hasEntered := w.takesRaft.Load()
+	own, validity := w.identity.get()
+	if own.accepts(other.Cluster) {
+		return validity, nil
+	}
+	if other.IsEmpty || !hasEntered {
+		return nil, errors.New("the node has not joined the cluster yet")
+	}
+	name := "the node"
+	if other.ID != "" {
+		name = fmt.Sprintf("%q", other.ID)
+	}
+	err := fmt.Errorf("%s at %s belongs to %v, but %q belongs to %v", name, address, other.Cluster, w.options.ID, own)
+	now := time.Now()
+	if last := w.refusal.Swap(&refusal{err, now}); last == nil || last.at.Unix()/60 != now.Unix()/60 {
+		w.logger.Error("refused a node of another cluster: stop the outdated node, or let it join with empty folders",
+			"error", err)
+	}
+	return nil, err
+}
+
+type refusal struct {
+	reason error
+	at     time.Time
+}
+
+// checkedConn is closed when the decision of checkPeer expires.
+type checkedConn struct {
+	net.Conn
+	stop func() bool
+}
+
+func closeAfter(validity context.Context, conn net.Conn) net.Conn {
+	return &checkedConn{conn, context.AfterFunc(validity, func() { conn.Close() })}
+}
+
+func (c *checkedConn) Close() error {
+	c.stop()
+	return c.Conn.Close()
+}
