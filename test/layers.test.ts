@@ -28,6 +28,7 @@ const FACADES = [
   'store/facade',
   'features/sessions',
   'features/timers/timer-statements',
+  'log/file/file-log', // only for those that RESTRICTED lists
 ];
 
 /** These extend the codecs, or work on the parts of a store. */
@@ -50,7 +51,7 @@ const RESTRICTED: Record<string, string[]> = {
   pg: ['log/postgres', 'tenants/postgres'],
   react: ['web/react'],
   'codecs/avro': ['log/file', 'log/postgres/maintenance', 'tenants'],
-  'log/file': ['log/postgres/maintenance', 'tenants'],
+  'log/file': ['log/postgres/maintenance', 'tenants', 'tools/control'],
   'log/postgres': ['tenants/postgres'],
   'fsm/raft': [],
   'log/etcd': [],

@@ -12,6 +12,7 @@ export const EXIT = {
   unsafe: 7,
   different: 8,
   untested: 9,
+  degraded: 10,
   interrupted: 130,
 } as const;
 
@@ -26,6 +27,7 @@ export const EXIT_CODES = `Exit codes:
   7  going back from a release, or running it beside the one before, is not safe
   8  a replay has found differences
   9  a replay has found no command to run
+  10  this node works, but another member of its cluster does not
   130  interrupted`;
 
 export type ExitCode = (typeof EXIT)[keyof typeof EXIT];

@@ -2,6 +2,7 @@ import { Command } from 'commander';
 
 import manifest from '../package.json' with { type: 'json' };
 import { backupCommand, restoreCommand } from './subcommands/backup.js';
+import { clusterCommand } from './subcommands/cluster.js';
 import { compactCommand } from './subcommands/compact.js';
 import { consumersCommand } from './subcommands/consumers.js';
 import { diffCommand } from './subcommands/diff.js';
@@ -24,7 +25,7 @@ import { verifyCommand } from './subcommands/verify.js';
 import { EXIT_CODES } from './failure.js';
 import type { Terminal } from './output/terminal.js';
 
-/** All commands, in the order of `memoir --help`. Each has its syntax in `commands`, and its work in `actions`. */
+/** The commands on logs, in the order of `--help`. Each has its syntax in `subcommands`, and its work in `actions`. */
 const COMMANDS = [
   infoCommand,
   rowsCommand,
@@ -70,6 +71,8 @@ export function createProgram(terminal: Terminal, write: (text: string) => void)
   for (const command of program.commands)
     if (command.name() !== 'stores')
       command.option('--store <name>', 'with a root folder or a URL: one of many stores');
+  // It works on a node, so it has none of the options that name a log.
+  program.addCommand(clusterCommand(terminal));
   for (const command of [program, ...program.commands])
     command
       .exitOverride()

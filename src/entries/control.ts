@@ -5,6 +5,13 @@ export {
   type ControlledStore,
   type ControlSocket,
 } from '../tools/control/control-socket.js';
-export type { ControlAnswer, ControlRequest, KeyedRow } from '../tools/control/messages.js';
+export type { ControlledNode } from '../tools/control/cluster.js';
+export type {
+  ClusterAction,
+  ClusterStatus,
+  ControlAnswer,
+  ControlRequest,
+  KeyedRow,
+} from '../tools/control/messages.js';
 export { changeConsumer, listConsumers } from '../tools/control/consumers.js';
 export type { ConsumerChange, ConsumerChangeReport } from '../features/consumers/consumer-types.js';

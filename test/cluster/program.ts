@@ -4,6 +4,7 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 
 import { effects, type MemoirError } from 'memoir';
+import { openControlSocket } from 'memoir/control';
 import { openNode } from 'memoir/fsm';
 import { fileLog } from 'memoir/log/file';
 import { hashicorpRaft, type RaftOptions } from 'memoir/raft';
@@ -17,13 +18,14 @@ export interface Order {
   /** The newest release of the program, and the previous one, if it has one. */
   readonly releases: readonly [number, number?];
   readonly raft: Omit<RaftOptions, 'dir'>;
+  readonly activation?: 'manual';
   readonly dir: string;
   readonly port: number;
   /** The file to which the effect appends the ids of jobs. */
   readonly inbox: string;
 }
 
-const { releases, raft, dir, port, inbox } = JSON.parse(process.argv[2]!) as Order;
+const { releases, raft, dir, port, inbox, activation = 'automatic' } = JSON.parse(process.argv[2]!) as Order;
 const on = { Due: ({ data }: { readonly data: { readonly id: string } }) => appendFileSync(inbox, `${data.id}\n`) };
 // The releases are chosen at run time, so all get the types of one.
 const [newest, previous] = releases.map((number) => ({
@@ -38,7 +40,7 @@ function onError(error: unknown): void {
 
 const log = fileLog({ dir: join(dir, 'store') });
 const consensus = hashicorpRaft({ ...raft, dir: join(dir, 'raft') });
-const node = await openNode({ ...newest!, ...(previous && { previous }), consensus, log, onError });
+const node = await openNode({ ...newest!, ...(previous && { previous }), activation, consensus, log, onError });
 const handler = serve(node, {
   commands: noteCommands,
   access: { notes: { read: true } },
@@ -49,6 +51,7 @@ createServer(nodeHandler(handler)).listen(port, '127.0.0.1');
 
 const calls = {
   status: () => node.status(),
+  openControlSocket: async () => void (await openControlSocket(node, { dir: join(dir, 'store') })),
   raftStatus: () => node.consensus.status(),
   transferLeadership: () => node.consensus.transferLeadership(),
   remove: (id: string) => node.consensus.remove(id),

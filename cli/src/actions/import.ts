@@ -1,7 +1,9 @@
 import { basename } from 'node:path';
 
 import type { AnyStore, Events, Tables } from 'memoir';
+import { namedShapes } from 'memoir/internal';
 
+import { pathOfOverflow } from '../avro/overflow.js';
 import { loadDefinitions, type Definitions, type Library, type Program } from '../data/definitions.js';
 import { EXIT, Failure } from '../failure.js';
 import { Folder } from '../data/folder.js';
@@ -44,7 +46,7 @@ export async function runImport(
   const stored = await locate(data, options);
   const hasLog = await checkLog(stored, options.create === true || options.store !== undefined);
   const file = await openInput(path, options.encoding, terminal.input, options.format);
-  const { rows, refusals } = await readRows(terminal, file, input, options);
+  const { rows, refusals } = await readRows(terminal, file, input, options, await stored.writesAvro());
   const { dryRun = false, skipRefused = false, json = false, onConflict } = options;
   const about = { table: name, rows: rows.length + refusals.length, dryRun };
   if (dryRun) {
@@ -96,11 +98,19 @@ async function readRows(
   file: InputFile | AvroFile,
   { table, complete }: TableInput,
   options: ReadingOptions,
+  writesAvro: boolean,
 ): Promise<{ readonly rows: readonly GivenRow[]; readonly refusals: readonly Refusal[] }> {
   const rows: GivenRow[] = [];
   const refusals: Refusal[] = [];
+  const names = namedShapes(table.row);
+  // The dry run of a transaction does not encode its rows.
+  const add = (given: GivenRow): void => {
+    const field = writesAvro ? pathOfOverflow(table.row, given.row, names)?.join('.') : undefined;
+    if (field === undefined) rows.push(given);
+    else refusals.push({ line: given.line, reason: `${field} exceeds the 64 bits that a log in Avro can store` });
+  };
   for await (const found of await rowsOf(file, table, options)) {
-    if (found.problem === undefined) rows.push({ line: found.line, row: complete(found.row) });
+    if (found.problem === undefined) add({ line: found.line, row: complete(found.row) });
     else refusals.push({ line: found.line, reason: found.problem });
     if (found.line % 10_000 === 0) terminal.progress(`reading ${file.name}: line ${found.line}`);
   }

@@ -1,20 +1,12 @@
 import { avro } from 'memoir/avro';
-import { dereference, namedShapes, show } from 'memoir/internal';
-import {
-  beginBlock,
-  ByteWriter,
-  containerHead,
-  matchesShape,
-  SYNC_BYTES,
-  tableNamespace,
-  ValueError,
-} from 'memoir/internal/avro';
+import { namedShapes, show } from 'memoir/internal';
+import { beginBlock, ByteWriter, containerHead, SYNC_BYTES, tableNamespace, ValueError } from 'memoir/internal/avro';
 
-import type { Row, Shape, TableSchema } from '../data/schema.js';
+import type { Row, TableSchema } from '../data/schema.js';
 import { EXIT, Failure } from '../failure.js';
 import type { Terminal } from '../output/terminal.js';
 import { COMPRESSIONS } from './compression.js';
-import { shapeAt, type NamedShapes } from './table-values.js';
+import { pathOfOverflow } from './overflow.js';
 
 /** The uncompressed size at which a block ends. */
 const BLOCK_BYTES = 2 ** 16;
@@ -61,23 +53,4 @@ function refusal(table: TableSchema, row: Row, error: ValueError): Failure {
   const path = pathOfOverflow(table.row, row, namedShapes(table.row));
   const reason = path === undefined ? `a value ${error.message}` : `${path.join('.')} exceeds the 64 bits of a long`;
   return new Failure(EXIT.refused, `cannot write row ${key} of ${table.name} as Avro: ${reason}. Use --format ndjson`);
-}
-
-/** Finds an integer that a long cannot hold. The encoder does not track paths, because that would slow it down. */
-function pathOfOverflow(given: Shape, value: unknown, names: NamedShapes): readonly string[] | undefined {
-  const shape = dereference(given, names);
-  if (shape.kind === 'int' || shape.kind === 'bigint') {
-    const integer = BigInt(value as number | bigint);
-    return BigInt.asIntN(64, integer) === integer ? undefined : [];
-  }
-  if (shape.kind === 'union') {
-    const branch = shape.branches.find((one) => matchesShape(one, value, names));
-    return branch && pathOfOverflow(branch, value, names);
-  }
-  if (!['list', 'tuple', 'map', 'record'].includes(shape.kind)) return undefined;
-  for (const [step, part] of Object.entries(value as object)) {
-    const path = pathOfOverflow(shapeAt(shape, step), part, names);
-    if (path !== undefined) return [step, ...path];
-  }
-  return undefined;
 }

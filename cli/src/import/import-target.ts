@@ -25,7 +25,10 @@ interface TargetParts {
 
 export async function openTarget(parts: TargetParts): Promise<ImportTarget> {
   const { program, stored, table, onConflict } = parts;
-  if ((await stored.askProgram({ kind: 'ping' })) === undefined) {
+  const running = await stored.askProgram({ kind: 'ping' });
+  if (running?.isNode === true)
+    throw new Failure(EXIT.failed, 'a node of a cluster takes no import: add the rows with a command of the program');
+  if (running === undefined) {
     const store = await stored.openToWrite(program);
     return {
       checked: store,

@@ -32,3 +32,11 @@ export function parseOffset(text: string): number {
   if (!/^[1-9]\d{0,15}$/.test(text)) throw new InvalidArgumentError('It must be the number of a batch.');
   return Number(text);
 }
+
+const SECONDS_MAX = 86_400;
+
+export function parseSeconds(text: string): number {
+  const seconds = Number(text);
+  if (seconds > 0 && seconds <= SECONDS_MAX) return seconds;
+  throw new InvalidArgumentError(`It must be a number of seconds above 0, and at most ${SECONDS_MAX}.`);
+}

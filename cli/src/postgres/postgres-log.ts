@@ -123,6 +123,12 @@ export class PostgresLog implements StoredLog {
     return askSocket(this.#controlDir, request);
   }
 
+  async writesAvro(): Promise<boolean> {
+    if (!this.#exists) return false;
+    const summary = await this.inspect();
+    return needsAvro(this.#controlDir === undefined ? summary : { ...summary, schemas: summary.schemas.slice(-1) });
+  }
+
   async openToWrite(program: Program): Promise<WritingStore> {
     const { library, toWrite, toPlan } = program;
     if (this.#exists) await this.#checkTimeline();

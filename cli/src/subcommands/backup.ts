@@ -1,10 +1,8 @@
-import { Command, InvalidArgumentError, Option } from 'commander';
+import { Command, Option } from 'commander';
 
 import { lazyAction } from '../lazy-action.js';
-import { examples, jsonOption } from '../options/command-options.js';
+import { examples, jsonOption, parseSeconds } from '../options/command-options.js';
 import type { Terminal } from '../output/terminal.js';
-
-const SECONDS_MAX = 86_400;
 
 export function backupCommand(terminal: Terminal): Command {
   return new Command('backup')
@@ -49,10 +47,4 @@ export function restoreCommand(terminal: Terminal): Command {
       }),
     )
     .action(lazyAction(terminal, async () => (await import('../actions/backup.js')).runRestore));
-}
-
-function parseSeconds(text: string): number {
-  const seconds = Number(text);
-  if (seconds > 0 && seconds <= SECONDS_MAX) return seconds;
-  throw new InvalidArgumentError(`It must be a number of seconds above 0, and at most ${SECONDS_MAX}.`);
 }

@@ -14,6 +14,7 @@ const NOBODY: readonly unknown[] = ['ENOENT', 'ENOTDIR', 'ECONNREFUSED'];
  *
  * @param dir the data folder
  * @param message what to do; see {@link ControlRequest}
+ * @param options `signal`: ends the wait with an `AbortError`; the program may still perform the request
  * @returns the offset of the batch and its number of changes; undefined if no program is listening
  * @throws (rejects) the error of the store, with its code and message; `OutcomeUnknown` if the program ends meanwhile;
  *   `OptionInvalid` if the path is too long for a socket
@@ -25,19 +26,26 @@ const NOBODY: readonly unknown[] = ['ENOENT', 'ENOTDIR', 'ECONNREFUSED'];
  * console.log(await askProgram('./no-data', { kind: 'ping' })); // undefined
  * ```
  */
-export async function askProgram(dir: string, message: ControlRequest): Promise<ControlAnswer | undefined> {
+export async function askProgram(
+  dir: string,
+  message: ControlRequest,
+  options: { readonly signal?: AbortSignal } = {},
+): Promise<ControlAnswer | undefined> {
   let response: IncomingMessage;
   try {
     const socketPath = await systemEndpoint().find(dir);
     response = await new Promise((resolve, reject) => {
-      const call = request({ socketPath, method: 'POST' }, resolve);
+      const call = request({ socketPath, method: 'POST', signal: options.signal }, resolve);
       call.on('error', reject).end(serialize(message));
     });
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (NOBODY.includes(code)) return undefined;
     if (code !== 'ECONNRESET' && code !== 'EPIPE') throw error;
-    const advice = 'repeat the request when it runs again, which changes nothing twice';
+    const advice =
+      message.kind === 'cluster'
+        ? 'check the status of the cluster'
+        : 'repeat the request when it runs again, which changes nothing twice';
     throw new MemoirError('OutcomeUnknown', `the program ended before it answered: ${advice}`, { cause: error });
   }
   const chunks: Buffer[] = [];

@@ -4,6 +4,7 @@ import { deserialize, serialize } from 'node:v8';
 
 import { DEFER_CONSTRAINTS, equalPlain, MemoirError, messageOf, type DefersConstraints } from '../../core/facade.js';
 import type { MergePreview } from '../../store/facade.js';
+import { actOnCluster, isNode, type ControlledNode } from './cluster.js';
 import { adminOf } from './consumers.js';
 import type { AnyTables, ControlAnswer, ControlRequest, KeyedRow, Reply } from './messages.js';
 import { systemEndpoint } from './system-endpoint.js';
@@ -46,9 +47,10 @@ const REQUEST_BYTES_MAX = 2 ** 28;
 /**
  * Lets `memoir import`, `undo` and `consumers` act through this program while it has the folder open. They reach it by
  * the socket `control.sock` in that folder, or on Windows by a named pipe. Only the same user can send requests.
+ * A node takes `memoir cluster` and `consumers`, and refuses `import` and `undo`.
  *
- * @param store a store with a log in files
- * @param options `dir`: its data folder
+ * @param store a store with a log in files, or a node from `openNode`
+ * @param options `dir`: its data folder; without one, any existing folder that no other socket uses
  * @returns the socket, to be closed before the store
  * @throws (rejects) `OptionInvalid`; errors of the file system
  *
@@ -72,14 +74,17 @@ const REQUEST_BYTES_MAX = 2 ** 28;
  * ```
  */
 export async function openControlSocket(
-  store: ControlledStore | ControlledSyncStore,
+  store: ControlledStore | ControlledSyncStore | ControlledNode,
   options: { readonly dir: string },
 ): Promise<ControlSocket> {
   const { dir } = options;
   if (typeof dir !== 'string' || dir === '')
     throw new MemoirError('OptionInvalid', 'openControlSocket needs { dir }, the data folder of the store');
-  if (typeof (store as Partial<ControlledStore> | undefined)?.undo !== 'function')
-    throw new MemoirError('OptionInvalid', 'openControlSocket needs a store that can be written, from openStore');
+  if (!isNode(store) && typeof (store as Partial<ControlledStore> | undefined)?.undo !== 'function')
+    throw new MemoirError(
+      'OptionInvalid',
+      'openControlSocket needs a store that can be written, from openStore, or a node',
+    );
   const server = createServer((request, response) => void answerRequest(store, request, response));
   const unasked = connectionsWithoutRequest(server);
   const withdraw = await systemEndpoint()
@@ -114,7 +119,7 @@ function connectionsWithoutRequest(server: Server): ReadonlySet<Socket> {
 }
 
 async function answerRequest(
-  store: ControlledStore | ControlledSyncStore,
+  store: ControlledStore | ControlledSyncStore | ControlledNode,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
@@ -149,7 +154,7 @@ async function readAll(request: IncomingMessage): Promise<Buffer> {
 /**
  * Performs a request on a store of this process, as its control socket would.
  *
- * @param store a store with a durable log
+ * @param store a store with a durable log, or a node
  * @param request what to do; see {@link ControlRequest}
  * @returns the answer that `askProgram` would get
  * @throws (rejects) the errors of the store
@@ -170,20 +175,27 @@ async function readAll(request: IncomingMessage): Promise<Buffer> {
  * ```
  */
 export async function performRequest(
-  store: ControlledStore | ControlledSyncStore,
+  store: ControlledStore | ControlledSyncStore | ControlledNode,
   request: ControlRequest,
 ): Promise<ControlAnswer> {
+  const state = isNode(store) ? store.store : store;
+  const unchanged = () => ({ offset: state.head, changes: 0 });
   switch (request.kind) {
-    case 'ping':
-      return { offset: store.head, changes: 0, ...(store.lineage !== undefined && { lineage: store.lineage }) };
+    case 'ping': {
+      const { lineage } = state;
+      return { ...unchanged(), ...(lineage !== undefined && { lineage }), ...(isNode(store) && { isNode: true }) };
+    }
+    case 'cluster':
+      if (!isNode(store)) throw new MemoirError('OptionInvalid', 'the program runs a store, not a node of a cluster');
+      return { cluster: await actOnCluster(store, request), ...unchanged() };
     case 'listConsumers':
-      return { consumers: await adminOf(store).list(), offset: store.head, changes: 0 };
+      return { consumers: await adminOf(state).list(), ...unchanged() };
     case 'changeConsumer':
-      return { report: await adminOf(store).change(request.change), offset: store.head, changes: 0 };
+      return { report: await adminOf(state).change(request.change), ...unchanged() };
     case 'undo':
-      return answerOf(await store.undo(request.offset, { meta: request.meta } as never));
+      return answerOf(await writable(store).undo(request.offset, { meta: request.meta } as never));
     case 'undoWith':
-      return undoWith(store, request);
+      return undoWith(writable(store), request);
     case 'write': {
       const body = (tx: unknown): void => {
         const table = (tx as Readonly<Record<string, Partial<TableWriter> | undefined>>)[request.table];
@@ -193,7 +205,9 @@ export async function performRequest(
         table[DEFER_CONSTRAINTS]?.();
         for (const row of request.rows) writeRow(table as TableWriter, row, request);
       };
-      return answerOf(await (store.transact as unknown as Transact).call(store, body, { meta: request.meta }));
+      return answerOf(
+        await (writable(store).transact as unknown as Transact).call(store, body, { meta: request.meta }),
+      );
     }
     default:
       throw new MemoirError(
@@ -201,6 +215,14 @@ export async function performRequest(
         'the program does not know this request: it has another version of memoir',
       );
   }
+}
+
+function writable(
+  store: ControlledStore | ControlledSyncStore | ControlledNode,
+): ControlledStore | ControlledSyncStore {
+  if (!isNode(store)) return store;
+  const message = 'a node of a cluster takes no import or undo: change its rows with a command of the program';
+  throw new MemoirError('LogRefused', message, { reason: 'NodeFolder' });
 }
 
 async function undoWith(

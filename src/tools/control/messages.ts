@@ -1,4 +1,5 @@
 import type { ErrorCode, ErrorFields, Meta, Table } from '../../core/facade.js';
+import type { NodeStatus } from '../../fsm/host/node-types.js';
 import type {
   ConsumerChange,
   ConsumerChangeReport,
@@ -15,10 +16,33 @@ export interface KeyedRow {
   readonly row: unknown;
 }
 
+/** What a node can be asked to do with its cluster. */
+export type ClusterAction =
+  | { readonly action: 'status' | 'activate' }
+  | { readonly action: 'transfer'; readonly id?: string | undefined }
+  | { readonly action: 'remove'; readonly id: string; readonly dryRun?: boolean }
+  /** `backup` is the absolute path of a backup folder or a snapshot file. A dry run does not read it. */
+  | { readonly action: 'restore'; readonly backup: string; readonly dryRun?: boolean };
+
+/** The status of a node, and that of its Raft. */
+export interface ClusterStatus extends NodeStatus {
+  /** False if `members` may be out of date, because the node has no leader or is not `running`. */
+  readonly hasCurrentMembers: boolean;
+  /** Part of `RaftStatus`. Absent with another consensus library, and if raftd does not answer. */
+  readonly raft?: {
+    readonly clusterId?: string;
+    readonly joinProblem?: string;
+    readonly refusedPeer?: string;
+    readonly term: number;
+    readonly lastIndex: number;
+  };
+}
+
 /** What a running program can be asked to do. Each request is at most one transaction. */
 export type ControlRequest =
   /** Only returns the newest offset and the lineage. */
   | { readonly kind: 'ping' }
+  | ({ readonly kind: 'cluster'; readonly timeoutMs?: number | undefined } & ClusterAction)
   | { readonly kind: 'listConsumers' }
   | { readonly kind: 'changeConsumer'; readonly change: ConsumerChange }
   | {
@@ -51,6 +75,10 @@ export interface ControlAnswer {
   readonly changes: number;
   /** The id of the program's log. Only in the answer to `ping`, and not from programs before memoir 0.4. */
   readonly lineage?: string;
+  /** Only in a node's answer to `ping`. */
+  readonly isNode?: true;
+  /** Only in the answer to `cluster`: the status after the action. */
+  readonly cluster?: ClusterStatus;
   /** Only in the answer to `listConsumers`. */
   readonly consumers?: readonly ConsumerStats[];
   /** Only in the answer to `changeConsumer`. */

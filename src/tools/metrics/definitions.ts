@@ -2,6 +2,7 @@ import type { IndexStats, TableStats } from '../../store/facade.js';
 import { OF_CONSUMERS } from './consumer-definitions.js';
 import type { LabelLimit } from './label-limit.js';
 import type { MeasuredStats } from './measured-stats.js';
+import { OF_NODES } from './node-definitions.js';
 import type { Sample } from './sample.js';
 import { OF_STORES } from './stores-definitions.js';
 
@@ -354,6 +355,7 @@ export const NUMBERS: readonly NumberMetric[] = [
   ...OF_CONSUMERS,
   ...LABELLED,
   ...OF_STORES,
+  ...OF_NODES,
 ];
 
 export const HISTOGRAMS: readonly HistogramMetric[] = [

@@ -1,3 +1,4 @@
+import type { NodeStatus } from '../../fsm/host/node-types.js';
 import type { StoreStats } from '../../store/facade.js';
 import type { StoresStats } from '../../tenants/stores-types.js';
 
@@ -9,4 +10,5 @@ export interface MeasuredStats extends Omit<StoreStats, 'head' | 'floor' | 'stor
   readonly log: Pick<StoreStats['log'], 'bytes'>;
   readonly history: Pick<StoreStats['history'], 'checkpointBytes'>;
   readonly stores?: StoresStats;
+  readonly node?: NodeStatus;
 }

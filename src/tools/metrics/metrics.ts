@@ -1,6 +1,6 @@
 import { MemoirError } from '../../core/facade.js';
 import { addInstruments, type Meter } from './meter.js';
-import { namedStores, type MeasuredStore, type MeasuredStores } from './named-store.js';
+import { namedStores, type Measured } from './named-store.js';
 import { prometheusText } from './prometheus-text.js';
 
 /** The metrics of one or several stores. */
@@ -25,7 +25,8 @@ export interface StoreMetrics {
  *
  * @param stores a store, or several by name; the name is the label `store`, and `default` for a single one. The
  *   result of `openStores` counts as one store, and each reading calls `stats()` of all its open stores. Read-only
- *   stores, projections, and the `store` of a replica or state machine work too.
+ *   stores, projections, and the `store` of a replica or state machine work too. A node from `openNode` adds its own
+ *   state and that of the members. Its counters restart when it replaces its state machine, as for a new release.
  * @throws `OptionInvalid` if `stores` is neither a store nor an object of stores
  *
  * @example
@@ -43,9 +44,7 @@ export interface StoreMetrics {
  * console.log(line); // memoir_table_rows{store="shop",table="tasks"} 1
  * ```
  */
-export function metrics(
-  stores: MeasuredStore | MeasuredStores | Readonly<Record<string, MeasuredStore | MeasuredStores>>,
-): StoreMetrics {
+export function metrics(stores: Measured | Readonly<Record<string, Measured>>): StoreMetrics {
   const named = namedStores(stores);
   return {
     contentType: 'text/plain; version=0.0.4; charset=utf-8',

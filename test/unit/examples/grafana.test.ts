@@ -4,9 +4,12 @@ import { join } from 'node:path';
 
 import * as t from 'io-ts';
 import { effects, openStore, schedule, table } from 'memoir';
+import { commandOn } from 'memoir/commands';
+import { openNode } from 'memoir/fsm';
 import { fileLog } from 'memoir/log/file';
 import { metrics } from 'memoir/metrics';
 import { fileLogs, openStores } from 'memoir/stores';
+import { localCluster } from 'memoir/testing';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { parsePrometheus } from '../../support/assertions/prometheus-parser.js';
@@ -39,8 +42,11 @@ async function exported(): Promise<ReadonlyMap<string, ReadonlySet<string>>> {
   await expect.poll(() => store.stats().effects[0]?.lastError).toBeDefined();
   using _view = store.asOf(0);
   const following = store.follow({ name: 'export', hold: true });
+  const commands = { ping: commandOn({})(t.null, () => null) };
+  await using node = await openNode({ tables: { tasks }, commands, consensus: localCluster().member('a') });
+  await expect.poll(() => node.status()).toMatchObject({ state: 'running', members: [{ isReachable: true }] });
   const found = new Map<string, ReadonlySet<string>>();
-  for (const { samples } of parsePrometheus(metrics(store).text()).values())
+  for (const { samples } of parsePrometheus(metrics({ node, store }).text()).values())
     for (const { name, labels } of samples) found.set(name, new Set(['instance', ...Object.keys(labels)]));
   await following.return?.();
   return found;

@@ -5,8 +5,11 @@ import { join } from 'node:path';
 import { InMemoryMetricExporter, MeterProvider, PeriodicExportingMetricReader } from '@opentelemetry/sdk-metrics';
 import * as t from 'io-ts';
 import { createStore, effects, openStore, table } from 'memoir';
+import { commandOn } from 'memoir/commands';
+import { openNode } from 'memoir/fsm';
 import { fileLog } from 'memoir/log/file';
 import { metrics } from 'memoir/metrics';
+import { localCluster } from 'memoir/testing';
 import { expect, it, onTestFinished } from 'vitest';
 
 const tables = { tasks: table(t.strict({ id: t.Int }), { primaryKey: 'id' }) };
@@ -103,4 +106,15 @@ it('OpenTelemetry gets values that clear alerts for series that have ended', asy
 
   using _again = store.asOf(0);
   expect(await valuesOf('pin.count')).toEqual([[1]]);
+});
+
+it('OpenTelemetry reads the metrics of a node', async () => {
+  const { provider, collect } = startSdk();
+  const commands = { ping: commandOn({})(t.null, () => null) };
+  await using node = await openNode({ tables, commands, consensus: localCluster().member('a') });
+  metrics({ shop: node }).addTo(provider.getMeter('memoir'));
+  await expect
+    .poll(async () => (await collect()).get('memoir.member.reachable')?.dataPoints)
+    .toMatchObject([{ attributes: { 'memoir.store': 'shop', 'memoir.member': 'a' }, value: 1 }]);
+  expect((await collect()).get('memoir.node.is_leader')?.dataPoints).toMatchObject([{ value: 1 }]);
 });

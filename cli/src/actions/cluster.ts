@@ -1,0 +1,83 @@
+import { stat } from 'node:fs/promises';
+import { resolve } from 'node:path';
+
+import { askProgram, type ClusterAction, type ClusterStatus } from 'memoir/control';
+import { recoverRaft, recoveryEntry } from 'memoir/internal';
+
+import { inspectFolder } from '../data/folder.js';
+import { EXIT, Failure } from '../failure.js';
+import { printStatus } from '../output/cluster-status.js';
+import { changeLines, recoveredLines, recoveryPreview } from '../output/cluster-text.js';
+import { printable, type Terminal } from '../output/terminal.js';
+
+interface Options {
+  readonly yes?: boolean;
+  readonly timeout?: number;
+  readonly advertise?: string;
+  readonly binary?: string;
+  readonly json?: boolean;
+}
+
+type Action = ClusterAction['action'] | 'recover';
+type Arguments = [dir: string, action: Action, target: string | undefined, options: Options];
+
+/** Extra time for the node to report its own timeout, which names the cause. */
+const GRACE_MS = 1000;
+
+export async function runCluster(terminal: Terminal, ...[dir, action, target, options]: Arguments): Promise<void> {
+  const { yes = false, json = false, advertise, binary, timeout } = options;
+  checkArguments(action, target, options);
+  const dryRun = !yes && ['remove', 'restore', 'recover'].includes(action);
+  const print = (facts: object, lines: readonly string[]): Promise<void> =>
+    terminal.write(`${json ? JSON.stringify({ action, ...facts, dryRun }) : lines.map(printable).join('\n')}\n`);
+  if (action !== 'recover') {
+    const request = await requestOf(action, target, dryRun);
+    const status = await askNode(dir, request, timeout);
+    if (action === 'status') return printStatus(terminal, status, json);
+    await print({ ...request, leader: status.leader, release: status.release }, changeLines(request, status));
+  } else if (dryRun) await print({ dir: resolve(dir), advertise }, recoveryPreview(dir, advertise));
+  else {
+    const recovery = await recoverRaft({ dir: resolve(dir), advertise, binary, entry: recoveryEntry() });
+    await print(recovery, recoveredLines(recovery));
+  }
+  if (dryRun) throw new Failure(EXIT.usage, `nothing was changed: add --yes to ${action}`);
+}
+
+function checkArguments(action: Action, target: string | undefined, { advertise, binary, timeout }: Options): void {
+  if (target !== undefined && ['status', 'activate', 'recover'].includes(action))
+    throw new Failure(EXIT.usage, `${action} takes no argument`);
+  if (action !== 'recover' && (advertise ?? binary) !== undefined)
+    throw new Failure(EXIT.usage, '--advertise and --binary are only for recover');
+  if (action === 'recover' && timeout !== undefined) throw new Failure(EXIT.usage, 'recover takes no --timeout');
+}
+
+async function requestOf(
+  action: ClusterAction['action'],
+  target: string | undefined,
+  dryRun: boolean,
+): Promise<ClusterAction> {
+  if (action === 'status' || action === 'activate') return { action };
+  if (action === 'transfer') return { action, id: target };
+  if (target === undefined)
+    throw new Failure(EXIT.usage, `${action} needs ${action === 'remove' ? 'the id of a member' : 'a backup'}`);
+  if (action === 'remove') return { action, id: target, dryRun };
+  if ((await stat(target).catch(() => undefined))?.isFile() !== true) await inspectFolder(target);
+  // The node has its own working directory.
+  return { action, backup: resolve(target), dryRun };
+}
+
+async function askNode(dir: string, request: ClusterAction, seconds: number | undefined): Promise<ClusterStatus> {
+  const timeoutMs = seconds === undefined ? undefined : Math.ceil(seconds * 1000);
+  const waitMs = timeoutMs ?? (['activate', 'restore'].includes(request.action) ? 60_000 : 10_000);
+  const signal = AbortSignal.timeout(waitMs + GRACE_MS);
+  const answer = await askProgram(dir, { kind: 'cluster', ...request, timeoutMs }, { signal }).catch(
+    (error: unknown) => {
+      if (!signal.aborted) throw error;
+      const outcome = request.action === 'status' ? '' : ': it may still perform the request, so check the status';
+      throw new Failure(EXIT.failed, `the node has not answered within ${waitMs / 1000} s${outcome}`);
+    },
+  );
+  if (answer !== undefined) return answer.cluster!;
+  const advice = 'start the node, and let it call openControlSocket(node, { dir }) from memoir/control';
+  throw new Failure(EXIT.failed, `no node is listening in ${dir}: ${advice}`);
+}

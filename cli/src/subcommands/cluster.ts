@@ -1,0 +1,35 @@
+import { Argument, Command } from 'commander';
+
+import { lazyAction } from '../lazy-action.js';
+import { examples, jsonOption, parseSeconds } from '../options/command-options.js';
+import type { Terminal } from '../output/terminal.js';
+
+const ACTIONS = ['status', 'transfer', 'remove', 'activate', 'restore', 'recover'];
+
+export function clusterCommand(terminal: Terminal): Command {
+  return new Command('cluster')
+    .description(
+      "Show or change a cluster through a node's control socket, or recover a stopped node as a new cluster. The " +
+        'status exits with 1 if this node does not work, and with 10 if only another member does not.',
+    )
+    .argument('<dir>', "the folder of the node's control socket; with recover, its Raft folder")
+    .addArgument(new Argument('[action]', 'what to do').choices(ACTIONS).default('status'))
+    .argument('[target]', 'with transfer and remove: a member; with restore: a backup folder or a snapshot file')
+    .option('--yes', 'confirm remove, restore or recover, which otherwise only show the consequences')
+    .option('--timeout <seconds>', 'how long to wait (default: 10, or 60 to activate or restore)', parseSeconds)
+    .option('--advertise <host:port>', 'with recover: the new address of the node')
+    .option('--binary <path>', 'with recover: the path of raftd')
+    .addOption(jsonOption())
+    .addHelpText(
+      'after',
+      examples({
+        "See each member's lag, release and clock": 'memoir cluster ./data/state status',
+        'Make b the leader': 'memoir cluster ./data/state transfer b',
+        'Remove a member that is gone': 'memoir cluster ./data/state remove c --yes',
+        "Activate this node's newest release": 'memoir cluster ./data/state activate',
+        'On the leader, replace the state with a backup': 'memoir cluster ./data/state restore /backup/state --yes',
+        'Read how to continue after a lost majority': 'memoir cluster ./data/raft recover',
+      }),
+    )
+    .action(lazyAction(terminal, async () => (await import('../actions/cluster.js')).runCluster));
+}

@@ -1,0 +1,122 @@
+import { writeFileSync } from 'node:fs';
+import { join, relative } from 'node:path';
+
+import * as t from 'io-ts';
+import { openStore, table } from 'memoir';
+import { commandOn } from 'memoir/commands';
+import { openControlSocket } from 'memoir/control';
+import { openNode, type MemberStatus } from 'memoir/fsm';
+import { fileLog } from 'memoir/log/file';
+import { localCluster } from 'memoir/testing';
+import { expect, it, onTestFinished, vi } from 'vitest';
+
+import { modulePath } from './support/everything-store.js';
+import { memoir, scratch, valuesIn } from './support/memoir.js';
+
+const tables = { jobs: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
+const v1 = { tables, commands: { add: commandOn(tables)(t.string, (tx, id) => void tx.jobs.put({ id })) } };
+const failure = (code: number, text: string) => ({ code, err: expect.stringContaining(text) });
+
+/** The leader `a` has a state folder, and `b` has none. */
+async function twoNodes() {
+  const cluster = localCluster();
+  const start = async (id: string) => {
+    const dir = scratch();
+    const folder = id === 'a' && { log: fileLog({ dir }) };
+    const node = await openNode({ ...v1, ...folder, consensus: cluster.member(id), onError: () => undefined });
+    const control = await openControlSocket(node, { dir });
+    onTestFinished(() => control.close().then(() => node.close()));
+    await node.run('add', id);
+    return { node, dir, run: (...args: string[]) => memoir('cluster', dir, ...args) };
+  };
+  const a = await start('a');
+  const b = await start('b');
+  const running = { state: 'running', lag: 0, isReachable: true };
+  for (const { node } of [a, b]) await expect.poll(() => node.status().members).toMatchObject([running, running]);
+  return { cluster, a, b };
+}
+
+it('shows the members, and marks the list as old without a leader', async () => {
+  const { cluster, b } = await twoNodes();
+  expect(await b.run()).toMatchObject({
+    code: 0,
+    out: expect.stringMatching(/^a +leader +running +0 +1 +1 +\S+ ms$/m),
+  });
+  cluster.elect(undefined);
+  expect(await b.run()).toMatchObject({ ...failure(1, 'no leader'), out: expect.stringContaining('out of date') });
+  expect(valuesIn(await b.run('--json'))).toMatchObject([{ id: 'b', leader: null, hasCurrentMembers: false }]);
+});
+
+it('names the problems of other members, and accepts missing fields', async () => {
+  const { a } = await twoNodes();
+  const status = a.node.status();
+  const withMember = (fields: Partial<MemberStatus>) => {
+    const members = [...status.members, { id: 'c', isVoter: true, isReachable: true, ...fields }];
+    vi.spyOn(a.node, 'status').mockReturnValue({ ...status, members });
+    return a.run();
+  };
+  expect(await withMember({})).toMatchObject({ code: 0, out: expect.stringMatching(/^c +voter( +\?){5}$/m) });
+  expect(await withMember({ isReachable: false })).toMatchObject(failure(10, 'c is unreachable'));
+  expect(await withMember({ halted: 'disk full' })).toMatchObject(failure(10, 'c: disk full'));
+  expect(await withMember({ divergedAt: 7 })).toMatchObject(failure(10, 'at index 7'));
+  expect(await withMember({ waitingFor: 'history' })).toMatchObject(failure(10, 'waiting for history'));
+});
+
+it('transfers the leadership, and refuses what the consensus library lacks', async () => {
+  const { a, b } = await twoNodes();
+  expect(await a.run('transfer', 'b')).toMatchObject(failure(2, 'cannot choose the next leader'));
+  expect(await a.run('remove', 'b', '--yes')).toMatchObject(failure(2, 'has no `remove`'));
+  expect(await b.run('transfer')).toMatchObject(failure(1, 'run it on a'));
+  expect(await a.run('transfer')).toMatchObject({ code: 0, out: 'the leader is b\n' });
+});
+
+it('stops waiting for a node that does not answer', async () => {
+  const { a } = await twoNodes();
+  vi.spyOn(a.node, 'activate').mockReturnValue(new Promise(() => undefined));
+  expect(await a.run('activate', '--timeout', '0.01')).toMatchObject(failure(1, 'may still perform'));
+});
+
+it('restores a snapshot file only on the leader, and only when confirmed', async () => {
+  const { a, b } = await twoNodes();
+  const backup = relative('', join(scratch(), 'snapshot'));
+  writeFileSync(backup, await a.node.store.snapshot().toBytes());
+  await a.node.run('add', 'later');
+  expect(await b.run('restore', backup, '--yes')).toMatchObject(failure(1, 'run it on a'));
+  expect(await a.run('restore', scratch(), '--yes')).toMatchObject(failure(3, 'no memoir data'));
+  expect(await a.run('restore', backup)).toMatchObject(failure(2, 'add --yes'));
+  expect(await b.node.read((db) => db.jobs.size)).toBe(3);
+  expect(await a.run('restore', backup, '--yes')).toMatchObject({ code: 0, err: '' });
+  expect(await b.node.read((db) => db.jobs.size)).toBe(2);
+  expect((await a.run()).out).toContain('leader   a');
+});
+
+it('manages consumers through a node, and refuses import and undo', async () => {
+  const { node, dir } = (await twoNodes()).a;
+  node.store.changes({ name: 'search' }).subscribe().unsubscribe();
+  const { offset } = await node.run('add', 'c');
+  expect(await memoir('consumers', dir, 'seek', 'search', '--after', String(offset))).toMatchObject({ code: 0 });
+  expect(valuesIn(await memoir('consumers', dir, '--json'))).toMatchObject([{ name: 'search', offset }]);
+  const file = join(scratch(), 'pairs.csv');
+  writeFileSync(file, 'a,b\nx,1\n');
+  expect(await memoir('import', dir, 'pairs', file, '--definitions', modulePath)).toMatchObject(
+    failure(1, 'takes no import'),
+  );
+  expect(await memoir('undo', dir, String(offset))).toMatchObject(failure(1, 'takes no import or undo'));
+});
+
+it('refuses the socket of a store', async () => {
+  const dir = scratch();
+  await using store = await openStore({ tables, log: fileLog({ dir }) });
+  await using _control = await openControlSocket(store, { dir });
+  expect(await memoir('cluster', dir)).toMatchObject(failure(2, 'not a node'));
+});
+
+it.each([
+  ['status', 1, 'no node is listening'],
+  ['remove', 2, 'needs the id'],
+  ['activate 2', 2, 'takes no argument'],
+  ['status --binary raftd', 2, 'only for recover'],
+  ['recover', 2, 'add --yes'],
+])('reports a mistake in "%s"', async (line, code, text) => {
+  expect(await memoir('cluster', scratch(), ...line.split(' '))).toMatchObject(failure(code, text));
+});

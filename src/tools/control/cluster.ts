@@ -1,0 +1,131 @@
+import { readFile, stat } from 'node:fs/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import { MemoirError, settlesWithin, show, type LogPlan } from '../../core/facade.js';
+import type { Consensus } from '../../fsm/host/consensus.js';
+import { NODE } from '../../fsm/host/node-internals.js';
+import type { NodeStatus, RequestOptions } from '../../fsm/host/node-types.js';
+import { hasCurrentMembers } from '../metrics/node-definitions.js';
+import type { ClusterStatus, ControlRequest } from './messages.js';
+
+/** A node of a cluster, from `openNode`. */
+export interface ControlledNode {
+  readonly store: { readonly lineage: string; readonly head: number };
+  readonly consensus: Consensus;
+  status(): NodeStatus;
+  activate(options?: RequestOptions): Promise<void>;
+  restore(backup: Uint8Array | LogPlan, options?: RequestOptions): Promise<void>;
+}
+
+/** The methods that `RaftConsensus` adds. */
+interface Raft extends Consensus {
+  remove(id: string): Promise<void>;
+  leave(): Promise<void>;
+  transferLeadership(to?: string): Promise<void>;
+  status(): Promise<NonNullable<ClusterStatus['raft']>>;
+}
+
+const TIMEOUT_MS = 10_000;
+const POLL_MS = 20;
+
+export function isNode(given: unknown): given is ControlledNode {
+  return typeof given === 'object' && given !== null && NODE in given;
+}
+
+/** Returns the status after the action. */
+export async function actOnCluster(
+  node: ControlledNode,
+  request: Extract<ControlRequest, { kind: 'cluster' }>,
+): Promise<ClusterStatus> {
+  const { timeoutMs = TIMEOUT_MS } = request;
+  const options = request.timeoutMs === undefined ? {} : { timeoutMs };
+  switch (request.action) {
+    case 'status':
+      break;
+    case 'activate':
+      await node.activate(options);
+      break;
+    case 'transfer':
+      await transfer(node, request.id, timeoutMs);
+      break;
+    case 'remove':
+      await checkRemoval(node, request.id);
+      if (request.dryRun !== true) await (node.consensus as Raft).remove(request.id);
+      break;
+    case 'restore':
+      checkLeader(node, 'restore');
+      if (request.dryRun !== true) await node.restore(await backupAt(request.backup), options);
+      break;
+    default:
+      throw invalid('the program does not know this action: it has another version of memoir');
+  }
+  return statusOf(node, timeoutMs / 2);
+}
+
+async function statusOf(node: ControlledNode, waitMs: number): Promise<ClusterStatus> {
+  // The node's own status explains a raftd that has ended.
+  const asked = isRaft(node.consensus) ? node.consensus.status().catch(() => undefined) : undefined;
+  const raft = asked !== undefined && (await settlesWithin(waitMs, asked)) ? await asked : undefined;
+  const status = node.status();
+  return { ...status, hasCurrentMembers: hasCurrentMembers(status), ...(raft && { raft }) };
+}
+
+function isRaft(consensus: Consensus): consensus is Raft {
+  return 'remove' in consensus && 'leave' in consensus && 'status' in consensus;
+}
+
+async function transfer(node: ControlledNode, to: string | undefined, timeoutMs: number): Promise<void> {
+  const { consensus } = node;
+  const timeout = AbortSignal.timeout(timeoutMs);
+  if (to === undefined) {
+    checkLeader(node, 'a transfer without an id');
+    if (!(await consensus.members()).some(({ id, isVoter }) => isVoter && id !== consensus.id))
+      throw invalid(`${consensus.id} is the only voter`);
+    await consensus.transferLeadership();
+  } else if (isRaft(consensus)) await consensus.transferLeadership(to);
+  else throw invalid("this node's consensus library cannot choose the next leader: omit the id");
+  for (;;) {
+    const { leader } = node.status();
+    if (to === undefined ? leader !== undefined && leader !== consensus.id : leader === to) return;
+    if (timeout.aborted)
+      throw new MemoirError('OutcomeUnknown', `the transfer has timed out, and the leader is ${leader ?? 'unknown'}`);
+    await sleep(POLL_MS);
+  }
+}
+
+async function checkRemoval(node: ControlledNode, removed: string): Promise<void> {
+  if (!('remove' in node.consensus))
+    throw invalid("this node's consensus library has no `remove`: remove the member with that library's tools");
+  const members = await node.consensus.members();
+  const status = node.status();
+  if (status.leader === undefined) throw noLeader('removing a member needs a leader, and this node knows of none');
+  if (!members.some(({ id }) => id === removed))
+    throw invalid(`${show(removed)} is not a member: the members are ${members.map(({ id }) => id).join(', ')}`);
+  const voters = members.filter(({ id, isVoter }) => isVoter && id !== removed).map(({ id }) => id);
+  if (voters.length === 0) throw invalid(`${removed} is the only voter`);
+  // Raft uses a new configuration before it is committed (Ongaro's thesis, section 4.1), so the cluster would stop.
+  const silent = voters.filter((voter) => !status.members.some(({ id, isReachable }) => id === voter && isReachable));
+  if (2 * silent.length >= voters.length)
+    throw invalid(`removing ${removed} would leave no majority: the leader has not heard from ${silent.join(', ')}`);
+}
+
+function checkLeader(node: ControlledNode, what: string): void {
+  const { id, leader } = node.status();
+  if (leader === undefined) throw noLeader(`${what} needs a leader, and this node knows of none`);
+  if (leader !== id) throw noLeader(`${what} works only on the leader: run it on ${leader}`);
+}
+
+async function backupAt(path: string): Promise<Uint8Array | LogPlan> {
+  if (!(await stat(path)).isDirectory()) return readFile(path);
+  // Programs with another kind of log should not have to load Avro.
+  const { fileLog } = await import('../../log/file/file-log.js');
+  return fileLog({ dir: path });
+}
+
+function invalid(message: string): MemoirError {
+  return new MemoirError('OptionInvalid', message);
+}
+
+function noLeader(message: string): MemoirError {
+  return new MemoirError('LogRefused', message, { reason: 'NoLeader' });
+}
