@@ -37,7 +37,8 @@ func recoverFolder(text []byte) ([]byte, error) {
 	if err != nil {
 		return nil, fail(invalid, "%s is not the Raft folder of a node: %v", request.Dir, err)
 	}
-	s, err := openStorage(options{Dir: request.Dir, ElectionMs: 1000}, hclog.New(&hclog.LoggerOptions{Level: hclog.Error}))
+	logger := hclog.New(&hclog.LoggerOptions{Level: hclog.Error})
+	s, err := openStorage(options{Dir: request.Dir, ElectionMs: 1000}, logger)
 	if err == nil {
 		defer s.store.Close()
 	}
