@@ -109,6 +109,8 @@ export interface StoreSetup {
   readonly tablesOutdatedBy?: (batch: AnyBatch) => readonly string[];
   /** Reads a snapshot of the store with its codec. Absent in version 0.4. */
   readonly readSnapshot?: (bytes: Uint8Array) => Promise<VerifiedSnapshot>;
+  /** The name of that codec. Absent before version 0.6. */
+  readonly codec?: string;
   /** Of the store of a node: true once it runs another state machine, so that this setup is out of date. */
   readonly isReplaced?: () => boolean;
   /** Undefined for a store without a schema history. */

@@ -256,6 +256,7 @@ export class StoreReader<S extends Tables, E extends Events>
       environmentMismatch: () => environmentMismatch(settings.environment, metadata.sequences),
       trace: (kind, name, field) => schema.releases && traceName(schema.releases.of(schema), kind, name, field),
       readSnapshot: (bytes) => readSnapshot(bytes, { codec: settings.codec }),
+      codec: settings.codec.name,
       tableVersions: () => tableVersions(this.#parts),
       tablesOutdatedBy: (batch) => tablesOutdatedBy(this.#parts, batch),
     };

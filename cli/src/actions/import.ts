@@ -12,7 +12,7 @@ import { definitionsToRead, type StoredLog } from '../data/stored-log.js';
 import { rowsOf } from '../import/file-rows.js';
 import { planImport, type Refusal } from '../import/import-plan.js';
 import { printReport } from '../import/import-report.js';
-import { openTarget } from '../import/import-target.js';
+import { isAvroTarget, openTarget } from '../import/import-target.js';
 import { openInput, type AvroFile, type InputFile } from '../import/input-file.js';
 import type { GivenRow } from '../import/input-rows.js';
 import { type ReadingOptions } from '../import/reading-options.js';
@@ -46,7 +46,7 @@ export async function runImport(
   const stored = await locate(data, options);
   const hasLog = await checkLog(stored, options.create === true || options.store !== undefined);
   const file = await openInput(path, options.encoding, terminal.input, options.format);
-  const { rows, refusals } = await readRows(terminal, file, input, options, await stored.writesAvro());
+  const { rows, refusals } = await readRows(terminal, file, input, options, await isAvroTarget(stored));
   const { dryRun = false, skipRefused = false, json = false, onConflict } = options;
   const about = { table: name, rows: rows.length + refusals.length, dryRun };
   if (dryRun) {

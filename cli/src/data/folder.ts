@@ -41,15 +41,8 @@ export class Folder implements StoredLog {
     return askProgram(this.dir, request);
   }
 
-  async writesAvro(): Promise<boolean> {
-    if (await this.isMissing()) return true;
-    const files = (await inspectFolder(this.dir)).files.toSorted((a, b) => a.offset - b.offset);
-    if (files.findLast(({ codec }) => codec !== undefined)?.codec === 'avro') return true;
-    // A dry run must also work for a user who cannot open the socket.
-    return this.askProgram({ kind: 'ping' }).then(
-      (answer) => answer === undefined,
-      () => false,
-    );
+  writesAvro(): Promise<boolean> {
+    return Promise.resolve(true);
   }
 
   async openToWrite({ library, toWrite }: Program): Promise<WritingStore> {

@@ -43,7 +43,7 @@ export interface StoredLog {
   toRead(library: Library, onRead?: (bytes: number) => void): Promise<ReadablePlan>;
   /** Opens a store that deletes no history. Fails if a program has the log for itself. */
   openToWrite(program: Program): Promise<WritingStore>;
-  /** Whether new rows would be encoded as Avro, by the running program or else by `openToWrite`. */
+  /** Whether the store of `openToWrite` encodes its rows as Avro. */
   writesAvro(): Promise<boolean>;
   /** Sends a request to the control socket of the running program; undefined if there is none. */
   askProgram(request: ControlRequest): Promise<ControlAnswer | undefined>;

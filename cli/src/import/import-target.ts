@@ -46,3 +46,12 @@ export async function openTarget(parts: TargetParts): Promise<ImportTarget> {
     close: () => Promise.resolve(),
   };
 }
+
+/** Whether the target is known to encode rows as Avro. */
+export function isAvroTarget(stored: StoredLog): Promise<boolean> {
+  return stored.askProgram({ kind: 'getCodec' }).then(
+    (answer) => (answer === undefined ? stored.writesAvro() : answer.codec === 'avro'),
+    // Programs before memoir 0.6 refuse the request, and a dry run needs no access to the socket.
+    () => false,
+  );
+}

@@ -124,9 +124,7 @@ export class PostgresLog implements StoredLog {
   }
 
   async writesAvro(): Promise<boolean> {
-    if (!this.#exists) return false;
-    const summary = await this.inspect();
-    return needsAvro(this.#controlDir === undefined ? summary : { ...summary, schemas: summary.schemas.slice(-1) });
+    return this.#exists && needsAvro(await this.inspect());
   }
 
   async openToWrite(program: Program): Promise<WritingStore> {
@@ -141,7 +139,7 @@ export class PostgresLog implements StoredLog {
       takeoverMs: TAKEOVER_MS,
       snapshotEvery: { batches: Number.MAX_SAFE_INTEGER },
       // A program without that codec could not read the new batches.
-      ...(this.#exists && needsAvro(await this.inspect()) && { codec: library.avro }),
+      ...((await this.writesAvro()) && { codec: library.avro }),
     });
     const log = { ...plan, runsEffects: false, recordsRetention: false };
     const definitions = plan.writers === 'many' ? toPlan : toWrite;

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import { deserialize, serialize } from 'node:v8';
 
 import { DEFER_CONSTRAINTS, equalPlain, MemoirError, messageOf, type DefersConstraints } from '../../core/facade.js';
-import type { MergePreview } from '../../store/facade.js';
+import { internalsOf, SETUP, type MergePreview } from '../../store/facade.js';
 import { actOnCluster, isNode, type ControlledNode } from './cluster.js';
 import { adminOf } from './consumers.js';
 import type { AnyTables, ControlAnswer, ControlRequest, KeyedRow, Reply } from './messages.js';
@@ -188,6 +188,8 @@ export async function performRequest(
     case 'cluster':
       if (!isNode(store)) throw new MemoirError('OptionInvalid', 'the program runs a store, not a node of a cluster');
       return { cluster: await actOnCluster(store, request), ...unchanged() };
+    case 'getCodec':
+      return { codec: internalsOf(state)[SETUP]?.().codec, ...unchanged() };
     case 'listConsumers':
       return { consumers: await adminOf(state).list(), ...unchanged() };
     case 'changeConsumer':

@@ -43,6 +43,7 @@ export type ControlRequest =
   /** Only returns the newest offset and the lineage. */
   | { readonly kind: 'ping' }
   | ({ readonly kind: 'cluster'; readonly timeoutMs?: number | undefined } & ClusterAction)
+  | { readonly kind: 'getCodec' }
   | { readonly kind: 'listConsumers' }
   | { readonly kind: 'changeConsumer'; readonly change: ConsumerChange }
   | {
@@ -79,6 +80,8 @@ export interface ControlAnswer {
   readonly isNode?: true;
   /** Only in the answer to `cluster`: the status after the action. */
   readonly cluster?: ClusterStatus;
+  /** Only in the answer to `getCodec`: the name of the codec that encodes new rows. */
+  readonly codec?: string | undefined;
   /** Only in the answer to `listConsumers`. */
   readonly consumers?: readonly ConsumerStats[];
   /** Only in the answer to `changeConsumer`. */
