@@ -123,6 +123,10 @@ export class PostgresLog implements StoredLog {
     return askSocket(this.#controlDir, request);
   }
 
+  async writesAvro(): Promise<boolean> {
+    return this.#exists && needsAvro(await this.inspect());
+  }
+
   async openToWrite(program: Program): Promise<WritingStore> {
     const { library, toWrite, toPlan } = program;
     if (this.#exists) await this.#checkTimeline();
@@ -135,7 +139,7 @@ export class PostgresLog implements StoredLog {
       takeoverMs: TAKEOVER_MS,
       snapshotEvery: { batches: Number.MAX_SAFE_INTEGER },
       // A program without that codec could not read the new batches.
-      ...(this.#exists && needsAvro(await this.inspect()) && { codec: library.avro }),
+      ...((await this.writesAvro()) && { codec: library.avro }),
     });
     const log = { ...plan, runsEffects: false, recordsRetention: false };
     const definitions = plan.writers === 'many' ? toPlan : toWrite;
