@@ -4,7 +4,7 @@ import { Readable } from 'node:stream';
 
 import * as t from 'io-ts';
 import { date, describeSchema, json, openStore, table } from 'memoir';
-import { containerHead } from 'memoir/internal/avro';
+import { beginBlock, ByteWriter, containerHead } from 'memoir/internal/avro';
 import { fileLog } from 'memoir/log/file';
 import { describe, expect, it } from 'vitest';
 
@@ -132,6 +132,59 @@ describe('import of files that fastavro wrote', () => {
   });
 });
 
+const record = (name: string, field = 'n', type: unknown = 'int') => ({
+  type: 'record',
+  name,
+  fields: [{ name: field, type }],
+});
+const connect = (name: string) => ({ type: 'long', 'connect.name': name });
+const tagged = (kind: string) => t.type({ kind: t.literal(kind), n: t.number });
+
+/** Reads a field that is encoded as these longs, from a record with the empty name that Polars writes. */
+async function readLongs(type: unknown, longs: readonly number[], codec: t.Mixed, zone = 'America/Sao_Paulo') {
+  const { bytes, sync } = containerHead(JSON.stringify({ ...record('', 'v', type), namespace: 'db-1.2' }), {});
+  const [head, data] = [new ByteWriter(), new ByteWriter()];
+  for (const long of longs) data.long(long);
+  beginBlock(head, 1, data.at);
+  const values = table(t.type({ id: t.string, v: codec }), { primaryKey: 'id' });
+  const schema = parseSchema(describeSchema({ tables: { values } })).tables[0]!;
+  return (await readRows(schema, Buffer.concat([bytes, head.since(0), data.since(0), sync]), '--zone', zone))[0];
+}
+
+describe('import from other writers', () => {
+  const day = connect('io.debezium.time.Date');
+  const Entry = t.union([tagged('Credit'), tagged('Debit')]);
+
+  it.each<[string, unknown, number[], t.Mixed, unknown]>([
+    ['a day without midnight', day, [17_839], date, new Date('2018-11-04T03:00Z')],
+    ['the year 1', day, [-719_162], date, new Date('0001-01-01T03:06:28Z')],
+    ['a local time', connect('io.debezium.time.MicroTimestamp'), [1000], date, new Date('1970-01-01T03:00:00.001Z')],
+    ['an instant', connect('org.apache.kafka.connect.data.Timestamp'), [1], date, new Date(1)],
+    ['a long as a string', 'long', [7], t.string, '7'],
+    [
+      'a number in its branch',
+      record('A'),
+      [7],
+      t.union([t.type({ n: t.string }, 'B'), t.type({ n: t.number }, 'C')]),
+      { n: 7 },
+    ],
+    ['null as absent', ['null', 'string'], [0], t.string, undefined],
+    ['a tag from a name', [record('Credit'), record('Debit')], [1, 7], Entry, { kind: 'Debit', n: 7 }],
+    ['invalid names', record('a-b', 'c d', ['int', 'db-1.2.a-b']), [1, 0, 7], t.unknown, { 'c d': { 'c d': 7 } }],
+  ])('reads %s', async (_, type, longs, codec, v) => {
+    expect(await readLongs(type, longs, codec)).toEqual({ line: 1, row: { v } });
+  });
+
+  it.each<[string, unknown, t.Mixed]>([
+    ['does not declare as a date', 'int', date],
+    ['does not select one branch', record('Refund'), Entry],
+    ['did not happen', day, date],
+  ])('refuses: %s', async (problem, type, codec) => {
+    // Samoa skipped this day, 2011-12-30.
+    expect((await readLongs(type, [15_338], codec, 'Pacific/Apia'))?.problem).toContain(problem);
+  });
+});
+
 describe('import of an unreadable Avro file', () => {
   /** Sets a byte, counted from the first block, or from the end if the offset is negative. */
   function changed(codec: string, offset: number, byte: number): Buffer {
@@ -143,7 +196,7 @@ describe('import of an unreadable Avro file', () => {
   it.each([
     ['unsupported Avro codec "bzip2"', fixture('orders-bzip2')],
     ['is not an Avro container file', Buffer.from('id,status\n')],
-    ['invalid Avro schema', containerHead('{"type":"record","name":"a b","fields":[]}', {}).bytes],
+    ['invalid Avro schema', containerHead('{"type":"record","name":"a"}', {}).bytes],
     ['is a log or snapshot', readFileSync(join(root, 'test/golden/node/log-0000000000000005.avro'))],
     ['checksum does not match', changed('snappy', -17, 0)],
     ['sync marker does not match', changed('null', -1, 0)],

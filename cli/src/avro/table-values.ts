@@ -1,4 +1,4 @@
-import { dereference, type namedShapes } from 'memoir/internal';
+import { dereference, show, type namedShapes } from 'memoir/internal';
 import { AvroObject, isPlainObject, LogicalValue, matchesShape } from 'memoir/internal/avro';
 
 import type { Row, Shape } from '../data/schema.js';
@@ -9,6 +9,8 @@ export type NamedShapes = ReturnType<typeof namedShapes>;
 
 interface Context extends Reading {
   readonly names: NamedShapes;
+  /** True where an integer must not become a string: it selects a branch, or has a unit. */
+  readonly keepsIntegers?: boolean;
 }
 
 const PLAIN: Shape = { kind: 'plain' };
@@ -23,11 +25,21 @@ export function toShape(given: Shape, value: unknown, context: Context): unknown
   if (value === null) return null;
   const shape = dereference(given, context.names);
   if (shape.kind === 'union') return toUnion(shape.branches, value, context);
-  if (value instanceof LogicalValue) return toShape(shape, fromLogical(value, shape.kind, context), context);
+  if (value instanceof LogicalValue)
+    return toShape(shape, fromLogical(value, shape.kind, context), { ...context, keepsIntegers: true });
   if (Array.isArray(value)) return value.map((item, i) => toPart(shape, String(i), item, context));
   if (value instanceof AvroObject) return toObject(shape, value.fields, context);
   if (isPlainObject(value)) return toObject(shape, value, context);
+  return toScalar(shape, value, context);
+}
+
+function toScalar(shape: Shape, value: unknown, context: Context): unknown {
   if (typeof value === 'string' && shape.kind === 'date') return context.readDate(value);
+  // A schema that coerces would take any number for milliseconds.
+  if (shape.kind === 'date' && !(value instanceof Date))
+    throw new ValueProblem(`is ${show(value)}, which the file does not declare as a date or timestamp`);
+  const isInteger = typeof value === 'bigint' || Number.isSafeInteger(value);
+  if (isInteger && shape.kind === 'string' && context.keepsIntegers !== true) return String(value);
   if (Number.isSafeInteger(value) && shape.kind === 'bigint') return BigInt(value as number);
   if (typeof value === 'bigint' && (shape.kind === 'int' || shape.kind === 'number')) return toNumber(value, context);
   return value;
@@ -58,10 +70,10 @@ function toObject(shape: Shape, fields: Row, context: Context): unknown {
   return isTuple ? entries.map(([, value]) => value) : Object.fromEntries(entries);
 }
 
-/** Avro has no absent fields, so null means absent in an optional field that cannot be null. */
+/** Avro has no absent fields, so null means absent in a field that cannot be null. It may have a default. */
 function isNullAbsent(shape: Shape, name: string, { names }: Context): boolean {
   const field = shape.kind === 'record' ? fieldMap(shape.fields).get(name) : undefined;
-  return field?.optional === true && !matchesShape(field.shape, null, names);
+  return field !== undefined && !matchesShape(field.shape, null, names);
 }
 
 function toNumber(integer: bigint, { round }: Reading): number {
@@ -84,7 +96,7 @@ function toUnion(branches: readonly Shape[], value: unknown, context: Context): 
     // A timestamp that is too precise for a Date must not silently become a count.
     if (problem !== undefined && value instanceof LogicalValue && similarity(branch, value, names) === 0) break;
     try {
-      const converted = toShape(branch, value, context);
+      const converted = toShape(branch, value, { ...context, keepsIntegers: true });
       if (matchesShape(branch, converted, names)) return converted;
       closest ??= converted;
     } catch (error) {
@@ -92,8 +104,26 @@ function toUnion(branches: readonly Shape[], value: unknown, context: Context): 
       problem ??= error;
     }
   }
-  if (problem !== undefined) throw problem;
-  return closest;
+  const tagged = value instanceof AvroObject ? toTaggedBranch(candidates, value, context) : undefined;
+  if (tagged === undefined && problem !== undefined) throw problem;
+  return tagged ?? closest;
+}
+
+/** Takes a missing tag from the record's name, because a default would put all records in the same branch. */
+function toTaggedBranch(branches: readonly Shape[], record: AvroObject, context: Context): unknown {
+  const records = branches.filter((branch) => branch.kind === 'record');
+  const missing = records.flatMap((branch) =>
+    branch.fields
+      .filter(({ name, optional }) => !optional && !Object.hasOwn(record.fields, name))
+      .filter(({ shape }) => dereference(shape, context.names).kind === 'enum')
+      .map(({ name, shape }) => ({ branch, name, shape })),
+  );
+  if (records.length < 2 || missing.length === 0) return undefined;
+  const tag = record.name.split('.').at(-1);
+  const [match, other] = missing.filter(({ shape }) => matchesShape(shape, tag, context.names));
+  if (match === undefined || other !== undefined)
+    throw new ValueProblem(`has no field ${missing[0]!.name}, and its name ${record.name} does not select one branch`);
+  return toObject(match.branch, { ...record.fields, [match.name]: tag }, context);
 }
 
 /** True if a literal field rules the branch out. Without this test, recursive unions would take exponential time. */

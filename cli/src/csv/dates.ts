@@ -45,7 +45,9 @@ export function readDate(given: string, style: DateStyle): Date {
     throw new ValueProblem(`is ${shown}, without a time zone: say --zone UTC, or the zone of the file`);
   if (style.round !== true && /[1-9]/.test(fraction.slice(3)))
     throw new ValueProblem(`is ${shown}, and a date holds only milliseconds: say --round to drop the further digits`);
-  return new Date(instantAt(wall, zone, shown) + Number(fraction.slice(0, 3).padEnd(3, '0')));
+  return new Date(
+    instantAt(wall, zone, shown, parts['hour'] === undefined) + Number(fraction.slice(0, 3).padEnd(3, '0')),
+  );
 }
 
 function partsOf(text: string): Parts | undefined {
@@ -108,13 +110,16 @@ export function namedDay(text: string, zone: string): string | undefined {
   return daysAgo < 0 ? undefined : new Date(now + offsetAt(now, zone) - daysAgo * DAY_MS).toISOString().slice(0, 10);
 }
 
-/** The instant at which clocks in a zone show a time. */
-function instantAt(wall: number, zone: string, shown: string): number {
+/** The instant at which clocks in a zone show a time, or at which a day begins. */
+function instantAt(wall: number, zone: string, shown: string, isDay: boolean): number {
   const fixed = fixedOffset(zone);
   if (fixed !== undefined) return wall - fixed;
   const offsets = new Set([wall - DAY_MS, wall + DAY_MS].map((near) => offsetAt(near, zone)));
   const instants = [...offsets].map((offset) => wall - offset).filter((at) => at + offsetAt(at, zone) === wall);
   if (instants.length === 1) return instants[0]!;
+  // If midnight is skipped or repeated, the day begins by the earlier offset, unless the whole day is skipped.
+  const start = wall - offsetAt(wall - DAY_MS, zone);
+  if (isDay && start + offsetAt(start, zone) < wall + DAY_MS) return start;
   const why = instants.length === 0 ? 'did not happen' : 'happened twice';
   throw new ValueProblem(`is ${shown}, which ${why} in ${zone}, where the clocks changed: write it with its offset`);
 }
@@ -130,7 +135,9 @@ function fixedOffset(zone: string): number | undefined {
 
 const formats = new Map<string, Intl.DateTimeFormat>();
 
-function offsetAt(instant: number, zone: string): number {
+function offsetAt(at: number, zone: string): number {
+  // `Date.UTC` misreads years below 100, and no zone changed its offset before the 19th century.
+  const instant = Math.max(at, Date.UTC(1700, 0));
   let format = formats.get(zone);
   if (format === undefined) {
     format = formatFor(zone);

@@ -108,3 +108,8 @@ export function fromSymbol(symbol: string): string | number | boolean | bigint {
   if (type === 'number') return Number(text);
   return type === 'bigint' ? BigInt(text) : text;
 }
+
+/** True for a type in memoir's namespace, where names are escaped and a default of null marks an optional field. */
+export function isOurs({ name }: { readonly name?: string | undefined }): boolean {
+  return name?.startsWith('memoir.') === true;
+}

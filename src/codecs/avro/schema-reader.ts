@@ -1,10 +1,10 @@
 import avsc from 'avsc';
 
 import type { RowReader } from '../schema/byte-codec.js';
-import { fromAvroName } from '../shapes/avro-names.js';
-import { setOwn } from '../values/plain-data.js';
+import { avroName, fromAvroName } from '../shapes/avro-names.js';
+import { isPlainObject, setOwn } from '../values/plain-data.js';
 import { avscReader } from './avro-codec.js';
-import { fromSymbol } from './avro-schema.js';
+import { fromSymbol, isOurs } from './avro-schema.js';
 import { types, type Tap, type TapType, type TypeOptions } from './avsc-internals.js';
 import { ListType, StringMapType, unionType } from './collection-types.js';
 import { BigintType, BinaryType, PlainType, TextType } from './scalar-types.js';
@@ -26,7 +26,24 @@ export class LogicalValue {
   ) {}
 }
 
-interface SchemaObject {
+/**
+ * The logical type of each `connect.name`. Debezium's timestamps are of columns without a time zone ("Temporal types"
+ * in its manual); Kafka Connect's is an instant (Javadoc of org.apache.kafka.connect.data).
+ */
+const CONNECT_TYPES: ReadonlyMap<unknown, string> = new Map([
+  ['org.apache.kafka.connect.data.Date', 'date'],
+  ['org.apache.kafka.connect.data.Timestamp', 'timestamp-millis'],
+  ['io.debezium.time.Date', 'date'],
+  ['io.debezium.time.Timestamp', 'local-timestamp-millis'],
+  ['io.debezium.time.MicroTimestamp', 'local-timestamp-micros'],
+  ['io.debezium.time.NanoTimestamp', 'local-timestamp-nanos'],
+]);
+
+export interface SchemaObject {
+  readonly name?: string;
+  readonly items?: unknown;
+  readonly values?: unknown;
+  readonly 'connect.name'?: unknown;
   readonly type?: unknown;
   readonly logicalType?: string;
   readonly scale?: unknown;
@@ -42,7 +59,9 @@ interface SchemaObject {
  */
 export function schemaReader(schema: unknown): RowReader {
   const options = { typeHook, omitRecordMethods: true, noAnonymousTypes: true };
-  return avscReader(avsc.Type.forSchema(schema as avsc.Schema, options as unknown as avsc.ForSchemaOptions));
+  return avscReader(
+    avsc.Type.forSchema(withValidNames(schema) as avsc.Schema, options as unknown as avsc.ForSchemaOptions),
+  );
 }
 
 function typeHook(part: unknown, options: TypeOptions): TapType | undefined {
@@ -50,7 +69,7 @@ function typeHook(part: unknown, options: TypeOptions): TapType | undefined {
   if (Array.isArray(part)) return unionType(() => 0, part, options);
   // For the name of a primitive, avsc calls the hook again with an object.
   const schema = part as SchemaObject;
-  const { logicalType, scale, memoir } = schema;
+  const { logicalType = CONNECT_TYPES.get(schema['connect.name']), scale, memoir } = schema;
   const annotate = (raw: LogicalValue['raw']): unknown =>
     logicalType === undefined ? raw : new LogicalValue(logicalType, scale, raw);
   switch (schema.type) {
@@ -100,12 +119,12 @@ function converting(
 function recordType(schema: SchemaObject, options: TypeOptions): TapType {
   class NamedRecordType extends types.RecordType {
     override _createReader(): (tap: Tap) => unknown {
-      const steps = this.fields.map(({ name, type }, i) => ({
+      const steps = schema.fields!.map(({ name, default: fallback }, i) => ({
         name: isOurs(this) ? fromAvroName(name) : name,
         read:
-          isOurs(this) && schema.fields![i]!.default === null
-            ? optionalReader(type, `${this.name}.${name}`)
-            : (tap: Tap) => type._read(tap),
+          isOurs(this) && fallback === null
+            ? optionalReader(this.fields[i]!.type, `${this.name}.${name}`)
+            : (tap: Tap) => this.fields[i]!.type._read(tap),
       }));
       return (tap) => {
         const fields: Record<string, unknown> = {};
@@ -118,7 +137,8 @@ function recordType(schema: SchemaObject, options: TypeOptions): TapType {
     }
   }
   // A writer's defaults play no part in decoding, and avsc rejects some that other libraries write.
-  return new NamedRecordType({ ...schema, fields: schema.fields?.map(({ name, type }) => ({ name, type })) }, options);
+  const fields = schema.fields?.map(({ name, type }) => ({ name: avroName(name), type }));
+  return new NamedRecordType({ ...schema, fields }, options);
 }
 
 /** Reads an optional field as `AvroSchemaBuilder` declares it. Returns undefined if the field is absent. */
@@ -135,7 +155,17 @@ function optionalReader(type: TapType, path: string): (tap: Tap) => unknown {
   };
 }
 
-/** True for a type in memoir's namespace, where names are escaped and a default of null marks an optional field. */
-function isOurs({ name }: avsc.Type): boolean {
-  return name!.startsWith('memoir.');
+/** Escapes the type names that avsc rejects but others write, such as the empty name of Polars or `db-1.public`. */
+function withValidNames(schema: unknown): unknown {
+  if (typeof schema === 'string') return schema.replace(/^$|[^\w.]|(?<=^|\.)\d/gu, avroName);
+  if (Array.isArray(schema)) return schema.map(withValidNames);
+  if (!isPlainObject(schema)) return schema;
+  const fields = (schema as SchemaObject).fields?.map((field) => ({ ...field, type: withValidNames(field.type) }));
+  const keys = ['name', 'items', 'values', ...(schema['namespace'] === '' ? [] : ['namespace'])];
+  return {
+    ...schema,
+    ...Object.fromEntries(keys.map((key) => [key, withValidNames(schema[key])])),
+    fields,
+    aliases: [],
+  };
 }

@@ -19,6 +19,8 @@ export interface ValueCoder<A, W = A> {
    * The Avro schema of the encoded bytes, as plain data; `valueCoder` always provides it. Other programs must use it as
    * the writer's schema. memoir sorts enum symbols and union branches, so a schema in the declared order would decode
    * wrong values without an error. With the `json` format, it describes only a string of JSON.
+   *
+   * Names and symbols that Avro forbids are escaped: `in-progress` becomes `in_x2d_progress`.
    */
   readonly schema?: unknown;
   /**
@@ -28,6 +30,10 @@ export interface ValueCoder<A, W = A> {
   encode(value: W): Uint8Array;
   /**
    * Decodes a value. The result deep-equals the encoded value; for a Standard Schema, the schema's output for it.
+   *
+   * Avro bytes do not contain their schema. After any change of the definition, even an added enum value, older bytes
+   * can decode to wrong values without an error. Save the writer's `schema`, and decode them with
+   * `fromAvsc(avsc.Type.forSchema(schema).fromBuffer(Buffer.from(bytes)), { schema })`.
    *
    * @throws `Damaged` for malformed bytes
    */
