@@ -15,12 +15,21 @@ export function isLeft(value: unknown): value is { readonly left: unknown } {
   }
 }
 
-/** Describes the result of a handler if it is work that has not started, or a failure. */
+/** The distinct elements of an array and of the arrays in it, which may form a cycle. */
+export function elementsOf(array: readonly unknown[]): readonly unknown[] {
+  const found = new Set(array);
+  for (const one of found) if (Array.isArray(one)) for (const inner of one) found.add(inner);
+  return [...found].filter((one) => !Array.isArray(one));
+}
+
+/** Describes the result of a handler if it is work that has not started, a failure, or an array with one of these. */
 export function describeIgnored(result: unknown): string | undefined {
   if (typeof result === 'function') return 'a function, such as a Task, which was not called';
   if (isLeft(result)) return 'a Left, which was not treated as a failure';
   try {
-    return isObservable(result) ? 'an Observable, which was not subscribed to' : undefined;
+    if (isObservable(result)) return 'an Observable, which was not subscribed to';
+    const inner = Array.isArray(result) ? elementsOf(result).map(describeIgnored).find(Boolean) : undefined;
+    return inner && `an array with ${inner}`;
   } catch {
     return undefined;
   }

@@ -2,6 +2,8 @@ import * as t from 'io-ts';
 
 import { dataFields, groupBy, invalidDefinition, isCodec, show, tagged, type Codec } from '../../core/facade.js';
 
+const SPLIT_TAG = 'If a tag has several values, as with t.keyof, write one member with a t.literal for each';
+
 /** The result of `eventsOf`: the members of the union `C`, by the value of their field `K`. */
 export type EventsOf<C extends t.Mixed, K extends keyof t.TypeOf<C>> = {
   readonly [N in t.TypeOf<C>[K] & string]: t.Type<
@@ -34,7 +36,7 @@ type IsLiteral<V, All = V> = V extends string
  * Turns a tagged union of io-ts into the `events` of a store. Each value of the tag names an event type. The event's
  * `data` is the whole member, including the tag, so functions and decoders of the union work on it.
  *
- * @param union a `t.union` of objects, which may be nested
+ * @param union a `t.union` of objects, which may be nested, or intersected with common fields
  * @param tag the field that names the events. Default: the only one with a different string literal in each member
  * @returns the codecs by event type. To give one of them options, replace it with `event(events.Paid, options)`
  * @throws `DefinitionInvalid` if the tag is missing or ambiguous
@@ -64,7 +66,7 @@ export function eventsOf<C extends t.Mixed, K extends keyof t.TypeOf<C> & string
   const byType = groupBy(members, (member) => {
     const type = literalsOf(member).get(field);
     if (type !== undefined) return type;
-    throw invalidDefinition('tag', `${show(field)} must be a required string literal in ${member.name}`);
+    throw invalidDefinition('tag', `${show(field)} must be a required string literal in ${member.name}. ${SPLIT_TAG}`);
   });
   const unite = (codecs: readonly Codec[]) => (codecs.length === 1 ? codecs[0] : t.union(codecs as [t.Mixed, t.Mixed]));
   return Object.fromEntries(Array.from(byType, ([type, codecs]) => [type, unite(codecs)])) as never;
@@ -74,19 +76,35 @@ export function eventsOf<C extends t.Mixed, K extends keyof t.TypeOf<C> & string
 function membersOf(codec: Codec): readonly Codec[] {
   const node = tagged(codec);
   if (node?._tag === 'UnionType') return node.types.flatMap(membersOf);
+  if (node?._tag === 'IntersectionType') {
+    let choices: Codec[][] = [[]];
+    for (const part of node.types)
+      choices = choices.flatMap((parts) => membersOf(part).map((one) => parts.concat(one)));
+    if (choices.length > 1) return choices.map((parts) => t.intersection(parts as [t.Mixed, t.Mixed]));
+  }
   const inner = node?._tag === 'ReadonlyType' || node?._tag === 'RecursiveType' ? membersOf(node.type) : [];
   return inner.length > 1 ? inner : [codec];
 }
 
 /** The fields that have the same string in every value of a codec, with that string. */
 function literalsOf(member: Codec): ReadonlyMap<string, string> {
+  const node = tagged(member);
+  // An envelope may declare the tag, too, with a wider type.
+  if (node?._tag === 'IntersectionType') return new Map(node.types.flatMap((part) => Array.from(literalsOf(part))));
   const { byName, branches } = dataFields(member, 't.strict, t.type or an intersection of objects');
   const literals = new Map<string, string>();
   for (const [name, [field]] of branches === 1 ? byName : []) {
-    const node = field!.optional ? undefined : tagged(field!.codec);
-    if (node?._tag === 'LiteralType' && typeof node.value === 'string') literals.set(name, node.value);
+    const literal = field!.optional ? undefined : literalOf(field!.codec);
+    if (literal !== undefined) literals.set(name, literal);
   }
   return literals;
+}
+
+function literalOf(codec: Codec): string | undefined {
+  const node = tagged(codec);
+  if (node?._tag === 'LiteralType' && typeof node.value === 'string') return node.value;
+  const keys = node?._tag === 'KeyofType' ? Object.keys(node.keys) : [];
+  return keys.length === 1 ? keys[0] : undefined;
 }
 
 function findTag(members: readonly Codec[]): string {
@@ -95,7 +113,8 @@ function findTag(members: readonly Codec[]): string {
     (name) => new Set(literals.flatMap((fields) => fields.get(name) ?? [])).size === members.length,
   );
   if (tags.length === 1) return tags[0]!;
-  const problem =
-    tags.length === 0 ? 'no field has a different string literal in each member' : `it could be ${tags.join(' or ')}`;
-  throw invalidDefinition('tag', `${problem}: pass the name of the tag as the second argument of eventsOf`);
+  const advice = 'pass the name of the tag as the second argument of eventsOf';
+  if (tags.length > 1) throw invalidDefinition('tag', `it could be ${tags.join(' or ')}: ${advice}`);
+  const problem = 'no field has a different string literal in each member';
+  throw invalidDefinition('tag', `${problem}. ${SPLIT_TAG}. If members share a literal, ${advice}`);
 }

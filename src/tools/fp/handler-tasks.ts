@@ -1,6 +1,15 @@
 import { fromEvent, isObservable, lastValueFrom, map, takeUntil, type Observable } from 'rxjs';
 
-import { CANCEL, isLeft, MemoirError, showOutline, type EventSchemas, type Tables } from '../../core/facade.js';
+import {
+  CANCEL,
+  describeIgnored,
+  elementsOf,
+  isLeft,
+  MemoirError,
+  showOutline,
+  type EventSchemas,
+  type Tables,
+} from '../../core/facade.js';
 import type {
   Block,
   Consumed,
@@ -13,12 +22,14 @@ import type {
 import { checkHandler } from './outcomes.js';
 
 /** A `Task`, a `TaskEither`, an Observable, or the `Either` of work that is already done. */
-type Work = (() => Promise<unknown>) | Observable<unknown> | { readonly _tag: 'Left' | 'Right' };
+type Work = (() => Promise<unknown>) | Observable<unknown> | Outcome | readonly Outcome[];
+type Outcome = { readonly _tag: 'Left' | 'Right' };
 
 /**
  * Adapts an effect handler that returns a `Task`, a `TaskEither`, an Observable or an `Either`, or a promise of one.
  * The delivery is done when the task resolves or the Observable completes. A `left`, whether returned or emitted,
- * fails the attempt, and `retry.when` receives its value.
+ * fails the attempt, and `retry.when` receives its value. That includes a `left` in an array, as from `forkJoin` or
+ * `Promise.all`. A task or an Observable in an array is refused, because the order of running them is your choice.
  *
  * When the context's `signal` aborts, an Observable is unsubscribed, and the delivery stays due. A task cannot be
  * interrupted, so pass the signal to what it calls.
@@ -88,6 +99,7 @@ export function consumeTasks<
 async function run(handler: () => unknown, signal: AbortSignal): Promise<unknown> {
   const work = await handler();
   if (isLeft(work) || isRight(work)) return valueOf(work);
+  if (Array.isArray(work) && checkElements(work).every(isRight)) return elementsOf(work).map(valueOf);
   signal.throwIfAborted();
   if (typeof work === 'function') return valueOf(await (work as () => unknown)());
   if (!isObservable(work)) {
@@ -103,7 +115,18 @@ async function run(handler: () => unknown, signal: AbortSignal): Promise<unknown
 function valueOf(result: unknown): unknown {
   // oxlint-disable-next-line typescript/only-throw-error -- `retry.when` and `onError` get the program's own value
   if (isLeft(result)) throw result.left ?? new Error('the handler failed with an empty Left');
+  if (Array.isArray(result)) checkElements(result);
   return isRight(result) ? result.right : result;
+}
+
+/** Returns the elements. @throws the value of a `left`; `OptionInvalid` for work that has not started */
+function checkElements(array: readonly unknown[]): readonly unknown[] {
+  const elements = elementsOf(array);
+  elements.forEach(valueOf);
+  const ignored = describeIgnored(elements);
+  if (ignored === undefined) return elements;
+  const message = `the handler produced ${ignored}. Combine the elements, for example with sequenceArray or forkJoin`;
+  throw new MemoirError('OptionInvalid', message);
 }
 
 function isRight(value: unknown): value is { readonly right: unknown } {

@@ -50,6 +50,23 @@ describe('eventsOf', () => {
     expect([paid, { type: 'Paid', by: 'cash' }].every(eventsOf(shared, 'type').Paid.is)).toBe(true);
   });
 
+  it('gives each member the fields of an envelope', () => {
+    const Base = t.type({ id: t.string, type: t.string });
+    expect(Object.keys(eventsOf(t.intersection([Happened, Base])))).toEqual(['Paid', 'Noted', 'Closed']);
+    using store = createStore({ events: eventsOf(t.intersection([Base, Happened])) });
+    const data = { ...paid, id: 'a' };
+    expect(store.transact((tx) => tx.emit('Paid', data)).events).toMatchObject([{ data }]);
+    // @ts-expect-error the id is missing
+    expect(() => store.transact((tx) => tx.emit('Paid', paid))).toThrow('id');
+  });
+
+  it('takes a t.keyof with one key for a tag, and explains how to split others', () => {
+    expect(Object.keys(eventsOf(t.union([Paid, t.type({ type: t.keyof({ A: null }) })])))).toEqual(['Paid', 'A']);
+    const Several = t.union([Paid, t.type({ type: t.keyof({ A: null, B: null }) })]);
+    expect(() => eventsOf(Several)).toThrow('a t.literal for each');
+    expect(() => eventsOf(Several, 'type')).toThrow('a t.literal for each');
+  });
+
   it('keeps the refinement of a member, and refuses that of a union', () => {
     const Positive = t.refinement(Paid, ({ sum }) => sum > 0);
     expect(eventsOf(t.union([Positive, Closed])).Paid).toBe(Positive);

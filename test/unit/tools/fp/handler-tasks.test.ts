@@ -20,6 +20,9 @@ function shop(...all: Effects[]) {
 const FAILURES = Object.entries({
   'a TaskEither': () => TE.left('down'),
   'a promise of a TaskEither': () => Promise.resolve(TE.left('down')),
+  'a Left in a returned array': () => Promise.resolve([E.right(1), E.left('down')]),
+  'a Left in the array of a Task': () => T.sequenceArray([TE.left('down')]),
+  'a Left in a nested, emitted array': () => of([[E.left('down')]], []),
   'a Left': () => E.left('down'),
   'an emitted Left': () => concat(of(E.right(1), E.left('down')), NEVER),
   'an error of an Observable': () => throwError(() => 'down'),
@@ -174,4 +177,25 @@ describe('a plain handler', () => {
         : [],
     );
   });
+});
+
+describe('arrays', () => {
+  const context = { signal: new AbortController().signal } as never;
+
+  it('succeed with Rights, and are refused with Tasks', async () => {
+    await expect(effectTask(() => [E.right(1)])({}, context)).resolves.toEqual([1]);
+    await expect(effectTask(() => of([T.of(1)], []))({}, context)).rejects.toThrow('sequenceArray');
+  });
+
+  it.each([T.of(1), E.left('down'), NEVER])(
+    'cause a warning in a plain handler, even with a cycle: %#',
+    async (one) => {
+      const result: unknown[] = [1, [one]];
+      result.push(result);
+      const { store, errors, place } = shop(effects({ name: 'mails', events, on: { Placed: () => result } }));
+      place();
+      await store.effects.idle();
+      expect(errors).toMatchObject([{ reason: 'ResultIgnored' }]);
+    },
+  );
 });
