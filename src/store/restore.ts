@@ -10,6 +10,8 @@ import { sliceMsOf } from '../features/snapshots/snapshot.js';
 import { VerifiedSnapshotFile, type VerifiedSnapshot } from '../features/snapshots/verified-snapshot.js';
 import type { AnyBatch } from '../log/batch.js';
 import { isCopiedLog, isSameLog, lineageOfCopy } from '../log/lineage.js';
+import type { HistoryStamp } from '../log/history-stamp.js';
+import type { Position } from '../log/position.js';
 import { platform } from '../platform/platform.js';
 import { FOREIGN_ERASURE } from '../features/erasure/targets/erasure-plan.js';
 import { warnOfUndoneErasure } from '../features/erasure/restored-values.js';
@@ -23,6 +25,15 @@ import { DependencyRecord } from '../features/derived-tables/build/dependency-re
 import { refuseOutdated } from '../features/derived-tables/build/projection-versions.js';
 import { adoptProjections } from '../features/derived-tables/build/stored-projections.js';
 import { approximateBytes } from '../features/encoding/stored-batches.js';
+
+/** By log, the position that its last restored snapshot had in the original log. */
+const origins = new WeakMap<FullParts['log'], Position & { readonly stamp: HistoryStamp }>();
+
+/** True if the store's log continues from this position of another lineage. */
+export function wasRestoredTo({ log }: FullParts, { lineage, offset }: Position): boolean {
+  const origin = origins.get(log);
+  return origin?.lineage === lineage && origin.offset === offset && !origin.stamp.wasRestored;
+}
 
 /** A snapshot that is being restored into a store. */
 export class SnapshotRestore {
@@ -119,6 +130,8 @@ export class SnapshotRestore {
   replace(loaded: LoadedState, lineage: string): void {
     if (this.#options.undoErasures !== true) warnOfUndoneErasure(this.#parts, this.#image);
     replaceState(this.#parts, loaded, lineage);
+    const { log } = this.#parts;
+    origins.set(log, { lineage: this.sourceLineage, offset: this.offset, stamp: log.stamp() });
   }
 
   /** Loads the snapshot under the store's current schema, unless that is done. */

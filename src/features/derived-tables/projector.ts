@@ -2,6 +2,7 @@ import type { IndexDefinition } from '../../codecs/definitions/index-definition.
 import { equalPlain } from '../../codecs/values/equality.js';
 import type { AnyChange, AnyEvent } from '../../log/batch.js';
 import { MemoirError, show } from '../../platform/errors.js';
+import { withoutIntervals } from '../../platform/runtime/purity-guard.js';
 import { dependencySequence } from '../../txn/metadata/reserved-sequences.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import { changeOf } from '../../txn/writes/row-change.js';
@@ -180,6 +181,7 @@ export class Projector {
       const { savepoint } = engine;
       tx.indexesRead = one.indexesRead;
       if (this.#settings.development) foldGuarded(one, tx, changes, events);
+      else if (one.pipeline !== undefined) foldGuarded(one, tx, changes, events, withoutIntervals);
       else foldOne(one, tx, changes, events);
       tx.indexesRead = undefined;
       if (engine.savepoint > savepoint) changes = changes.concat(engine.changes(changeOf, savepoint));

@@ -106,9 +106,10 @@ export function foldGuarded(
   tx: OpenTransaction,
   changes: readonly AnyChange[],
   events: readonly AnyEvent[],
+  guard = purely,
 ): void {
   try {
-    purely(one.label, () => foldOne(one, tx, changes, events));
+    guard(one.label, () => foldOne(one, tx, changes, events));
   } catch (cause) {
     if (!isImpure(cause) || cause.projection !== undefined) throw cause;
     throw impure(`${cause.message}, in batch ${tx.offset}`, one.definition.name, tx.offset);
@@ -126,6 +127,7 @@ export function foldOne(
   try {
     pipeline.enter(new one.Context(tx, one.definition.name), tx.offset);
     foldItems(one, tx, changes, events);
+    pipeline.checkWrites();
   } finally {
     pipeline.leave();
   }

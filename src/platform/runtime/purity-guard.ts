@@ -17,6 +17,8 @@ let current: PureCall | undefined;
 let onImpure: ((global: string) => void) | undefined;
 /** The number of running functions for which the globals are replaced. */
 let depth = 0;
+/** The number of running functions for which only `setInterval` is replaced. */
+let intervalDepth = 0;
 
 /**
  * Runs a function that must be pure. Throws if it returns a promise or uses an impure global: `Date.now()`,
@@ -45,10 +47,30 @@ let depth = 0;
  * ```
  */
 export function purely<A>(name: string, run: () => A): A {
+  return guarded(name, run, replaceGlobals, restoreGlobals);
+}
+
+/**
+ * Like `purely`, but replaces only `setInterval`, which is cheap enough for production. All timers of RxJS use it
+ * (`AsyncAction` in RxJS 7).
+ */
+export function withoutIntervals<A>(name: string, run: () => A): A {
+  return guarded(name, run, replaceInterval, restoreInterval);
+}
+
+function replaceInterval(): void {
+  if (intervalDepth++ === 0) INTERVAL.replace();
+}
+
+function restoreInterval(): void {
+  if (--intervalDepth === 0) INTERVAL.restore();
+}
+
+function guarded<A>(name: string, run: () => A, replace: () => void, restore: () => void): A {
   const outer = current;
   const own: PureCall = { name, violation: undefined };
   current = own;
-  replaceGlobals();
+  replace();
   try {
     const result = run();
     if (isThenable(result)) throw promiseError(own, result);
@@ -57,7 +79,7 @@ export function purely<A>(name: string, run: () => A): A {
     if (own.violation === undefined) throw error;
   } finally {
     current = outer;
-    restoreGlobals();
+    restore();
   }
   if (outer !== undefined) outer.violation ??= own.violation;
   throw own.violation;
@@ -141,7 +163,7 @@ function trapsFor(
 ): ProxyHandler<object> {
   return {
     apply(original, self, args: unknown[]) {
-      if (depth > 0 && !isPure(args)) report(name, instead);
+      if (depth + intervalDepth > 0 && !isPure(args)) report(name, instead);
       return Reflect.apply(original as never, self, args);
     },
   };
@@ -218,6 +240,8 @@ function promiseError(run: PureCall, promise: PromiseLike<unknown>): MemoirError
   run.violation ??= new MemoirError('ImpureFold', `${run.name} returned a promise: ${ASYNCHRONOUS}`);
   return run.violation;
 }
+
+const INTERVAL = new GuardedProperty(globalThis, 'setInterval', trapsFor('setInterval', ASYNCHRONOUS));
 
 const PROPERTIES: readonly GuardedProperty[] = [
   new GuardedProperty(globalThis, 'Date', DATE),

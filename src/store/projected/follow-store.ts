@@ -25,9 +25,10 @@ import { Engine } from '../../projections/tables/engine.js';
 import { checkKeep, limitOrDefault } from '../../core/store-settings.js';
 import { MemoryCommitter, type Committer } from '../../txn/commit/committer.js';
 import { ERASURE_SEQUENCE } from '../../log/erasure-batch.js';
-import { parkedOffsets } from '../../txn/metadata/reserved-sequences.js';
+import { CORRECTION_SEQUENCE, parkedOffsets } from '../../txn/metadata/reserved-sequences.js';
 import { createFullParts, createLog, type FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
+import { wasRestoredTo } from '../restore.js';
 import type { ProjectOptions } from '../types/readable-store.js';
 import { ProjectionFollower } from './projected-store.js';
 import {
@@ -153,8 +154,12 @@ async function loadState(
   const { engine, settings, log, retained } = source;
   if (!(snapshot instanceof VerifiedSnapshotFile))
     throw new MemoirError('OptionInvalid', `snapshot must come from readSnapshot(bytes), got ${show(snapshot)}`);
-  if (snapshot.lineage !== log.lineage)
-    throw new MemoirError('LineageChanged', 'the snapshot is of a projection of another log', { lineage: log.lineage });
+  if (snapshot.lineage !== log.lineage && !wasRestoredTo(source, snapshot)) {
+    const message =
+      'the snapshot is of a projection of another log. After a restore, it must have the position of the backup, ' +
+      'and the store must not have been reopened';
+    throw new MemoirError('LineageChanged', message, { lineage: log.lineage });
+  }
   const { offset } = snapshot;
   if (offset + 1 < retained.retainedFrom) throw compactedError(retained, offset + 1, retained.retainedFrom);
   if (offset > log.head) throw inFutureError(log, offset);
@@ -168,11 +173,12 @@ async function loadState(
     refuseOutdated([definition], image.sequences);
     adoptProjections(image, { ...settings, projections: [definition] }, { written: snapshot.schema, today });
     const record = new DependencyRecord(definition, settings);
-    const isErased = source.erasures.isRunning || offset < (source.metadata.sequences.get(ERASURE_SEQUENCE) ?? 0);
+    const isErased = wasErasedAfter(source, offset);
     if ((isErased || record.changeSince(image.sequences) !== undefined) && canBuild(source, older, definition)) {
       hold.release();
       return undefined;
     }
+    if (isErased) reportMissedErasure(definition, offset, settings);
     record.keepOrRefuse(definition.name, image.sequences, settings.onError);
     const state = new StandaloneProjection({ engine: image.engine, definition, settings });
     const parked = parkedOffsets(image.sequences).map((at) => ({ offset: at, error: parkedBefore(definition, at) }));
@@ -181,6 +187,23 @@ async function loadState(
     hold.release();
     throw error;
   }
+}
+
+/** A source that is itself a projection records an erasure as a correction. */
+function wasErasedAfter({ erasures, metadata: { sequences } }: FullParts, offset: number): boolean {
+  return (
+    erasures.isRunning || [ERASURE_SEQUENCE, CORRECTION_SEQUENCE].some((name) => offset < (sequences.get(name) ?? 0))
+  );
+}
+
+/** The rows cannot be searched: the store has forgotten the erased values. Folds only warn, for compatibility. */
+function reportMissedErasure({ name, pipeline }: ProjectionDefinition, offset: number, { warn }: FullSettings): void {
+  const fields = { projection: name, offset };
+  const message =
+    `the snapshot of ${name} at offset ${offset} is older than an erasure, so it may contain erased values, and the ` +
+    'log lacks the first batches for a rebuild. Use a snapshot taken after the erasure, or retain the whole log';
+  if (pipeline !== undefined) throw new MemoirError('ProjectionStale', message, { reason: 'HistoryErased', ...fields });
+  warn('ErasureUndone', fields, () => message);
 }
 
 /** The steps of the source's `migrate` for the tables that a projection has. */

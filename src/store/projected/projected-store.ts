@@ -116,8 +116,19 @@ export class ProjectionFollower<S extends Tables>
 
   override async waitFor(point: number | Position, options: { readonly signal?: Abort } = {}): Promise<void> {
     checkOptions('waitFor', options, ['signal']);
-    if (this.#restart.isPending) await this.#restart.ended(options.signal);
-    return super.waitFor(point, options);
+    try {
+      if (this.#restart.isPending) await this.#restart.ended(options.signal);
+      await super.waitFor(point, options);
+    } catch (error) {
+      const cause = this.#failure;
+      if (cause === undefined || !(error instanceof MemoirError) || error.code !== 'StoreClosed') throw error;
+      const fields = {
+        reason: 'StoreFailed',
+        cause,
+        ...(error.offset !== undefined && { offset: error.offset }),
+      } as const;
+      throw new MemoirError('StoreClosed', `${this.#definition.name} has stopped: ${cause.message}`, fields);
+    }
   }
 
   override [CHECK_PROJECTIONS](): readonly Skipped[] {

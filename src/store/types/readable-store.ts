@@ -27,6 +27,10 @@ export interface ProjectOptions {
   /**
    * A snapshot of the projection to resume from, read by `readSnapshot`. Default: the projection is built from the log
    * or from the current rows, depending on its `from` option.
+   *
+   * If the snapshot predates an erasure, the projection is rebuilt. If that is impossible, a pipeline is refused with
+   * `ProjectionStale`, and folds resume with the warning `ErasureUndone`. After `restore`, a snapshot from the exact
+   * position of the backup is accepted until the store is closed.
    */
   readonly snapshot?: VerifiedSnapshot;
   /**

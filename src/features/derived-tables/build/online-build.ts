@@ -117,7 +117,7 @@ export class OnlineBuild {
     const batches = older();
     if (batches === undefined) {
       const start = this.#plan.loadState?.();
-      if (start === undefined) throw missingLogError(log, this.state.definition.name);
+      if (start === undefined) throw missingLogError(log, this.state.definition);
       backlog.head = start;
       return;
     }
@@ -262,11 +262,17 @@ function* guardedSteps(work: Iterable<Step>, forbid: OnlineBuildPlan['forbidTran
   for (let step = forbid(next); step.done !== true; step = forbid(next)) yield step.value;
 }
 
-function missingLogError(log: Parameters<typeof compactedError>[0], projection: string): MemoirError {
+function missingLogError(
+  log: Parameters<typeof compactedError>[0],
+  { name: projection, pipeline }: StandaloneProjection['definition'],
+): MemoirError {
   const error = compactedError(log, 1);
   if (error.reason !== undefined) return error;
-  const message =
-    `the projection ${projection} has to be built from the whole log, but batch 1 has been removed: open the log ` +
-    "without it or with the version that it was written with, or build it `from: 'rows'`";
+  const advice =
+    pipeline === undefined
+      ? "open the log without it or with the version that it was written with, or build it `from: 'rows'`"
+      : 'pass a `snapshot` of the pipeline to `project`. After a restore, use one taken at the offset of the backup';
+  const problem = `the projection ${projection} has to be built from the whole log, but batch 1 has been removed`;
+  const message = `${problem}: ${advice}`;
   return new MemoirError('OffsetCompacted', message, { requested: 1, floor: log.floor, head: log.head, projection });
 }

@@ -22,6 +22,8 @@ export interface PipelineRun {
   onFailure: (() => void) | undefined;
   /** Starts a batch, and subscribes if necessary. @param tx what a fold would get @throws `ProjectionFailed` */
   enter(tx: object, offset: number): void;
+  /** Call it after the input of a batch. @throws `ProjectionFailed` if a write was created but not emitted */
+  checkWrites(): void;
   leave(): void;
   /** Discards the state of the operators. Call it when the build ends, or something else changes its tables. */
   unsubscribe(): void;

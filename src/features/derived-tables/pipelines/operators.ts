@@ -1,4 +1,4 @@
-import { filter, map, share, type OperatorFunction } from 'rxjs';
+import { filter, map, Observable, share, type OperatorFunction } from 'rxjs';
 
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import type { KeyOf, RowOf, SchemaInputOf } from '../../../codecs/definitions/table-types.js';
@@ -40,7 +40,7 @@ export function ofType<A extends { readonly type: string }, const N extends A['t
 }
 
 /**
- * Returns a write that inserts or replaces a row when a pipeline emits it.
+ * Returns a write that inserts or replaces a row. The pipeline must emit it in the same batch, or it stops.
  *
  * @example
  * ```ts
@@ -62,11 +62,12 @@ export function ofType<A extends { readonly type: string }, const N extends A['t
  * ```
  */
 export function put<T>(table: SavedTable<T>, row: NewRow<T>): RowWrite {
-  return new PipelineWrite('put', targetOf('put', table), undefined, row) as never;
+  const target = targetOf('put', table);
+  return target.track(new PipelineWrite('put', target, undefined, row)) as never;
 }
 
 /**
- * Returns a write that deletes a row, if it exists, when a pipeline emits it.
+ * Returns a write that deletes a row, if it exists. The pipeline must emit it in the same batch, or it stops.
  *
  * @example
  * ```ts
@@ -90,7 +91,8 @@ export function put<T>(table: SavedTable<T>, row: NewRow<T>): RowWrite {
  * ```
  */
 export function remove<T>(table: SavedTable<T>, key: KeyOf<T>): RowWrite {
-  return new PipelineWrite('remove', targetOf('remove', table), key, undefined) as never;
+  const target = targetOf('remove', table);
+  return target.track(new PipelineWrite('remove', target, key, undefined)) as never;
 }
 
 /**
@@ -136,8 +138,23 @@ export function scanBy<A, T, const K extends KeyOf<T>>(
     else checkKey(target, key, stored);
     return new PipelineWrite('scanned', target, key, stored) as never;
   };
-  // Without `share`, each branch would apply every value to the same row.
-  return (values) => values.pipe(map(step), share());
+  return (values) => mapOnce(values, step, target);
+}
+
+/**
+ * Maps each value once, however many branches subscribe. `share` alone is not enough: a source such as `of` ends before
+ * the second branch subscribes, and then repeats its values. Within one event or change, these get the earlier results.
+ */
+function mapOnce<A, B>(values: Observable<A>, step: (value: A) => B, { inputId }: WriteTarget): Observable<B> {
+  let known = { id: inputId(), results: [] as B[] };
+  return new Observable<B>((subscriber) => {
+    if (known.id !== inputId()) known = { id: inputId(), results: [] };
+    let isSubscribing = true;
+    const once = (value: A, index: number): B => (isSubscribing ? (known.results[index] ??= step(value)) : step(value));
+    const subscription = values.pipe(map(once)).subscribe(subscriber);
+    isSubscribing = false;
+    return subscription;
+  }).pipe(share());
 }
 
 /** A row under another key would never be read back, so the scan would restart with each value. */

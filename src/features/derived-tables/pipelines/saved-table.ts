@@ -9,10 +9,16 @@ export interface WriteTarget {
   readonly definition: TableDefinition;
   /** Returns the table in the current batch. Stops the pipeline and throws if there is no batch. */
   readonly writer: () => UntypedTableWriter;
+  /** Registers a write that the pipeline must emit during the current batch, and returns it. */
+  readonly track: (write: PipelineWrite) => PipelineWrite;
+  /** Returns a number that identifies the current event or change. */
+  readonly inputId: () => number;
 }
 
 /** A `RowWrite` at run time. */
 export class PipelineWrite {
+  isEmitted = false;
+
   constructor(
     /** `scanned` means that `scanBy` has already applied the write. */
     readonly kind: 'put' | 'remove' | 'scanned',

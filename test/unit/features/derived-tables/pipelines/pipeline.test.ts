@@ -305,7 +305,8 @@ describe('a pipeline stops', () => {
     ['broken', fail],
     ['pipe must return an Observable', () => undefined as never],
     ['the pipeline completed', () => EMPTY],
-    ['it emitted a value outside a batch', ({ saved }) => NEVER.pipe(startWith(put(saved.totals, row)))],
+    ['it called put outside a batch', ({ saved }) => NEVER.pipe(startWith(put(saved.totals, row)))],
+    ['it emitted a value outside a batch', () => NEVER.pipe(startWith(row)) as never],
     ['it read `sources` outside a batch', ({ sources }) => NEVER.pipe(take(sources.users.size))],
     ['put needs a table of `saved`', () => NEVER.pipe(startWith(put(tables.totals as never, row as never)))],
   ])('before its first batch: %s', async (message, pipe) => {
@@ -318,7 +319,7 @@ describe('a pipeline stops', () => {
     const totals = await store.project(totalsOf(({ saved }) => outside.pipe(map((one) => put(saved.totals, one)))));
     outside.next(row);
     await expect(totals.waitFor(1)).rejects.toMatchObject({ code: 'StoreClosed' });
-    expect(errors[0]?.message).toContain('stopped after batch 0: it emitted a value outside a batch');
+    expect(errors[0]?.message).toContain('stopped after batch 0: it called put outside a batch');
     expect([totals.now().totals.size, outside.observed]).toEqual([0, false]);
   });
 
