@@ -20,10 +20,6 @@ export class ApplyQueue {
     this.#state = state;
   }
 
-  get isWaiting(): boolean {
-    return this.#isWaiting;
-  }
-
   get isFull(): boolean {
     return this.#queuedBytes > QUEUED_BYTES_MAX;
   }

@@ -1,7 +1,8 @@
-import { lineageOfCopy, MemoirError, type Abort, type LogPlan } from '../../core/facade.js';
+import { MemoirError, type Abort, type LogPlan } from '../../core/facade.js';
 import { summarizeSnapshot } from '../../store/facade.js';
 import { snapshotOfFolder } from '../folder/machine-folder.js';
 import { readAll } from '../replicated-fsm.js';
+import { restoredLineage } from './history/restored-lineage.js';
 import type { Host } from './host.js';
 import { restoreUnknown, type Leader } from './leader/leader.js';
 import { bytesOf } from './node-machines.js';
@@ -17,10 +18,10 @@ export async function restoreBackup(host: Host, backup: Backup, deadline: Abort)
   await state.until(() => state.leader !== undefined, deadline);
   leaderOf(host);
   const bytes = await snapshotOf(host, backup);
-  const { release: active } = summarizeSnapshot(bytes, releases.codecs);
+  const { release: active, offset } = summarizeSnapshot(bytes, releases.codecs);
   const release = releases.find(active, 'the backup');
   if (active.number > 0) checkMembers(host, active.number);
-  const lineage = lineageOfCopy(runtime.randomId());
+  const lineage = restoredLineage(runtime.randomId(), offset);
   const { fsm } = await machines.load({ release, isActive: active.number > 0 }, bytes, lineage);
   const { appliedIndex } = fsm;
   const snapshot = await bytesOf(fsm).finally(() => fsm.close());

@@ -132,6 +132,7 @@ export class Host {
       onFailure: (error) => {
         if (this.state.isClosed) return;
         this.#onLeader(undefined);
+        this.state.hasLostConsensus = true;
         this.state.halt(error);
         this.#proposals.giveUp('the consensus library has stopped');
       },

@@ -50,7 +50,8 @@ export class LogApplier {
     const { state, machines, queue, rejections } = this.#parts;
     rejections.readAhead(given);
     // The library may reuse its buffers once the call has returned.
-    const entries = queue.isWaiting ? given.map((entry) => ({ ...entry, data: new Uint8Array(entry.data) })) : given;
+    const mayReturnEarly = state.waiting !== undefined || given.some((entry) => rejections.has(entry));
+    const entries = mayReturnEarly ? given.map((entry) => ({ ...entry, data: new Uint8Array(entry.data) })) : given;
     const bytes = entries.reduce((sum, { data }) => sum + ENTRY_BYTES + data.length, 0);
     return queue.run(bytes, async () => {
       const cursor = { entries, next: 0 };
@@ -243,9 +244,10 @@ export class LogApplier {
 
   async restore(source: Uint8Array | AsyncIterable<Uint8Array>): Promise<void> {
     const { state, proposals, queue, rejections } = this.#parts;
-    const bytes = source instanceof Uint8Array ? source : await readAll(source);
-    rejections.onSnapshot();
+    const bytes = source instanceof Uint8Array ? new Uint8Array(source) : await readAll(source);
+    rejections.onSnapshotQueued();
     await queue.run(bytes.length, async () => {
+      rejections.onSnapshotReached();
       try {
         await installSnapshot(this.#parts, bytes);
       } catch (error) {

@@ -41,6 +41,8 @@ export class NodeState {
   /** The index before which this node has deleted its history. */
   deletedBefore = 0;
   halted: MemoirError | undefined;
+  /** True once the consensus library has failed. Unlike other halts, no snapshot ends that one. */
+  hasLostConsensus = false;
   isClosed = false;
 
   constructor(runtime: Runtime, onError: (error: unknown) => void) {

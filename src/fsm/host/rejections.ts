@@ -27,7 +27,7 @@ export class Rejections {
   readonly #state: NodeState;
   /** For each entry with a verdict, who has applied it. */
   readonly #verdicts = new Map<number, readonly string[]>();
-  #snapshots = 0;
+  #queuedSnapshots = 0;
 
   constructor(entries: RejectedEntries, state: NodeState) {
     this.#entries = entries;
@@ -51,9 +51,13 @@ export class Rejections {
   }
 
   /** Call when a snapshot is delivered. It replaces the entry, and perhaps the verdict. */
-  onSnapshot(): void {
-    this.#snapshots++;
+  onSnapshotQueued(): void {
+    this.#queuedSnapshots++;
     this.#state.changed.notify();
+  }
+
+  onSnapshotReached(): void {
+    this.#queuedSnapshots--;
   }
 
   #decide(index: number, appliedBy: readonly string[]): void {
@@ -65,10 +69,9 @@ export class Rejections {
   /** Resolves when the members have agreed to reject an entry. @throws (rejects) `EntryInvalid` if they cannot */
   async whenAgreed({ index }: Entry): Promise<void> {
     const state = this.#state;
-    const snapshots = this.#snapshots;
     state.rejecting = index;
     await state
-      .until(() => this.#verdicts.has(index) || this.#snapshots > snapshots, undefined)
+      .until(() => this.#verdicts.has(index) || this.#queuedSnapshots > 0, undefined)
       .finally(() => (state.rejecting = undefined));
     const appliedBy = this.#verdicts.get(index) ?? ['the leader'];
     if (appliedBy.length === 0) return;

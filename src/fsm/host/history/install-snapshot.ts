@@ -5,6 +5,7 @@ import type { NodeMachines } from '../node-machines.js';
 import type { Proposals } from '../proposals.js';
 import type { Releases } from '../releases.js';
 import { LeaderHistory, type LeaderHistoryParts } from './leader-history.js';
+import { isRestoredBackup } from './restored-lineage.js';
 
 export interface InstallParts extends LeaderHistoryParts {
   readonly machines: NodeMachines;
@@ -20,7 +21,7 @@ const ATTEMPTS = 3;
 /** Replaces the state by a snapshot, unless the node has that state. A folder first gets the batches that it lacks. */
 export async function installSnapshot(parts: InstallParts, bytes: Uint8Array): Promise<void> {
   const { machines, releases, proposals, state, queue } = parts;
-  if (state.isClosed) return state.checkRunning();
+  if (state.isClosed || state.hasLostConsensus) return state.checkRunning();
   const snapshot = { ...summarizeSnapshot(bytes, releases.codecs), bytes };
   const { fsm, retired, folder, ...current } = machines.current;
   const { lineage, head } = fsm.store;
@@ -30,7 +31,7 @@ export async function installSnapshot(parts: InstallParts, bytes: Uint8Array): P
   if (snapshot.offset <= covered && state.halted === undefined) return;
   const wanted = { release: releases.find(snapshot.release, 'the snapshot'), isActive: snapshot.release.number > 0 };
   const canCopy =
-    folder !== undefined && wanted.isActive && !retired.aborted && !state.isRestoring && !state.isReplacing;
+    folder !== undefined && wanted.isActive && !retired.aborted && !isRestoredBackup(snapshot) && !state.isReplacing;
   if (canCopy) state.halted = undefined;
   const copy = canCopy ? await queue.waitFor('the history from the leader', () => tryToCopy(parts, snapshot)) : {};
   await state.replacing(async () => {
@@ -42,7 +43,7 @@ export async function installSnapshot(parts: InstallParts, bytes: Uint8Array): P
   proposals.giveUp('this node has got a snapshot in place of entries');
   state.digests.reset();
   state.deletedBefore = 0;
-  state.halted = undefined;
+  if (!state.hasLostConsensus) state.halted = undefined;
   const next = machines.current.fsm;
   const isComplete = next.store.retainedFrom <= Math.max(floor, next.setup.hosted.deletedOffset + 1);
   if (folder !== undefined && (copy.history === undefined || !isComplete))

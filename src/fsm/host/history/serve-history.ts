@@ -21,6 +21,8 @@ export interface ReadHistory extends HistoryEnd {
 
 /** Answers a member from the leader's folder. @throws (rejects) `LogRefused` if the member should ask again */
 export async function serveHistory(parts: LeaderParts, request: ListHistory | ReadHistory): Promise<unknown> {
+  // A new leader may have yet to get the entry or the snapshot that gives it this lineage.
+  if (parts.machines.current.fsm.store.lineage !== request.lineage) await parts.consensus.readBarrier();
   const source = sourceOf(parts, request);
   const result = request.kind === 'list-history' ? source.list() : source.read(request.part, request.at);
   // A restore may have replaced the files while they were read.
@@ -33,8 +35,9 @@ function sourceOf({ machines, state }: LeaderParts, { lineage, offset }: History
   const { fsm, folder } = machines.current;
   if (folder === undefined) throw new MemoirError('OffsetCompacted', 'the leader has no folder');
   const isSameLog = fsm.store.lineage === lineage;
-  if (state.isReplacing || state.waiting !== undefined || (isSameLog && fsm.store.head < offset))
-    throw refused('the leader has not caught up');
-  if (!isSameLog) throw new MemoirError('LineageChanged', 'the leader has another lineage');
-  return folder.history;
+  const end = isSameLog ? fsm.store.head : (fsm.setup.hosted.endOf(lineage) ?? -1);
+  // A leader that waits for a verdict serves, too: the verdict may need this member.
+  if (offset <= end && !state.isReplacing) return folder.history;
+  if (isSameLog || state.isReplacing || state.waiting !== undefined) throw refused('the leader has not caught up');
+  throw new MemoirError('LineageChanged', 'the leader has another lineage');
 }

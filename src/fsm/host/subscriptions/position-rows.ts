@@ -134,7 +134,8 @@ export function positionOf({ store, setup }: ReplicatedFsm, row: PositionRow): S
     : { ...position, lineage: row.lineage, status: 'invalid' };
 }
 
-function movedTo(text: string, offset: number): string {
+/** A checkpoint after batches that its subscriber does not select. */
+export function movedTo(text: string, offset: number): string {
   const checkpoint = readCheckpoint(text);
   return offset > checkpoint.newest ? writeCheckpoint({ ...checkpoint, offset, newest: offset, at: undefined }) : text;
 }

@@ -15,7 +15,7 @@ import {
   type HoldLimit,
 } from '../../../store/facade.js';
 import type { Host } from '../host.js';
-import { positionOf, rowOf, type PositionChange, type PositionRow } from './position-rows.js';
+import { movedTo, positionOf, rowOf, type PositionChange, type PositionRow } from './position-rows.js';
 
 /** What a name needs of the loop that replicates the positions. */
 export interface Replication {
@@ -32,6 +32,11 @@ interface Ownership {
   progress: Partial<PositionRow>;
   /** Counts the changes of `progress`, so that a save can tell whether it was the last. */
   version: number;
+}
+
+interface Progress {
+  readonly offset: number;
+  readonly checkpoint?: string | undefined;
 }
 
 interface Term {
@@ -60,7 +65,8 @@ export class SharedName {
   /** The token of a claim that may be in the log. */
   #claimed: string | undefined;
   #hasSubscriber = false;
-  #hasLateAck = false;
+  /** The acknowledgements from earlier terms that the log does not know of yet. */
+  #lateAcks = 0;
   /** The newest term. The acknowledgements of earlier ones move nothing. */
   #term: Term | undefined;
 
@@ -96,8 +102,9 @@ export class SharedName {
     const name = this.#name;
     const { owner, token } = this.refresh();
     const all = Array.from(this.#unsaved, (ownership) => this.#saving(ownership));
-    if (this.#hasLateAck)
-      all.push({ change: { name, set: {}, late: 'always' }, onApplied: () => (this.#hasLateAck = false) });
+    const lateAcks = this.#lateAcks;
+    if (lateAcks > 0)
+      all.push({ change: { name, set: {}, late: 'always' }, onApplied: () => (this.#lateAcks -= lateAcks) });
     const isFree = owner === null || owner === consensus.id || leadingMs >= HANDOVER_MS;
     if (this.#owned === undefined && this.#hasSubscriber && leader?.isReady === true && isFree) {
       this.#claimed ??= runtime.randomId();
@@ -152,7 +159,7 @@ export class SharedName {
     const term: Term = { ending: new Cancellation() };
     this.#term = term;
     const lateAcks = (): number => this.#row!.lateAcks;
-    let reached: number | undefined;
+    let reached: Progress = start;
     return {
       start,
       ending: term.ending,
@@ -161,18 +168,14 @@ export class SharedName {
       stepDown: () => undefined,
       advance: (offset, checkpoint) => {
         if (this.#term !== term) return;
-        // A term begins by confirming its start. The row is ahead only by batches that have saved positions.
-        const isStored =
-          reached === undefined
-            ? checkpoint === start.checkpoint
-            : offset > reached && offset <= this.#row!.offset && this.#owned === ownership;
-        reached = offset;
+        const isStored = this.#isStored(ownership, reached, { offset, checkpoint });
+        reached = { offset, checkpoint };
         ownership.progress = { lineage: ownership.lineage, offset, checkpoint, hasAfter, isNew: false };
         if (!isStored) this.#markUnsaved(ownership, term.ending.aborted);
       },
       reportLateAck: () => {
         if (this.#term === term) this.#markUnsaved(ownership, true);
-        else this.#hasLateAck = true;
+        else this.#lateAcks++;
       },
       get lateAcks() {
         return lateAcks();
@@ -183,6 +186,16 @@ export class SharedName {
         while (this.#unsaved.has(ownership) && !term.ending.aborted) await this.#host.state.changed.next(term.ending);
       },
     };
+  }
+
+  /** True for a step that the row has made already, by moving over the batches that have saved positions. */
+  #isStored({ token }: Ownership, from: Progress, to: Progress): boolean {
+    const { state, machines } = this.#host;
+    if (!state.isSettled || from.checkpoint === undefined || to.checkpoint === undefined) return false;
+    // The subscriber can pass such a batch before `refresh` runs.
+    const row = rowOf(machines.current.fsm, this.#name);
+    if (row.token !== token || to.offset < from.offset || to.offset > row.offset) return false;
+    return movedTo(from.checkpoint, row.offset + 1) === movedTo(to.checkpoint, row.offset + 1);
   }
 
   #markUnsaved(ownership: Ownership, isUrgent: boolean): void {

@@ -2,6 +2,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 
 import { commandOn } from '../../../../src/entries/commands.js';
+import type { ConsensusPlan } from '../../../../src/entries/fsm.js';
 import { sessionTables } from '../../../../src/entries/server.js';
 import { hashesOf, idsOf, testCluster, v1, type TestNode } from '../../../support/state-machines/nodes.js';
 
@@ -51,6 +52,39 @@ describe.each([false, true])('an entry that halts the nodes (folders: %s)', (has
       /cannot be rejected, because .* has applied it.*replace the node/,
     );
   });
+});
+
+/** A halted cluster of n1 alone, whose earlier entries are compacted, and the program that rejects the entry. */
+async function haltedAlone() {
+  const made = testCluster({ hasFolders: true });
+  const node = await made.open('n1', program());
+  await node.consensus.compact((await node.run('add', job)).index);
+  await Promise.allSettled([node.run('walk', null), node.run('add', { id: 'b', name: 'b' })]);
+  const rejecting = { ...program(), rejectEntries: await settingOf(node) };
+  made.errors.length = 0;
+  return { ...made, rejecting };
+}
+
+it('sends the history to a member that the verdict waits for', async () => {
+  const { open, cluster, rejecting, errors } = await haltedAlone();
+  cluster.member('n2');
+  await open('n1', rejecting);
+  const n2 = await open('n2', rejecting);
+  expect([await idsOf(n2), n2.store.retainedFrom, errors]).toEqual([['a', 'b'], 1, []]);
+});
+
+it('lets the consensus library reuse the buffers of entries that wait for a verdict', async () => {
+  const { open, cluster, rejecting } = await haltedAlone();
+  const start: ConsensusPlan['start'] = (listener) =>
+    cluster.member('n1').start({
+      ...listener,
+      async apply(entries) {
+        const lent = entries.map((entry) => ({ ...entry, data: entry.data.slice() }));
+        await listener.apply(lent);
+        for (const { data } of lent) data.fill(0);
+      },
+    });
+  expect(await idsOf(await open('n1', rejecting, { start }))).toEqual(['a', 'b']);
 });
 
 it('refuses a setting that names no index and term', async () => {

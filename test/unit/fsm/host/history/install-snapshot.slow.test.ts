@@ -3,10 +3,11 @@ import { join } from 'node:path';
 
 import { describe, expect, it } from 'vitest';
 
-import type { ConsensusPlan } from '../../../../../src/entries/fsm.js';
+import type { ConsensusListener, ConsensusPlan } from '../../../../../src/entries/fsm.js';
 import { readAt } from '../../../../../src/entries/index.js';
 import { fileLog } from '../../../../../src/entries/log-file.js';
 import { fromJson, isJson, toJson } from '../../../../../src/fsm/host/envelope.js';
+import { recoveryEntry } from '../../../../../src/fsm/host/recovery.js';
 import { hashesOf, idsOf, testCluster, v1, v2, type TestNode } from '../../../../support/state-machines/nodes.js';
 
 const add = (node: TestNode, id: string, name = id) => node.run('add', { id, name });
@@ -128,6 +129,81 @@ describe('a node that gets a snapshot in place of entries', () => {
     expect(await read).toContain('last');
     expect(n3.store.retainedFrom).toBe(1);
     expect(errors).toEqual([]);
+  });
+
+  it('stays halted if its consensus library fails while another snapshot is queued', async () => {
+    const { open, cluster, n1 } = await withMissedEntries();
+    let listener!: ConsensusListener;
+    const n3 = await open('n3', v1, {
+      start: (given) => withoutChunks(cluster.member('n3')).start((listener = given)),
+    });
+    await listener.restore(await n1.store.snapshot().toBytes());
+    listener.onFailure(new Error('gone'));
+    await expect.poll(() => n3.status().waitingFor, { timeout: 10_000 }).toBeUndefined();
+    expect(n3.status().state).toBe('halted');
+  });
+
+  it('copies the history up to a snapshot from before a recovery', async () => {
+    const { open, cluster, n1, first, errors } = await withMissedEntries();
+    let isCut = true;
+    const n3 = await open(
+      'n3',
+      v1,
+      withoutChunks(cluster.member('n3'), () => isCut),
+    );
+    await n1.waitFor(cluster.append(recoveryEntry()));
+    isCut = false;
+    await idsOf(n3);
+    expect([await sizeAt(n3, first.offset), errors]).toEqual([1, []]);
+  });
+
+  it('waits for a leader that has lost its folder, and has yet to apply its log', async () => {
+    const { open, cluster, root, n2, first, errors } = await withMissedEntries();
+    let isCut = true;
+    const n3 = await open(
+      'n3',
+      v1,
+      withoutChunks(cluster.member('n3'), () => isCut),
+    );
+    await n2.close();
+    let onAsked!: () => void;
+    let applied = new Promise<void>((resolve) => (onAsked = resolve));
+    const start: ConsensusPlan['start'] = async (listener) => {
+      const consensus = await cluster.member('n2').start({
+        ...listener,
+        apply: (entries) => Promise.resolve(void (applied = applied.then(() => listener.apply(entries)))),
+        respond(request) {
+          if (Buffer.from(request).includes('read-history')) onAsked();
+          return listener.respond(request);
+        },
+      });
+      return { ...consensus, readBarrier: () => consensus.readBarrier().then(() => applied) };
+    };
+    await open('n2', { ...v1, log: fileLog({ dir: join(root, 'empty') }) }, { start });
+    cluster.elect('n2');
+    isCut = false;
+    await idsOf(n3);
+    expect([await sizeAt(n3, first.offset), errors]).toEqual([1, []]);
+  });
+
+  it('waits for no history before a backup, also if the restore has outlasted its call', async () => {
+    const { open, cluster } = testCluster({ hasFolders: true });
+    let commit!: () => Promise<void>;
+    const start: ConsensusPlan['start'] = async (listener) => {
+      const consensus = await cluster.member('n1').start(listener);
+      const restore = (bytes: Uint8Array, index: number) => {
+        commit = () => consensus.restore(bytes, index).then(() => consensus.readBarrier());
+        return Promise.reject(new Error('the leadership was lost'));
+      };
+      return { ...consensus, restore };
+    };
+    const [n1, n2] = [await open('n1', v1, { start }), await open('n2')];
+    await add(n1, 'first');
+    const backup = await n1.store.snapshot().toBytes();
+    await add(n1, 'lost');
+    await expect(n1.restore(backup)).rejects.toMatchObject({ code: 'OutcomeUnknown' });
+    await commit();
+    expect([n1.status().waitingFor, await idsOf(n2)]).toEqual([undefined, ['first']]);
   });
 
   it('installs only the snapshot under a leader of version 0.5, and says why', async () => {

@@ -74,6 +74,19 @@ describe('a subscription of the cluster', () => {
     await soon(async () => -nodes[0].store.head + (await sleep(300).then(() => nodes[0].store.head))).toBe(0);
   });
 
+  it('appends nothing while the cluster is idle, however its answers and the deliveries interleave', async () => {
+    const { open, cluster } = testCluster({ hasFolders: true });
+    const target = new Target();
+    const node = await open('n1', shared);
+    target.subscribe(node);
+    await add(node, 'a');
+    await soon(() => target.got).toEqual(['n1:a']);
+    await node.waitFor(cluster.append(recoveryEntry()));
+    await add(node, 'b');
+    await soon(() => target.got).toContain('n1:b');
+    await soon(async () => -node.store.head + (await sleep(300).then(() => node.store.head))).toBe(0);
+  });
+
   it('does not reload a copy after a handover, but after a late acknowledgement', async () => {
     const { nodes, target, cluster } = await subscribed({ initial: true });
     const loads = () => target.got.filter((one) => one === 'loaded').length;
