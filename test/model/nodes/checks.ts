@@ -1,3 +1,5 @@
+import { isDeepStrictEqual } from 'node:util';
+
 import { expect } from 'vitest';
 
 import { readAt } from '../../../src/entries/index.js';
@@ -23,7 +25,32 @@ export async function checkLineage(world: World): Promise<readonly Line[]> {
   expect(counts, 'the counters').toEqual(model.countsAfter(journal));
   const timers = model.callsIn(journal).filter(({ kind }) => kind === 'ring');
   await world.until('the effects of all timers', () => timers.every(({ id }) => world.rung.has(id)));
+  const isPublished = () => journal.every(({ id }) => world.targets!.published.has(id));
+  await world.until('all lines at the broker', () => !world.keepsHistory || isPublished());
   return journal;
+}
+
+/** Waits for each node to run, so that the next mishap cannot take the last copy of the history. */
+async function checkHistories(world: World): Promise<void> {
+  for (const name of world.keepsHistory ? world.cluster.names : []) {
+    const node = () => world.cluster.node(name);
+    await world.until(`a running ${name}`, () => node()?.status().state === 'running');
+    if (world.keepsHistory)
+      expect(node()!.store.retainedFrom, `the first batch of ${name}`).toBeLessThanOrEqual(world.floor);
+  }
+}
+
+/** Call when no leases are left. */
+async function checkCopy(world: World): Promise<void> {
+  const counters = [...world.nodes[0]!.store.now().counters.scan()];
+  const rows = new Map(counters.map((row) => [`counters ${row.key}`, { ...row }]));
+  await world.until('a right copy', () => isDeepStrictEqual(structuredClone(world.targets!.copy), rows));
+  // The positions are saved in batches of their own.
+  await world.pass(1000);
+  const { head } = world.nodes[0]!.store;
+  await world.pass(600);
+  if (world.keepsHistory) expect(world.nodes[0]!.store.head, 'an idle cluster is quiet').toBe(head);
+  expect(world.targets!.copy, 'the copy').toEqual(rows);
 }
 
 /** Ends the faults, and checks that the cluster comes to rest with the state and the past of the model. */
@@ -37,6 +64,8 @@ export async function checkEnd(world: World): Promise<void> {
   const isIdle = (node: AppNode) => node.store.now().leases.size === 0 && node.effects.due().length === 0;
   await world.until('no leases and no effects', () => world.all(isIdle));
   await world.until('the end of all streams', () => world.subscribers.every(({ next }) => next === journal.length));
+  if (world.targets !== undefined) await checkCopy(world);
+  await checkHistories(world);
   await cluster.settle();
   await world.pass(1);
   expect(new Set(world.nodes.map((node) => node.stateHash())).size, 'the hashes agree').toBe(1);
@@ -50,8 +79,9 @@ export async function checkEnd(world: World): Promise<void> {
 }
 
 /** Compares the past of any node with the model, while faults go on. */
-export function checkSomePast(world: World): Promise<void> {
-  return world.insist('reads of the past', async (node) => {
+export async function checkSomePast(world: World): Promise<void> {
+  await checkHistories(world);
+  await world.insist('reads of the past', async (node) => {
     const journal = await node.read(journalIn);
     const { disk, hasWholeHistory } = world.servers.get(node.consensus.id)!;
     if (disk !== undefined && hasWholeHistory) expect(node.store.retainedFrom, 'the first batch').toBeLessThan(2);

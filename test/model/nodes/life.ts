@@ -1,24 +1,37 @@
 // What the operators of a cluster do in its life, while clients use it and the simulation injects its faults.
 import { expect } from 'vitest';
 
+import { changeConsumer } from '../../../src/entries/control.js';
 import type { MemoirError } from '../../../src/entries/index.js';
 import { checkEnd, checkLineage, checkSomePast, journalIn } from './checks.js';
 import { Model } from './model.js';
-import type { Line } from './releases.js';
+import type { AppNode, Line } from './releases.js';
 import { World } from './world.js';
 
 interface Backup {
   readonly bytes: Uint8Array;
+  readonly offset: number;
   readonly journal: readonly Line[];
 }
 
-/** Returns the hash of the last state, and the number of answered calls. @throws (rejects) if a check fails */
-export async function live(seed: number): Promise<{ readonly hash: string; readonly answered: number }> {
+export interface Life {
+  /** Of the last state. */
+  readonly hash: string;
+  /** The number of answered calls. */
+  readonly answered: number;
+  /** Whether a node has given up a copy of the history. */
+  readonly hasGivenUp: boolean;
+  /** Whether a node has activated a release in place. */
+  readonly hasContinued: boolean;
+}
+
+/** @throws (rejects) if a check fails */
+export async function live(seed: number): Promise<Life> {
   using world = new World(seed);
   const { random } = world;
   const mishap = async (): Promise<void> => {
     await checkSomePast(world);
-    await random.pick([loseFolder, replaceNode, skewClock, deleteHistory])(world);
+    await random.pick([reboot, loseFolder, replaceNode, skewClock, deleteHistory])(world);
     await world.pass(random.below(1500));
   };
   await world.pass(1500);
@@ -34,10 +47,16 @@ export async function live(seed: number): Promise<{ readonly hash: string; reado
     if (backup === early) world.injected.add('ReleaseDiffers');
     await restore(world, backup);
   }
+  await upgrade(world, 4, { hasDuplicates: false });
   await mishap();
   await checkEnd(world);
   const calls = [...world.models.values(), world.model].flatMap((model) => model.calls);
-  return { hash: world.nodes[0]!.stateHash(), answered: calls.filter(({ outcome }) => outcome === 'answered').length };
+  return {
+    hash: world.nodes[0]!.stateHash(),
+    answered: calls.filter(({ outcome }) => outcome === 'answered').length,
+    hasGivenUp: world.hasGivenUp,
+    hasContinued: [...world.servers.values()].some(({ hasContinued }) => hasContinued),
+  };
 }
 
 /** Closes a node or kills it, and starts another program. */
@@ -84,6 +103,18 @@ async function untilActive(world: World, release: number): Promise<void> {
   await world.pass(200);
 }
 
+/** Keeps a node down while the others compact their logs. */
+async function reboot(world: World): Promise<void> {
+  const { cluster, random } = world;
+  const name = random.pick(cluster.names);
+  cluster.crash(name);
+  await world.pass(1000);
+  const compactions = world.nodes.map((node) => node.consensus.compact(node.appliedIndex));
+  void Promise.allSettled(compactions);
+  await world.pass(300);
+  await cluster.restart(name);
+}
+
 async function loseFolder({ cluster, random, servers }: World): Promise<void> {
   const name = random.pick(cluster.names);
   cluster.crash(name);
@@ -114,11 +145,24 @@ async function skewClock(world: World): Promise<void> {
 }
 
 async function deleteHistory(world: World): Promise<void> {
+  const { targets } = world;
+  if (targets !== undefined) targets.isBrokerDown = true;
+  await world.pass(500);
   const [index, offset] = await world.insist('a read', (node) =>
     node.read(() => [node.appliedIndex, node.store.head] as const),
   );
   for (const server of world.servers.values()) server.hasWholeHistory = false;
-  await world.insist('a deleted history', (node) => node.deleteHistory(index, { timeoutMs: 5000 }));
+  world.floor = offset + 1;
+  const attempt = (timeoutMs: number) => (node: AppNode) =>
+    node.deleteHistory(index, { timeoutMs, waitForSubscribers: world.keepsHistory });
+  if (targets !== undefined) {
+    await world.finish('an early deletion', Promise.allSettled(world.nodes.slice(0, 1).map(attempt(1000))));
+    // The messages that the leader holds in memory would hide a deletion.
+    const { leader } = world.cluster;
+    if (leader !== undefined) await deploy(world, leader, world.servers.get(leader)!.releases);
+    targets.isBrokerDown = false;
+  }
+  await world.insist('a deleted history', attempt(5000));
   for (const node of world.nodes)
     if (node.status().state === 'running' && node.appliedIndex > index)
       expect(node.store.retainedFrom, `the history of ${node.consensus.id}`).toBeGreaterThanOrEqual(offset);
@@ -127,21 +171,24 @@ async function deleteHistory(world: World): Promise<void> {
 function takeBackup(world: World): Promise<Backup> {
   return world.insist('a backup', async (node) => {
     const [journal, snapshot] = await node.read((db) => [journalIn(db), node.store.snapshot()] as const);
-    return { journal, bytes: await snapshot.toBytes() };
+    return { journal, offset: snapshot.offset, bytes: await snapshot.toBytes() };
   });
 }
 
-async function restore(world: World, { bytes, journal }: Backup): Promise<void> {
+async function restore(world: World, { bytes, offset, journal }: Backup): Promise<void> {
   await world.pass(1000);
   await checkLineage(world);
   const lineage: string = await world.insist('a read', (node) => node.read(() => node.store.lineage));
   world.models.set(lineage, world.model);
   world.model = new Model(world.model, journal);
-  world.injected.add('LineageChanged');
+  world.injected.add('LineageChanged').add('SubscriptionStuck').add('CopyOutdated');
+  world.floor = offset + 1;
   await world.insist('a restore', (node) => node.restore(bytes, { timeoutMs: 3000 }));
   world.hasClients = true;
   await world.until('a new lineage', () => world.all((node) => node.store.lineage !== lineage));
   await world.until('release 3', () => world.all((node) => node.status().release === 3));
+  const seek = { name: 'broker', action: 'seek', after: offset } as const;
+  if (world.keepsHistory) await world.insist('a moved subscription', (node) => changeConsumer(node.store, seek));
   // After a restore, effects wait. An attempt whose outcome was unknown may have ended that.
   const isResumed = (failure: MemoirError): void => {
     if (failure.code !== 'OptionInvalid') throw failure;

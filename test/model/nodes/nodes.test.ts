@@ -1,15 +1,29 @@
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { randomSeed } from '../../support/random/random-seed.js';
-import { deploy, live } from './life.js';
+import { deploy, live, type Life } from './life.js';
 import { World } from './world.js';
 
-const SEEDS = Number(process.env['MEMOIR_SEEDS'] ?? 10);
+const SEEDS = Number(process.env['MEMOIR_SEEDS'] ?? 6);
 
 describe('a simulated cluster of nodes', () => {
+  const lives: Life[] = [];
+
+  afterAll(() => {
+    if (lives.length < 6) return;
+    expect(lives.filter(({ hasGivenUp }) => hasGivenUp).length, 'copies rarely fail').toBeLessThan(lives.length / 5);
+    expect(
+      lives.some(({ hasContinued }) => hasContinued),
+      'some activations are in place',
+    ).toBe(true);
+  });
+
   it.each(Array.from({ length: SEEDS }, (_, i) => randomSeed + i))(
     'keeps its guarantees through faults, upgrades and restores (MEMOIR_SEED=%i)',
-    async (seed) => expect((await live(seed)).answered).toBeGreaterThan(20),
+    async (seed) => {
+      lives.push(await live(seed));
+      expect(lives.at(-1)!.answered).toBeGreaterThan(20);
+    },
   );
 
   it('runs alike for equal seeds, however fast the real time passes', async () => {

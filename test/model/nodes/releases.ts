@@ -1,4 +1,4 @@
-// Three releases of a program. Each command that the model knows adds a row to `journal`, which gives their order.
+// Four releases of a program. Each command that the model knows adds a row to `journal`, which gives their order.
 import { z } from 'zod';
 
 import { avro } from '../../../src/entries/avro.js';
@@ -51,13 +51,14 @@ export type Amount = keyof typeof AMOUNTS;
 export interface Program {
   /** Whether the first two releases use Avro, too. */
   readonly hasAvro: boolean;
+  readonly subscriptions: readonly string[];
   readonly onRang: (id: string, earlyMs: number) => void | Promise<void>;
   /** The id of a command for which this program adds one too much. */
   readonly wrongId: string | undefined;
 }
 
 function commandsOf(release: number, { wrongId }: Program) {
-  const command = commandOn([tables1, tables2, tables3][release - 1]!, events);
+  const command = commandOn([tables1, tables2, tables3, tables3][release - 1]!, events);
   // Avro writes the position of a value, so the old release would take `many` for `few`.
   const amount = z.enum(release < 3 ? ['few', 'some'] : ['many', 'few', 'some']);
   const Timed = z.object({ id: z.string(), ms: z.number() });
@@ -78,6 +79,7 @@ function commandsOf(release: number, { wrongId }: Program) {
     ),
     register: command(User, (tx, user) => void tx.users.put(user)),
     unregister: command(z.string(), (tx, id) => void tx.users.delete(id)),
+    ...(release === 4 && { revoke: command(z.string(), (tx, id) => void tx.leases.delete(id)) }),
   };
 }
 
@@ -91,9 +93,9 @@ export type View = ReturnType<AppNode['store']['now']>;
 
 /**
  * The second migrates rows, drops a field and has a new unique index. The third has a changed input and a projection,
- * and uses the name of that field again.
+ * and uses the name of that field again. The fourth adds a command.
  */
-export function definitionsOf(release: number, program: Program): object {
+function definitionsOf(release: number, program: Program): object {
   const effect = effects({
     name: 'bell',
     events,
@@ -105,9 +107,17 @@ export function definitionsOf(release: number, program: Program): object {
     events,
     commands: commandsOf(release, program),
     effects: [effect],
+    subscriptions: program.subscriptions,
     ...(release === 1 ? { tables: tables1 } : { tables: release === 2 ? tables2 : tables3, migrate }),
     ...(release === 2 && { drop: ['leases.holder'] }),
-    ...(release === 3 && { projections: [sums] }),
-    ...((release === 3 || program.hasAvro) && { codec: avro }),
+    ...(release >= 3 && { projections: [sums] }),
+    ...((release >= 3 || program.hasAvro) && { codec: avro }),
   };
+}
+
+/** @param sharesStore whether release 4 has the objects of release 3, so that it is activated in place */
+export function optionsOf(releases: readonly number[], program: Program, sharesStore: boolean): object {
+  const [newest, previous] = releases.toReversed().map((release) => definitionsOf(release, program));
+  const shared = sharesStore && releases.includes(4) && { ...previous, release: 4, commands: commandsOf(4, program) };
+  return { ...newest, ...shared, previous };
 }

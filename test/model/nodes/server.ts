@@ -4,13 +4,15 @@ import { openNode, type ConsensusListener, type ConsensusPlan } from '../../../s
 import type { MemoirError } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
 import type { NodesOptions } from '../../../src/entries/testing.js';
+import { NODE, type NodeInternals } from '../../../src/fsm/host/node-internals.js';
 import { RUNTIME, type Runtime } from '../../../src/fsm/host/runtime.js';
 import { readAll } from '../../../src/fsm/replicated-fsm.js';
 import { platform } from '../../../src/platform/platform.js';
 import { summarizeSnapshot } from '../../../src/store/facade.js';
 import { SimulatedDisk } from '../../support/logs/simulated-disk.js';
 import type { TestRandom } from '../../support/random/test-random.js';
-import { definitionsOf, type Program, type AppNode } from './releases.js';
+import { optionsOf, type Program, type AppNode } from './releases.js';
+import type { Targets } from './targets.js';
 
 type Given = Parameters<NodesOptions<AppNode>['open']>[0];
 
@@ -20,6 +22,8 @@ export const CLOCK_SKEW_MAX = 1000;
 const DISK_MS = 3;
 /** The longest time that an effect takes, in ms. */
 const EFFECT_MS = 200;
+/** How long a node tries at least to copy the history before it gives up, in ms. See ADR 078. */
+const COPY_MS = 10_000;
 
 /** The computer of a node: its program, its clock, and the disk with its folder. */
 export class Server {
@@ -31,6 +35,13 @@ export class Server {
   snapshotRelease = 0;
   /** False once the node may have dropped its first batches. */
   hasWholeHistory = true;
+  /** True once the node has warned that it has waited in vain for a leader with the history. */
+  hasGivenUp = false;
+  /** Whether release 4 has the objects of release 3. */
+  sharesStore = false;
+  /** Whether the node was seen to activate release 4 without replacing its machine. */
+  hasContinued = false;
+  targets: Targets | undefined;
   /** Undefined for a node without a folder. */
   disk: SimulatedDisk | undefined;
   /** Called with each error and warning of a running node. */
@@ -41,6 +52,7 @@ export class Server {
   /** The snapshots that the node has made of what its folder has. */
   readonly #covered = new Set<string>();
   #isCovered = false;
+  #snapshotAt = 0;
 
   constructor(random: TestRandom, program: Omit<Program, 'wrongId'>, hasFolder: boolean) {
     this.#random = random;
@@ -55,30 +67,39 @@ export class Server {
     this.hasWholeHistory = false;
   }
 
-  open(given: Given, stopped: AbortSignal): Promise<AppNode> {
+  async open(given: Given, stopped: AbortSignal): Promise<AppNode> {
     const runtime = (given as Given & { [RUNTIME]: Runtime })[RUNTIME];
     const onRang: Program['onRang'] = async (id, earlyMs) => {
       await new Promise<void>((resolve) => void runtime.after(this.#random.below(EFFECT_MS), resolve));
       if (!stopped.aborted) await this.#program.onRang(id, earlyMs);
     };
     const program = { ...this.#program, onRang, wrongId: this.wrongId };
-    const [newest, previous] = this.releases.toReversed().map((release) => definitionsOf(release, program));
     stopped.addEventListener('abort', () => this.#cutPower());
-    const consensus: ConsensusPlan = { start: (listener) => given.consensus.start(this.#watched(listener, stopped)) };
-    return openNode({
-      ...newest,
-      previous,
+    const consensus: ConsensusPlan = {
+      start: (listener) => given.consensus.start(this.#watched(listener, stopped, runtime)),
+    };
+    const onError = (error: MemoirError): void => {
+      if (stopped.aborted) return;
+      if (error.reason !== 'HistoryIncomplete') return this.onError(error);
+      this.hasGivenUp ||= runtime.elapsed() - this.#snapshotAt >= COPY_MS;
+      if (this.#isCovered) given.onError(new Error('the folder is behind a snapshot of its own node'));
+    };
+    const node = (await openNode({
+      ...optionsOf(this.releases, program, this.sharesStore),
       consensus,
       clockSkewMax: CLOCK_SKEW_MAX,
       mode: this.#random.bool(0.2) ? 'development' : 'production',
       ...(this.disk && { log: this.#folder(this.disk, runtime) }),
-      onError: (error: MemoirError) => {
-        if (stopped.aborted) return;
-        if (error.reason !== 'HistoryIncomplete') return this.onError(error);
-        if (this.#isCovered) given.onError(new Error('the folder is behind a snapshot of its own node'));
-      },
+      onError,
       [RUNTIME]: { ...runtime, clock: () => runtime.clock() + this.skewMs },
-    } as never) as Promise<AppNode>;
+    } as never)) as AppNode & { readonly [NODE]: NodeInternals };
+    const { fsm, retired } = node[NODE].machines.current;
+    const isContinued = () => node[NODE].machines.current.fsm === fsm && !node[NODE].machines.current.retired.aborted;
+    retired.addEventListener('abort', () => queueMicrotask(() => (this.hasContinued ||= isContinued())));
+    const sleep = (maxMs: number) =>
+      new Promise<void>((resolve) => void runtime.after(this.#random.below(maxMs), resolve));
+    if (!stopped.aborted) this.targets?.subscribe(node, { stopped, sleep, onError });
+    return node;
   }
 
   /** The process that has stopped keeps the old disk. */
@@ -104,7 +125,7 @@ export class Server {
     return fileLog({ dir: 'log', segmentBytes: 16_000, snapshotEvery: { batches: 60 }, host });
   }
 
-  #watched(listener: ConsensusListener, stopped: AbortSignal): ConsensusListener {
+  #watched(listener: ConsensusListener, stopped: AbortSignal, runtime: Runtime): ConsensusListener {
     const covered = this.#covered;
     const note = (bytes: Uint8Array): void => {
       this.snapshotRelease = summarizeSnapshot(bytes, [json, avro]).release.number;
@@ -122,6 +143,7 @@ export class Server {
         return { ...snapshot, persist };
       },
       restore: (bytes) => {
+        this.#snapshotAt = runtime.elapsed();
         this.#isCovered = covered.has(textOf(bytes as Uint8Array));
         if (!this.#isCovered) covered.clear();
         // It may crash before it says so.

@@ -5,6 +5,7 @@ import { Model, type Call } from './model.js';
 import { AMOUNTS, type Amount, type AppNode, type View } from './releases.js';
 import { Server } from './server.js';
 import { Subscriber } from './subscriber.js';
+import { SUBSCRIPTIONS, Targets } from './targets.js';
 
 /** The virtual time in which a cluster must get anything done despite its faults, in ms. */
 const PATIENCE_MS = 120_000;
@@ -18,6 +19,8 @@ export class World implements Disposable {
   readonly cluster: SimulatedNodes<AppNode>;
   readonly servers = new Map<string, Server>();
   readonly subscribers: readonly Subscriber[];
+  /** Only a cluster in which all nodes have folders has subscriptions. */
+  readonly targets: Targets | undefined;
   /** The ids of the timers whose effect has succeeded. */
   readonly rung = new Set<string>();
   /** The errors that were injected, and then reported. */
@@ -30,6 +33,8 @@ export class World implements Disposable {
   /** Whether clients make calls that the model knows. */
   hasClients = true;
   hasFaults = true;
+  /** The first batch after the last deletion or restore. */
+  floor = 1;
   #failure: { readonly error: unknown } | undefined;
   #ids = 0;
 
@@ -47,10 +52,15 @@ export class World implements Disposable {
       },
       open: (given, { name, stopped }) => this.servers.get(name)!.open(given, stopped),
     });
-    const program = { hasAvro: random.bool(0.5), onRang: this.#onRang };
+    const hasFolders = seed % 3 !== 0;
+    this.targets = hasFolders ? new Targets() : undefined;
+    const program = { hasAvro: random.bool(0.5), onRang: this.#onRang, subscriptions: hasFolders ? SUBSCRIPTIONS : [] };
     for (const node of this.cluster.names) {
-      const server = new Server(random, program, random.bool(0.7));
+      const server = new Server(random, program, hasFolders || random.bool(0.6));
+      server.targets = this.targets;
+      server.sharesStore = this.servers.size % 2 === 0;
       server.onError = (error) => {
+        if (this.hasGivenUp && (error.code === 'OffsetCompacted' || error.reason === 'SubscriptionStuck')) return;
         if (![error.reason ?? error.code, `${node} ${error.reason}`].some((one) => this.injected.has(one)))
           this.#fail(error, node);
         else this.reported.push(Object.assign(error, { node }));
@@ -65,6 +75,15 @@ export class World implements Disposable {
   /** The nodes that are open. */
   get nodes(): readonly AppNode[] {
     return this.cluster.names.flatMap((name) => this.cluster.node(name) ?? []);
+  }
+
+  get hasGivenUp(): boolean {
+    return [...this.servers.values()].some(({ hasGivenUp }) => hasGivenUp);
+  }
+
+  /** Whether every node must have all batches from `floor` on. */
+  get keepsHistory(): boolean {
+    return this.targets !== undefined && !this.hasGivenUp;
   }
 
   /** Whether all nodes are open, and meet a condition. */
