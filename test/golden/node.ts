@@ -43,7 +43,8 @@ export const second = {
   commands: { remove: commandOn({ tasks }, events)(t.string, (tx, id) => void tx.tasks.delete(id)) },
 };
 
-async function write(dir: string): Promise<void> {
+/** A cluster of one member, which records the entries that it delivers. */
+export function recordingCluster() {
   const cluster = localCluster();
   const entries = new Map<number, Entry>();
   const record = (listener: ConsensusListener): ConsensusListener => ({
@@ -54,6 +55,13 @@ async function write(dir: string): Promise<void> {
     },
   });
   const consensus = { start: (listener: ConsensusListener) => cluster.member('a').start(record(listener)) };
+  const recorded = () =>
+    [...entries.values()].map(({ data, ...rest }) => ({ ...rest, data: Buffer.from(data).toString('base64') }));
+  return { cluster, consensus, recorded };
+}
+
+async function write(dir: string): Promise<void> {
+  const { consensus, recorded } = recordingCluster();
   const options = { consensus, environment: 'golden', log: fileLog({ dir: join(dir, 'node') }) };
   const checked = () => new Promise((resolve) => setTimeout(resolve, 1500));
   const old = await openNode({ ...first, ...options });
@@ -65,11 +73,7 @@ async function write(dir: string): Promise<void> {
   const node = await openNode({ ...second, ...options });
   await node.run('remove', 'a');
   await checked();
-  const all = [...entries.values()].map(({ data, ...rest }) => ({
-    ...rest,
-    data: Buffer.from(data).toString('base64'),
-  }));
-  const golden = { hash: node.stateHash(), oldest: index, entries: all };
+  const golden = { hash: node.stateHash(), oldest: index, entries: recorded() };
   writeFileSync(join(dir, 'node-entries.json'), `${JSON.stringify(golden, undefined, 2)}\n`);
   await node.close();
 }

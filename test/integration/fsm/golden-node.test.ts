@@ -5,7 +5,10 @@ import { expect, it } from 'vitest';
 
 import type { ConsensusListener } from '../../../src/entries/fsm.js';
 import { fileLog } from '../../../src/entries/log-file.js';
+import { controlIn, decodeEnvelope } from '../../../src/fsm/host/envelope.js';
 import { localCluster } from '../../../src/tools/testing/local-cluster.js';
+import golden from '../../golden/cluster-entries.json' with { type: 'json' };
+import { shared } from '../../golden/cluster.js';
 import { second } from '../../golden/node.js';
 import { testCluster } from '../../support/state-machines/nodes.js';
 
@@ -17,7 +20,7 @@ const { hash, oldest, entries } = JSON.parse(readFileSync(join(GOLDEN, 'node-ent
 };
 
 /** A node that gets only what the test gives it. */
-async function follower(options: object = {}) {
+async function follower(options: object = {}, release: object = second) {
   const { open, errors } = testCluster();
   const cluster = localCluster();
   let listener!: ConsensusListener;
@@ -26,7 +29,7 @@ async function follower(options: object = {}) {
     listener = given;
     return cluster.member('a').start({ ...given, apply: ignore, restore: ignore, onLeader: () => {} });
   };
-  return { node: await open('a', { ...second, environment: 'golden', ...options }, { start }), listener, errors };
+  return { node: await open('a', { ...release, environment: 'golden', ...options }, { start }), listener, errors };
 }
 
 it('the entries of a node give the same state and the same digests', async () => {
@@ -43,4 +46,16 @@ it('the folder of a node opens with its history', async () => {
   expect([node.stateHash(), errors]).toEqual([hash, []]);
   const past = node.store.asOf(node.offsetOf(oldest)) as unknown as { tasks: { scan(): Iterable<object> } };
   expect([...past.tasks.scan()]).toMatchObject([{ id: 'a', name: 'job a' }]);
+});
+
+it('entries with positions, a verdict and a recovery give the same state and the same digests', async () => {
+  const log = fileLog({ dir: join(testCluster().root, 'node') });
+  const { node, listener, errors } = await follower({ log, rejectEntries: golden.rejectEntries }, shared);
+  const all = golden.entries.map((entry) => ({ ...entry, data: Buffer.from(entry.data, 'base64') }));
+  const controls = all.map(({ data }) => controlIn(decodeEnvelope(data)));
+  for (const kind of ['positions', 'verdict', 'recover']) expect(controls.map((one) => one?.kind)).toContain(kind);
+  expect(controls).toContainEqual(expect.objectContaining({ kind: 'activate', positions: { broker: 4 } }));
+  await listener.apply(all);
+  await expect.poll(() => node.status().waitingFor, { timeout: 30_000 }).toBeUndefined();
+  expect([node.stateHash(), node.store.lineage, errors]).toEqual([golden.hash, golden.lineage, []]);
 });
