@@ -41,6 +41,10 @@ export class Folder implements StoredLog {
     return askProgram(this.dir, request);
   }
 
+  writesAvro(): Promise<boolean> {
+    return Promise.resolve(true);
+  }
+
   async openToWrite({ library, toWrite }: Program): Promise<WritingStore> {
     // A store deletes old batches when it saves a snapshot, and only the program knows how many it keeps.
     const plan = library.files.fileLog({ dir: this.dir, snapshotEvery: { batches: Number.MAX_SAFE_INTEGER } });
