@@ -30,7 +30,7 @@ export class ClockWarnings {
       if (now < (this.#dueAt.get(id) ?? Infinity) || (id !== own && state.leader !== own)) continue;
       this.#dueAt.set(id, Infinity);
       const skew = `${Math.abs(clockSkewMs)} ms ${clockSkewMs > 0 ? 'ahead of' : 'behind'} the leader's`;
-      const message = `the clock of ${id} is ${skew}. Set it: if another member fails, the cluster may take no commands`;
+      const message = `the clock of ${id} is ${skew}. Set it: if one more node fails, the cluster may take no commands`;
       state.report(new MemoirError('LogRefused', message, { reason: 'ClockSkewed', isWarning: true }));
     }
   }

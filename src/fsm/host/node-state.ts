@@ -85,6 +85,11 @@ export class NodeState {
     this.report(this.halted);
   }
 
+  /** Ends a halt that a snapshot can repair. */
+  resume(): void {
+    if (!this.hasLostConsensus) this.halted = undefined;
+  }
+
   /** @throws `StoreClosed`; `LogRefused` if the node has halted */
   checkRunning(): void {
     if (this.isClosed) throw new MemoirError('StoreClosed', 'the node is closed');

@@ -36,7 +36,7 @@ export function nodeStore(
     changes: (options: Named) => changes(shared.has(options?.name) ? { ...options, [REGISTRY]: shared } : options),
     follow(options: Named) {
       if (!shared.has(options?.name)) return follow(options);
-      const message = `${show(options?.name)} is one of the cluster's \`subscriptions\`: read it with changes({ name })`;
+      const message = `${show(options?.name)} is in the cluster's \`subscriptions\`: read it with changes({ name })`;
       throw new MemoirError('OptionInvalid', message);
     },
   });

@@ -1,4 +1,4 @@
-// An operator can have an entry rejected that halts the nodes. All members must agree, so a node stops before the entry,
+// An operator can have an entry rejected that halts the nodes. All members must agree, so a node stops before it,
 // and reads ahead in the log for the leader's verdict. The first verdict counts. See ADR 078.
 
 import { MemoirError, show } from '../../core/facade.js';

@@ -44,6 +44,6 @@ async function whenRead({ state, machines, consensus, subscriptions }: Host, ind
     return reasons.length === 0;
   };
   if (await state.until(isRead, deadline)) return;
-  const message = `no history was deleted, because subscribers may need the batches up to ${last}: ${reasons.join(', ')}`;
-  throw new MemoirError('WaitAborted', message, { reasons });
+  const problem = `no history was deleted, because subscribers may need the batches up to ${last}`;
+  throw new MemoirError('WaitAborted', `${problem}: ${reasons.join(', ')}`, { reasons });
 }

@@ -32,7 +32,7 @@ export async function installSnapshot(parts: InstallParts, bytes: Uint8Array): P
   const wanted = { release: releases.find(snapshot.release, 'the snapshot'), isActive: snapshot.release.number > 0 };
   const canCopy =
     folder !== undefined && wanted.isActive && !retired.aborted && !isRestoredBackup(snapshot) && !state.isReplacing;
-  if (canCopy) state.halted = undefined;
+  if (canCopy) state.resume();
   const copy = canCopy ? await queue.waitFor('the history from the leader', () => tryToCopy(parts, snapshot)) : {};
   await state.replacing(async () => {
     if (copy.history !== undefined) await machines.adopt(copy.history);
@@ -43,7 +43,7 @@ export async function installSnapshot(parts: InstallParts, bytes: Uint8Array): P
   proposals.giveUp('this node has got a snapshot in place of entries');
   state.digests.reset();
   state.deletedBefore = 0;
-  if (!state.hasLostConsensus) state.halted = undefined;
+  state.resume();
   const next = machines.current.fsm;
   const isComplete = next.store.retainedFrom <= Math.max(floor, next.setup.hosted.deletedOffset + 1);
   if (folder !== undefined && (copy.history === undefined || !isComplete))

@@ -1,10 +1,10 @@
 import { Cancellation, equalPlain, MemoirError, show, type Abort } from '../../../core/facade.js';
 import type { ConsumerClaim, ConsumerPosition, ConsumerRequest, PositionEdit } from '../../../store/facade.js';
 import { toJson } from '../envelope.js';
-import type { Host } from '../host.js';
 import { Deadline, sleep, Wakeup } from '../runtime.js';
 import { positionOf, rowOf, type PositionChange, type PositionChanges, type StoredPosition } from './position-rows.js';
 import { SharedName, type Replication } from './shared-name.js';
+import type { SubscribingNode } from './subscribing-node.js';
 
 /** Time between two saves of the positions, in ms. */
 const SAVE_MS = 250;
@@ -17,7 +17,7 @@ const EXPECTED: readonly string[] = ['LogRefused', 'OutcomeUnknown', 'StoreClose
 
 /** Saves the positions of the cluster's subscriptions through the log, and mirrors them into the node's folder. */
 export class ClusterSubscriptions implements Replication {
-  readonly #host: Host;
+  readonly #host: SubscribingNode;
   readonly #names: ReadonlyMap<string, SharedName>;
   readonly #due: Wakeup;
   readonly #stopped = new Cancellation();
@@ -27,7 +27,7 @@ export class ClusterSubscriptions implements Replication {
   #isUrgent = false;
   #electedAt = Infinity;
 
-  constructor(host: Host) {
+  constructor(host: SubscribingNode) {
     const names = host.releases.all.flatMap(({ subscriptions }) => subscriptions);
     this.#host = host;
     this.#due = new Wakeup(host.runtime);

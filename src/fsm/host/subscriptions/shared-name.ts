@@ -14,8 +14,8 @@ import {
   type ConsumerTerm,
   type HoldLimit,
 } from '../../../store/facade.js';
-import type { Host } from '../host.js';
 import { movedTo, positionOf, rowOf, type PositionChange, type PositionRow } from './position-rows.js';
+import type { SubscribingNode } from './subscribing-node.js';
 
 /** What a name needs of the loop that replicates the positions. */
 export interface Replication {
@@ -57,7 +57,7 @@ export class SharedName {
   /** The `holdLimit` of the newest subscriber. */
   limit: HoldLimit | undefined;
   readonly #name: string;
-  readonly #host: Host;
+  readonly #host: SubscribingNode;
   readonly #replication: Replication;
   readonly #unsaved = new Set<Ownership>();
   #row: PositionRow | undefined;
@@ -70,7 +70,7 @@ export class SharedName {
   /** The newest term. The acknowledgements of earlier ones move nothing. */
   #term: Term | undefined;
 
-  constructor(name: string, host: Host, replication: Replication) {
+  constructor(name: string, host: SubscribingNode, replication: Replication) {
     this.#name = name;
     this.#host = host;
     this.#replication = replication;
