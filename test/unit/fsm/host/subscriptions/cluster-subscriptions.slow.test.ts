@@ -1,9 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { retry } from 'rxjs';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { changeConsumer, listConsumers } from '../../../../../src/entries/control.js';
+import { Host } from '../../../../../src/fsm/host/host.js';
 import { recoveryEntry } from '../../../../../src/fsm/host/recovery.js';
 import { hashesOf, testCluster, v1, type TestNode } from '../../../../support/state-machines/nodes.js';
 
@@ -74,17 +75,15 @@ describe('a subscription of the cluster', () => {
     await soon(async () => -nodes[0].store.head + (await sleep(300).then(() => nodes[0].store.head))).toBe(0);
   });
 
-  it('appends nothing while the cluster is idle, however its answers and the deliveries interleave', async () => {
-    const { open, cluster } = testCluster({ hasFolders: true });
-    const target = new Target();
-    const node = await open('n1', shared);
-    target.subscribe(node);
-    await add(node, 'a');
-    await soon(() => target.got).toEqual(['n1:a']);
-    await node.waitFor(cluster.append(recoveryEntry()));
-    await add(node, 'b');
-    await soon(() => target.got).toContain('n1:b');
-    await soon(async () => -node.store.head + (await sleep(300).then(() => node.store.head))).toBe(0);
+  it('appends nothing while the cluster is idle, also if a save is delivered before it is answered', async () => {
+    // oxlint-disable-next-line typescript/unbound-method -- it is called with its `this`
+    const { propose } = Host.prototype;
+    const late = vi.spyOn(Host.prototype, 'propose').mockImplementation(function (this: Host, ...args) {
+      return propose.apply(this, args).then((answer) => sleep(20, answer));
+    });
+    onTestFinished(() => late.mockRestore());
+    const [{ store }] = (await subscribed()).nodes;
+    await soon(async () => -store.head + (await sleep(300).then(() => store.head))).toBe(0);
   });
 
   it('does not reload a copy after a handover, but after a late acknowledgement', async () => {
