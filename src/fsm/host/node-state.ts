@@ -41,6 +41,8 @@ export class NodeState {
   /** The index before which this node has deleted its history. */
   deletedBefore = 0;
   halted: MemoirError | undefined;
+  /** True once the consensus library has failed. Unlike other halts, no snapshot ends that one. */
+  hasLostConsensus = false;
   isClosed = false;
 
   constructor(runtime: Runtime, onError: (error: unknown) => void) {
@@ -81,6 +83,11 @@ export class NodeState {
     this.halted = new MemoirError('LogRefused', message, { reason: 'NodeHalted', cause });
     this.changed.notify();
     this.report(this.halted);
+  }
+
+  /** Ends a halt that a snapshot can repair. */
+  resume(): void {
+    if (!this.hasLostConsensus) this.halted = undefined;
   }
 
   /** @throws `StoreClosed`; `LogRefused` if the node has halted */
