@@ -14,7 +14,7 @@ export type {
   Release,
   ReleaseMethods,
   RequestOptions,
-  RunOptions,
+  NodeRunOptions,
 } from '../fsm/host/node-types.js';
 export { openNode } from '../fsm/host/open-node.js';
 export type { OnInvalid } from '../fsm/entry-applier.js';

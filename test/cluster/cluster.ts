@@ -16,7 +16,7 @@ export const { allNotes, connectTo } = (await import(join(inject('installed'), '
 export const FOUNDERS = ['a', 'b', 'c'] as const;
 const IDS: readonly string[] = [...FOUNDERS, 'd'];
 
-/** A node that lags by more needs a snapshot, and loses its history. */
+/** A node that lags by more needs a snapshot, and copies the history. */
 export const ENTRIES_KEPT = 1000;
 
 /** The time limit only ends a test that hangs. */

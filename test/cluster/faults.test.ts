@@ -57,7 +57,7 @@ it('is linearizable under partitions, pauses and crashes', { timeout: 600_000 + 
   expect(history.violationWith('node.read')).toBeUndefined();
   expect(history.violationWith('node.store')).toBeDefined();
   expect(await cluster.hashes()).toHaveLength(1);
-  for (const { reason } of cluster.reports) expect(reason).toBeOneOf(['NodeStale', 'HistoryIncomplete']);
+  for (const { reason } of cluster.reports) expect(reason).toBe('NodeStale');
 });
 
 it('holds no election for a follower that returns', async () => {

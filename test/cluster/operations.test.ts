@@ -91,5 +91,5 @@ it('loses nothing while leaders die, a node is replaced, and two releases are ro
   for (const id of ['a', 'b'])
     expect(await cluster.node(id).call('jobsAt', first.index)).toEqual([{ id: 'first', runs: 1, weight: 1 }]);
   await expect(cluster.node('d').call('jobsAt', first.index)).rejects.toMatchObject({ code: 'OffsetCompacted' });
-  expect(new Set(cluster.reports.map(({ id, reason }) => `${id} ${reason}`))).toEqual(new Set(['d HistoryIncomplete']));
+  expect(cluster.reports).toEqual([]);
 });

@@ -102,7 +102,7 @@ export interface RequestOptions extends WaitOptions {
 }
 
 /** Options of `node.run`. */
-export interface RunOptions extends RequestOptions {
+export interface NodeRunOptions extends RequestOptions {
   /**
    * Makes the call safe to repeat for 24 hours, on any node: a repetition gets the first value or rejection code, with
    * an `index` of its own. Needs `sessionTables()`, and a result that is plain data. The handler's `user` is then
@@ -189,7 +189,7 @@ export interface ReleaseMethods<S extends Tables, C extends Commands<S, E>, E ex
   run<N extends keyof C & string>(
     name: N,
     input: InputOf<C[N]>,
-    options?: RunOptions,
+    options?: NodeRunOptions,
   ): Promise<Committed<AnswerOf<Pick<C, N>>>>;
   /**
    * A linearizable read: the query sees every command that any node has answered before this call.

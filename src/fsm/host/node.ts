@@ -20,7 +20,7 @@ import { deleteHistory } from './history/delete-history.js';
 import type { Host } from './host.js';
 import { nodeEffects } from './node-effects.js';
 import { NODE, type NodeInternals } from './node-internals.js';
-import type { Committed, DeleteHistoryOptions, NodeStatus, RequestOptions, RunOptions } from './node-types.js';
+import type { Committed, DeleteHistoryOptions, NodeStatus, RequestOptions, NodeRunOptions } from './node-types.js';
 import type { NodeRelease } from './releases.js';
 import { Deadline, Deadlines } from './runtime.js';
 
@@ -92,11 +92,11 @@ export class Node {
     return this.#fsm.stateHash(index);
   }
 
-  run(name: string, input: unknown, options?: RunOptions): Promise<Committed<unknown>> {
+  run(name: string, input: unknown, options?: NodeRunOptions): Promise<Committed<unknown>> {
     return this.#run(this.#host.releases.newest, name, input, options);
   }
 
-  async #run(release: NodeRelease, name: string, input: unknown, options: RunOptions = {}) {
+  async #run(release: NodeRelease, name: string, input: unknown, options: NodeRunOptions = {}) {
     if (!Object.hasOwn(release.commands, name)) {
       const known = Object.keys(release.commands).join(', ');
       throw new MemoirError('OptionInvalid', `unknown command ${JSON.stringify(name)}: the commands are ${known}`);

@@ -93,7 +93,7 @@ function storedRows({ store }: ReplicatedFsm): readonly PositionRow[] {
 /** The row of a name that the active release lists, or the row that it begins with. */
 export function rowOf(fsm: ReplicatedFsm, name: string): PositionRow {
   const { store, setup } = fsm;
-  const stored = store.read((db) => db[SUBSCRIPTIONS_TABLE]!.get(name as never)) as PositionRow | undefined;
+  const stored = store.read((db) => db[SUBSCRIPTIONS_TABLE]?.get(name as never)) as PositionRow | undefined;
   if (stored !== undefined) return stored;
   const adopted = setup.hosted.settings.get(ADOPTED_PREFIX + name) ?? -1;
   const isNew = adopted < 0;

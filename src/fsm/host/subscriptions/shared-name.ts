@@ -53,6 +53,9 @@ export interface PendingChange {
 /** How long a new leader leaves the last owner to save its position, in ms. */
 const HANDOVER_MS = 500;
 
+/** A subscriber on a follower is warned if a leader has not claimed its name after this time, in ms. */
+const UNCLAIMED_MS = 10_000;
+
 export class SharedName {
   /** The `holdLimit` of the newest subscriber. */
   limit: HoldLimit | undefined;
@@ -65,6 +68,8 @@ export class SharedName {
   /** The token of a claim that may be in the log. */
   #claimed: string | undefined;
   #hasSubscriber = false;
+  /** When to warn that the leader has no subscriber; Infinity once that is done. */
+  #warnAt: number | undefined;
   /** The acknowledgements from earlier terms that the log does not know of yet. */
   #lateAcks = 0;
   /** The newest term. The acknowledgements of earlier ones move nothing. */
@@ -101,6 +106,7 @@ export class SharedName {
     const { consensus, leader, runtime } = this.#host;
     const name = this.#name;
     const { owner, token } = this.refresh();
+    this.#warnIfUnclaimed(owner);
     const all = Array.from(this.#unsaved, (ownership) => this.#saving(ownership));
     const lateAcks = this.#lateAcks;
     if (lateAcks > 0)
@@ -111,6 +117,17 @@ export class SharedName {
       all.push({ change: { name, token, set: { owner: consensus.id, token: this.#claimed } } });
     }
     return all;
+  }
+
+  #warnIfUnclaimed(owner: string | null): void {
+    const { state, runtime } = this.#host;
+    const isUnclaimed = this.#hasSubscriber && state.isFollowing && state.hasReported && owner !== state.leader;
+    this.#warnAt = isUnclaimed ? (this.#warnAt ?? runtime.elapsed() + UNCLAIMED_MS) : undefined;
+    if (runtime.elapsed() < (this.#warnAt ?? Infinity)) return;
+    this.#warnAt = Infinity;
+    const holder = this.#name;
+    const message = `the leader ${state.leader} does not deliver ${show(holder)}: subscribe on every node`;
+    state.report(new MemoirError('OptionInvalid', message, { reason: 'SubscriptionStuck', isWarning: true, holder }));
   }
 
   #saving(ownership: Ownership): PendingChange {

@@ -168,6 +168,13 @@ describe('a subscription of the cluster', () => {
     expect(errors.filter(({ isWarning }) => isWarning !== true)).toEqual([]);
   });
 
+  it('warns a subscriber on a follower if the leader has none', async () => {
+    const { openThree, errors } = testCluster({ hasFolders: true });
+    new Target().subscribe((await openThree(shared))[1]);
+    const warning = { node: 'n2', reason: 'SubscriptionStuck', message: expect.stringContaining('on every node') };
+    await expect.poll(() => errors, { timeout: 30_000 }).toMatchObject([warning]);
+  });
+
   it('needs a folder, a release and `changes`', async () => {
     await expect(testCluster().open('n1', shared)).rejects.toMatchObject({ code: 'DefinitionInvalid', path: 'log' });
     const { open } = testCluster({ hasFolders: true });
