@@ -73,12 +73,5 @@ async function activate(): Promise<number> {
 }
 
 process.on('message', () => void (release === 1 ? fill() : activate()).then((result) => process.send!(result)));
-process.on(
-  'disconnect',
-  () =>
-    void node
-      .read(() => 0)
-      .finally(() => node.close())
-      .catch(() => undefined),
-);
+process.on('disconnect', () => void node.close());
 process.send!(await node.read((db) => db.jobs.size, patient));

@@ -88,8 +88,7 @@ it('loses nothing while leaders die, a node is replaced, and two releases are ro
   await until(() => expect(arrived()).toEqual(new Set(jobs.map(({ id }) => id))));
   expect(await cluster.hashes()).toHaveLength(1);
 
-  for (const id of ['a', 'b'])
+  for (const id of ['a', 'b', 'd'])
     expect(await cluster.node(id).call('jobsAt', first.index)).toEqual([{ id: 'first', runs: 1, weight: 1 }]);
-  await expect(cluster.node('d').call('jobsAt', first.index)).rejects.toMatchObject({ code: 'OffsetCompacted' });
   expect(cluster.reports).toEqual([]);
 });

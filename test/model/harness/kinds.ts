@@ -98,9 +98,7 @@ const withReplica: Open = async (site, snapshot) => {
   const replica = openReplica(following(site.options()) as never);
   await replica.restore(await source.snapshot());
   const follow = () =>
-    writer
-      .changes({ from: replica.store.head + 1, erasures: 'replicate' })
-      .subscribe((batch) => replica.apply(batch as never));
+    writer.changes({ from: replica.store.head + 1, erasures: 'replicate' }).subscribe((batch) => replica.apply(batch));
   let subscription = follow();
   return {
     ...deploymentOf(writer, replica.store),

@@ -127,7 +127,7 @@ export class SharedName {
     this.#warnAt = Infinity;
     const holder = this.#name;
     const message = `the leader ${state.leader} does not deliver ${show(holder)}: subscribe on every node`;
-    state.report(new MemoirError('OptionInvalid', message, { reason: 'SubscriptionStuck', isWarning: true, holder }));
+    state.report(new MemoirError('ConsumerTooSlow', message, { reason: 'SubscriptionStuck', isWarning: true, holder }));
   }
 
   #saving(ownership: Ownership): PendingChange {

@@ -40,7 +40,7 @@ describe.each([false, true])('a table in a folder (snapshots: %s)', (savesSnapsh
   it.each(CHANGES)('can get %s if it never had a row', async (_, before, after, row) => {
     const { run, log, dir } = releaseFolder(savesSnapshots);
     await run(before, addRoom('a'));
-    const plan = await planRelease({ ...after, log } as never);
+    const plan = await planRelease({ ...after, log });
     expect([plan.problems, plan.goingBack === 'safe']).toEqual([[], false]);
     await run(after, put('tools', row));
     expect(valuesIn(await memoir('rows', dir, 'tools', '--json'))).toEqual([row]);
@@ -64,7 +64,7 @@ describe.each([false, true])('a table in a folder (snapshots: %s)', (savesSnapsh
       const { run, log, bytes } = releaseFolder(savesSnapshots);
       await run(before, put('tools', saw), ...works);
       const stored = bytes();
-      expect((await planRelease({ ...after, log } as never)).problems).not.toEqual([]);
+      expect((await planRelease({ ...after, log })).problems).not.toEqual([]);
       await expect(run(after)).rejects.toMatchObject({ code: 'SchemaIncompatible' });
       expect(bytes()).toBe(stored);
     });

@@ -50,7 +50,7 @@ describe.each([
     };
     await run(older, correct);
     await run(newer, ...ofNewer);
-    return { run, problemsOf: async (options: Release) => (await planRelease({ ...options, log } as never)).problems };
+    return { run, problemsOf: async (options: Release) => (await planRelease({ ...options, log })).problems };
   }
 
   it.each([[[]], [[save]]])('compatible patches open, also after the newer release was back', async (works) => {

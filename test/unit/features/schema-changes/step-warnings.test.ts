@@ -12,7 +12,7 @@ function folder() {
   const { run, log } = releaseFolder();
   /** Opens a release, whose plan must have had the same warnings. */
   async function deploy(release: Release) {
-    const plan = await planRelease({ ...release, log } as never);
+    const plan = await planRelease({ ...release, log });
     const warnings: MemoirError[] = [];
     const rows = await run({ ...release, onError: (error: MemoirError) => warnings.push(error) }, rowsOf('rooms'));
     expect(plan).toMatchObject({ problems: [], warnings: warnings.map(({ message }) => message) });
