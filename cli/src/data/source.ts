@@ -94,7 +94,7 @@ export class Source {
     if (found !== undefined) return found;
     throw new Failure(
       EXIT.usage,
-      `${this.stored.label} has no table ${name}: it has ${tables.map((one) => one.name).join(', ')}`,
+      `${this.stored.label} has no table ${name}: it has ${tables.map((one) => one.name).join(', ') || 'none'}`,
     );
   }
 

@@ -14,6 +14,7 @@ export interface FromAvscOptions {
   /**
    * The schema with which memoir wrote the value. Values from memoir need it, because avsc discards the attributes that
    * mark Dates, bigints and JSON. The result is then the original value, and the other options do not apply.
+   * Take it from `valueCoder`, `memoir schema` or the file's header: avsc's `type.schema()` lacks those attributes.
    */
   readonly schema?: unknown;
 }
@@ -108,7 +109,9 @@ function restore(given: unknown, schema: unknown, names: Names): unknown {
       type === undefined ? typesOf(value).includes(one.type) : type.branchName === (one.name ?? one.type),
     );
   if (part === undefined || (part.name !== undefined && !isOurs(part)))
-    throw refusal('needs the schema with which memoir wrote the value, as plain data');
+    throw refusal(
+      'needs the schema with which memoir wrote the value: that of valueCoder or the file, not type.schema()',
+    );
   if (part.type === 'long' && typeof value === 'number' && Math.abs(value) >= 2 ** 52)
     throw refusal('needs a custom long type of avsc for integers from 2^52, which avsc decodes inexactly');
   if (part.memoir === 'plain') return plainFromJson(JSON.parse(value as string));

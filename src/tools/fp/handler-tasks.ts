@@ -5,6 +5,7 @@ import {
   describeIgnored,
   elementsOf,
   isLeft,
+  isPlainObject,
   MemoirError,
   showOutline,
   type EventSchemas,
@@ -28,7 +29,7 @@ type Outcome = { readonly _tag: 'Left' | 'Right' };
 /**
  * Adapts an effect handler that returns a `Task`, a `TaskEither`, an Observable or an `Either`, or a promise of one.
  * The delivery is done when the task resolves or the Observable completes. A `left`, whether returned or emitted,
- * fails the attempt, and `retry.when` receives its value. That includes a `left` in an array, as from `forkJoin` or
+ * fails the attempt, and `retry.when` receives its value. That includes one in an array or object, as from `forkJoin` or
  * `Promise.all`. A task or an Observable in an array is refused, because the order of running them is your choice.
  *
  * When the context's `signal` aborts, an Observable is unsubscribed, and the delivery stays due. A task cannot be
@@ -116,7 +117,10 @@ function valueOf(result: unknown): unknown {
   // oxlint-disable-next-line typescript/only-throw-error -- `retry.when` and `onError` get the program's own value
   if (isLeft(result)) throw result.left ?? new Error('the handler failed with an empty Left');
   if (Array.isArray(result)) checkElements(result);
-  return isRight(result) ? result.right : result;
+  if (isRight(result)) return result.right;
+  // `forkJoin` and `sequenceS` collect results in an object.
+  if (isPlainObject(result)) elementsOf(Object.values(result)).filter(isLeft).forEach(valueOf);
+  return result;
 }
 
 /** Returns the elements. @throws the value of a `left`; `OptionInvalid` for work that has not started */

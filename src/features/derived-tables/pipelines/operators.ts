@@ -4,6 +4,7 @@ import type { Row } from '../../../codecs/definitions/index-definition.js';
 import type { KeyOf, RowOf, SchemaInputOf } from '../../../codecs/definitions/table-types.js';
 import type { Written } from '../../../codecs/standard-schema/standard-types.js';
 import { equalPlain } from '../../../codecs/values/equality.js';
+import { cloneData } from '../../../codecs/values/plain-data.js';
 import { MemoirError, show } from '../../../platform/errors.js';
 import type { RowWrite, SavedTable, ScannedRow } from './pipeline-types.js';
 import { PipelineWrite, targetOf, type WriteTarget } from './saved-table.js';
@@ -101,7 +102,7 @@ export function remove<T>(table: SavedTable<T>, key: KeyOf<T>): RowWrite {
  *
  * @param table a table of `saved`
  * @param keyOf returns the primary key of the row that a value affects
- * @param next returns the next row, which must have that key, or undefined to delete the row
+ * @param next gets a copy of the row, and returns the next one with that key, or undefined to delete it
  *
  * @example
  * ```ts
@@ -132,7 +133,9 @@ export function scanBy<A, T, const K extends KeyOf<T>>(
   const step = (value: A): ScannedRow<T> => {
     const writer = target.writer();
     const key = keyOf(value);
-    const row = next(writer.get(key) as RowOf<T> | undefined, value);
+    const before = writer.get(key);
+    // The accumulator of a scan is often changed in place, which must not reach the stored row.
+    const row = next((before && cloneData(before)) as RowOf<T> | undefined, value);
     const stored = row === undefined ? undefined : writer.put(row);
     if (stored === undefined) writer.delete(key);
     else checkKey(target, key, stored);
