@@ -133,7 +133,7 @@ export class LogApplier {
   }
 
   #applyControl({ index, term }: Entry, id: number | undefined, control: Exclude<Control, Activate | Recover>): void {
-    const { fsm } = this.#parts.machines.current;
+    const { fsm, release } = this.#parts.machines.current;
     const meta = { command: `memoir.${control.kind}`, index, outcome: 'accepted', term } as const;
     const accept = (offset: number): void => this.#answer(id, { status: 'accepted', index, offset, value: undefined });
     switch (control.kind) {
@@ -146,7 +146,7 @@ export class LogApplier {
           fsm.record(meta, 0, { sequences: fsm.setup.hosted.environmentSequences(control.name ?? undefined) }),
         );
       case 'positions':
-        return accept(fsm.record(meta, 0, changedRows(fsm, control)));
+        return accept(fsm.record(meta, 0, changedRows(fsm, release.subscriptions, control)));
       case 'delete-history': {
         const { before, offset } = control;
         // After a restore, the index may not be applied.

@@ -29,7 +29,7 @@ type Outcome = { readonly _tag: 'Left' | 'Right' };
 /**
  * Adapts an effect handler that returns a `Task`, a `TaskEither`, an Observable or an `Either`, or a promise of one.
  * The delivery is done when the task resolves or the Observable completes. A `left`, whether returned or emitted,
- * fails the attempt, and `retry.when` receives its value. That includes one in an array or object, as from `forkJoin` or
+ * fails the attempt, and `retry.when` receives its value. That includes one in a list or object, as from `forkJoin` or
  * `Promise.all`. A task or an Observable in an array is refused, because the order of running them is your choice.
  *
  * When the context's `signal` aborts, an Observable is unsubscribed, and the delivery stays due. A task cannot be

@@ -54,7 +54,11 @@ export class ClusterSubscriptions implements Replication {
   }
 
   claim(request: ConsumerRequest): ConsumerClaim {
-    return this.#names.get(request.name)!.claim(request);
+    // A release may have made the name local since `changes` was called.
+    const registry = this.has(request.name)
+      ? this.#names.get(request.name)!
+      : this.#host.machines.current.folder!.consumers;
+    return registry.claim(request);
   }
 
   /** Changes a position for an operator, and returns the one before. The new token ends the term of its reader. */
@@ -78,8 +82,11 @@ export class ClusterSubscriptions implements Replication {
   /** The offsets of the cluster's names that can continue. */
   clusterOffsets(): Readonly<Record<string, number>> {
     const { fsm } = this.#host.machines.current;
-    const positions = this.#active.map((name) => positionOf(fsm, rowOf(fsm, name)));
-    return offsetsOf(positions, fsm.setup.hosted.deletedOffset + 1);
+    const oldest = Math.max(0, fsm.setup.hosted.deletedOffset);
+    const rows = this.#active.map((name) => rowOf(fsm, name));
+    // The first subscriber of a new name may ask for all batches.
+    const positions = rows.map((row) => positionOf(fsm, row.isNew ? { ...row, offset: oldest } : row));
+    return offsetsOf(positions, oldest + 1);
   }
 
   /** The offsets of this node's own names that can continue. */

@@ -17,6 +17,8 @@ import type { ReplicatedFsm } from '../../replicated-fsm.js';
 
 const PositionRow = t.strict({
   subscription: t.string,
+  /** Tells the row from one that is left of an earlier release with the same name. */
+  listedAt: t.number,
   /** The node that has claimed the name last. */
   owner: t.union([t.string, t.null]),
   /** Changes with each claim, and with each edit by an operator. */
@@ -86,29 +88,30 @@ export function startSequences(
   );
 }
 
-function storedRows({ store }: ReplicatedFsm): readonly PositionRow[] {
-  return store.read((db) => [...db[SUBSCRIPTIONS_TABLE]!.scan()]) as PositionRow[];
-}
-
 /** The row of a name that the active release lists, or the row that it begins with. */
 export function rowOf(fsm: ReplicatedFsm, name: string): PositionRow {
   const { store, setup } = fsm;
   const stored = store.read((db) => db[SUBSCRIPTIONS_TABLE]?.get(name as never)) as PositionRow | undefined;
-  if (stored !== undefined) return stored;
+  const listedAt = setup.hosted.settings.get(LISTED_PREFIX + name) ?? 0;
+  if (stored?.listedAt === listedAt) return stored;
   const adopted = setup.hosted.settings.get(ADOPTED_PREFIX + name) ?? -1;
   const isNew = adopted < 0;
-  const offset = isNew ? (setup.hosted.settings.get(LISTED_PREFIX + name) ?? 0) : adopted;
+  const offset = isNew ? listedAt : adopted;
   const unclaimed = { owner: null, token: '', checkpoint: null, hasAfter: false, lateAcks: 0 };
-  return { subscription: name, lineage: store.lineage, offset, isNew, ...unclaimed };
+  return { subscription: name, listedAt, lineage: store.lineage, offset, isNew, ...unclaimed };
 }
 
 /** The batch of an entry. Names that have caught up move over that batch, or each save would cause another one. */
-export function changedRows(fsm: ReplicatedFsm, { lineage, changes }: PositionChanges): InternalWrites {
+export function changedRows(
+  fsm: ReplicatedFsm,
+  names: readonly string[],
+  { lineage, changes }: PositionChanges,
+): InternalWrites {
   const { head } = fsm.store;
   if (lineage !== fsm.store.lineage) return {};
-  const rows = new Map(storedRows(fsm).map((row) => [row.subscription, row]));
+  const rows = new Map(names.toSorted().map((name) => [name, rowOf(fsm, name)]));
   for (const { name, token, set, late } of changes) {
-    const row = rows.get(name) ?? rowOf(fsm, name);
+    const row = rows.get(name)!;
     const isLost = token !== undefined && token !== row.token;
     const lateAcks = row.lateAcks + Number(late === 'always' || (late === 'if lost' && isLost));
     rows.set(name, { ...row, ...(!isLost && set), lateAcks });

@@ -175,6 +175,32 @@ describe('a subscription of the cluster', () => {
     await expect.poll(() => errors, { timeout: 30_000 }).toMatchObject([warning]);
   });
 
+  it('continues locally when a release unlists it, and is new when it is listed again after its removal', async () => {
+    const { open } = testCluster({ hasFolders: true });
+    const target = new Target();
+    const unlisted = { ...shared, release: 2, subscriptions: ['search'] };
+    const first = await open('n1', shared);
+    await add(first, 'a');
+    await first.close();
+    const second = await open('n1', { ...unlisted, previous: shared, activation: 'manual' });
+    const subscription = target.subscribe(second);
+    await soon(async () => [target.got, await lagOf(second)]).toEqual([['n1:a'], 0]);
+    await second.activate();
+    await add(second, 'b');
+    await soon(() => target.got).toContain('n1:b');
+    subscription.unsubscribe();
+    await second.store.removeConsumer('broker');
+    const { index } = await add(second, 'unwanted');
+    await second.close();
+    const third = await open('n1', { ...shared, release: 3, previous: unlisted });
+    await third.waitForRelease();
+    await expect(third.deleteHistory(index, { waitForSubscribers: true, timeoutMs: 1000 })).rejects.toThrow('"broker"');
+    target.subscribe(third);
+    await add(third, 'c');
+    await soon(() => target.got).toContain('n1:c');
+    expect(target.got).not.toContain('n1:unwanted');
+  });
+
   it('needs a folder, a release and `changes`', async () => {
     await expect(testCluster().open('n1', shared)).rejects.toMatchObject({ code: 'DefinitionInvalid', path: 'log' });
     const { open } = testCluster({ hasFolders: true });
