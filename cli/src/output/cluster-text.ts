@@ -11,7 +11,11 @@ export function changeLines(request: ClusterAction, status: ClusterStatus): read
     return [`This would remove ${request.id}. The cluster would then need ${majority} of ${voters.join(', ')}.`];
   }
   if (request.action !== 'restore') return [`release ${status.release} is active`];
-  if (request.dryRun !== true) return [`restored ${request.backup}: effects wait until the program resumes them`];
+  if (request.dryRun !== true)
+    return [
+      `restored ${request.backup}: effects wait until the program resumes them`,
+      'Check "memoir consumers" for subscriptions that need a seek, and back up to a new folder.',
+    ];
   return [
     `This would replace the state of every member with ${request.backup}.`,
     'All writes since that backup, and the history on every member, would be lost. Run "memoir backup" first.',

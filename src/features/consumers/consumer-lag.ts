@@ -4,6 +4,7 @@ import type { ConsumerPosition } from '../../log/byte-log.js';
 import { isCompacted } from '../../log/position.js';
 import { Cursor, streamFloor } from '../../log/streams/cursor.js';
 import { detached } from '../../platform/async/async-context.js';
+import { platform } from '../../platform/platform.js';
 import type { ConsumerStats } from './consumer-types.js';
 
 /** The batches that a consumer can read. */
@@ -15,6 +16,11 @@ export interface LogBounds {
 
 export function boundsOf({ log, streams }: StoreParts): LogBounds {
   return { lineage: log.lineage, floor: streamFloor(streams.source), head: log.head };
+}
+
+/** The current time, for ages. The clock of a state machine stands still between its entries. */
+export function currentTime(settings: StoreParts['settings'] & { readonly machine?: unknown }): number {
+  return settings.machine === undefined ? settings.clock() : platform.clock();
 }
 
 /** An offset in a history that was replaced says nothing about the current batches. */
@@ -82,7 +88,7 @@ export class ConsumerLag {
         void detached(() => this.#refresh(time, oldest));
         at = Math.min(at, time.at ?? at);
       }
-      return { ...stats, ageMs: Math.max(0, settings.clock() - at) };
+      return { ...stats, ageMs: Math.max(0, currentTime(settings) - at) };
     });
   }
 

@@ -3,7 +3,14 @@ import type { StoreParts } from '../../core/store-parts.js';
 import type { ConsumerPosition } from '../../log/byte-log.js';
 import { checkFlag, checkOptions, MemoirError, show } from '../../platform/errors.js';
 import { noConsumerError } from '../consumers/consumer-errors.js';
-import { boundsOf, firstUnacknowledged, lagOf, readTime, type LogBounds } from '../consumers/consumer-lag.js';
+import {
+  boundsOf,
+  currentTime,
+  firstUnacknowledged,
+  lagOf,
+  readTime,
+  type LogBounds,
+} from '../consumers/consumer-lag.js';
 import { checkConsumerName, type EditablePositions, type PositionEdit } from '../consumers/consumer-registry.js';
 import type { ConsumerChange, ConsumerChangeReport, ConsumerStats } from '../consumers/consumer-types.js';
 import { inLineage, readCheckpoint, UNFINISHED, writeCheckpoint, type Checkpoint } from './checkpoint.js';
@@ -52,7 +59,7 @@ export function consumerAdmin({ positions, bounds, timeOf, clock }: AdminParts):
 export function storeConsumerAdmin(parts: StoreParts, positions: EditablePositions): ConsumerAdmin {
   parts.streams.checkOpen();
   const timeOf = (offset: number) => readTime(parts, offset);
-  return consumerAdmin({ positions, bounds: () => boundsOf(parts), timeOf, clock: parts.settings.clock });
+  return consumerAdmin({ positions, bounds: () => boundsOf(parts), timeOf, clock: () => currentTime(parts.settings) });
 }
 
 function checkChange(change: ConsumerChange): void {

@@ -41,7 +41,7 @@ export interface Recover {
   readonly random: string;
 }
 
-/** Decides whether an earlier entry is rejected. Only the nodes that wait before that entry read it. */
+/** Decides whether an earlier entry is rejected. Nodes read it before they reach that entry. */
 export interface Verdict {
   readonly kind: 'verdict';
   readonly index: number;

@@ -114,6 +114,8 @@ export class LogApplier {
     if (envelope === undefined) return isRepeated ? undefined : { id: undefined, content: entry.data };
     const { id, payload } = envelope;
     const control = controlIn(envelope);
+    // Also after a restart, since the process may have ended before it compacted the log.
+    if (control?.kind === 'verdict' && control.appliedBy.length === 0) this.#compactUpTo(control);
     if (control?.kind === 'recover') return isRecoveryDue(fsm, entry) ? { id, content: control } : undefined;
     // A folder can be ahead of what is delivered, but not have an entry that this process has just proposed.
     if (isRepeated && proposals.has(id)) throw foreignFolder(entry);
@@ -192,11 +194,10 @@ export class LogApplier {
     const { machines, queue, rejections } = this.#parts;
     await queue.waitFor(`all members to reject entry ${entry.index}`, () => rejections.whenAgreed(entry));
     this.#answer(id, machines.current.fsm.reject(entry));
-    this.#compactUpTo(entry);
   }
 
   /** Has a snapshot replace an entry, so that later starts and new members do not meet it. */
-  #compactUpTo({ index }: Entry): void {
+  #compactUpTo({ index }: Pick<Entry, 'index'>): void {
     const { state } = this.#parts;
     state.wantsSnapshot = true;
     state.obsolete = Math.max(state.obsolete, index);

@@ -34,15 +34,18 @@ export class Rejections {
     this.#state = state;
   }
 
+  /** A node that has read the verdict needs no setting. */
   has({ index, term }: Entry): boolean {
-    return this.#entries.get(index) === term;
+    return this.#entries.get(index) === term || this.#verdicts.get(index)?.length === 0;
   }
 
   /** Call when entries are delivered. */
   readAhead(entries: readonly Entry[]): void {
-    if (this.#verdicts.size === this.#entries.size) return;
     for (const { data } of entries) {
-      const control = controlIn(decodeEnvelope(data));
+      const envelope = decodeEnvelope(data);
+      // A verdict has release 0. Digests matter only with the setting.
+      if (envelope?.release !== 0 && this.#entries.size === 0) continue;
+      const control = controlIn(envelope);
       if (control?.kind === 'verdict') this.#decide(control.index, control.appliedBy);
       if (control?.kind !== 'check') continue;
       const checked = control.steps.reduce((sum, step) => sum + step, 0);
@@ -61,7 +64,7 @@ export class Rejections {
   }
 
   #decide(index: number, appliedBy: readonly string[]): void {
-    if (!this.#entries.has(index) || this.#verdicts.has(index)) return;
+    if (this.#verdicts.has(index)) return;
     this.#verdicts.set(index, appliedBy);
     this.#state.changed.notify();
   }

@@ -48,14 +48,17 @@ it('the folder of a node opens with its history', async () => {
   expect([...past.tasks.scan()]).toMatchObject([{ id: 'a', name: 'job a' }]);
 });
 
-it('entries with positions, a verdict and a recovery give the same state and the same digests', async () => {
-  const log = fileLog({ dir: join(testCluster().root, 'node') });
-  const { node, listener, errors } = await follower({ log, rejectEntries: golden.rejectEntries }, shared);
-  const all = golden.entries.map((entry) => ({ ...entry, data: Buffer.from(entry.data, 'base64') }));
-  const controls = all.map(({ data }) => controlIn(decodeEnvelope(data)));
-  for (const kind of ['positions', 'verdict', 'recover']) expect(controls.map((one) => one?.kind)).toContain(kind);
-  expect(controls).toContainEqual(expect.objectContaining({ kind: 'activate', positions: { broker: 4 } }));
-  await listener.apply(all);
-  await expect.poll(() => node.status().waitingFor, { timeout: 30_000 }).toBeUndefined();
-  expect([node.stateHash(), node.store.lineage, errors]).toEqual([golden.hash, golden.lineage, []]);
-});
+it.each([golden.rejectEntries, ''])(
+  'positions, a verdict and a recovery give the same state (%j)',
+  async (rejectEntries) => {
+    const log = fileLog({ dir: join(testCluster().root, 'node') });
+    const { node, listener, errors } = await follower({ log, rejectEntries }, shared);
+    const all = golden.entries.map((entry) => ({ ...entry, data: Buffer.from(entry.data, 'base64') }));
+    const controls = all.map(({ data }) => controlIn(decodeEnvelope(data)));
+    for (const kind of ['positions', 'verdict', 'recover']) expect(controls.map((one) => one?.kind)).toContain(kind);
+    expect(controls).toContainEqual(expect.objectContaining({ kind: 'activate', positions: { broker: 4 } }));
+    await listener.apply(all);
+    await expect.poll(() => node.status().waitingFor, { timeout: 30_000 }).toBeUndefined();
+    expect([node.stateHash(), node.store.lineage, errors]).toEqual([golden.hash, golden.lineage, []]);
+  },
+);

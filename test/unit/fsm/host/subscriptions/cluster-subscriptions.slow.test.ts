@@ -201,6 +201,15 @@ describe('a subscription of the cluster', () => {
     expect(target.got).not.toContain('n1:unwanted');
   });
 
+  it('ages while it is stuck in an idle cluster', async () => {
+    const { nodes, target } = await subscribed();
+    const { store } = nodes[1];
+    target.isDown = true;
+    await add(nodes[1], 'b');
+    await soon(() => store.stats().consumers![0]!.ageMs).toBeGreaterThan(200);
+    expect((await listConsumers(store))[0]!.ageMs).toBeGreaterThan(200);
+  });
+
   it('needs a folder, a release and `changes`', async () => {
     await expect(testCluster().open('n1', shared)).rejects.toMatchObject({ code: 'DefinitionInvalid', path: 'log' });
     const { open } = testCluster({ hasFolders: true });
