@@ -53,8 +53,11 @@ export function* findStart(parts: StartParts): Steps<Start> {
   const isSaved = !hasAfter && term.start.checkpoint !== undefined;
   if (term.start.status === 'invalid')
     return { checkpoint, stamp: log.stamp(), loss: 'replaced', isSaved, isInvalid: true };
-  const wasCopied = isSaved && readCheckpoint(term.start.checkpoint).lineage !== checkpoint.lineage;
-  if (wasCopied && settings.selection.eventTypes.length > 0) parts.reports.onPositionCopied(checkpoint.offset);
+  const { lineage } = isSaved ? readCheckpoint(term.start.checkpoint) : checkpoint;
+  if (lineage !== checkpoint.lineage && settings.selection.eventTypes.length > 0) {
+    if (parts.parts.settings.machine === undefined) parts.reports.onPositionCopied(checkpoint.offset);
+    else parts.reports.onFailover(checkpoint.offset, 'a recovery of the cluster');
+  }
   return { ...(yield* compare(parts, checkpoint, true)), isSaved };
 }
 

@@ -111,9 +111,9 @@ export class Reports {
     });
   }
 
-  onFailover(offset: number): void {
+  onFailover(offset: number, cause = 'a failover or a move of the database'): void {
     const what =
-      `continues after offset ${offset}, following a failover or a move of the database. Events and changes that ` +
+      `continues after offset ${offset}, following ${cause}. Events and changes that ` +
       'it has delivered may repeat, with other ids, or may have been lost from the log';
     this.#warn('SubscriptionContinued', what, { offset, lineage: this.#parts.log.lineage });
   }
