@@ -1,4 +1,4 @@
-/** Tasks that follow a chart of XState. See docs/recipes/statecharts.md. */
+/** Tasks that follow an XState statechart. See docs/recipes/statecharts.md. */
 import { schedule, table, unschedule, type Transaction } from 'memoir';
 import { commandOn, Rejection } from 'memoir/commands';
 import { createFsm } from 'memoir/fsm';
@@ -10,16 +10,20 @@ const chart = createMachine({
   initial: 'queued',
   states: {
     queued: { on: { start: 'running' } },
-    running: { on: { finish: 'done' }, after: { 60_000: { target: 'queued', actions: 'alert' } } },
+    running: {
+      on: { finish: { target: 'done', actions: 'archive' } },
+      after: { 60_000: { target: 'queued', actions: { type: 'alert', params: { team: 'ops' } } } },
+    },
     done: { type: 'final' },
   },
 });
 
-// `waits` has the timeouts of the present state, each with the `step` that has set it.
+// `waits` maps each pending timeout to the `step` that scheduled it.
 const Task = z.object({ id: z.string(), state: z.string(), step: z.number(), waits: z.record(z.string(), z.number()) });
 const Timeout = z.object({ id: z.string(), wait: z.string(), type: z.string(), step: z.number() });
+const ActionDue = z.object({ id: z.string(), action: z.string(), params: z.unknown().optional() });
 const tables = { tasks: table(Task, { primaryKey: 'id', indexes: { byState: ['state'] } }) };
-const events = { TimedOut: Timeout, ActionDue: z.object({ id: z.string(), action: z.string() }) };
+const events = { TimedOut: Timeout, ActionDue };
 type Task = z.infer<typeof Task>;
 type Outcome = readonly [{ value: StateValue }, readonly ExecutableActionObject[]];
 
@@ -38,7 +42,7 @@ function save(tx: Transaction<typeof tables, typeof events>, task: Task, [{ valu
       const { sendId } = action.params as { sendId: string };
       waits.delete(sendId);
       unschedule(tx, `${id} ${sendId}`);
-    } else tx.emit('ActionDue', { id, action: action.type }, { stream: `task-${id}` });
+    } else tx.emit('ActionDue', { id, action: action.type, params: action.params }, { stream: `task-${id}` });
   }
   tx.tasks.put({ id, state: JSON.stringify(value), step, waits: Object.fromEntries(waits) });
 }
@@ -81,9 +85,12 @@ first.close();
 for (const data of fsm.timerEntries({ at: Date.now() + 60_000 })) apply(data);
 const timeout = Timeout.parse(fsm.store.lastBatch()?.events[0]?.data);
 apply(fsm.encode('timeOut', timeout));
-console.log(fsm.store.lastBatch()?.events[0]?.data); // { id: 't1', action: 'alert' }
+console.log(fsm.store.lastBatch()?.events[0]?.data); // { id: 't1', action: 'alert', params: { team: 'ops' } }
 
 apply(fsm.encode('send', { id: 't1', type: 'start' }));
 apply(fsm.encode('timeOut', timeout)); // a new leader delivers it again
 console.log(fsm.store.now().tasks.get('t1')?.state); // "running"
+
+apply(fsm.encode('send', { id: 't1', type: 'finish' })); // its action has no params
+console.log(fsm.store.lastBatch()?.events[0]?.data); // { id: 't1', action: 'archive' }
 fsm.close();
