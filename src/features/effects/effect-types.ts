@@ -45,13 +45,13 @@ export interface EffectOptions<E extends Events> {
   readonly on: NoInfer<{
     readonly [N in keyof E & string]?: (event: DomainEvent<Pick<E, N>>, context: EffectContext) => unknown;
   }>;
-  /** How a failed delivery is repeated. Default: that of each field. */
+  /** How a failed delivery is repeated. Default: set per field. */
   readonly retry?: EffectRetry;
   /** How many handlers may run at the same time. Default: 10. */
   readonly concurrency?: number;
   /**
    * When `onError` gets a warning that the effect is stuck. It comes again after 1, 2, 4 … minutes, then hourly, once
-   * for the effect however many deliveries fail. `Infinity` turns a limit off. Default: that of each field.
+   * for the effect however many deliveries fail. `Infinity` turns a limit off. Default: set per field.
    */
   readonly warnAfter?: {
     /** The failed attempts of one delivery. Default: 6, about half a minute with the default delays. */

@@ -111,12 +111,12 @@ export interface ServeOptions<
    */
   readonly secret?: string | undefined;
   /**
-   * Limits on requests, queries and connections. Those that you omit keep their defaults. Default: that of each field.
+   * Limits on requests, queries and connections. Those that you omit keep their defaults. Default: set per field.
    */
   readonly limits?: Partial<ServerLimits>;
   /**
-   * How long the store remembers which commands have run, so that a retry does not run them again. Default: that of
-   * each field.
+   * How long the store remembers which commands have run, so that a retry does not run them again. Default: set per
+   * field.
    */
   readonly retention?: Partial<CommandRetention>;
   /**
