@@ -77,7 +77,7 @@ const browserTests = [
 
 const unitTests = ['test/*.test.ts', 'test/unit/**/*.test.ts'];
 const propertyTests = ['test/property/**/*.test.ts'];
-const cliTests = ['cli/test/**/*.test.ts'];
+const cliTests = ['cli/{test,starter}/**/*.test.ts'];
 
 type Options = NonNullable<Exclude<TestProjectConfiguration, string | Function | Promise<unknown>>['test']>;
 

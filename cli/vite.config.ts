@@ -1,4 +1,4 @@
-import { appendFileSync, readFileSync } from 'node:fs';
+import { appendFileSync, cpSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 
 import { defineConfig, type Plugin } from 'vite';
@@ -17,6 +17,14 @@ const sqlParser: Plugin = {
   },
 };
 
+/** Copies the templates of `memoir init` to where src/starter.ts looks for them. */
+const starter: Plugin = {
+  name: 'starter',
+  writeBundle({ dir }) {
+    cpSync(new URL('starter', import.meta.url), `${dir}/../starter`, { recursive: true });
+  },
+};
+
 // The bundle has all dependencies of the command line, so that the package `memoir` needs none of them. It imports
 // memoir itself by name, which Node resolves to the package around the files.
 export default defineConfig({
@@ -29,7 +37,7 @@ export default defineConfig({
     license: { fileName: 'licenses.md' },
     rolldownOptions: { external: /^memoir(\/|$)/, output: { chunkFileNames: '[name]-[hash].js' } },
   },
-  plugins: [sqlParser],
+  plugins: [sqlParser, starter],
   ssr: { noExternal: true },
   logLevel: 'warn',
 });

@@ -1,7 +1,8 @@
 // Installs memoir in an empty folder from its tarball, and uses it as its users do: in plain Node, by import and
 // require(), under the type checker, libraries' types included, and with Jest, esbuild, Bun, Deno and Fastify.
 // It also installs the last commit: from git, and by the README's commands (see smoke-install.mjs).
-// The argument is a tarball; without one, it builds and packs. With --node-only, it stops after Node and the types.
+// The argument is a tarball; without one, it builds and packs. With --node-only, it stops after Node, the types
+// and the starter (see smoke-starter.mjs).
 import { execFile, execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,6 +11,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { parseArgs, promisify } from 'node:util';
 
 import { checkInstalling } from './smoke-install.mjs';
+import { checkStarter } from './smoke-starter.mjs';
 import { checkTools, TOOLS } from './smoke-tools.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
@@ -155,16 +157,27 @@ const expectOutput = (actual, expected) => {
   if (actual !== expected) throw new Error(`it printed\n${actual}\ninstead of\n${expected}`);
 };
 let failures = 0;
+const pass = (name, begin) => console.log(`ok   ${name} (${(performance.now() - begin).toFixed()} ms)`);
+const fail = (name, error) => {
+  failures++;
+  const said = [error.stdout, error.stderr].filter(Boolean).join('\n') || String(error.stack);
+  console.log(`FAIL ${name}\n${said.slice(0, 4000)}`);
+};
 const check = (name, body) => {
   const begin = performance.now();
   try {
     body();
-    console.log(`ok   ${name} (${(performance.now() - begin).toFixed()} ms)`);
+    pass(name, begin);
   } catch (error) {
-    failures++;
-    const said = [error.stdout, error.stderr].filter(Boolean).join('\n') || String(error.stack);
-    console.log(`FAIL ${name}\n${said.slice(0, 4000)}`);
+    fail(name, error);
   }
+};
+const checkAsync = (name, body) => {
+  const begin = performance.now();
+  return body().then(
+    () => pass(name, begin),
+    (error) => fail(name, error),
+  );
 };
 
 // The README's program uses Zod.
@@ -257,14 +270,17 @@ function checkBundle() {
   });
 }
 
-function checkTarball() {
+async function checkTarball() {
+  let tarball;
   folder = createProject('project');
   check('installs from its tarball, for production', () => {
     const pack = () => join(folder, run('npm', ['pack', '--silent', '--pack-destination', folder], root));
-    run('npm', [...INSTALL, positionals.length > 0 ? resolve(positionals[0]) : pack(), ...peers]);
+    tarball = positionals.length > 0 ? resolve(positionals[0]) : pack();
+    run('npm', [...INSTALL, tarball, ...peers]);
   });
   checkParts();
   checkBundle();
+  await checkStarter({ elsewhere, tarball, check, checkAsync, run });
 }
 
 async function checkToolsAndInstalling() {
@@ -294,7 +310,7 @@ async function checkToolsAndInstalling() {
 }
 
 try {
-  checkTarball();
+  await checkTarball();
   if (!values['node-only']) await checkToolsAndInstalling();
 } finally {
   rmSync(elsewhere, { recursive: true, force: true });

@@ -10,6 +10,7 @@ import { exportCommand } from './subcommands/export.js';
 import { historyCommand } from './subcommands/history.js';
 import { importCommand } from './subcommands/import.js';
 import { infoCommand } from './subcommands/info.js';
+import { initCommand } from './subcommands/init.js';
 import { lockCommand } from './subcommands/lock.js';
 import { logCommand } from './subcommands/log.js';
 import { planCommand } from './subcommands/plan.js';
@@ -71,8 +72,8 @@ export function createProgram(terminal: Terminal, write: (text: string) => void)
   for (const command of program.commands)
     if (command.name() !== 'stores')
       command.option('--store <name>', 'with a root folder or a URL: one of many stores');
-  // It works on a node, so it has none of the options that name a log.
-  program.addCommand(clusterCommand(terminal));
+  // These work on a node and on a project, so they have none of the options that name a log.
+  program.addCommand(clusterCommand(terminal)).addCommand(initCommand(terminal));
   for (const command of [program, ...program.commands])
     command
       .exitOverride()

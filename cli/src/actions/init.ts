@@ -1,0 +1,119 @@
+import {
+  accessSync,
+  constants,
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join } from 'node:path';
+
+import { messageOf } from 'memoir';
+
+import memoirManifest from '../../../package.json' with { type: 'json' };
+import { EXIT, Failure } from '../failure.js';
+import type { Terminal } from '../output/terminal.js';
+import { STARTER_PACKAGES, starterFiles, starterScripts } from '../starter.js';
+
+const DEPENDENCY_SECTIONS = ['dependencies', 'devDependencies', 'optionalDependencies', 'peerDependencies'] as const;
+
+type Manifest = Partial<Record<(typeof DEPENDENCY_SECTIONS)[number] | 'scripts', Record<string, string>>>;
+
+const NEXT_STEPS = ['npm install', 'npm run test', 'npm run seed', 'npm run dev'];
+
+/**
+ * The starter gets a folder of its own, with its own module type, tsconfig.json and .gitignore, so that it neither
+ * depends on the project's settings nor changes them. All checks come before the first write.
+ */
+export async function runInit(
+  terminal: Terminal,
+  project: string,
+  { folder }: { readonly folder: string },
+): Promise<void> {
+  // The name appears unquoted in scripts.
+  if (!/^\w[\w-]*$/.test(folder))
+    throw new Failure(EXIT.usage, `--folder must be a name of letters, digits, "_" and "-", got "${folder}"`);
+  const target = join(project, folder);
+  const manifestPath = join(project, 'package.json');
+  const { manifest, original } = readManifest(manifestPath);
+  if (isOccupied(target))
+    throw new Failure(
+      EXIT.usage,
+      `${target} already exists, so nothing was changed: choose another name with --folder`,
+    );
+  const renamed = addScripts(manifest, folder);
+  addPackages(manifest);
+  accessSync(manifestPath, constants.W_OK);
+
+  // The instructions must not point to a script of the project, whose `reset` could do anything.
+  const withScriptNames = (text: string) => text.replaceAll(/(?<=npm run )\w+/g, (name) => renamed.get(name) ?? name);
+  for (const { path, text } of starterFiles()) {
+    mkdirSync(dirname(join(target, path)), { recursive: true });
+    writeFileSync(join(target, path), withScriptNames(text), { flag: 'wx' });
+  }
+  writeFileSync(manifestPath, formatLike(original, manifest));
+
+  const lines = [
+    `Created ${target}, and added its scripts and dependencies to ${manifestPath}.`,
+    ...[...renamed].map(([name, other]) => `Kept your script "${name}"; the starter's is "${other}".`),
+    '\nNext, run in the project:',
+    ...NEXT_STEPS.map((step) => `  ${withScriptNames(step)}`),
+    `\n${join(target, 'README.md')} shows how to send a request, and how to deploy.`,
+  ];
+  await terminal.write(`${lines.join('\n')}\n`);
+}
+
+function readManifest(path: string): { readonly manifest: Manifest; readonly original: string } {
+  const advice = 'install memoir in your project, and run "memoir init" there';
+  if (!existsSync(path)) throw new Failure(EXIT.usage, `${path} does not exist: ${advice}`);
+  const original = readFileSync(path, 'utf8');
+  let manifest: Manifest | null;
+  try {
+    // Trimming also removes a byte order mark.
+    manifest = JSON.parse(original.trim()) as Manifest | null;
+  } catch (error) {
+    throw new Failure(EXIT.usage, `${path} is not valid JSON: ${messageOf(error)}`);
+  }
+  if (manifest === null || !dependsOn(manifest, 'memoir'))
+    throw new Failure(EXIT.usage, `${path} does not depend on memoir: ${advice}`);
+  return { manifest, original };
+}
+
+function dependsOn(manifest: Manifest, name: string): boolean {
+  return DEPENDENCY_SECTIONS.some((section) => manifest[section]?.[name] !== undefined);
+}
+
+function isOccupied(path: string): boolean {
+  const stats = lstatSync(path, { throwIfNoEntry: false });
+  return stats !== undefined && (!stats.isDirectory() || readdirSync(path).length > 0);
+}
+
+/** Returns the new names of the scripts whose usual names are taken. */
+function addScripts(manifest: Manifest, folder: string): ReadonlyMap<string, string> {
+  const scripts = (manifest.scripts ??= {});
+  const renamed = new Map<string, string>();
+  for (const [name, command] of Object.entries(starterScripts(folder))) {
+    const prefixed = `${folder}:${name}`;
+    const free = [name, prefixed].find((one) => scripts[one] === undefined || scripts[one] === command);
+    if (free === undefined)
+      throw new Failure(EXIT.usage, `the scripts "${name}" and "${prefixed}" exist: choose another name with --folder`);
+    scripts[free] = command;
+    if (free !== name) renamed.set(name, free);
+  }
+  return renamed;
+}
+
+/** Adds the missing packages, in the versions that memoir is tested with. */
+function addPackages(manifest: Manifest): void {
+  for (const section of ['dependencies', 'devDependencies'] as const)
+    for (const name of STARTER_PACKAGES[section])
+      if (!dependsOn(manifest, name)) (manifest[section] ??= {})[name] = memoirManifest.devDependencies[name];
+}
+
+/** Keeps the file's indentation and line endings. */
+function formatLike(original: string, manifest: Manifest): string {
+  const text = `${JSON.stringify(manifest, undefined, /^[ \t]+/m.exec(original)?.[0] ?? 2)}\n`;
+  return original.includes('\r\n') ? text.replaceAll('\n', '\r\n') : text;
+}

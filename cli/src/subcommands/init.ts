@@ -1,0 +1,20 @@
+import { Command } from 'commander';
+
+import { lazyAction } from '../lazy-action.js';
+import { examples } from '../options/command-options.js';
+import type { Terminal } from '../output/terminal.js';
+
+export function initCommand(terminal: Terminal): Command {
+  return new Command('init')
+    .description('Add a small server, with tests and scripts, to a project. Overwrites nothing.')
+    .argument('[project]', 'the folder in which memoir is installed', '.')
+    .option('--folder <name>', 'the subfolder for the new files', 'server')
+    .addHelpText(
+      'after',
+      examples({
+        'Start a project, after installing memoir': 'memoir init',
+        'The project already has a folder named server': 'memoir init --folder backend',
+      }),
+    )
+    .action(lazyAction(terminal, async () => (await import('../actions/init.js')).runInit));
+}

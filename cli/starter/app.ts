@@ -1,0 +1,35 @@
+import { openStore } from 'memoir';
+import { fileLog } from 'memoir/log/file';
+import { serve } from 'memoir/server';
+
+import { commands } from './commands.js';
+import type { Config } from './config.js';
+import { tokenLogin } from './login.js';
+import * as schema from './schema.js';
+
+/** Receives warnings and background failures. Send them to your error tracker before you go live. */
+function onError(error: unknown): void {
+  console.error(error);
+}
+
+export async function openApp({ dir, mode, environment, secret, tokens }: Config) {
+  const store = await openStore({
+    ...schema,
+    log: fileLog({ dir }),
+    mode,
+    environment, // a copy of this log runs no effects in another environment
+    retain: 'all', // history stays on disk, even if you limit memory with `keep`
+    waitForLock: mode === 'production' ? 30_000 : 0, // during a deploy, the old process may still be closing
+    onError,
+  });
+  const handler = serve(store, {
+    commands,
+    authenticate: tokenLogin(tokens),
+    access: { tasks: { read: (user) => ({ owner: user.id }) } }, // a table without a rule is hidden
+    hideInResults: true, // fields that a rule hides are also removed from the results of commands
+    reconnectMs: 60_000, // streams end after a logout, even if you move the login into middleware
+    secret, // clients resume after a restart, instead of downloading their rows again
+    onError,
+  });
+  return { store, handler };
+}

@@ -1,0 +1,25 @@
+import { commandOn, Rejection } from 'memoir/commands';
+import * as z from 'zod';
+
+import type { User } from './login.js';
+import { events, tables } from './schema.js';
+
+const command = commandOn(tables, events).forUser<User>();
+
+// Give every command an `allow`. Access rules apply only to reads, so without it any user can run the command.
+export const commands = {
+  add: command(
+    z.object({ title: z.string().min(1).max(200) }),
+    (tx, { title }, { user, newId }) => tx.tasks.insert({ id: newId(), owner: user.id, title, done: false }).id,
+    { allow: true },
+  ),
+  complete: command(
+    z.object({ id: z.string() }),
+    (tx, { id }) => {
+      if (tx.tasks.getOrThrow(id).done) throw new Rejection('AlreadyDone', `task ${id} is already done`);
+      tx.tasks.update(id, { done: true });
+      tx.emit('TaskCompleted', { task: id });
+    },
+    { allow: (tx, user, { id }) => tx.tasks.get(id)?.owner === user.id },
+  ),
+};

@@ -1,0 +1,36 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+
+import { MemoirError } from 'memoir';
+import { nodeHandler } from 'memoir/server/node';
+
+import { openApp } from './app.js';
+import { deployedConfig, developmentConfig } from './config.js';
+
+const config = process.argv.includes('--dev') ? developmentConfig() : deployedConfig();
+const { store, handler } = await openApp(config);
+
+/** After a disk failure, the store refuses writes until it restarts. An empty transaction detects that. */
+async function isAlive(): Promise<boolean> {
+  try {
+    await store.transact(() => undefined);
+    return true;
+  } catch (error) {
+    return !(error instanceof MemoirError && error.code === 'LogRefused');
+  }
+}
+
+const api = nodeHandler(handler);
+const server = createServer((request, response) => {
+  if (request.url === '/health') void isAlive().then((alive) => response.writeHead(alive ? 200 : 503).end());
+  else api(request, response);
+});
+await once(server.listen(config.port, config.host), 'listening');
+console.log(`Listening on http://${config.host}:${(server.address() as AddressInfo).port} (${config.environment})`);
+
+await new Promise((resolve) => process.on('SIGINT', resolve).on('SIGTERM', resolve));
+handler.close(); // ends HTTP streams, and answers further requests with 503
+setTimeout(() => server.closeAllConnections(), 5000).unref(); // for stalled clients
+await new Promise((resolve) => server.close(resolve));
+await store.close();

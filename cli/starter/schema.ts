@@ -1,0 +1,21 @@
+// Both `openStore` and `memoir plan` receive this module's exports, so export `migrate`, `projections` and other
+// definitions here too. Export nothing else, except types.
+import { event, table } from 'memoir';
+import { sessionTables } from 'memoir/server';
+import * as z from 'zod';
+
+const Task = z.object({ id: z.string(), owner: z.string(), title: z.string(), done: z.boolean() });
+
+export const tables = {
+  tasks: table(Task, { primaryKey: 'id', indexes: { byOwner: ['owner'] } }),
+  // These tables store the outcomes of commands, so that a retried command runs only once.
+  ...sessionTables(),
+};
+
+export const events = {
+  // `personal` tells an erasure which fields hold personal data. This event has none.
+  TaskCompleted: event(z.object({ task: z.string() }), { personal: [] }),
+};
+
+// All current rows are in memory. Choose limits at which a write fails before the heap is full.
+export const limits = { rows: 1_000_000, bytes: 200 * 2 ** 20 };

@@ -1,0 +1,16 @@
+// Runs `memoir plan` with tsx, which lets it load the schema from TypeScript on every platform.
+import { spawnSync } from 'node:child_process';
+import { createRequire } from 'node:module';
+import { dirname, join } from 'node:path';
+
+import { developmentConfig } from '../config.js';
+
+const require = createRequire(import.meta.url);
+const manifest = require.resolve('memoir/package.json');
+const memoir = join(dirname(manifest), (require(manifest) as { bin: { memoir: string } }).bin.memoir);
+const schema = join(import.meta.dirname, '../schema.ts');
+const dir = process.env['DATA_DIR'] ?? developmentConfig().dir;
+
+console.error(`Checking the schema against ${dir}`);
+const args = ['--import', 'tsx', memoir, 'plan', dir, '--definitions', schema, ...process.argv.slice(2)];
+process.exitCode = spawnSync(process.execPath, args, { stdio: 'inherit' }).status ?? 1;

@@ -1,0 +1,22 @@
+import { openApp } from '../app.js';
+import { developmentConfig } from '../config.js';
+
+const tasks = [
+  { id: 't1', owner: 'ada', title: 'Try memoir', done: false },
+  { id: 't2', owner: 'bob', title: 'Add a table', done: false },
+];
+
+const { store, handler } = await openApp(developmentConfig());
+try {
+  // `id` makes a second run do nothing, and `evenEmpty` records that id even if no row changes.
+  // `input` makes a run with different tasks fail instead of being skipped: reset first.
+  await store.transact((tx) => tasks.forEach((task) => tx.tasks.put(task)), {
+    id: 'seed',
+    input: tasks,
+    evenEmpty: true,
+  });
+  console.log(`The development store has ${store.now().tasks.size} tasks.`);
+} finally {
+  handler.close();
+  await store.close();
+}

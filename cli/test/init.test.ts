@@ -1,0 +1,84 @@
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+
+import { describe, expect, it } from 'vitest';
+
+import { deployedConfig, developmentConfig } from '../starter/config.js';
+import { memoir, scratch } from './support/memoir.js';
+
+const dependencies = { memoir: 'file:../memoir.tgz' };
+const installed = (rest = {}) => ({ 'package.json': JSON.stringify({ dependencies, ...rest }) });
+
+function projectWith(files: Readonly<Record<string, string>>) {
+  const dir = scratch();
+  for (const [path, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(dir, path)), { recursive: true });
+    writeFileSync(join(dir, path), text);
+  }
+  return { dir, read: (path: string) => readFileSync(join(dir, path), 'utf8') };
+}
+
+describe('memoir init', () => {
+  it('writes into one folder, and leaves the module type of the project alone', async () => {
+    const { dir, read } = projectWith(installed());
+    expect(await memoir('init', dir, '--folder', 'api')).toMatchObject({ code: 0, err: '' });
+    expect(readdirSync(dir).toSorted()).toEqual(['api', 'package.json']);
+    expect(read('api/.gitignore')).toBe('data/\n');
+    const manifest: unknown = JSON.parse(read('package.json'));
+    expect(manifest).toMatchObject({ dependencies, scripts: { test: 'vitest run --root api' } });
+    expect(manifest).toHaveProperty('devDependencies.vitest');
+    expect(manifest).not.toHaveProperty('type');
+  });
+
+  it('keeps scripts, dependencies and formatting, and refers to its own scripts by their new names', async () => {
+    const own = { scripts: { test: 'jest', reset: 'dropdb' }, dependencies, devDependencies: { zod: '^4' } };
+    const { dir, read } = projectWith({ 'package.json': JSON.stringify(own, null, '\t').replaceAll('\n', '\r\n') });
+    expect((await memoir('init', dir)).out).toContain('npm run server:test\n');
+    const manifest: unknown = JSON.parse(read('package.json'));
+    expect(manifest).toMatchObject(own);
+    expect(manifest).toHaveProperty('scripts.server:reset');
+    expect(manifest).not.toHaveProperty('dependencies.zod');
+    expect(read('package.json')).toMatch(/^{\r\n\t"/);
+    expect(read('server/README.md')).toContain('npm run server:reset');
+  });
+
+  it.each<[string, Record<string, string>, string[]]>([
+    ['does not exist', {}, []],
+    ['is not valid JSON', { 'package.json': '{' }, []],
+    ['does not depend on memoir', { 'package.json': '{}' }, []],
+    ['already exists', { ...installed(), 'server/index.js': 'mine' }, []],
+    ['choose another name', { ...installed(), server: 'a file' }, []],
+    ['"plan" and "server:plan" exist', installed({ scripts: { plan: 'a', 'server:plan': 'b' } }), []],
+    ['--folder must be a name', installed(), ['--folder', 'my server']],
+  ])('changes nothing when it reports: %s', async (message, files, flags) => {
+    const { dir, read } = projectWith(files);
+    const before = readdirSync(dir, { recursive: true });
+    expect(await memoir('init', dir, ...flags)).toMatchObject({ code: 2, err: expect.stringContaining(message) });
+    expect(readdirSync(dir, { recursive: true })).toEqual(before);
+    for (const [path, text] of Object.entries(files)) expect(read(path)).toBe(text);
+  });
+});
+
+describe("the starter's configuration", () => {
+  const token = 'x'.repeat(32);
+  const deployed = () => ({
+    APP_ENV: 'staging',
+    DATA_DIR: scratch(),
+    MEMOIR_SECRET: token,
+    API_TOKENS: `eve:${token}`,
+  });
+
+  it('requires every variable of a deployment, an existing folder and long tokens', () => {
+    const env = deployed();
+    expect(deployedConfig(env).tokens).toEqual({ eve: token });
+    for (const name of Object.keys(env)) expect(() => deployedConfig({ ...env, [name]: undefined })).toThrow(name);
+    expect(() => deployedConfig({ ...env, API_TOKENS: 'ada:ada' })).toThrow('32 characters');
+    expect(() => deployedConfig({ ...env, DATA_DIR: join(env.DATA_DIR, 'missing') })).toThrow('does not exist');
+  });
+
+  it('keeps development away from deployments', () => {
+    for (const env of [{ NODE_ENV: 'production' }, { APP_ENV: 'staging' }])
+      expect(() => developmentConfig(env)).toThrow('only for development');
+    expect(developmentConfig({ DATA_DIR: scratch(), HOST: '0.0.0.0' })).toEqual(developmentConfig({}));
+  });
+});
