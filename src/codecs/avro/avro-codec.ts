@@ -1,15 +1,12 @@
-import { Buffer } from 'node:buffer';
-
 import type avsc from 'avsc';
 
 import type { ByteCodec, RowReader } from '../schema/byte-codec.js';
-import type { ByteReader } from '../bytes/byte-reader.js';
 import type { ByteWriter } from '../bytes/byte-writer.js';
-import { ValueError } from '../bytes/value-error.js';
 import { convertingReader } from '../evolution/shape-converter.js';
 import { recordPrefetcher, type PrefetchRecords } from '../shapes/record-prefetcher.js';
 import type { Shape } from '../shapes/shape.js';
 import { writeCanonical } from '../values/canonical-bytes.js';
+import { avscReader, bufferOf } from './avsc-reader.js';
 import { avscTypeOf } from './avsc-type.js';
 import { canonicalRowWriter, type WriteWithCanonical } from './canonical-row-writer.js';
 import { rowReader } from './row-reader.js';
@@ -108,40 +105,4 @@ function readerOf(shape: Shape, type: avsc.Type): RowReader {
 /** Functions that read the fields of a record by avsc. */
 function fieldReaders(type: avsc.Type): readonly RowReader[] {
   return (type as avsc.types.RecordType).fields.map((field) => avscReader(field.type));
-}
-
-/** Decodes by an avsc type, and reports malformed bytes as `Damaged`. */
-export function avscReader(type: avsc.Type): RowReader {
-  return (from) => {
-    const { byteOffset } = from.bytes;
-    const found = decode(type, from, byteOffset);
-    const end = found.offset - byteOffset;
-    // avsc returns −1 past the end of the buffer, which may extend beyond the reader's end.
-    if (found.offset < 0 || end > from.end)
-      throw new ValueError('Damaged', `ends within a row that begins at byte ${from.at}`);
-    from.at = end;
-    return found.value;
-  };
-}
-
-function decode(type: avsc.Type, { bytes, at }: ByteReader, start: number): { value: unknown; offset: number } {
-  try {
-    return type.decode(bufferOf(bytes), start + at);
-  } catch (error) {
-    if (error instanceof ValueError) throw error;
-    // An error of avsc, or a stack overflow from deep nesting.
-    throw new ValueError('Damaged', `has a malformed row at byte ${at}: ${(error as Error).message}`);
-  }
-}
-
-/** avsc accepts only Buffers. Cached, because consecutive rows are mostly in the same ArrayBuffer. */
-const buffers = new WeakMap<ArrayBufferLike, Buffer>();
-
-function bufferOf({ buffer: whole }: Uint8Array): Buffer {
-  let buffer = buffers.get(whole);
-  if (buffer === undefined) {
-    buffer = Buffer.from(whole);
-    buffers.set(whole, buffer);
-  }
-  return buffer;
 }

@@ -3,7 +3,7 @@ import avsc from 'avsc';
 import type { RowReader } from '../schema/byte-codec.js';
 import { avroName, fromAvroName } from '../shapes/avro-names.js';
 import { isPlainObject, setOwn } from '../values/plain-data.js';
-import { avscReader } from './avro-codec.js';
+import { avscReader } from './avsc-reader.js';
 import { fromSymbol, isOurs } from './avro-schema.js';
 import { types, type Tap, type TapType, type TypeOptions } from './avsc-internals.js';
 import { ListType, StringMapType, unionType } from './collection-types.js';
