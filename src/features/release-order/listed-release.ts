@@ -7,7 +7,7 @@ import { plainFromJson, plainToJson } from '../../codecs/values/plain-json.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 import { MemoirError } from '../../platform/errors.js';
 
-/** All that a log would have learned from a release, as plain data. Of its code, there are only the names. */
+/** Everything that a log records about a release, as plain data. Functions are represented by their names. */
 export interface DescribedRelease extends OwnRelease {
   readonly upgrades: readonly string[];
   /** For each upgrade, the tables and fields that it reads. */
@@ -19,15 +19,15 @@ export interface DescribedRelease extends OwnRelease {
 
 /** A release in the list of a set of stores. */
 export interface ListedRelease extends DescribedRelease {
-  /** From 1 on, in the order in which the releases first started. */
+  /** Releases are numbered from 1, in the order in which they first started. */
   readonly number: number;
-  /** False if its process woke no stores. */
+  /** False if the release's process did not wake stores for background work. */
   readonly wakes: boolean;
-  /** True for the one that has started last. */
+  /** True for the most recently started release. */
   readonly isCurrent?: boolean;
-  /** True if the team has gone back from it, and then on to a new release. */
+  /** True if this release was rolled back, and a new release was deployed afterwards. */
   readonly isAbandoned?: boolean;
-  /** True if a store has refused it. Another one has accepted it, or it would not be listed. */
+  /** True if a store refused this release. Some other store accepted it, or it would not be listed. */
   readonly wasRefused?: boolean;
 }
 
@@ -52,7 +52,7 @@ export function describeRelease({ releases, upgrades, repeats, definitions }: Re
 
 const digests = new WeakMap<Definitions, readonly [string, string]>();
 
-/** What the history of a log knows a release by: with its `drop`, and without. */
+/** The digests that identify a release in a log's schema history. */
 export function digestsOf(release: Definitions): readonly [withDrop: string, withoutDrop: string] {
   const textOf = (definitions: Definitions): string => digestText(releaseDigests(definitions));
   return getOrInsert(digests, release, () => [textOf(release), textOf({ ...release, drop: [] })]);
@@ -62,13 +62,13 @@ export function digestText({ schema, options }: { readonly schema: string; reado
   return `${schema} ${options ?? ''}`;
 }
 
-/** Unlike the history of a log, the list tells releases apart that differ only in their code or constraints. */
+/** Unlike a log's schema history, this distinguishes releases that differ only in their code or constraints. */
 export function isSameRelease(a: DescribedRelease, b: DescribedRelease): boolean {
   const codeOf = ({ writer, repeats, expires }: DescribedRelease): string => JSON.stringify([writer, repeats, expires]);
   return digestsOf(a)[0] === digestsOf(b)[0] && codeOf(a) === codeOf(b);
 }
 
-/** True if definitions are those of a release, but lack its `drop` or effects, as those of a script often do. */
+/** True if `part` has the definitions of `release` without its `drop` or some effects, as scripts often do. */
 export function isPartOf(release: DescribedRelease, part: DescribedRelease): boolean {
   const handlers = new Set(release.handlers?.map(String));
   const lacksOnly = (part.drop ?? []).length === 0 && (part.handlers ?? []).every((one) => handlers.has(String(one)));
@@ -77,7 +77,7 @@ export function isPartOf(release: DescribedRelease, part: DescribedRelease): boo
 
 const dataDigests = new WeakMap<Definitions, string>();
 
-/** Of the program's tables and event types, with their aliases and defaults. */
+/** A digest of the program's tables and event types, including their aliases and defaults. */
 function dataDigest(release: Definitions): string {
   return getOrInsert(dataDigests, release, () => {
     const tables = release.tables.filter((table) => systemTable(table) === undefined);
@@ -95,7 +95,7 @@ export function releaseToJson(release: ListedRelease): string {
     Object.fromEntries(Object.entries(one).filter(([name]) => MEMBERS.includes(name)));
   const schema = { tables: release.tables.map(plain), events: release.events?.map(plain) };
   const data = { number, wakes, drop, handlers, writer, reads, repeats, expires, ...schema };
-  // A default can have Dates, bytes and bigints.
+  // Defaults need their own encoding, because they can contain Dates, bytes and bigints.
   return JSON.stringify(data, function (this: Readonly<Record<string, unknown>>, name, value: unknown) {
     return name === 'fallback' && value !== undefined ? plainToJson(this[name]) : value;
   });
@@ -117,7 +117,7 @@ export function releaseFromJson(position: number, text: string): ListedRelease {
   }
 }
 
-/** The release that has started last. */
+/** The most recently started release. */
 export function currentIn(listed: readonly ListedRelease[]): ListedRelease | undefined {
   return listed.findLast(({ isCurrent }) => isCurrent) ?? listed.at(-1);
 }

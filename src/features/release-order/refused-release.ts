@@ -8,19 +8,19 @@ import { MemoirError } from '../../platform/errors.js';
 import { releaseWarnings } from '../schema-changes/release-warnings.js';
 import type { ListedRelease } from './listed-release.js';
 
-/** What a release would have found in a log. */
+/** The state that a release would have found if it had opened the log. */
 export interface Opening {
   /** The schema of the newest data; undefined for an empty log. */
   readonly data: StoreSchema | undefined;
-  /** That of the release before it. */
+  /** The schema of the preceding release. */
   readonly written: StoreSchema | undefined;
-  /** The tables and fields that its upgrades read. */
+  /** The tables and fields that the release's upgrades read. */
   readonly upgraded: readonly string[];
-  /** The releases that the team has gone back to. */
+  /** The releases that were the target of a rollback. */
   readonly rollbacks?: readonly StoreSchema[];
 }
 
-/** True if a log with this history would have refused a release for its definitions, and so stayed as it was. */
+/** True if a log with this history would have refused the release's definitions as incompatible. */
 export function isRefused(
   release: ListedRelease,
   stored: SchemaHistory,
@@ -28,7 +28,7 @@ export function isRefused(
 ): boolean {
   const releases = new Releases(release);
   releases.catchUpBy(() => ({ history: stored, rollbacks }));
-  // Comparing schemas calls none of the functions that a current schema has.
+  // The cast is safe, because comparing schemas calls none of the functions of a `CurrentSchema`.
   const today = { ...release, tableOrder: [], releases } as unknown as CurrentSchema;
   const isAccepted = unlessIncompatible(() => {
     const isKnown = releases.of().release < stored.releases.length;

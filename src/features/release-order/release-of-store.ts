@@ -11,7 +11,7 @@ export function releaseOfStore(
 ): ListedRelease | undefined {
   let reached = newestIn(listed, history);
   if (reached === undefined) return undefined;
-  // The history does not tell releases apart that differ only in their code.
+  // Releases that differ only in code look the same in the history, so the completed upgrades decide.
   const known = new Set(history.releases.map(digestText));
   const hasRun = (upgrade: string): boolean => sequences.get(upgradeSequence(upgrade)) === UPGRADED;
   for (const next of listed.slice(listed.indexOf(reached) + 1)) {

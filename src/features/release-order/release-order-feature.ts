@@ -5,13 +5,13 @@ import { UPGRADED, UPGRADE_NOT_MISSED, upgradeSequence } from '../../txn/metadat
 import { describeRelease, digestsOf, type ListedRelease, type ReleaseSettings } from './listed-release.js';
 import { ReleaseOrder } from './release-order.js';
 
-/** The log of one of many stores. The list is plain data, which the command line can pass to any copy of memoir. */
+/** The log of a store in a set. The list is plain data, so the command line can pass it to any copy of memoir. */
 export interface LogOfSet {
   readonly listedReleases?: readonly ListedRelease[];
 }
 
 export interface ReleaseOrderSettings extends ReleaseSettings {
-  /** Only for one of many stores. */
+  /** Defined only if the store belongs to a set of stores. */
   readonly releaseOrder?: ReleaseOrder;
 }
 
@@ -46,7 +46,7 @@ export function addReleaseOrder({ transactions, settings }: StoreParts & { reado
   });
 }
 
-/** Call before a store that has batches is written to. @throws `SchemaIncompatible` if it needs code that is gone */
+/** Call before writing to a non-empty store. @throws `SchemaIncompatible` if it needs an upgrade that was removed */
 export function checkMissedUpgrades(
   { releases, releaseOrder: order, warn }: ReleaseOrderSettings & { readonly warn: Warn },
   sequences: ReadonlyMap<string, number>,
@@ -71,7 +71,7 @@ export function checkMissedUpgrades(
     warn('UpgradeMissed', { path: name }, () => `${describe(name)}. That is right if you have gone back. ${advice}`);
 }
 
-/** If an upgrade was the only change of its release, removing it looks exactly like going back. */
+/** If an upgrade was the only change in its release, removing the upgrade looks exactly like a rollback. */
 function differsOnlyInCode(newer: ListedRelease, { own }: ReleaseOrder): boolean {
   return digestsOf(newer)[0] === digestsOf(own)[0];
 }

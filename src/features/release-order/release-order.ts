@@ -1,8 +1,8 @@
 // Lets a store of a set catch up with the releases that it has not seen. See ADR 062.
 //
-// - The history of its log gets each of them, in the order of the list, as if they had opened the log one by one.
-// - That needs no code. A release that would have been refused is left out, as it would have changed nothing.
-// - Upgrades are code, and run in the present release. So a store does not pass an upgrade that is newer than that.
+// - Missed releases are added to the log's schema history in list order, as if each had opened the log.
+// - This needs only their definitions. A release that the log would have refused is skipped.
+// - Upgrades need the code of the running release, so catching up stops at an upgrade from a newer release.
 
 import { addRelease, addUpgradingRelease } from '../../codecs/schema-history/add-release.js';
 import { isIncomplete, type CaughtUpHistory, type FoundHistory } from '../../codecs/schema-history/releases.js';
@@ -30,20 +30,20 @@ import { isRefused, unlessIncompatible } from './refused-release.js';
 export interface CaughtUp extends CaughtUpHistory {
   /** The releases that the log has missed, and would have accepted. */
   readonly missed: readonly ListedRelease[];
-  /** The one of these that the running release follows, with the history before the running one. */
+  /** The schema of the missed release that precedes the running one, and the history up to that point. */
   readonly previous?: { readonly schema: StoreSchema; readonly history: SchemaHistory };
-  /** The newer release before whose upgrades it has stopped. */
+  /** The newer release at which catching up stopped, because it has new upgrades. */
   readonly waitsFor?: ListedRelease;
 }
 
-/** Most stores of a set have one of a few histories. */
+/** Results are cached, because most stores of a set share a few histories. */
 const caches = new WeakMap<readonly ListedRelease[], TextCache<CaughtUp>>();
 
 /** The releases of a set of stores, and the place of the running one among them. */
 export class ReleaseOrder {
   readonly listed: readonly ListedRelease[];
   readonly own: DescribedRelease;
-  /** That of the listed release which it is, or is part of. Otherwise Infinity: it comes after all others. */
+  /** The running release's number in the list, by full or partial match. Infinity if unlisted, so it sorts last. */
   readonly number: number;
   /** False if a process that wakes stores has listed exactly these definitions. */
   readonly mayBeScript: boolean;
@@ -66,18 +66,18 @@ export class ReleaseOrder {
     this.lacksCurrentEffects = this.#current?.handlers?.some((one) => !handlers.has(String(one))) === true;
   }
 
-  /** For a script: the releases of a history whose effects must get its events. */
+  /** If a script is running, returns the program's releases, whose effects must receive the script's events. */
   programIn({ releases }: SchemaHistory): readonly Release[] {
     if (!this.mayBeScript) return [];
     if (this.#current?.wakes === true) {
       const fromCurrent = this.listed.slice(this.listed.indexOf(this.#current));
       return releases.filter((one) => fromCurrent.some((listed) => isRecordOf(listed, one)));
     }
-    // The program may be one of memoir 0.4, which lists no releases.
+    // The program may run on memoir 0.4, which lists no releases.
     return (this.own.handlers ?? []).length === 0 ? releases.filter((one) => 'handlers' in one).slice(-1) : [];
   }
 
-  /** The release that the running one follows in a log, unless that is the one which has written it last. */
+  /** The predecessor of the running release in a log. Undefined if that is simply the log's last writer. */
   previousIn(found: FoundHistory): CaughtUp['previous'] {
     const { history, newest } = found;
     const { previous } = this.catchUp(found);
@@ -85,12 +85,12 @@ export class ReleaseOrder {
     const followed = this.listed.filter((one) => !this.#isAbandoned(one));
     if (previous !== undefined || written === undefined || followed.some((one) => isRecordOf(one, written)))
       return previous;
-    // A script has written it, or a release that the team has gone back from.
+    // The last writer was a script or a rolled-back release.
     const program = newestIn(followed, history);
     return program && { schema: placedIn(history, program), history };
   }
 
-  /** The releases that the team has gone back to. */
+  /** The releases that were the target of a rollback. */
   rollbacksIn(history: SchemaHistory): readonly StoreSchema[] {
     const abandoned = this.listed.map((one) => this.#isAbandoned(one));
     return this.listed.filter((_, i) => !abandoned[i] && abandoned[i + 1]).map((one) => placedIn(history, one));
@@ -126,17 +126,17 @@ export class ReleaseOrder {
       const rollbacks = this.rollbacksIn(result.history);
       if (isRefused(release, result.history, { data: found.newest, written, upgraded, rollbacks })) continue;
       const isTakenBack = this.#isAbandoned(release) || release.wasRefused === true;
-      // Going back must not itself destroy data. Nor may an import, whose data can be newer than any listed release.
+      // Data that the running release defines must survive a rollback, and an import, which can be newer than the list.
       const sparesOwn = hasData && (isNewer || isTakenBack || !isOfSet);
-      // What it would destroy is not known from `'all'`, nor from the partial definitions of a script.
+      // All drops are skipped if their extent is unknown: with `'all'`, or with a script's partial definitions.
       const sparesAll = hasData && isTakenBack && (release.drop === 'all' || this.number === Infinity);
       const applied = sparesAll ? { ...release, drop: [] } : release;
       const { history, ...place } = this.#withRelease(result.history, applied, isIncomplete(found), sparesOwn);
       if (stopped !== undefined && this.#ownIds(history) === undefined) break;
-      // With the history, this would count as something that the log has recorded.
+      // The history stays empty here, or the schema would be treated as one that the log has recorded.
       written = { ...release, record: { ...place, history: emptyHistory() } };
       if (!this.#isAbandoned(release)) followed = written;
-      // The store records its own release, in two steps if that has upgrades.
+      // The store records the running release itself, in two steps if the release has upgrades.
       const isOwn = release.number === this.number && digestsOf(release)[0] === digestsOf(this.own)[0];
       const isLeftToStore = isOwn && release === this.listed.at(-1);
       result = {
@@ -149,12 +149,12 @@ export class ReleaseOrder {
     return stopped === undefined ? result : { ...stopped, ahead: result.history };
   }
 
-  /** Definitions that the list lacks would follow the current release. */
+  /** An unlisted running release succeeds the current one, so it abandons any release listed after that. */
   #isAbandoned({ number, isAbandoned = false }: ListedRelease): boolean {
     return isAbandoned || (this.number === Infinity && number > (this.#current?.number ?? Infinity));
   }
 
-  /** @param sparesOwn true to leave out the names in `drop` that would end what the running release defines */
+  /** @param sparesOwn true to skip the names in `drop` that would remove something the running release defines */
   #withRelease(before: SchemaHistory, release: ListedRelease, lacksFiles: boolean, sparesOwn: boolean): SchemaRecord {
     const { drop = [] } = release;
     const whole = addUpgradingRelease(before, release, lacksFiles);
@@ -166,17 +166,17 @@ export class ReleaseOrder {
     return dropping(drop === 'all' ? [] : drop.filter((name) => isHarmless(dropping([name]))));
   }
 
-  /** What the names of the running release mean. Undefined if two of them were merged. */
+  /** Serializes the ids that the running release's names have in a history. Undefined if two were merged. */
   #ownIds(history: SchemaHistory): string | undefined {
     const placed = unlessIncompatible(() => addRelease(history, this.own));
     if (placed === undefined) return undefined;
-    // An alias of a dropped name leads to a new identity, or to no merge.
+    // New identities and merges are included, because dropping the target of an alias changes them.
     const created = allIdentities(placed.history).length - allIdentities(history).length;
     return JSON.stringify([placed.ids, placed.history.merges, created]);
   }
 }
 
-/** The newest release that a history has; undefined if it has none of the list. */
+/** The newest listed release that a history records, if any. */
 export function newestIn(listed: readonly ListedRelease[], { releases }: SchemaHistory): ListedRelease | undefined {
   const firsts = new Set(releases.map((one) => listed.find((it) => isRecordOf(it, one))));
   return listed.findLast((one) => firsts.has(one));

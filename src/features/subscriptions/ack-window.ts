@@ -8,7 +8,7 @@ export interface Mark {
   position: string;
 }
 
-/** What an acknowledgement says was handled. */
+/** The part of a message that is passed to the listener when the message is acknowledged. */
 export interface Content extends Extra {
   readonly offset: number;
   readonly changes: readonly AnyChange[];
@@ -23,7 +23,7 @@ interface Entry extends Mark {
 }
 
 export interface AckListener {
-  /** Called for each acknowledgement. @param mark that of the last message before the first gap, if that has moved */
+  /** @param mark the new position, or undefined if an earlier message is still unacknowledged */
   onAck(content: Content, mark: Mark | undefined): void;
   /** A message was acknowledged again, after later ones. */
   onRepeated(content: Content): void;
@@ -31,15 +31,15 @@ export interface AckListener {
   readonly onOvertaken: ((change: AnyChange) => void) | undefined;
 }
 
-/** The messages, and the changes of each, that are searched for an overtaken change. A sample is enough to warn. */
+/** Limits the search for out-of-order acks, in messages and in changes per message. A sample is enough to warn. */
 const SAMPLE = 16;
 
-/** The messages that were emitted, from the oldest one that is not acknowledged. */
+/** The queue of emitted messages, starting at the oldest unacknowledged one. */
 export class AckWindow {
   size = 0;
   bytes = 0;
   #added = 0;
-  /** The number of the last message before the first gap. */
+  /** All messages up to this number are acknowledged. */
   #acked = 0;
   readonly #listener: AckListener;
   #first: Entry | undefined;

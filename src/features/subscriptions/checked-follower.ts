@@ -6,14 +6,14 @@ import type { ProjectionParts } from '../derived-tables/projections-feature.js';
 import { emptyCheckpoint, inLineage, readCheckpoint, writeCheckpoint } from './checkpoint.js';
 import { Selection } from './selection.js';
 
-/** A named follower, with warnings where a subscription would load rows, wait, or deliver a batch again. */
+/** Creates a named follower that warns in the cases where a subscription would reload, wait or redeliver. */
 export function checkedFollower(
   parts: ProjectionParts,
   registry: ConsumerRegistry,
   request: ConsumerRequest,
 ): AsyncIterableIterator<AnyBatch | Marker> {
   const { name: holder, stream } = request;
-  // Not before the options are checked.
+  // `begin` sets these variables, because `follow` must validate the options first.
   let selection: Selection;
   let ignored: readonly string[];
   const follower = registry.follow(request, {

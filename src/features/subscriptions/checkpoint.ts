@@ -1,27 +1,27 @@
 import type { Position } from '../../log/position.js';
 import { MemoirError, show } from '../../platform/errors.js';
 
-/** What a reader has handled, and what its copy was made with. As a text, it is the `position` of a message. */
+/** A reader's progress, and the table definitions behind its copy. A message's `position` is its serialized form. */
 export interface Checkpoint extends Position {
   /** The newest batch that the copy reflects. It is beyond `offset` if a table was loaded from a later state. */
   readonly newest: number;
-  /** The time of that batch, if it is known. It reveals a log that went back and grew again under the same lineage. */
+  /** The time of batch `newest`, if known. It detects a log that was rewound and rewritten in the same lineage. */
   readonly at: number | undefined;
-  /** With `initial`: the tables that the copy has, or may have a part of. */
+  /** With `initial`: the tables that are fully or partly loaded into the copy. */
   readonly loads: ReadonlyMap<string, Load>;
-  /** Otherwise: the `rows` of each table's `TableVersion`. */
+  /** Without `initial`: the `TableVersion.rows` of each table. */
   readonly versions: ReadonlyMap<string, string>;
-  /** The ids of the event types that a release has defined and not selected. Other releases may pass them. */
+  /** The ids of event types that some release defined but did not select. Other releases can safely skip them. */
   readonly ignored: readonly string[] | undefined;
 }
 
-/** The `definition` of the table's `TableVersion`, and the state that its rows were loaded from. */
+/** A table's `TableVersion.definition`, and the offset at which its rows were loaded. */
 export type Load = readonly [definition: string, offset: number];
 
-/** Of a table whose load has begun, or has to. No definition matches it. */
+/** Marks a table whose load is pending or incomplete. It matches no definition, which forces a reload. */
 export const UNFINISHED: Load = ['', 0];
 
-/** Makes the texts of checkpoints that differ only in these parts. */
+/** Serializes checkpoints that differ only in these arguments. */
 export type CheckpointWriter = (offset: number, newest: number, at: number | undefined) => string;
 
 type Stored = readonly [
@@ -39,7 +39,7 @@ export function emptyCheckpoint({ lineage, offset }: Position): Checkpoint {
   return { lineage, offset, newest: offset, at: undefined, loads: new Map(), versions: new Map(), ignored: undefined };
 }
 
-/** Each message has such a text, so the long part is made once. */
+/** Serializes the constant fields once, because every message needs a serialized checkpoint. */
 export function checkpointWriter({
   lineage,
   loads,
@@ -47,11 +47,11 @@ export function checkpointWriter({
   ignored,
 }: Omit<Checkpoint, 'offset' | 'newest' | 'at'>): CheckpointWriter {
   const rest = `,${JSON.stringify([lineage, [...loads], [...versions], ignored]).slice(1)}`;
-  // The time of an empty log is -Infinity, which JSON lacks.
+  // The time of an empty log is -Infinity, which JSON cannot represent.
   return (offset, newest, at) => `[1,${offset},${newest},${Number.isFinite(at) ? at : null}${rest}`;
 }
 
-/** Another text for the same checkpoint. The messages of a load all have one, but each needs a position of its own. */
+/** Adds a tag to a serialized checkpoint: the messages of a load share a checkpoint, but need distinct positions. */
 export function tagged(text: string, tag: string): string {
   return `${text.slice(0, -1)},${JSON.stringify(tag)}]`;
 }
@@ -68,12 +68,12 @@ export function readCheckpoint(text: unknown): Checkpoint {
     const lists = { loads: new Map(loads), versions: new Map(versions), ignored: [...ignored] };
     if (isValid) return { lineage, offset, newest, at: at ?? undefined, ...lists };
   } catch {
-    // It is no JSON, or has another form.
+    // Malformed text is reported below.
   }
   throw new MemoirError('OffsetInvalid', `after must be the \`position\` of a message, as text, got ${show(text)}`);
 }
 
-/** The checkpoint of a named consumer. Its own position counts: a copy of a log can move it, and so does a follower. */
+/** A named consumer's checkpoint. The stored position wins, because followers and log copies move only the position. */
 export function storedCheckpoint(stored: Position & { readonly checkpoint?: string | undefined }): Checkpoint {
   const empty = emptyCheckpoint(stored);
   if (stored.checkpoint === undefined) return empty;
@@ -86,7 +86,7 @@ export function isOfSubscription({ offset, checkpoint }: Parameters<typeof store
   return checkpoint !== undefined && (offset === 0 || readCheckpoint(checkpoint).offset > 0);
 }
 
-/** For a position that was copied with its log. The reader may have got further in the original, so no table counts. */
+/** Moves a checkpoint to a copied log. All tables become outdated, since the reader may be ahead in the original. */
 export function inLineage(checkpoint: Checkpoint, lineage: string): Checkpoint {
   if (checkpoint.lineage === lineage) return checkpoint;
   const loads = new Map([...checkpoint.loads.keys()].map((table) => [table, UNFINISHED]));

@@ -1,4 +1,4 @@
-// What an operator does with named consumers. The same code runs on an open store, and on a log without one.
+// Lists and changes named consumers for an operator, either on an open store or directly on a log.
 import type { StoreParts } from '../../core/store-parts.js';
 import type { ConsumerPosition } from '../../log/byte-log.js';
 import { checkFlag, checkOptions, MemoirError, show } from '../../platform/errors.js';
@@ -48,7 +48,7 @@ export function consumerAdmin({ positions, bounds, timeOf, clock }: AdminParts):
       positions.checkEditable?.(change.name);
       const at = change.action === 'seek' ? await timeOf(change.after) : undefined;
       const edit: PositionEdit = (position) => patchOf(change, position, bounds(), at);
-      // A dry run is refused for the same reasons.
+      // This call only validates the change, so that a dry run fails whenever a real run would.
       edit(found);
       return reportOf(change, change.dryRun === true ? found : await positions.edit(change.name, edit), bounds());
     },

@@ -12,7 +12,7 @@ import { changedAfter, parentsFirst, parentsOf, withChildren } from './related-t
 import type { Selection } from './selection.js';
 import type { SubscriptionSettings } from './subscription-settings.js';
 
-/** What the subscriber will have once it has handled all emitted messages, and what it needs of a batch. */
+/** Tracks the subscriber's copy as it will be after all emitted messages, and filters batches for it. */
 export class CopyState {
   offset: number;
   /** The tables that must be loaded before the next batch, parents first. */
@@ -23,7 +23,7 @@ export class CopyState {
   readonly #selection: Selection;
   readonly #loads: Map<string, Load>;
   readonly #versions: ReadonlyMap<string, string>;
-  /** A former subscriber may have overwritten rows with each, so a load counts only while this stays the same. */
+  /** A new late ack invalidates all loads, because the previous subscriber may have overwritten newer rows. */
   #lateAcks: number;
   #newest: number;
   #at: number | undefined;
@@ -77,7 +77,7 @@ export class CopyState {
     else this.#selection.warnOfLateAck();
   }
 
-  /** Gives up the rows of the copy, and the position unless more than rows depend on it. */
+  /** Marks all tables for reloading. Also skips to the head of the log, unless the subscriber needs every batch. */
   discardRows(): void {
     if (!this.#settings.needsBatches) this.#moveTo(this.#parts.log.head, this.#parts.log.lastAt);
     this.#markOutdated([...this.#loads.keys()]);
@@ -95,7 +95,7 @@ export class CopyState {
     }
   }
 
-  /** Moves over a batch, and returns what the subscriber gets of it. */
+  /** Advances past a batch, and returns the part of it that the subscriber receives. */
   pass(batch: AnyBatch): AnyBatch | undefined {
     const isLoaded = batch.offset <= this.#newest;
     const isWhole = !this.#settings.initial || (!isLoaded && this.#settings.stream.where === undefined);
@@ -105,7 +105,7 @@ export class CopyState {
     return selected;
   }
 
-  /** Call before the subscriber is told to empty the outdated tables. Returns true if it may have rows of them. */
+  /** Call before emitting a reset. Returns true if the copy may already contain rows of the outdated tables. */
   beginLoad(): boolean {
     const hasRows = this.outdated.some((table) => this.#loads.has(table));
     for (const table of this.outdated) this.#loads.set(table, UNFINISHED);
@@ -114,8 +114,8 @@ export class CopyState {
   }
 
   /**
-   * A load has the newest rows, which may refer to rows that the copy has yet to get. So their parents are loaded, too,
-   * unless they are up to date. Returns true if that adds tables.
+   * Adds parent tables that are behind to the load, because the loaded rows are current and may refer to rows that
+   * the copy lacks. Returns true if it added any.
    */
   addLaggingParents(): boolean {
     const { log, settings } = this.#parts;
@@ -126,7 +126,7 @@ export class CopyState {
     return lagging.length > 0;
   }
 
-  /** @param definitions those that `definitions` has returned at this offset */
+  /** @param definitions the result of `definitions()` at this offset */
   endLoad(offset: number, at: number, definitions: ReadonlyMap<string, string>): void {
     for (const table of this.outdated) {
       const definition = definitions.get(table);
@@ -142,7 +142,7 @@ export class CopyState {
     this.offset = Math.max(this.offset, Math.min(offset, ...loadedFrom));
   }
 
-  /** What the rows of each selected table are made with now. */
+  /** A digest per selected table. When a digest changes, the table must be reloaded. */
   definitions(): ReadonlyMap<string, string> {
     const versions = tableVersions(this.#parts);
     const rest = `${this.#lateAcks} ${codeOf(this.#settings.stream.where)}`;
@@ -153,7 +153,7 @@ export class CopyState {
     const { initial, stream } = this.#settings;
     const { tables, eventTypes: events } = this.#selection;
     this.#tableCount = this.#parts.engine.tables.size;
-    // With `initial`, `where` selects rows.
+    // With `initial`, `#changesOfCopy` applies `where` to rows, so this filter omits it.
     this.#filter = this.#parts.streams.filter({ ...(!initial && stream), tables, events, erasures: 'handled' });
     if (!initial) return;
     const definitions = this.definitions();
@@ -180,7 +180,7 @@ export class CopyState {
   }
 }
 
-/** For a batch that outdates tables. A rebuild and an erasure of fields have their changes. */
+/** Whether a batch that outdates tables erases whole rows. Rebuilds and field erasures arrive as normal changes. */
 function removesRows(batch: AnyBatch): boolean {
   return rebuiltBy(batch) === undefined && (batch.meta['erases'] as Erases | undefined)?.fields === undefined;
 }

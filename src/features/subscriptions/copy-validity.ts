@@ -1,7 +1,7 @@
-// Decides whether batches can bring a copy of tables up to date. Subscriptions, followers and mirrors all ask here.
+// Decides whether batches can bring a copy of tables up to date. Used by subscriptions, followers and mirrors.
 //
-// They can if the copy is a state of this history (`isInHistory`), the rows of that state would be read as they were
-// then (`tableVersions`), and no batch since has changed rows without saying how (`tablesOutdatedBy`).
+// That requires that the copy is a state of this history (`isInHistory`), that its rows still decode to the same values
+// (`tableVersions`), and that no later batch changed rows without listing the changes (`tablesOutdatedBy`).
 
 import { currentSchema, type CurrentSchema, type CurrentTableSchema } from '../../codecs/evolution/current-schema.js';
 import { definitionDigest, digestOf } from '../../codecs/schema-history/digests.js';
@@ -32,7 +32,7 @@ export interface History {
   follow(options: { from: number; erasures: 'handled'; label: string }): AsyncIterable<{ readonly at: number }>;
 }
 
-/** Two digests of what the rows of a table are read with. */
+/** Two digests of the definitions that determine how a table's rows are read. */
 export interface TableVersion {
   /** Changes when stored rows read differently: with a migration step, a default, a rename or a drop. */
   readonly rows: string;
@@ -46,8 +46,8 @@ const openings = new WeakMap<object, string>();
 const NONE: readonly string[] = [];
 
 /**
- * Whether the retained batches lead from a state to that of the store. Undefined if they follow its offset, but no
- * time can confirm it.
+ * Whether the retained batches lead from `state` to the store's current state. Undefined if the offsets fit, but there
+ * is no timestamp to confirm that the history is the same.
  *
  * @param state `at` is the time of its batch, if that is known
  * @param floor the oldest batch that the reader can get
@@ -65,7 +65,7 @@ export async function isInHistory(
     for await (const batch of store.follow({ from: offset, erasures: 'handled', label: 'a check of a position' }))
       return batch.at === at;
   } catch (error) {
-    // Retention has just deleted it.
+    // Retention may have deleted the batch in the meantime.
     if (!isCompacted(error)) throw error;
   }
   return undefined;
@@ -77,13 +77,13 @@ export function tableVersions(parts: ProjectionParts): ReadonlyMap<string, Table
   return new Map(
     schema.tables.map((table) => {
       const projection = projections.find(({ tables }) => tables.has(table.name));
-      // Stored rows of a projection that no longer fit are ignored, so its rebuild does not delete them.
+      // A projection's shapes are in the digest, because a rebuild emits no deletes for rows that no longer fit.
       const derived = projection === undefined ? [] : derivedTablesOf(projection, projections);
       const shapes = schema.tables.filter(({ name }) => derived.includes(name)).map(definitionDigest);
       const rows = digestOf(JSON.stringify([table.version, conversionsOf(table, schema), shapes]));
       const folds = projection && [projection.version, new DependencyRecord(projection, parts.settings).entries];
       const defaults = [...notesOf(table.row, table.name).values()].flatMap((notes) => defaultText(notes) ?? []);
-      // A corrected step gives other rows, until a snapshot has them.
+      // Migration code is in the digest, because fixing a step changes rows that no snapshot has stored yet.
       const steps = table.upcasts.map(codeOf);
       const opening = parts.settings.isFollower === true || hasNewerDefault(table, schema) ? openingOf(parts) : '';
       const all = [rows, definitionDigest(table), table.primaryKey, defaults, folds, steps, opening];
@@ -93,7 +93,7 @@ export function tableVersions(parts: ProjectionParts): ReadonlyMap<string, Table
   );
 }
 
-/** The tables whose rows an erasure has changed with a batch, or that the batch has rebuilt. */
+/** The tables that a batch erased from or rebuilt. */
 export function tablesOutdatedBy(parts: ProjectionParts, batch: AnyBatch): readonly string[] {
   if (batch.sequences === undefined) return NONE;
   const { tables } = parts.engine;
@@ -107,7 +107,7 @@ export function tablesOutdatedBy(parts: ProjectionParts, batch: AnyBatch): reado
   return [...erased, ...projections.flatMap((one) => [...one.tables.keys()])];
 }
 
-/** A change whose row the store has changed again since. */
+/** The first change whose result differs from the store's current row. */
 export function firstStale({ views }: StoreParts, changes: readonly AnyChange[]): AnyChange | undefined {
   const view = views.open('a late acknowledgement');
   const rowOf = ({ table, key }: AnyChange): unknown =>
@@ -124,20 +124,20 @@ function projectionsOf({ projector, log }: ProjectionParts): readonly Projection
 }
 
 /**
- * Differs whenever a state is rebuilt or reloaded. A projection that follows a store then has other rows at the same
- * offset, if batches were erased or parked.
+ * An id that changes whenever the state is rebuilt or reloaded. An asynchronous projection can then have different
+ * rows at the same offset, if batches were erased or parked.
  */
 function openingOf({ log }: ProjectionParts): string {
   return `${getOrInsert(openings, log, platform.lineage)} ${log.historyChanges.restores}`;
 }
 
-/** The rows that this release writes get the default of a newer one, but only when the store is opened again. */
+/** Whether a newer release added a default. Rows that this release writes get it only when the store is reopened. */
 function hasNewerDefault(table: CurrentTableSchema, schema: CurrentSchema): boolean {
   const placed = schema.releases && PlacedDefinition.of(table, 'tables', schema.releases.of(schema));
   return placed?.optionalWithDefault.some((field) => !placed.omitsOnPurpose(field)) === true;
 }
 
-/** What all releases, also those that have come and gone, have done to the stored values of a table. */
+/** Serializes the renames, drops and defaults that any release, even a rolled-back one, has applied to a table. */
 function conversionsOf({ name }: CurrentTableSchema, schema: CurrentSchema): string {
   const root = schema.releases && rootIdentityOf(name, 'tables', schema.releases.of(schema));
   const converted = (field: Identity): readonly Identity[] => {

@@ -1,9 +1,9 @@
-// Decides which messages a subscription emits in one term.
+// Decides which messages a subscription emits in one term: a period in which the subscriber owns the position.
 //
-// - The messages in their order, applied to a copy, give the store's rows. So do they after a restart from the position
-//   of any of them, also if the copy has had later ones.
-// - The position says that a table is being loaded before its reset is emitted, and until its end mark is acknowledged.
-// - A table is loaded from the newest state. Batches up to that state then bring only events, and other tables.
+// - Applying the messages to a copy in order yields the store's rows. This also holds after a restart from any
+//   message's position, even if the copy has already applied later messages.
+// - The position marks a table as loading from before its `reset` is emitted until its `loaded` is acknowledged.
+// - A table is loaded from the newest state, so its changes are removed from the batches up to that state.
 // - Rows and batches are read in the same turn in which they are emitted, so an erasure cannot come in between.
 
 import type { AnyBatch } from '../../log/batch.js';
@@ -26,13 +26,13 @@ import { lostHistoryError, type Loss, type Reports } from './subscription-report
 import type { SubscriptionSettings } from './subscription-settings.js';
 import { TableLoad } from './table-load.js';
 
-/** The most chunks of rows that wait for their `ack`. */
+/** The maximum number of unacknowledged chunks of rows. */
 const CHUNKS_MAX = 64;
 
-/** More loads without catching up are reported. */
+/** A subscriber that loads more often than this without catching up causes a warning. */
 const LOADS_MAX = 3;
 
-/** A subscriber that keeps the position, and has caught up, gets it this often while batches are skipped, in ms. */
+/** The interval of `progress` markers for an idle subscriber with `after` whose batches are filtered out, in ms. */
 const PROGRESS_MS = 1000;
 
 export interface DeliveryParts {
@@ -42,21 +42,21 @@ export interface DeliveryParts {
   readonly term: ConsumerTerm;
   readonly emitter: Emitter;
   readonly reports: Reports;
-  /** Takes a position that is not that of a message. Call it only while all messages are acknowledged. */
+  /** Moves the position without emitting a message. Call it only while all messages are acknowledged. */
   readonly moveTo: (mark: Mark) => void;
 }
 
 export interface Start {
   readonly checkpoint: Checkpoint;
-  /** Of the history that the checkpoint was compared with. */
+  /** Identifies the history that the checkpoint was compared with. */
   readonly stamp: HistoryStamp;
   /** Why batches cannot bring the copy up to date, if they cannot. */
   readonly loss: Loss | undefined;
-  /** True if it is stored already, with the name or by the subscriber. */
+  /** True if the checkpoint is already stored, by the log or by the subscriber. */
   readonly isSaved: boolean;
   /** True if the log knows that a restore has replaced the history of the position. */
   readonly isInvalid?: boolean;
-  /** True if the subscriber has been told so by another store. */
+  /** True if the subscriber had already caught up on the store that this one replaces. */
   readonly isCaughtUp?: boolean;
 }
 
@@ -77,9 +77,9 @@ export class Delivery {
   #loss: Loss | undefined;
   #cursor: Cursor | undefined;
   #isSaved: boolean;
-  /** The batches without a message since the last message. */
+  /** The number of batches filtered out since the last message. */
   #skipped = 0;
-  /** Since it was last caught up. */
+  /** The number of loads since the subscriber last caught up. */
   #loads = 0;
   #progressAt = -Infinity;
   #isCaughtUp: boolean;
@@ -98,7 +98,7 @@ export class Delivery {
     this.#isCaughtUp = isCaughtUp;
   }
 
-  /** Waits until all messages are acknowledged, and returns where another store continues. Call it after the end. */
+  /** Waits for all acknowledgements, and returns where a replacement store continues. Call it after `run` ends. */
   *handOver(): Steps<Handover> {
     const { emitter } = this.#parts;
     while (emitter.unacked > 0) yield emitter.nextChange();
@@ -113,7 +113,7 @@ export class Delivery {
     };
   }
 
-  /** Ends when the store is closed, and all of it is emitted. */
+  /** Runs until the store is closed and all its batches are emitted. */
   *run(): Steps<void> {
     const { parts, settings, term, emitter, moveTo } = this.#parts;
     const copy = this.#copy;
@@ -140,7 +140,7 @@ export class Delivery {
     }
   }
 
-  /** Returns what to wait for, if the next batch cannot be passed yet. */
+  /** Emits or skips the next batch. If that is not possible yet, returns the steps to wait for. */
   #deliverNext(): Steps<void> | undefined {
     const { emitter, settings } = this.#parts;
     const copy = this.#copy;
@@ -155,12 +155,12 @@ export class Delivery {
       this.#skipped = 0;
       emitter.emit(selected, copy.mark);
     } else if (++this.#skipped >= settings.progressEvery) this.#emitProgress(batch.at);
-    // A name must hold the batches after the position that the subscriber has saved.
+    // With `after`, only messages move the position: the log must retain all batches after the subscriber's saved one.
     else if (!settings.hasAfter) emitter.skip(copy.mark);
     return undefined;
   }
 
-  /** Otherwise, the next attempt after a crash would begin later. */
+  /** Saves the starting position, so that a restart after a crash does not start later and miss batches. */
   *#saveStart(): Steps<void> {
     const { parts, settings, term } = this.#parts;
     this.#isSaved = true;
@@ -174,7 +174,7 @@ export class Delivery {
     this.#parts.emitter.emit(batchAt(this.#copy.offset, at), this.#copy.mark, { marker: 'progress' });
   }
 
-  /** Undefined while the batch is read from the stored log, and if it is gone. */
+  /** Returns the next batch, or undefined if it is still loading or was deleted. */
   #read(): AnyBatch | undefined {
     const from = this.#copy.offset + 1;
     try {
@@ -192,7 +192,7 @@ export class Delivery {
     }
   }
 
-  /** Reloads the current rows. @throws if the subscriber needs batches that the log no longer has */
+  /** Schedules a reload after a restore or lost history. @throws if the subscriber needs the lost batches */
   *#recover(): Steps<void> {
     const { parts, settings, emitter, moveTo } = this.#parts;
     yield* emitter.whenReady(1);
@@ -239,7 +239,7 @@ export class Delivery {
     this.#origin = { lineage, generation: this.#parts.parts.streams.ancestry?.generation };
   }
 
-  /** Emits a reset, the rows and an end mark. If it returns before that, the tables are still outdated. */
+  /** Emits `reset`, the rows and `loaded`. After an early return the tables stay outdated, so `run` retries. */
   *#load(): Steps<void> {
     const { parts, settings, term, emitter, reports, moveTo } = this.#parts;
     const copy = this.#copy;
@@ -301,7 +301,7 @@ export class Delivery {
     const { parts, settings, emitter } = this.#parts;
     const marker = batchAt(parts.log.head, parts.log.lastAt);
     if (settings.stream.markers === true) {
-      // So that a subscriber can unsubscribe at this marker.
+      // Earlier messages must be acknowledged first, so that the subscriber can safely unsubscribe at this marker.
       if (!(yield* this.#whenAcknowledged())) return;
       emitter.emit(marker, this.#copy.mark, { marker: 'caughtUp' });
     }
@@ -321,7 +321,7 @@ export class Delivery {
     cancel?.();
   }
 
-  /** Only a restore, another process or a restart can help. */
+  /** Pauses at an event type that only a newer release defines, and lets another process take over. */
   *#waitForRelease(event: string, offset: number): Steps<void> {
     const { parts, term, emitter, reports } = this.#parts;
     reports.waitsForRelease(event, offset);
@@ -333,7 +333,7 @@ export class Delivery {
     }
   }
 
-  /** A process of another release has written to the log. */
+  /** Pauses while a projection is stale because a process of another release has written to the log. */
   *#waitForProjection(error: MemoirError): Steps<void> {
     const { parts, term, emitter, reports } = this.#parts;
     parts.streams.checkOpen();

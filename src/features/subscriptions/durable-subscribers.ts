@@ -1,16 +1,16 @@
 import type { Emitter } from './emitter.js';
 import type { Reports } from './subscription-reports.js';
 
-/** What the attempts under one name, or of one Observable, share in a process. */
+/** State shared by all attempts to subscribe under one name, or to one Observable, in this process. */
 export interface Attempts {
   readonly reports: Reports;
-  /** That of the newest term. */
+  /** Holds the emitter of the newest term. */
   readonly owner: { emitter?: Emitter };
 }
 
 interface Closable {
   readonly isEnded: boolean;
-  /** True while it is worth waiting for its acknowledgements, also after it has ended. */
+  /** True while acknowledgements are still expected, even after the subscriber has ended. */
   readonly isWorking: boolean;
   close(): Promise<void>;
 }
@@ -18,7 +18,7 @@ interface Closable {
 /** The subscribers whose positions outlive a store. They end before the store saves positions for the last time. */
 export class DurableSubscribers {
   isClosed = false;
-  /** By name, since each attempt may have an Observable of its own. */
+  /** Keyed by subscription name, because each attempt may create its own Observable. */
   readonly attempts = new Map<string, Attempts>();
   readonly #all = new Set<Closable>();
   #closing: Promise<unknown> | undefined;

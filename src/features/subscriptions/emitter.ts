@@ -33,28 +33,28 @@ export interface EmitterParts {
   readonly reports: Reports;
   /** Gets the position whenever acknowledgements or skipped batches move it. */
   readonly onProgress: (mark: Mark) => void;
-  /** Called for a message that was handled when another subscriber may have begun. */
+  /** Called for an acknowledgement that arrives after another subscriber may have taken over. */
   readonly onLateAck: (content: Content) => void;
-  /** Called if messages wait for their `ack`, and another process may have got them, too. */
+  /** Called when another process may have taken over while messages are still unacknowledged. */
   readonly onLeaseLost: () => void;
 }
 
-/** `drain` waits for acknowledgements while they come at least this often, and for this long in all, in ms. */
+/** The time limits of `drain`, in ms: between two acknowledgements, and in total. */
 const DRAIN_PAUSE_MS = 1000;
 const DRAIN_MS_MAX = 10_000;
 
-/** Limits the batches that wait for their `ack`, except for the first few. */
+/** Limits the size of unacknowledged batches. The first `UNMEASURED` batches are not counted. */
 const UNACKED_BYTES_MAX = 16 * 2 ** 20;
 const UNMEASURED = 8;
 
-/** The same limit while the heap is nearly full. */
+/** Replaces `UNACKED_BYTES_MAX` while the heap is nearly full. */
 const UNACKED_BYTES_MIN = 2 ** 18;
 
 const NOTHING = Object.freeze([]);
 
 const ignore = (): void => undefined;
 
-/** Emits the messages of one term, and says when the next one may follow. */
+/** Emits the messages of one term, and applies backpressure. */
 export class Emitter {
   /** The position of the last message, or the one that the subscriber has saved. */
   previous: string | undefined;
@@ -63,13 +63,13 @@ export class Emitter {
   readonly #slice = new TimeSlice(platform);
   readonly #acks: HangWatch<unknown>;
   readonly #ends: (() => void)[];
-  /** The messages of loads so far. */
+  /** Numbers the messages of loads, to give each a distinct position. */
   #count = 0;
   #change: Promise<void> | undefined;
   #resolve: (() => void) | undefined;
   /** True once no more messages are to be emitted. Acknowledgements still count. */
   #isStopped = false;
-  /** When it was stopped, or has got its last acknowledgement since. */
+  /** The time of `stop`, or of the last acknowledgement after it. */
   #activeAt = Infinity;
 
   constructor(parts: EmitterParts) {
@@ -93,7 +93,7 @@ export class Emitter {
     this.#ends = [parts.parts.feed.add({ deliver: wake, reset: wake, end: wake }), onAbort(term.ending, onTermEnded)];
   }
 
-  /** True while nobody else can have the name. */
+  /** True while this emitter runs and its lease on the name is certainly valid. */
   get isOwning(): boolean {
     return !this.#isStopped && this.#parts.term.isFresh;
   }
@@ -107,8 +107,8 @@ export class Emitter {
   }
 
   /**
-   * Runs steps until they end, or this is stopped. If they fail, the subscriber first handles what it has got: its
-   * handler must not run beside that of the next attempt.
+   * Runs the steps until they finish or the emitter stops. An error is thrown only after all messages are
+   * acknowledged, so that the subscriber's handler does not run concurrently with the handler of a retry.
    */
   async drive(steps: Steps<void>): Promise<void> {
     try {
@@ -132,7 +132,7 @@ export class Emitter {
     if (this.unacked >= maxUnacked || this.#window.bytes >= UNACKED_BYTES_MAX) return this.nextChange();
     if (this.#window.bytes >= UNACKED_BYTES_MIN && heap.read().nearlyFull !== undefined) return this.nextChange();
     if (this.#slice.isDue()) return this.#slice.pause();
-    // Until it ends, batches and open views have the erased values.
+    // Batches and open views still contain erased values until the erasure finishes.
     if (parts.erasures.isRunning) return parts.erasures.whenIdle();
     return term.isFresh ? undefined : term.renew();
   }
@@ -147,12 +147,12 @@ export class Emitter {
     return (this.#change ??= new Promise((resolve) => (this.#resolve = resolve)));
   }
 
-  /** False if all messages are acknowledged, or none has been for a while after `stop`. */
+  /** False if all messages are acknowledged, or if acknowledgements have stalled since `stop`. */
   get isWorking(): boolean {
     return this.unacked > 0 && platform.elapsed() - this.#activeAt < DRAIN_PAUSE_MS;
   }
 
-  /** Stops, and waits while the subscriber handles the messages that it has got. */
+  /** Stops emitting, and waits for the outstanding acknowledgements. */
   async drain(pauseMs = DRAIN_PAUSE_MS): Promise<void> {
     this.stop();
     const end = platform.elapsed() + DRAIN_MS_MAX;
@@ -169,7 +169,7 @@ export class Emitter {
     const previous = this.previous;
     const position =
       extra?.load === undefined ? mark.position : tagged(mark.position, `${extra.load} ${this.#count++}`);
-    // It moves no position, and subscribers stop at it.
+    // `caughtUp` needs no ack: it does not move the position, and subscribers often unsubscribe on it.
     const ack = extra?.marker === 'caughtUp' ? ignore : this.#await(batch, mark, extra);
     const message: Record<string, unknown> = {
       offset,
@@ -190,7 +190,7 @@ export class Emitter {
     this.#parts.sink.next(message as unknown as AnyMessage);
   }
 
-  /** Moves over a batch that has no message, as soon as the messages before it are acknowledged. */
+  /** Moves the position past a filtered-out batch, as soon as all earlier messages are acknowledged. */
   skip(mark: Readonly<Mark>): void {
     if (!this.#window.extend(mark)) this.#parts.onProgress(mark);
   }
@@ -212,7 +212,7 @@ export class Emitter {
     if (this.unacked === 0) this.#acks.begin(this);
     if (extra !== undefined)
       return this.#window.add(mark, { ...extra, offset: batch.offset, changes: batch.changes }, 0);
-    // Unlike the rows of a load, old batches may be in memory only for this subscriber. A quick one has few.
+    // Batches are measured because this subscriber alone may keep them in memory. A short queue skips that cost.
     return this.#window.add(mark, batch, this.unacked < UNMEASURED ? 0 : approximateBytes(batch));
   }
 
@@ -228,12 +228,12 @@ export class Emitter {
     if (this.#isStopped) return void (this.#activeAt = platform.elapsed());
     if (this.unacked === 0) return this.#acks.end(this);
     if (mark !== undefined) this.#acks.begin(this);
-    // At once, since the operator that has called `ack` is about to begin with the next message.
+    // The loss is reported synchronously, because the RxJS operator is about to start on the next message.
     if (!isFresh) onLeaseLost();
   }
 }
 
-/** What a marker or a chunk of rows has of a batch. */
+/** Creates the batch fields for a marker or a chunk of rows. */
 export function batchAt(offset: number, at: number, changes: AnyBatch['changes'] = NOTHING): AnyBatch {
   // An empty log has no time.
   return { offset, at: Number.isFinite(at) ? at : 0, id: undefined, meta: NO_META, changes, events: NOTHING };

@@ -14,14 +14,14 @@ interface FailoverParts {
 /** Where a position of an earlier lineage is in the current one. */
 export interface Continuation {
   readonly offset: number;
-  /** True if the original may still be running, so that an operator has to decide. */
+  /** True if the log is a copy. The original may still be running, so an operator must decide whether to continue. */
   readonly isCopy: boolean;
 }
 
 /**
- * Undefined unless the database has failed over, was moved or was copied since the position, and the subscriber can
- * continue. A position that the log stores goes back with the log, and an operator can move it. Any other position
- * describes its target, so it continues only if its batch has survived, and not in a copy.
+ * Finds where a subscriber continues after the database failed over, moved or was copied; undefined if it cannot.
+ * A position stored in the log is rewound with the log. Any other position describes the state of the subscriber's
+ * target, so it is valid only if its batch survived and the log is not a copy.
  */
 export async function findContinuation(
   { parts, settings, store }: FailoverParts,

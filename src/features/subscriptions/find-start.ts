@@ -10,9 +10,8 @@ import { isInHistory, type History } from './copy-validity.js';
 import type { Delivery, DeliveryParts, Start } from './delivery.js';
 import { firstPosition } from './subscription-settings.js';
 
-/** The store of a subscription. */
 export interface SubscribedStore extends History {
-  /** Of a store on a shared log. */
+  /** Only stores on a shared log have this method. */
   readonly sync?: () => Promise<void>;
 }
 
@@ -24,7 +23,7 @@ export interface Remembered {
 
 export interface StartParts extends DeliveryParts {
   readonly store: SubscribedStore;
-  /** True if others write its batches, so that it can be behind a position. */
+  /** True if other processes write the batches, so the store can be behind a saved position. */
   readonly canLag: boolean;
   readonly remembered: Remembered | undefined;
   readonly relay: Relay<Delivery> | undefined;
@@ -38,7 +37,7 @@ export function* findStart(parts: StartParts): Steps<Start> {
   if (settings.isDurable) yield* whenInOwnEnvironment(parts);
   if (parts.relay?.reader !== undefined) return yield* takeOver(parts, parts.relay.reader);
   if (remembered !== undefined && typeof after !== 'function') {
-    // A new subscriber may have a new copy, unless the position is kept with the copy.
+    // Without `after`, a new subscriber may start with an empty copy, so the rows are reloaded.
     const loss = initial && !hasAfter ? 'unsure' : undefined;
     return { checkpoint: readCheckpoint(remembered.position), stamp: remembered.stamp, loss, isSaved: !hasAfter };
   }
@@ -46,7 +45,7 @@ export function* findStart(parts: StartParts): Steps<Start> {
   const saved = (yield* watched(parts, () => 'waits for the result of `after`', asking)) ?? undefined;
   parts.emitter.previous = saved;
   if (saved !== undefined) return { ...(yield* compare(parts, readCheckpoint(saved), false)), isSaved: true };
-  // With `after` and no saved position, it starts like a new subscriber.
+  // If `after` has no saved position, the subscription starts like a new one.
   if (hasAfter && (stream.from !== undefined || !needsBatches))
     return { ...(yield* compare(parts, emptyCheckpoint(firstPosition(log, settings)), true)), isSaved: false };
   const checkpoint = hasAfter ? emptyCheckpoint(term.start) : storedCheckpoint(term.start);
@@ -67,13 +66,13 @@ function* takeOver(parts: StartParts, before: Delivery): Steps<Start> {
   const { position, previous, isReplaced, ...state } = yield* watched(parts, what, before.handOver());
   parts.emitter.previous = previous;
   const reached = readCheckpoint(position);
-  // Every log continues an empty one.
+  // The position of an empty log is valid in any lineage.
   const checkpoint = reached.newest === 0 ? { ...reached, lineage: parts.store.lineage } : reached;
   const start = yield* compare(parts, checkpoint, true);
   return { ...start, ...state, loss: isReplaced ? 'replaced' : start.loss };
 }
 
-/** A copy of the store must not write to the targets of the original. */
+/** Waits while the log belongs to another environment, so that a copy never writes to the original's targets. */
 function* whenInOwnEnvironment({ parts, term, emitter, reports }: StartParts): Steps<void> {
   for (;;) {
     const mismatch = environmentMismatch(parts.settings.environment, parts.metadata.sequences);
@@ -85,7 +84,7 @@ function* whenInOwnEnvironment({ parts, term, emitter, reports }: StartParts): S
   }
 }
 
-/** @param isTracked true if the store would have marked the position as invalid */
+/** @param isTracked true if the store invalidates this position when its history is replaced */
 function* compare(parts: StartParts, checkpoint: Checkpoint, isTracked: boolean): Steps<Omit<Start, 'isSaved'>> {
   const { store } = parts;
   const { lineage, newest: offset, at } = checkpoint;
@@ -115,7 +114,7 @@ function* catchUp({ parts, store, emitter }: StartParts, { lineage, newest }: Ch
 function* watched<A>({ settings, term, reports }: StartParts, what: () => string, steps: Steps<A>): Steps<A> {
   const watch = new HangWatch(settings.ackWaitMs, () => reports.stuck(what()));
   if (!term.ending.aborted) watch.begin(steps);
-  // Also keeps the watch from being collected with a promise that nothing refers to: its timer holds it weakly.
+  // This listener also keeps the watch from being garbage-collected, since its timer holds it only weakly.
   const removeListener = onAbort(term.ending, () => watch.stop());
   try {
     return yield* steps;

@@ -1,4 +1,4 @@
-// A target may have the store's foreign keys. A child is a table whose rows refer to those of its parent.
+// Orders loads by foreign keys, which a subscriber's target may enforce. A child table refers to its parent table.
 
 import type { Log } from '../../log/log.js';
 import type { References } from '../references/references.js';
@@ -6,7 +6,7 @@ import type { References } from '../references/references.js';
 /** Limits the synchronous search for changes. */
 const SEARCHED_BATCHES_MAX = 1000;
 
-/** Adds the subscribed tables that deleting the rows of `tables` would cascade to, or be refused by. */
+/** Adds the subscribed descendants of `tables`, because emptying a parent would cascade to them or fail. */
 export function withChildren(
   references: References,
   tables: readonly string[],
@@ -30,7 +30,7 @@ export function childrenFirst(references: References, tables: readonly string[])
   return sorted(tables, (parent) => references.to(parent).map(({ table }) => table));
 }
 
-/** Those of `tables` that the batches after an offset may change. */
+/** The subset of `tables` that may have changed after an offset. */
 export function changedAfter(log: Log, offset: number, tables: readonly string[]): readonly string[] {
   if (tables.length === 0 || offset + 1 < log.floor || log.head - offset > SEARCHED_BATCHES_MAX) return tables;
   const changed = new Set<string>();

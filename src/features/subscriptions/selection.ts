@@ -13,13 +13,13 @@ import { tableVersions } from './copy-validity.js';
 
 const LOAD_ADVICE = 'Feed a copy from `changes({ name, initial: true })`, which loads the rows again';
 
-/** The tables and event types that a reader wants. It reports what keeps the reader from getting them. */
+/** The tables and event types that a reader selects. Warns when the reader misses any of their data. */
 export class Selection {
   readonly #parts: ProjectionParts;
   readonly #options: AnyStreamOptions;
   readonly #label: string;
   readonly eventTypes: readonly string[];
-  /** Also true if it selects all event types, and this release defines none. */
+  /** True if the reader selects any events. An unfiltered reader does, even if this release defines no types. */
   readonly #wantsEvents: boolean;
 
   constructor(parts: ProjectionParts, options: AnyStreamOptions, label: string) {
@@ -30,19 +30,19 @@ export class Selection {
     this.#wantsEvents = this.eventTypes.length > 0 || !isFiltered(options);
   }
 
-  /** True if it selects whatever tables the store has. */
+  /** True if the reader selects every table of the store. */
   get hasAllTables(): boolean {
     return this.#options.tables === undefined && (selectsChanges(this.#options) || !isFiltered(this.#options));
   }
 
-  /** Tables can be added while the store runs. */
+  /** The selected tables. They are not cached, because tables can be added while the store runs. */
   get tables(): readonly string[] {
     if (!this.hasAllTables) return [...new Set(this.#options.tables)];
     const all = [...this.#parts.engine.tables.values()];
     return all.filter((table) => systemTableOf(table) === undefined).map(({ name }) => name);
   }
 
-  /** What a change means for the rows that `where` selects; undefined if the row is not among them, before or after. */
+  /** Applies `where` to a change: a row that starts matching becomes an insert, and one that stops, a delete. */
   ofSelectedRows(change: AnyChange): AnyChange | undefined {
     if (this.#options.where === undefined) return change;
     const wasSelected = this.#isSelected(change, change.before);
@@ -63,7 +63,7 @@ export class Selection {
     return [...new Set([...before, ...defined])].filter((id) => !selected.includes(id));
   }
 
-  /** The type of an event in a batch that only a newer release knows, and may select. Warns of older types. */
+  /** Finds an event type in a batch that only a newer release defines and may select. Warns of removed types. */
   newerEventIn({ events, offset }: AnyBatch, ignored: readonly string[]): string | undefined {
     const ids = this.#wantsEvents ? omittedFrom(events)?.typeIds : undefined;
     const { releases } = this.#parts.settings;
@@ -110,7 +110,7 @@ export class Selection {
     this.#parts.settings.warn('CopyOutdated', { holder: this.#label }, message);
   }
 
-  /** The types that only earlier releases have defined, unless the reader selects all. */
+  /** The initial ignore list: the event types of this and earlier releases, if the reader lists its `events`. */
   #formerEvents(): readonly string[] {
     const { releases } = this.#parts.settings;
     if (releases === undefined || this.#options.events === undefined) return [];
@@ -118,7 +118,7 @@ export class Selection {
   }
 
   #warnOfRelease(table: string, what: string): void {
-    // A reader of some kinds of changes keeps no copy.
+    // A reader that filters by `kinds` cannot be keeping a copy.
     if (this.#options.kinds !== undefined) return;
     const message = (): string =>
       `a release ${what} the table ${table}, and ${show(this.#label)} does not get that as changes. If it keeps a ` +
@@ -137,7 +137,7 @@ export class Selection {
   }
 }
 
-/** A filter that takes its argument for the row would select nothing. */
+/** Wraps a change to throw if `where` mistakes it for a row, which would silently select nothing. */
 function checked(change: AnyChange): AnyChange {
   return new Proxy(protect(change), {
     get(target, name) {

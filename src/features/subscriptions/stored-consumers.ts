@@ -10,7 +10,7 @@ import { isOfSubscription } from './checkpoint.js';
 import { consumerAdmin, type ConsumerAdmin } from './consumer-admin.js';
 
 /**
- * The consumers of a log without a store. To change those of a log that is not shared, the caller must be its writer.
+ * Manages a log's consumers without opening a store. Unless the log is shared, only its writer may change them.
  *
  * @example
  * ```ts ignore it needs a log
@@ -49,7 +49,7 @@ function ownPositions(log: ReadableLog, storage: PositionStore): EditablePositio
   };
 }
 
-/** The head does not count here, since other processes move it. Only subscriptions outlast a failover. */
+/** Positions are not checked against the head, which other processes move. Only subscriptions survive a failover. */
 function sharedPositions(log: BlockReader, storage: BlockPositions): EditablePositions {
   const checked = (position: ConsumerPosition): ConsumerPosition =>
     position.lineage === log.lineage || isOfSubscription(position) ? position : { ...position, status: 'invalid' };

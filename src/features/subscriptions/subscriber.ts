@@ -17,31 +17,31 @@ import { closedEarlyError, leaseLostError } from './subscription-reports.js';
 import { firstPosition, locateStart, type SubscriptionSettings } from './subscription-settings.js';
 import type { AnyMessage } from './subscription-types.js';
 
-/** Delays an end that repeats, so that `retry()` and `repeat()` without a delay do not take a whole core. */
+/** Delays a repeated error or completion, so that `retry()` and `repeat()` without a delay do not spin. */
 const REPEAT_MS = 100;
 
-/** On a shared log, another process takes over at once, so `close` waits longer for a slow handler, in ms. */
+/** How long `close` waits for an ack on a shared log, in ms. It is longer because another process takes over next. */
 const SHARED_PAUSE_MS = 5000;
 
 export interface SubscriptionHost {
   readonly parts: SubscriptionParts;
   readonly store: SubscribedStore;
-  /** True if others write its batches. */
+  /** True if other processes write the store's batches. */
   readonly canLag: boolean;
-  /** Of a store that writes to a log. */
+  /** Set only if the store writes to a log. */
   readonly durable?: DurableSubscribers;
-  /** The same, for a subscription with a name. */
+  /** Stores the position. Set only for a named subscription on a store that writes to a log. */
   readonly registry?: Pick<ConsumerRegistry, 'claim'>;
 }
 
-/** What the subscribers of one Observable share. All but `settings` is what a name would keep. */
+/** State shared by the subscribers of one Observable. It holds the position of an unnamed subscription. */
 export interface Source extends SubscriptionHost, Attempts {
   readonly settings: SubscriptionSettings;
   readonly readers: Readers;
   readonly relay: Relay<Delivery> | undefined;
-  /** The newest subscriber. Undefined if subscribers do not continue where the last one has ended. */
+  /** The newest subscriber. Undefined unless each subscriber resumes from the previous one's position. */
   latest?: ChangeSubscriber;
-  /** Where the first one has begun. */
+  /** The position at which the first subscriber started. */
   first?: Position;
   remembered?: Remembered;
 }
@@ -68,7 +68,7 @@ export class ChangeSubscriber {
 
   async run(): Promise<void> {
     const { parts, settings, durable, reports, readers } = this.#source;
-    // Completing ends `retry`. Only the first subscriber of a store that has closed meanwhile gets what remains.
+    // A closed store completes the stream, which ends `retry`. Only a first, non-durable subscriber gets the rest.
     if (settings.isDurable ? this.#isStoreClosing : !parts.streams.isOpen && readers.count > 0) {
       if (!settings.isDurable)
         reports.stuck('completes without the rest, since its store has closed before this attempt');
@@ -85,7 +85,7 @@ export class ChangeSubscriber {
       if (settings.isDurable) durable?.add(this);
       for (let term = await claim.nextTerm(); term !== undefined && !this.#isOver; term = await claim.nextTerm()) {
         if (!term.ending.aborted) await this.#deliver(term);
-        // An operator has moved the position, so the next term must not continue behind this one.
+        // An operator may have moved the position, so the next term must not resume from this delivery.
         if (term.ending.aborted && !this.isEnded) delete this.#source.relay?.reader;
       }
       if (!this.#isClosing && this.#end()) this.#sink.complete();
@@ -101,7 +101,7 @@ export class ChangeSubscriber {
     if (this.#end() && this.isWorking) this.#source.reports.onAbandoned(this.#emitter!.oldestUnacked!);
   }
 
-  /** Emits no more, and lets the subscriber handle what it has got. Does not wait unless `isWorking`. */
+  /** Stops emitting, and ends the stream. If `isWorking`, it first waits for the outstanding acknowledgements. */
   async close(): Promise<void> {
     this.#isClosing = true;
     const isContested = this.#source.store.sync !== undefined && !this.isEnded;
@@ -109,12 +109,12 @@ export class ChangeSubscriber {
     const unacked = this.#emitter?.unacked ?? 0;
     if (!this.#end()) return;
     if (this.#storeFailure !== undefined) return this.#sink.error(this.#storeFailure);
-    // Only an error makes operators drop the messages that they have buffered, and which the next owner gets.
+    // The next owner gets the unacknowledged messages, and only an error makes RxJS operators drop them here.
     if (unacked > 0) this.#sink.error(closedEarlyError(this.#source.settings, unacked));
     else this.#sink.complete();
   }
 
-  /** A subscriber that comes after the failure finds a closed store, so that `retry` ends. */
+  /** The store's failure, unless it predates this subscriber, which then completes so that `retry` ends. */
   get #storeFailure(): MemoirError | undefined {
     return this.#isAfterFailure ? undefined : this.#source.parts.feed.failure;
   }
@@ -148,7 +148,7 @@ export class ChangeSubscriber {
     const { parts, settings, remembered } = source;
     let stamp = parts.log.stamp();
     const onProgress = ({ offset, position }: Mark): void => {
-      // The offset belongs to a history that is gone.
+      // An offset from a replaced history must not be saved.
       if (stamp.hasDiverged) return;
       term.advance(offset, position);
       source.reports.position = offset;
@@ -175,7 +175,7 @@ export class ChangeSubscriber {
     if (this.#storeFailure !== undefined) throw this.#storeFailure;
   }
 
-  /** The handler may have overwritten what a successor has written. */
+  /** Reports a late ack if its handler may have overwritten rows that the next subscriber wrote. */
   #onLateAck(term: ConsumerTerm, { marker, changes }: Content): void {
     const { parts, store, settings, reports, owner } = this.#source;
     // A successor in another process may have newer rows than this store, or another release.
@@ -186,7 +186,7 @@ export class ChangeSubscriber {
     else if (settings.initial && !settings.hasAfter && store.sync !== undefined) reports.onAckAfterClose();
   }
 
-  /** Returns false if it has ended before. */
+  /** Returns false if the subscriber had already ended. */
   #end(): boolean {
     if (this.isEnded) return false;
     this.isEnded = true;

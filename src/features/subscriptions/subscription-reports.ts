@@ -8,34 +8,34 @@ import type { Content } from './ack-window.js';
 import type { SubscriptionSettings } from './subscription-settings.js';
 import type { Extra } from './subscription-types.js';
 
-/** The batches after a position were `replaced` by others, or are `deleted`; or the rows before it are `unsure`. */
+/** Why a position is unusable: later batches were `replaced` or `deleted`, or the copy is unverified (`unsure`). */
 export type Loss = 'replaced' | 'deleted' | 'unsure';
 
 /** The number of attempts without progress that causes a warning. */
 const REPEATS = 3;
 
-/** The attempts that have failed since a message of the same kind was last handled, and when the first did. */
+/** The number of consecutive attempts that failed without progress, and the time of the first. */
 interface Failures {
   count: number;
   since: number;
-  /** The oldest message that the last of them has not acknowledged. */
+  /** The oldest unacknowledged message of the last attempt. */
   message?: Unacked;
 }
 
 type Unacked = Pick<Content, 'offset'> & { readonly load?: string | undefined };
 
-/** The warnings of a name or an Observable, across its subscriptions: `retry` hides their errors. */
+/** Issues the warnings for one name or Observable. It spans all attempts, because `retry` hides their errors. */
 export class Reports {
-  /** The offset up to which all is acknowledged; undefined until the subscription has found its start. */
+  /** The offset up to which all messages are acknowledged; undefined until the subscription has found its start. */
   position: number | undefined;
   readonly #parts: StoreParts;
   readonly #settings: SubscriptionSettings;
-  /** Counted separately: a subscriber without a name completes a load between its failures at batches. */
+  /** Loads count separately: an unnamed subscriber reloads on each retry, which must not count as progress. */
   readonly #failures: Record<'load' | 'batch', Failures> = {
     load: { count: 0, since: 0 },
     batch: { count: 0, since: 0 },
   };
-  /** True if the last attempt has ended with an error of memoir. */
+  /** True if memoir ended the last attempt with an error. */
   #hasFailed = false;
   #isResetUnread = false;
 
@@ -54,7 +54,7 @@ export class Reports {
     }
   }
 
-  /** The subscriber has left before it has acknowledged all messages. */
+  /** Called when a subscriber unsubscribes with unacknowledged messages. */
   onAbandoned({ offset, load }: Unacked): void {
     const failures = this.#failures[load === undefined ? 'batch' : 'load'];
     failures.message = { offset, load };
@@ -62,7 +62,7 @@ export class Reports {
     this.#isResetUnread = false;
   }
 
-  /** Returns true if the last attempt has failed, too. */
+  /** Returns true if the previous attempt also failed. */
   onFailed(error: unknown): boolean {
     const isRepeated = this.#hasFailed;
     if (isRepeated) this.stuck(`fails again: ${messageOf(error)}`);
@@ -70,9 +70,9 @@ export class Reports {
     return isRepeated;
   }
 
-  /** The position has moved over a message. */
+  /** Called when an acknowledgement advances the position. */
   onAcknowledged({ marker, load }: Extra): void {
-    // A handler may acknowledge before it applies.
+    // The warning waits for the next message, because a handler may acknowledge a reset before reading it.
     if (this.#isResetUnread && marker !== 'reset') this.#warnOfUnreadReset();
     if (load === undefined || marker === 'loaded') this.#failures[load === undefined ? 'batch' : 'load'].count = 0;
     this.#hasFailed = false;
@@ -138,7 +138,7 @@ export class Reports {
     this.#warn('EnvironmentDiffers', `waits, because ${mismatch}`);
   }
 
-  /** The fields of a reset, which notice if the subscriber reads neither. */
+  /** Wraps the fields of a reset in getters, to detect a subscriber that reads neither `marker` nor `tables`. */
   watched({ tables, load }: { readonly tables: readonly string[]; readonly load: string }): Extra {
     this.#isResetUnread = true;
     const read = <A>(value: A): A => {
@@ -166,7 +166,7 @@ export class Reports {
     this.#warnAt('SubscriptionStuck', what, undefined);
   }
 
-  /** Names the offset of the message that holds the subscription up, or else that of the next batch. */
+  /** Warns with the offset of the blocking message, or of the next batch if there is none. */
   #warnAt(reason: WarningReason, what: string, message: Unacked | undefined): void {
     const offset = message?.offset ?? (this.position === undefined ? undefined : this.position + 1);
     if (offset === undefined) return this.#warn(reason, what);
@@ -186,7 +186,7 @@ export class Reports {
   }
 }
 
-/** For a subscriber that needs batches, and not only rows. */
+/** The error for a subscriber that needs lost batches, which reloading its rows cannot replace. */
 export function lostHistoryError(
   parts: StoreParts,
   { name, label: holder, initial, hasAfter }: SubscriptionSettings,

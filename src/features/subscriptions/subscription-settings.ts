@@ -14,12 +14,12 @@ export type AnyChangesOptions = AnyStreamOptions & AnySubscriptionOptions;
 /** The checked options of a subscription. */
 export interface SubscriptionSettings {
   readonly name: string | undefined;
-  /** For warnings, `stats()` and `holders()`. */
+  /** Identifies the subscription in warnings, `stats()` and `holders()`. */
   readonly label: string;
   readonly initial: boolean;
-  /** True if the subscriber keeps the position. */
+  /** True if the subscriber stores its own position, and passes it as `after`. */
   readonly hasAfter: boolean;
-  /** True if another process can continue at its position. */
+  /** True if the position is stored, so that another process can continue from it. */
   readonly isDurable: boolean;
   readonly after: AnySubscriptionOptions['after'];
   readonly maxUnacked: number;
@@ -28,11 +28,11 @@ export interface SubscriptionSettings {
   readonly progressEvery: number;
   readonly limit: HoldLimit;
   readonly selection: Selection;
-  /** False if rows that are loaded again make up for batches that are lost. */
+  /** False if reloading the rows makes up for lost batches. */
   readonly needsBatches: boolean;
-  /** True if acknowledgements out of order are a sign of a wrong copy. */
+  /** True if out-of-order acknowledgements cause a warning, because the copy may then be wrong. */
   readonly needsOrder: boolean;
-  /** `locateStart` replaces a Date in it. */
+  /** The stream options. They are mutable because `locateStart` replaces a Date in `from` with an offset. */
   stream: AnyStreamOptions;
 }
 
@@ -49,7 +49,7 @@ const OPTIONS = [
 
 export function isSubscription(options: unknown): boolean {
   if (typeof options !== 'object' || options === null) return false;
-  // `after` is undefined until a position is saved.
+  // The keys are tested, not their values, because `after` is undefined until a position is saved.
   return 'name' in options || 'initial' in options || 'after' in options;
 }
 
@@ -105,7 +105,7 @@ export async function locateStart({ streams }: ProjectionParts, settings: Subscr
   try {
     from = await streams.locate(date);
   } catch (error) {
-    // Batch 1 is gone then, too. That matters only to a subscriber without a position.
+    // If the date is compacted, so is batch 1. Starting there fails only a subscriber without a saved position.
     if (!isCompacted(error)) throw error;
   }
   settings.stream = { ...settings.stream, from };

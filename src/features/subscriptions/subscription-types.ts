@@ -9,18 +9,18 @@ export type SavedPosition = string | null | undefined;
 interface SubscriptionFields extends Pick<FollowOptions, 'holdLimit'> {
   /**
    * The log stores the position under this name, so that the subscription continues after a restart. One subscriber at
-   * a time has the name, also among several processes. Needs a store from `openStore` that can write. If the owner
+   * a time owns the name, even across processes. Needs a store from `openStore` that can write. If the owner
    * may have lost the name while messages wait for their `ack`, it fails with `Conflict` and the reason `LeaseLost`.
-   * That makes `concatMap` drop them, and `retry` waits for the next turn.
+   * That makes `concatMap` drop them, and `retry` waits until the name is free again.
    */
   readonly name?: string;
   /**
-   * The subscriber keeps a copy of the rows. It first gets the present rows, and gets them again whenever changes alone
-   * cannot keep the copy right. `where` then selects rows: it sees each as an insert, and a row that no longer matches
+   * The subscriber keeps a copy of the rows. It first gets the current rows, and gets them again whenever changes alone
+   * cannot keep the copy correct. `where` then selects rows: it sees each as an insert, and a row that stops matching
    * arrives as a deletion. `from` applies only to events. Default: false.
    *
    * A load comes in chunks of up to 500 rows of one table. Its `reset` and its `loaded` each come alone: after all
-   * earlier acknowledgements, and before any later message. An interrupted load begins again. Each table is loaded from
+   * earlier acknowledgements, and before any later message. An interrupted load restarts. Each table is loaded from
    * one state, but can be ahead of the others until the subscriber has caught up. A new name in `tables` loads that
    * table, and the tables of a store from `project` are loaded whenever it starts. Without `tables`, a reset also names
    * the tables that the store no longer has.
@@ -32,16 +32,16 @@ interface SubscriptionFields extends Pick<FollowOptions, 'holdLimit'> {
   readonly initial?: boolean;
   /**
    * Continues after the message with this `position`, which you have saved together with its changes. A function is
-   * called whenever the subscription begins again, as after `retry`. A store that is behind the position waits for it.
+   * called whenever the subscription restarts, as after `retry`. A store that is behind the position waits for it.
    * In a cluster, a position from one node is valid on all.
    */
   readonly after?: SavedPosition | (() => SavedPosition | PromiseLike<SavedPosition>);
   /**
-   * The most messages that wait for their `ack`, or for that of an earlier one. Default: 1,000. Besides, at most 16 MiB
-   * of batches or 64 chunks of rows wait.
+   * The maximum number of messages in flight, counted from the oldest unacknowledged one. Default: 1,000. They are
+   * also limited to 16 MiB of batches or 64 chunks of rows.
    */
   readonly maxUnacked?: number;
-  /** Ends the warning about changes of one row that are acknowledged out of order. Default: false. */
+  /** Disables the warning about changes to one row that are acknowledged out of order. Default: false. */
   readonly anyOrder?: boolean;
   /** `onError` gets a warning if the subscription makes no progress for this many ms. Default: 30,000. */
   readonly ackWaitMs?: number;
@@ -68,27 +68,27 @@ export type SubscriptionOptions<
   Time = never,
 > = Omit<StreamOptions<S, N, M, Time>, 'erasures'> &
   SubscriptionFields & {
-    /** Ends the warning that a subscription without `initial` does not get the rows that an erasure removes. */
+    /** Disables the warning that a subscription without `initial` is not told which rows an erasure removes. */
     readonly erasures?: 'handled';
   } & ({ readonly name: string } | { readonly initial: boolean } | { readonly after: SubscriptionFields['after'] });
 
 interface MessageFields {
   /** The id of the log. */
   readonly lineage: string;
-  /** Pass it as `after` to continue behind this message. */
+  /** Pass this as `after` to resume with the next message. */
   readonly position: string;
-  /** The `position` of the message before, or what `after` has returned. Save the new one only in place of this. */
+  /** The previous message's `position`, or the result of `after`. Save `position` only if this is the saved one. */
   readonly previous: string | undefined;
-  /** Says that the message is handled. Call it for every message. Further calls move nothing. */
+  /** Marks the message as handled. Call it for every message. Repeated calls do not move the position. */
   readonly ack: () => void;
 }
 
-/** What tells the kinds of messages apart. */
+/** The fields that distinguish the kinds of messages. */
 type MessageKind<N extends string> =
   | {
       readonly marker?: undefined;
       readonly tables?: undefined;
-      /** Set if the changes are not those of a transaction, but insert rows of the state at `offset`: the load's id. */
+      /** The id of the load, if this is a chunk of rows. Its changes then insert rows of the state at `offset`. */
       readonly load?: string;
     }
   | LoadMarker<'reset', N>
@@ -97,15 +97,15 @@ type MessageKind<N extends string> =
   | PlainMarker<'progress'>;
 
 interface LoadMarker<M, N> {
-  /** `reset`: delete all rows of the tables from the copy; their present rows follow. `loaded`: those were all. */
+  /** `reset`: empty these tables in the copy; their current rows follow. `loaded`: all rows have been sent. */
   readonly marker: M;
   readonly tables: readonly N[];
-  /** The id of the load, which all its messages have. */
+  /** The id shared by all messages of the load. */
   readonly load: string;
 }
 
 interface PlainMarker<M> {
-  /** `caughtUp`: you have handled all that the store had. `progress`: only the position has changed. */
+  /** `caughtUp`: you have handled every batch so far. `progress`: only the position has changed. */
   readonly marker: M;
   readonly tables?: undefined;
   readonly load?: undefined;

@@ -12,7 +12,7 @@ import { Reports } from './subscription-reports.js';
 import { subscriptionSettings, type AnyChangesOptions } from './subscription-settings.js';
 import type { AnyMessage } from './subscription-types.js';
 
-/** The key of an internal option of `changes`: the registry of a name whose position the store does not keep. */
+/** The key of an internal option of `changes`: a registry that keeps the position outside the store. */
 export const REGISTRY = Symbol('registry');
 
 interface InternalOptions extends AnyChangesOptions {
@@ -23,11 +23,11 @@ interface InternalOptions extends AnyChangesOptions {
 /** `changes` with `name`, `initial` or `after`. @throws `OptionInvalid`, `EventUnknown`, `StoreClosed` */
 export function subscription(host: SubscriptionHost, given: AnyChangesOptions): Observable<AnyMessage> {
   const { [RELAY]: handover, [REGISTRY]: registry, ...options } = given as InternalOptions;
-  // That registry outlives the store, so it knows where to continue.
+  // An external registry outlives the store and keeps the position, so it needs no handover.
   const relay = registry === undefined ? handover : undefined;
   if (relay?.reader !== undefined) delete options.from;
   const { parts, durable } = host;
-  // `retry` calls `changes` again if that is within `defer`.
+  // Inside `defer`, `retry` calls `changes` again after the store has closed. Completing ends that loop.
   if (durable?.isClosed === true && durable.attempts.has(options.name!))
     return new GuardedObservable(parts.settings.onError, (sink) => sink.complete());
   const settings = subscriptionSettings(parts, options);

@@ -9,7 +9,7 @@ import type { Selection } from './selection.js';
 
 const CHUNK_ROWS = 500;
 
-/** Reads the rows of tables from the present state, in chunks, while writes go on. The caller must close it. */
+/** Reads the current rows of tables in chunks, without blocking writes. The caller must close it. */
 export class TableLoad {
   readonly id = platform.lineage();
   readonly offset: number;
@@ -17,7 +17,7 @@ export class TableLoad {
   readonly #parts: ProjectionParts;
   readonly #view: PinnedView;
   readonly #stamp: HistoryStamp;
-  /** The tables that are not read to their end. */
+  /** The tables that have not been fully read. */
   readonly #remaining: string[];
   readonly #stopListening: () => void;
 
@@ -42,12 +42,12 @@ export class TableLoad {
     retention.onTrim.add(this.#limitPin);
   }
 
-  /** True if the rest must not or cannot be read: after an erasure or a rebuild, a restore, or too many writes. */
+  /** True if an erasure, a rebuild, a restore or too many writes have invalidated the load. */
   get isInterrupted(): boolean {
     return !this.#view.isOpen || this.#stamp.wasRestored;
   }
 
-  /** The selected rows as inserts. A chunk is empty while too few rows match: the caller can pause then. */
+  /** Yields the selected rows as inserts. If few rows match, it yields empty chunks so that the caller can pause. */
   *chunks(selection: Selection): Generator<readonly AnyChange[]> {
     for (; this.#remaining.length > 0; this.#remaining.shift()) {
       const name = this.#remaining[0]!;
@@ -72,7 +72,7 @@ export class TableLoad {
     this.#view.close();
   }
 
-  /** Beyond `pinnedBytesMax`, writes would fail. */
+  /** Aborts the load before its view pins `pinnedBytesMax`, which would make writes fail. */
   readonly #limitPin = (): void => {
     const { retention, settings } = this.#parts;
     if (retention.pinnedBytesFrom(this.offset) > settings.pinnedBytesMax / 2) this.close();

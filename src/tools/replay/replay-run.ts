@@ -66,7 +66,7 @@ export class ReplayRun {
     return last;
   }
 
-  /** The difference of the final states. The store may still have had expired rows, which it deletes in portions. */
+  /** Compares the final states. Expired rows are ignored, because the store deletes them gradually. */
   async #differentRows(): Promise<readonly AnyChange[]> {
     const { link, onto, signal } = this.#settings;
     const { changes } = await readFork(link, { origin: onto.origin.offset, withEvents: false, signal });

@@ -14,9 +14,9 @@ import type { ReplayTarget } from './running/replay-target.js';
 import { batchToMerge } from './running/undos.js';
 import type { Obstacle, Rerun } from './sources/command-source.js';
 
-/** What has become of a batch of the store. */
+/** The result of replaying one batch of the store. */
 export interface Repeated {
-  /** Its command, which has run again or could not. Undefined if it has none. */
+  /** The batch's command, or the reason why it could not run. Undefined if the batch has no command. */
   readonly command: Rerun | Obstacle | undefined;
   /** Undefined if the batch is part of an upgrade that the fork has run by itself. */
   readonly replayed: Replayed | undefined;
@@ -45,7 +45,7 @@ export class ReplayStep {
     this.warnings = new Warnings(target);
   }
 
-  /** It waits only before it commits, so a caller that cannot wait may drop the steps, and repeat the batch later. */
+  /** Yields only before committing, so a synchronous caller can abandon the steps and retry the batch later. */
   *repeat(original: AnyBatch): Steps<Repeated> {
     const found = yield* settled(this.#settings.source.commandOf(original));
     this.warnings.checkBatch(original);
@@ -91,7 +91,7 @@ export class ReplayStep {
     return isExcluded;
   }
 
-  /** Callbacks must not be able to change the log. */
+  /** Protects a batch before a callback gets it, so that the callback cannot modify the log. */
   #handOut(batch: AnyBatch): AnyBatch {
     return handOutBatch(batch, this.#target.parts.settings.development);
   }

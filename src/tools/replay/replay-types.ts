@@ -13,7 +13,7 @@ import type { User } from '../../features/sessions/caller.js';
 
 /** Options of `replay`. */
 export interface ReplayOptions<S extends Tables, E extends EventSchemas = NoEvents> {
-  /** A fork of the store. The replay begins after the moment of the fork, or where its last replay has ended. */
+  /** A fork of the store. The replay starts at the fork point, or where the fork's last replay ended. */
   readonly onto: Fork<S, E>;
   /** All commands of the program, with the handlers to try. */
   readonly commands: NoInfer<Commands<S, E>>;
@@ -21,18 +21,18 @@ export interface ReplayOptions<S extends Tables, E extends EventSchemas = NoEven
   readonly to?: number | Date;
   /** For the store of a state machine: the entries of its replicated log, in order. Earlier ones are skipped. */
   readonly entries?: Iterable<Entry> | AsyncIterable<Entry>;
-  /** What is meant to differ, and is not compared: tables, event types and their fields, such as `orders.total`. */
+  /** Tables, event types or fields, such as `orders.total`, that are expected to differ and are not compared. */
   readonly ignore?: readonly string[];
   /** Returns true for the batch of a command that must not run again. Its original changes are merged. */
   readonly exclude?: (batch: Batch<S, E>) => boolean;
-  /** How many numbers of `nextId` the store can draw before it reaches those that the replay adds; 0 by default. */
+  /** How many `nextId` values to leave free for the store, below any extra ids of the replay; 0 by default. */
   readonly idGap?: number;
   /**
    * Decides a conflict between the fork (`ours`) and a batch that is merged (`theirs`), as in `merge`. Without a
    * decision, the values of the batch win, and the conflict is reported.
    */
   readonly resolve?: (conflict: MergeConflict<S, E>, batch: Batch<S, E>) => ReturnType<ResolveConflict<S, E>>;
-  /** The most items in each list of the report; 100 by default. The counts are always complete. */
+  /** The maximum length of each list in the report; 100 by default. The counts are always complete. */
   readonly listMax?: number;
   /** Called with every difference, also beyond `listMax`. If it returns a promise, the replay waits for it. */
   readonly onDifference?: (difference: ReplayDifference<S, E>) => unknown;
@@ -42,13 +42,13 @@ export interface ReplayOptions<S extends Tables, E extends EventSchemas = NoEven
   readonly signal?: Abort;
 }
 
-/** What has become of commands in a replay. */
+/** The number of commands in a replay, by result. */
 export interface CommandCounts {
-  /** Those that ran again. */
+  /** Commands that ran again. */
   readonly replayed: number;
-  /** Those of them whose outcome, changes or events differ. */
+  /** Replayed commands whose outcome, changes or events differ. */
   readonly different: number;
-  /** Those that could not run again, and whose changes were merged. */
+  /** Commands that could not run again, so their original changes were merged. */
   readonly merged: number;
 }
 
@@ -56,43 +56,43 @@ export interface CommandCounts {
 export interface ReplayCounts extends CommandCounts {
   /** The merged commands whose name, version or input `commands` cannot read. */
   readonly unsupported: number;
-  /** The merged batches, with or without a command, that had conflicts or did something else in the fork. */
+  /** The merged batches, with or without a command, that had conflicts or a different result in the fork. */
   readonly differentBatches: number;
 }
 
-/** How far a replay is. */
+/** The argument of `onProgress`. */
 export interface ReplayProgress {
   /** The offsets of the first and the last batch of the range. */
   readonly from: number;
   readonly to: number;
-  /** The last batch that is done. */
+  /** The offset of the last replayed batch. */
   readonly offset: number;
   readonly counts: ReplayCounts;
 }
 
 /** The result of `replay`. Its lists end after `listMax` items. */
 export interface ReplayReport<S extends Tables, E extends EventSchemas = NoEvents> {
-  /** `untested` if nothing differs, but no command has run, or one could not for a field of the user. */
+  /** `untested` if nothing differs, but no command ran, or a command needed a user field that was not recorded. */
   readonly verdict: 'same' | 'different' | 'untested';
   /** The offsets of the first and the last batch of the range. */
   readonly from: number;
   readonly to: number;
   /** `rows` counts the rows in which the final states differ. */
   readonly counts: ReplayCounts & { readonly rows: number };
-  /** The counts for each name of a command. */
+  /** The counts by command name. */
   readonly commands: Readonly<Record<string, CommandCounts>>;
   readonly differences: readonly ReplayDifference<S, E>[];
   /** The commands that could not run again. */
   readonly merged: readonly MergedCommand[];
-  /** What the verdict does not cover, by command and cause. It is complete, and missing if there is nothing. */
+  /** What the verdict does not cover, by command and cause. The list is never truncated, and is absent if empty. */
   readonly skipped?: readonly Skipped[];
   /** The difference of the final states: `before` is the row of the store at `to`, and `after` that of the fork. */
   readonly rows: readonly Change<S>[];
-  /** The first of each kind, in all replays onto this fork. */
+  /** The first warning of each kind, across all replays onto this fork. */
   readonly warnings: readonly ReplayWarning[];
 }
 
-/** Something as it was in the store, and as it is in the fork. */
+/** A value from the store, and its counterpart in the fork. */
 export interface OriginalAndReplayed<A> {
   readonly original: A;
   readonly replayed: A;
@@ -106,7 +106,7 @@ export interface ReplayedCommand {
   readonly user: User | undefined;
 }
 
-/** A batch that has done something else in the fork than in the store. */
+/** A batch whose result in the fork differs from its result in the store. */
 export interface ReplayDifference<S extends Tables, E extends EventSchemas = NoEvents> {
   /** The offset, time and `meta` of the batch in the store. */
   readonly offset: number;
@@ -124,7 +124,7 @@ export interface ReplayDifference<S extends Tables, E extends EventSchemas = NoE
   readonly conflicts: readonly MergeConflict<S, E>[];
 }
 
-/** The two changes of one row. That of a side which has left the row alone is undefined. */
+/** The original and the replayed change to one row. A side that did not change the row is undefined. */
 export type ChangeDifference<S extends Tables> = OriginalAndReplayed<Change<S> | undefined>;
 
 /**

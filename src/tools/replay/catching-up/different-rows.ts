@@ -8,7 +8,7 @@ export class DifferentRows {
   readonly #byRow: Map<string, AnyChange>;
   readonly #edits: readonly AnyChange[];
 
-  /** @param edits the last part of `changes`, which is set aside until `list` */
+  /** @param edits the manual edits included in `changes`; they are reverted here, and reapplied by `list` */
   constructor(changes: readonly AnyChange[], edits: readonly AnyChange[]) {
     this.#byRow = new Map(changes.map((change) => [idOf(change), change]));
     this.#edits = edits;
@@ -28,7 +28,7 @@ export class DifferentRows {
     }
   }
 
-  /** The edit of a row that has changed since remains a second change of it, so that the merge finds their conflict. */
+  /** If a row changed after a manual edit, the edit stays a separate change, so the merge detects the conflict. */
   list(): readonly AnyChange[] {
     const isOvertaken = (edit: AnyChange): boolean =>
       !equalRows((this.#byRow.get(idOf(edit)) ?? { after: edit.before }).after, edit.before);

@@ -16,16 +16,16 @@ import { programChanges, programTableChanges } from '../running/program-changes.
 import type { ReplayTarget } from '../running/replay-target.js';
 import { DifferentRows } from './different-rows.js';
 
-/** This many batches may be left for `finish`, which blocks the process. */
+/** The number of batches that may be left for `finish`, which blocks the process. */
 const REST_MAX = 100;
 
-/** Without `catchUp`, `later` stands for all that a command does otherwise, and the merge finds its own conflicts. */
+/** The warnings kept without `catchUp`. `later` covers every differing command, and the merge detects conflicts. */
 const KINDS_WITHOUT_CATCH_UP = new Set<ReplayWarning['kind']>(['later', 'skipped', 'id', 'upgrade', 'undo']);
 
-/** Lets a merge go on with a replay, under the same options. */
+/** Lets a merge replay the batches committed since the replay, with the same options. */
 export function replayLaterWith(target: ReplayTarget, settings: ReplaySettings): ReplayLater {
   return async (theirs, { catchUp, signal }) => {
-    // Later commands must not see the edits by hand. A refund would count twice there, beside the mended events.
+    // Manual edits are hidden from later commands, which would otherwise count both a refund and the corrected events.
     const edits = catchUp ? await editsOf(target, signal) : undefined;
     const copy = await target.copy(signal);
     const { signal: _, ...rest } = settings;
@@ -47,7 +47,7 @@ class LaterReplay implements LaterBatches {
   readonly #theirs: ForkChanges;
   readonly #rows: DifferentRows | undefined;
   readonly #signal: Abort | undefined;
-  /** What `finish` could not wait for. */
+  /** A load that the synchronous `finish` started. The next `read` awaits it. */
   #loading: unknown;
 
   /** @param edits undefined if later commands are only checked */
@@ -79,7 +79,7 @@ class LaterReplay implements LaterBatches {
       if (batch === undefined) return false;
       const { done, value } = this.#repeat(link.convert(batch)).next();
       if (done === true) continue;
-      // If it fails, so does the next read.
+      // A failed load is ignored here, because the next read reports it.
       this.#loading = Promise.allSettled([value]);
       return false;
     }
@@ -107,7 +107,7 @@ class LaterReplay implements LaterBatches {
     this.#target.link.close();
   }
 
-  /** Goes on while it gains on the store. */
+  /** Replays batches until the backlog is small or stops shrinking. */
   *#read(): Steps<void> {
     const { link } = this.#target;
     const { retained } = link.parent;
@@ -130,11 +130,11 @@ class LaterReplay implements LaterBatches {
     const repeated = yield* this.#step.repeat(original);
     if (this.#rows === undefined) return this.#checkSame(original, repeated);
     this.#rows.apply('before', programTableChanges(parts, original));
-    // Rows may have expired in batches of their own.
+    // The fork may have committed extra batches to delete expired rows.
     for (const batch of parts.retained.read(first)) this.#rows.apply('after', programTableChanges(parts, batch));
   }
 
-  /** Values before a change count, too: a merge by field cannot see that a field was set to its old value again. */
+  /** Warns if a batch differs, even in `before`: a merge by field cannot see a field being reset to its old value. */
   #checkSame(original: AnyBatch, { command, replayed }: Repeated): void {
     const { parts } = this.#target;
     const isUndo = 'undoes' in original.meta;

@@ -4,11 +4,11 @@ import { groupBy } from '../../../platform/collections/maps.js';
 
 export interface AdditionalEvents {
   readonly certain: readonly AnyEvent[];
-  /** A type of which there are more events, if nobody can tell which of them are new. */
+  /** An event type that the replay emitted more often, where the new events cannot be identified. */
   readonly uncertain: string | undefined;
 }
 
-/** An event with a corrected amount is not additional: to emit it would be a second mail. */
+/** Finds the events that only the replay emitted. Corrected events are excluded, or their effects would run twice. */
 export function additionalEvents(original: readonly AnyEvent[], replayed: readonly AnyEvent[]): AdditionalEvents {
   const certain = new Set<AnyEvent>();
   let uncertain: string | undefined;

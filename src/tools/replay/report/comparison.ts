@@ -11,7 +11,7 @@ import type { OriginalAndReplayed } from '../replay-types.js';
 
 export type ChangePair = OriginalAndReplayed<AnyChange | undefined>;
 
-/** Decides whether the store and the fork have done the same. */
+/** Compares the results of the store with those of the fork. */
 export class Comparison {
   readonly #ignored: ReadonlySet<string>;
 
@@ -40,7 +40,7 @@ export class Comparison {
     return backwards.length === 0 && this.differentChanges(a, b).length === 0;
   }
 
-  /** Positions do not count: one missing event would shift all later ones. */
+  /** Ignores stream positions, because one missing event would shift all later ones. */
   sameEvents(original: readonly AnyEvent[], replayed: readonly AnyEvent[]): boolean {
     const isCompared = ({ type }: AnyEvent): boolean => !this.#ignored.has(type);
     const first = original.filter(isCompared);
@@ -50,18 +50,18 @@ export class Comparison {
     return first.length === second.length && first.every(isSame);
   }
 
-  /** True if the fork has only ignored differences from the row that a merged batch has found. */
+  /** True if the fork's row differs from the merged batch's base row only in ignored fields. */
   ignoresConflict({ table, base, ours }: AnyConflict): boolean {
     return this.sameRow(table, base, ours);
   }
 
-  /** @param name of a table or an event type */
+  /** @param name the name of a table or an event type */
   sameRow(name: string, a: Row | undefined, b: Row | undefined): boolean {
     if (this.#ignored.has(name) || equalPlain(a, b)) return true;
     return a !== undefined && b !== undefined && this.#differentFields(name, a, b).length === 0;
   }
 
-  /** A field that neither side has written does not count: an earlier command has made it differ. */
+  /** Ignores fields that neither side wrote, because an earlier command caused those differences. */
   #sameChange({ original, replayed }: ChangePair): boolean {
     const { table, before, after } = (original ?? replayed)!;
     if (original === undefined || replayed === undefined) return this.sameRow(table, before, after);
@@ -82,7 +82,7 @@ export class Comparison {
 /** Ignores nothing. */
 export const EXACT = new Comparison([]);
 
-/** Messages do not count. @param hasAnswer false if the log lacks the original value or data */
+/** Ignores error messages. @param hasAnswer false if the log lacks the original value or data */
 export function sameOutcome(original: RecordedOutcome, replayed: RecordedOutcome, hasAnswer: boolean): boolean {
   if (original.status === 'accepted')
     return replayed.status === 'accepted' && (!hasAnswer || sameCommonParts(original.value, replayed.value));
@@ -94,8 +94,8 @@ export function sameOutcome(original: RecordedOutcome, replayed: RecordedOutcome
 }
 
 /**
- * Compares only the properties that both values have. Handlers often return rows, and an answer has no schema by which
- * an old one could get added and renamed fields.
+ * Compares only the properties that both values have. Handlers often return rows, and recorded answers have no schema,
+ * so they are not migrated when fields are added or renamed.
  */
 export function sameCommonParts(a: unknown, b: unknown): boolean {
   if (Array.isArray(a) && Array.isArray(b))

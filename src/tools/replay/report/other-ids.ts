@@ -1,4 +1,4 @@
-// Clients and later commands name rows by the ids that a command has given them, so a replay must give the same.
+// Clients and later commands refer to rows by their generated ids, so a replay must generate the same ids.
 
 import { isPlainObject } from '../../../codecs/values/plain-data.js';
 import { recordedCommand } from '../../../features/recorded-commands/recorded-command.js';
@@ -10,10 +10,10 @@ import type { ChangePair } from './comparison.js';
 /** A UUID of version 8, as `newId` makes them. */
 const NEW_ID = /[0-9a-f]{8}-[0-9a-f]{4}-8[0-9a-f]{3}-[0-9a-f]{4}-[0-9a-f]{12}/g;
 
-/** The log does not say how many ids a command has drawn. It may have drawn this many that it has not stored. */
+/** The assumed maximum of ids that a command generates without storing them. The log does not record the count. */
 const UNUSED_MAX = 8;
 
-/** A table in which each run has inserted a row under a key that the other has not. */
+/** Finds a table in which each run inserted a key that the other run did not. */
 export function tableWithOtherKeys(pairs: readonly ChangePair[]): string | undefined {
   const insertedOnlyBy = (side: keyof ChangePair, other: keyof ChangePair): readonly string[] =>
     pairs.flatMap((pair) => (pair[side]?.kind === 'insert' && pair[other] === undefined ? [pair[side].table] : []));
@@ -22,8 +22,8 @@ export function tableWithOtherKeys(pairs: readonly ChangePair[]): string | undef
 }
 
 /**
- * A table in which both runs of the command of a batch have stored results of `newId`, but not the same ones. One that
- * has only gained rows does not count.
+ * Finds a table in which the original run and the replay stored different results of `newId`. A table is ignored if
+ * the replay only added rows to it.
  */
 export function tableWithOtherIds(
   batch: AnyBatch,

@@ -3,7 +3,7 @@ import { getOrInsert } from '../../../platform/collections/maps.js';
 import type { MergedReason } from '../replay-types.js';
 import type { Obstacle, Rerun } from '../sources/command-source.js';
 
-/** Why a command has not run again. An undo or a redo is not among them, since it has no handler of the program. */
+/** Explains why a command did not run again. Undo and redo are omitted, because they have no handler to test. */
 const OBSTACLES: Readonly<Partial<Record<MergedReason, string>>> = {
   erased: 'an erasure has changed its record',
   excluded: 'it was excluded',
@@ -29,7 +29,7 @@ interface Group {
   count: number;
 }
 
-/** Undefined if that is no gap in the test. */
+/** Describes why a command was not tested. Undefined for undo and redo. */
 export function causeOf({ reason, field }: Obstacle): string | undefined {
   const text = OBSTACLES[reason];
   return text === undefined || field === undefined ? text : `${text} (${field})`;

@@ -7,17 +7,17 @@ import type { CommandCounts, MergedCommand, ReplayCounts, ReplayDifference, Repl
 import type { Obstacle, Rerun } from '../sources/command-source.js';
 import { SkippedCommands } from './skipped-commands.js';
 
-/** Counts all that a replay finds, and keeps the first of each kind. */
+/** Counts the findings of a replay, and keeps the first `listMax` of each kind. */
 export class Tally {
   readonly #listMax: number;
   readonly #counts = { replayed: 0, different: 0, merged: 0, unsupported: 0, differentBatches: 0 };
   readonly #commands = new Map<string, Record<keyof CommandCounts, number>>();
   readonly #differences: ReplayDifference<Tables>[] = [];
   readonly #merged: MergedCommand[] = [];
-  /** Listed apart, so that commands with passwords cannot push those out of the list that make the replay fail. */
+  /** Unsupported commands fail the replay, so they have their own list, where harmless ones cannot displace them. */
   readonly #unsupported: MergedCommand[] = [];
   readonly #skipped: SkippedCommands;
-  /** A handler that needs a field of the user would run if the server recorded it, so it must not pass untested. */
+  /** True if a handler read an unrecorded user field. Recording it would fix that, so the verdict is not `same`. */
   #lacksUserField = false;
 
   constructor(listMax: number, commands: readonly string[]) {

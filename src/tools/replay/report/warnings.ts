@@ -1,4 +1,4 @@
-// The conditions under which a fork has the rows of a store that had run the replayed handlers all along: see ADR 063.
+// Checks that a fork has the rows that the store would have had with the new handlers from the start. See ADR 063.
 
 import type { Tables } from '../../../codecs/definitions/table-types.js';
 import { TIMERS_TABLE } from '../../../codecs/schema/table-roles.js';
@@ -24,7 +24,7 @@ import { causeOf } from './skipped-commands.js';
 
 const SAME_ROWS = 'check that clients and later commands still name the same rows';
 
-/** Notes in a fork each batch because of which its merge may be wrong. */
+/** Records a warning on the fork for each batch that could make its merge wrong. */
 export class Warnings {
   readonly #target: ReplayTarget;
 
@@ -57,7 +57,7 @@ export class Warnings {
   checkSkipped(batch: AnyBatch, obstacle: Obstacle): void {
     const { reason } = obstacle;
     const cause = causeOf(obstacle);
-    // A command that has failed stays failed, and the rows of an erased one may be gone.
+    // Rejected commands need no warning, since they stay rejected. Nor do erased ones whose changes are gone.
     if (cause === undefined || reason === 'excluded' || outcomeOf(batch).status === 'rejected') return;
     if (reason === 'erased' && programChanges(this.#target.parts, batch).length === 0) return;
     this.add('skipped', batch, `could not run again, because ${cause}: check that its rows need no correction`);
@@ -78,7 +78,7 @@ export class Warnings {
       this.add('nondeterministic', batch, `may differ only because it has used ${impurity}: check its rows`);
   }
 
-  /** Call it for each batch that has done something else in the fork. */
+  /** Call it for each batch that has a different result in the fork. */
   checkDifference(batch: AnyBatch, { command, outcome, conflicts }: ReplayDifference<Tables>): void {
     if (command === undefined && outcome !== undefined)
       this.add('conflict', batch, 'violates a constraint of the fork, so a merge would take all of it back');
@@ -101,11 +101,11 @@ export class Warnings {
     warnings.push(Object.freeze(warning));
   }
 
-  /** To reject what was accepted can be the very correction, but only if no other correction can be the cause. */
+  /** Warns of a new rejection, unless it is the intended fix: one that no earlier difference can have caused. */
   #checkRejected(batch: AnyBatch, rerun: Rerun, { outcome, hasCrashed }: Replayed): void {
     const { parts, firstDifference, isCopy } = this.#target;
     if (outcome.status === 'accepted' || programChanges(parts, batch).length + batch.events.length === 0) return;
-    // No report shows what a copy takes back.
+    // A rejection during a merge (`isCopy`) always warns, because no replay report shows it to the user.
     if (hasCrashed !== true && !isCopy && (firstDifference >= batch.offset || rejectsWithoutReading(rerun))) return;
     const advice = 'accept this to take it back, or `exclude` it to keep it';
     this.add('outcome', batch, `succeeded, and now fails with ${outcome.code}: ${advice}`);
@@ -148,7 +148,7 @@ export class Warnings {
   }
 }
 
-/** Runs the handler on a transaction that has only its time, and notes any other use, even if the handler catches. */
+/** True if the handler rejects without using anything of the transaction but `at`, so no state is the cause. */
 function rejectsWithoutReading({ execute, run: { at } }: Rerun): boolean {
   const used = new Set<string | symbol>();
   const get = (_: object, name: string | symbol): unknown => (name === 'at' ? at : void used.add(name));

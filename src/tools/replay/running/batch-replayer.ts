@@ -23,14 +23,14 @@ import { isBookkeeping, isCopiedWhole, ranWithoutExpiry } from './program-change
 import type { ReplayTarget } from './replay-target.js';
 import { runHandler } from './run-handler.js';
 
-/** What a batch has done in the fork. */
+/** The result of a batch in the fork. */
 export interface Replayed {
   readonly batch: AnyBatch;
   readonly outcome: RecordedOutcome;
   readonly conflicts?: readonly AnyConflict[];
   /** True if a handler has failed with anything but a `Rejection`. */
   readonly hasCrashed?: boolean;
-  /** A global by which the handler has read the clock or drawn a random value. */
+  /** The global that the handler used to read the clock or get a random value, if any. */
   readonly impurity?: string | undefined;
 }
 
@@ -39,7 +39,7 @@ export type ResolveInBatch = (conflict: AnyConflict, batch: AnyBatch) => unknown
 /** The outcome of a batch without a handler. */
 export const COMMITTED: RecordedOutcome = Object.freeze({ status: 'accepted', value: undefined });
 
-/** These say nothing about a command or a batch. */
+/** These errors end the replay, because they are failures of the store and not outcomes of a command. */
 const FAILURES = new Set<ErrorCode>([
   'Damaged',
   'Defect',
@@ -84,7 +84,7 @@ export class BatchReplayer {
     } catch (error) {
       if (error instanceof MissingStreams) return error;
       if (error instanceof CannotRerun) return error.obstacle;
-      // The fork of a state machine wraps that error.
+      // The fork of a state machine reports compacted history as the `cause` of another error.
       if (isCompacted(error) || (error instanceof MemoirError && isCompacted(error.cause)))
         return { name: rerun.name, reason: 'history' };
       const outcome = rejectionOf(error);
@@ -129,7 +129,7 @@ export class BatchReplayer {
   }
 }
 
-/** @throws the error if it is a failure */
+/** @throws the error itself if its code is in `FAILURES` */
 function rejectionOf(error: unknown): Extract<RecordedOutcome, { status: 'rejected' }> {
   if (error instanceof MemoirError && FAILURES.has(error.code)) throw error;
   const reason = rejectionReason(error);
@@ -140,7 +140,7 @@ function isBadDecision(error: unknown): boolean {
   return error instanceof MemoirError && (error.code === 'OptionInvalid' || error.code === 'KeyChanged');
 }
 
-/** The `meta` that a rejected command would have had otherwise. Only state machines say that one is accepted. */
+/** The `meta` for a rejected command that now succeeds. Only state machines record `outcome: 'accepted'`. */
 function acceptedMeta({ code: _code, outcome: _outcome, ...meta }: Meta, rerun: Rerun): Meta {
   const { user } = rerun.describe();
   return { ...(user && { actor: String(user.id) }), ...meta, ...('index' in meta && { outcome: 'accepted' }) };
@@ -150,7 +150,7 @@ function rejectedMeta({ actor: _actor, ...meta }: Meta, code: string): Meta {
   return { ...meta, code, outcome: 'rejected' };
 }
 
-/** The fork has never had the erased values, so an erasure is an ordinary change there. */
+/** The `meta` for the fork's batch. It omits `erases`, because the fork never contained the erased values. */
 export function copiedMeta(batch: AnyBatch): Meta {
   if (erasesOf(batch) === undefined) return withoutRecording(batch.meta);
   const { erases: _, ...meta } = batch.meta;

@@ -1,4 +1,4 @@
-// What memoir itself has put into a batch. The fork takes it over, whatever becomes of the rest of the batch.
+// Copies a batch's internal rows and sequences to the fork, even if the rest of the batch is rejected.
 
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { freezePlain } from '../../../codecs/values/plain-data.js';
@@ -26,7 +26,7 @@ function isLoggedSetting(name: string): boolean {
   return name.startsWith(SETTING_PREFIX) || name.startsWith(upgradeSequence('')) || name === UPGRADES_BASE;
 }
 
-/** Puts or deletes a row of one of memoir's tables, if the fork has that table. The store has checked the row. */
+/** Puts or deletes a row of a system table, if the fork has the table. The store already validated the row. */
 export function copyRow(tx: OpenTransaction, name: string, given: unknown, row: Row | undefined): void {
   const table = tx.engine.tables.get(name);
   if (table === undefined) return;

@@ -14,7 +14,7 @@ import { isCopiedWhole, programTableChanges } from './program-changes.js';
 import { changesAfterExpiry } from './stuck-changes.js';
 import { renumberTimers, repeatFiring, repeatTimerChange } from './timers.js';
 
-/** Does in a transaction of the fork what a batch did in the store, without the code that has made the batch. */
+/** Applies a batch's changes and events in a transaction of the fork, without running the code that produced them. */
 export function mergeBatch(
   parts: FullParts,
   tx: OpenTransaction,
@@ -39,7 +39,7 @@ export function mergeBatch(
   for (const stream of forgottenStreams(batch, parts.settings.streamPrefixes)) eventsOf(tx).forget(stream);
 }
 
-/** Of streams that are state: truncations, and the older events that a setup entry of a state machine brings. */
+/** With `streamsAsState`: repeats truncations, and copies older events from a state machine's setup entry. */
 function repeatStreamChanges(tx: OpenTransaction, { changes, events }: AnyBatch): void {
   const hasOlderEvents = events.length === 0 && truncatedStream(changes) === undefined;
   for (const change of changes) {

@@ -5,14 +5,14 @@ import { Cancellation, type Abort } from '../../../platform/async/abort.js';
 /** The size up to which loaded events are kept for later commands. */
 const BYTES_MAX = 2 ** 26;
 
-/** Ends a transaction that has asked for events which are only in a shared log. */
+/** Aborts a transaction that reads events which must first be loaded from a shared log. */
 export class MissingStreams extends Error {
   constructor(readonly streams: ReadonlySet<string>) {
     super('the command needs events that are not in memory');
   }
 }
 
-/** The old events that handlers have needed. A transaction cannot wait for them, so it runs again after their load. */
+/** Caches old events for handlers. A transaction cannot wait, so it runs again once its events are loaded. */
 export class OldStreams {
   readonly #events: OldEvents | undefined;
   readonly #signal: Abort;
@@ -40,14 +40,14 @@ export class OldStreams {
 
   async load({ streams }: MissingStreams): Promise<void> {
     for (const stream of streams) {
-      // A second load pins the fork's new batches until the release.
+      // Loading a stream twice pins the fork's new batches until `release` is called.
       this.#mustRelease ||= this.#loaded.has(stream);
       this.#loaded.add(stream);
       await this.#events!.load(stream, this.#signal, (bytes) => (this.#mustRelease ||= bytes > BYTES_MAX));
     }
   }
 
-  /** To be called between commands. */
+  /** Releases the cache if it is too large or pins batches. Call it between commands. */
   trim(): void {
     if (this.#mustRelease) this.release();
   }

@@ -1,5 +1,5 @@
-// Later commands name rows by the ids that `nextId` gave in the store. So a command gets the numbers that it got then,
-// whatever the commands before it do now. If it needs more, it gets spare ones, above all that the store has used.
+// Later commands refer to rows by their original `nextId` values, so each replayed command gets its original numbers.
+// If it needs more, it gets spare numbers, which are higher than any that the store has used.
 
 import { TIMERS_SEQUENCE } from '../../../codecs/schema/timers-schema.js';
 import type { AnyBatch } from '../../../log/batch.js';
@@ -8,25 +8,25 @@ import { getOwn } from '../../../codecs/values/plain-data.js';
 import { RESERVED_PREFIX } from '../../../txn/metadata/reserved-sequences.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';
 
-/** A merge renumbers timers, so spare ones can lie beyond all that the store will reach. */
+/** Spare timer numbers can be far above the store's, because a merge renumbers timers. */
 const TIMERS_GAP = 1e9;
 
-/** A sequence that has given out spare numbers, so that its value in the fork is ahead. */
+/** A sequence that is ahead in the fork, because it has issued spare numbers. */
 interface Detour {
-  /** Its value in the store, after the last replayed batch. */
+  /** The sequence's value in the store after the last replayed batch. */
   original: number;
-  /** The store may use these later, and a second replay must not give them out again. */
+  /** The spare numbers issued so far. The store may reach them later, and a second replay must not reissue them. */
   readonly spares: Set<number>;
 }
 
-/** Gives out the numbers of sequences during the replays of one fork. */
+/** Allocates sequence numbers during the replays of one fork. */
 export class OriginalNumbers {
-  /** The distance of spare numbers from those of the store. */
+  /** The gap between the store's highest number and the first spare number. */
   gap = 0;
   readonly #detours = new Map<string, Detour>();
   /** The sequences of the store after the last replayed batch. */
   readonly #replayed: Map<string, number>;
-  /** What the latest run has drawn. */
+  /** The last numbers allocated in the latest handler run, by sequence. */
   readonly #drawn = new Map<string, { original: number; highest: number }>();
   readonly #newest: () => ReadonlyMap<string, number>;
 
@@ -36,7 +36,7 @@ export class OriginalNumbers {
     this.#newest = newest;
   }
 
-  /** Goes on where another has stopped, which stays as it is. */
+  /** Copies the state of another instance, to continue from it without modifying it. */
   adopt(other: OriginalNumbers): void {
     this.#replayed.clear();
     for (const [name, last] of other.#replayed) this.#replayed.set(name, last);
@@ -44,7 +44,7 @@ export class OriginalNumbers {
       this.#detours.set(name, { original, spares: new Set(spares) });
   }
 
-  /** A sequence of `nextId` from which the next batch has drawn a number that the fork has used for something else. */
+  /** Finds a `nextId` sequence in which the batch took a number that the fork has already used. */
   usedByBoth({ sequences = {} }: AnyBatch, fork: ReadonlyMap<string, number>): string | undefined {
     return Object.keys(sequences).find((name) => {
       const last = this.#replayed.get(name) ?? 0;
@@ -54,7 +54,7 @@ export class OriginalNumbers {
     });
   }
 
-  /** Returns a function that draws the next number of a sequence, for one run of the command of a batch. */
+  /** Returns a function that allocates the next number of a sequence, for one run of a batch's command. */
   drawer(tx: OpenTransaction, { sequences = {} }: AnyBatch): (name: string, atLeast?: number) => number {
     this.#drawn.clear();
     return (name, atLeast = 1) => {
@@ -74,7 +74,7 @@ export class OriginalNumbers {
     };
   }
 
-  /** A sequence of `nextId` from which a batch and its latest run have both drawn, but not as many numbers. */
+  /** Finds a `nextId` sequence from which the batch and its replay both took numbers, but not equally many. */
   drawnOtherwise({ sequences = {} }: AnyBatch): string | undefined {
     for (const [name, { original }] of this.#drawn)
       if (!name.startsWith(RESERVED_PREFIX) && (getOwn(sequences, name) ?? original) !== original) return name;
@@ -85,7 +85,7 @@ export class OriginalNumbers {
     return this.#detours.has(name);
   }
 
-  /** To be called when the fork has the batch that stands for this one. */
+  /** Call it after the fork has committed its counterpart of this batch. */
   advance({ sequences = {} }: AnyBatch, fork: ReadonlyMap<string, number>): void {
     for (const [name, last] of Object.entries(sequences)) this.#replayed.set(name, last);
     for (const [name, detour] of this.#detours) {

@@ -14,19 +14,19 @@ type Committed = AnyBatch & { readonly result: unknown };
 
 const targets = new WeakMap<object, ReplayTarget>();
 
-/** A fork as its replays write to it. */
+/** A fork, with the state that all replays onto it share. */
 export class ReplayTarget {
   readonly link: ForkLink<FullParts>;
   readonly parts: FullParts;
   readonly numbers: OriginalNumbers;
   isBusy = false;
-  /** True if a merge replays later batches on it. */
+  /** True for the temporary copy of a fork on which a merge replays later batches. */
   isCopy = false;
-  /** The first batch of the store that may have done something else in the fork. */
+  /** The offset of the store's first batch that may have a different result in the fork. */
   firstDifference = Infinity;
   /** Maps store offsets to fork offsets: starting at `from`, add `by`. */
   readonly #shifts: { readonly from: number; readonly by: number }[] = [];
-  /** Only for a state machine. */
+  /** The limits recorded in the log. Only state machines have them. */
   readonly #limits: LoggedLimits | undefined;
 
   static of(link: ForkLink<FullParts>): ReplayTarget {
@@ -51,7 +51,7 @@ export class ReplayTarget {
     return copy;
   }
 
-  /** Commits the batch that stands for one of the store, and moves the base of the fork to that. */
+  /** Commits the fork's counterpart of `original`, and advances the fork's base to `original`. */
   commit(original: AnyBatch, meta: Meta, body: AnyBody, at = original.at): Committed {
     const { link, parts } = this;
     link.check();
@@ -60,7 +60,7 @@ export class ReplayTarget {
     this.#limits?.adopt();
     const batch = this.#transact(original, meta, (facade) => {
       const tx = PublicTransaction.openOf(facade);
-      // A command may return a page token, which names the log.
+      // The transaction uses the store's lineage, because a command may return a page token that contains it.
       Object.assign(tx, { lineage: link.parent.settings.machine?.lineage ?? link.parent.log.lineage });
       const result = body(facade);
       parts.settings.outbox?.skip(tx);
@@ -79,13 +79,13 @@ export class ReplayTarget {
     this.firstDifference = Math.min(this.firstDifference, offset);
   }
 
-  /** The batch that stands for one of the store, if the fork still has it. */
+  /** The fork's counterpart of the store's batch at this offset, if it is still retained. */
   batchFor(offset: number): AnyBatch | undefined {
     const shift = this.#shifts.findLast(({ from }) => from <= offset);
     return shift && this.parts.retained.find(offset + shift.by);
   }
 
-  /** The base is about to pass the transactions that the program has run on the fork. */
+  /** Saves the events of the fork's own transactions for the merge, before the base moves past them. */
   #keepOwnEvents(): void {
     const { link, parts } = this;
     while (link.headAtBase < parts.log.head) {
@@ -94,11 +94,11 @@ export class ReplayTarget {
     }
   }
 
-  /** The batch keeps its id, which folds and streams see, unless a transaction of the fork has used that. */
+  /** Commits under the original id, because folds and streams can see it, unless the fork has already used the id. */
   #transact({ id, hasGeneratedId }: AnyBatch, meta: Meta, body: AnyBody): Committed {
     const { transactions, committer, metadata } = this.parts;
     const isGiven = id !== undefined && hasGeneratedId !== true && findBatch(id, metadata, committer) === undefined;
-    // A generated id must not be remembered like a given one. A store in memory generates none by itself.
+    // A generated id goes through `generateId`, because ids passed as an option are remembered for deduplication.
     const generated = hasGeneratedId === true ? [id] : [];
     committer.generateId = () => generated.pop();
     try {

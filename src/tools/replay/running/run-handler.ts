@@ -26,7 +26,7 @@ export function runHandler(
     return random();
   };
   facade.nextId = (name, options) => {
-    // This checks the arguments. `draw` replaces the number that it records.
+    // `tx.nextId` is called only to validate the arguments. `draw` overwrites the number that it records.
     tx.nextId(name, options);
     return draw(name, (options as NextIdOptions | undefined)?.atLeast);
   };
@@ -39,7 +39,7 @@ export function runHandler(
   return rerun.hasAnswer ? storedForm(value) : undefined;
 }
 
-/** A server rejects a command whose answer it cannot store. */
+/** Copies an answer, and throws if it cannot be stored, because a server would then reject the command. */
 function storedForm(answer: unknown): unknown {
   try {
     return answer === undefined ? undefined : copyPlain(answer, 'RowInvalid');

@@ -1,5 +1,5 @@
-// A batch does not say whether expiry or its body has deleted an expired row. The fork shows it: if its own expiry has
-// failed to delete the row, that of the store has failed, too.
+// A batch does not record whether expiry or the transaction body deleted an expired row. If expiry cannot delete the
+// row in the fork, it is assumed to have failed in the store too, so the body deleted the row.
 
 import { equalRows } from '../../../codecs/values/unknown-fields.js';
 import { tupleOf, type AnyBatch, type AnyChange } from '../../../log/batch.js';
@@ -7,7 +7,7 @@ import { rowId } from '../../../log/streams/net-changes.js';
 import type { FullParts } from '../../../store/full-parts.js';
 import { programChanges, programTableChanges } from './program-changes.js';
 
-/** As `programChanges`, in a transaction of the fork that has begun with its expiry, and has written nothing else. */
+/** Like `programChanges`, but includes stuck rows. Call it after the transaction's expiry, before any other write. */
 export function changesAfterExpiry(parts: FullParts, batch: AnyBatch): readonly AnyChange[] {
   const ofBody = programChanges(parts, batch);
   if (!parts.expirer.hasStuckRows) return ofBody;

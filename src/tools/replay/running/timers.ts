@@ -9,14 +9,14 @@ import type { OpenTransaction } from '../../../txn/transaction.js';
 import { changeOf } from '../../../txn/writes/row-change.js';
 import { copyRow } from './bookkeeping.js';
 
-/** Fires the fork's timer where the store has fired its own, unless the fork has none with that key and time. */
+/** Repeats a timer's firing in the fork, if the fork has a timer with the same key and time. */
 export function repeatFiring(tx: OpenTransaction, { key, before, after }: AnyChange, events: EventDefinitions): void {
   const timer = tx.writer(TIMERS_TABLE).get(key) as TimerRow | undefined;
   if (timer === undefined || timer.at !== before!['at']) return;
   fireTimer(tx, timer, timer.repeat === undefined ? undefined : (after as TimerRow | undefined)?.at, events);
 }
 
-/** Sets, cancels, parks or retries a timer as a batch did. The last two do not create one that the fork lacks. */
+/** Sets, cancels, parks or retries a timer as a batch did. Parking and retrying never create a missing timer. */
 export function repeatTimerChange(tx: OpenTransaction, { key, before, after }: AnyChange): void {
   const ours = tx.writer(TIMERS_TABLE).get(key);
   const isSetOrCancelled = before === undefined || after === undefined || before['offset'] !== after['offset'];

@@ -1,4 +1,4 @@
-// An undo has restored the rows that its batch changed in the store. In the fork, that batch may have changed others.
+// An undo reverts the changes that a batch made in the store, but that batch may have made different ones in the fork.
 
 import { isPlainObject } from '../../../codecs/values/plain-data.js';
 import { createBatch, type AnyBatch } from '../../../log/batch.js';
@@ -11,8 +11,8 @@ import { isProgramTable, programChanges } from './program-changes.js';
 import type { ReplayTarget } from './replay-target.js';
 
 /**
- * The batch to merge for one of the store: the same, unless it undoes a batch that has done something else in the fork.
- * Undefined if what it would have done then is unknown.
+ * Returns the batch to merge. An undo of a batch that differs in the fork is rewritten to revert the fork's changes.
+ * Returns undefined if the correct undo cannot be determined.
  */
 export function* batchToMerge(target: ReplayTarget, batch: AnyBatch): Steps<AnyBatch | undefined> {
   const { link, parts, firstDifference } = target;

@@ -5,15 +5,15 @@ import type { CommandRun } from '../../../features/recorded-commands/stored-reco
 import type { AnyBatch } from '../../../log/batch.js';
 import type { MergedCommand, ReplayedCommand } from '../replay-types.js';
 
-/** A command of the past with today's handler. */
+/** A recorded command, paired with its current handler. */
 export interface Rerun {
   readonly name: string;
-  /** The transaction in which it ran. */
+  /** The transaction in which the command originally ran. */
   readonly run: CommandRun;
   readonly outcome: RecordedOutcome;
   /** False if the log has only the status and the code of the outcome. */
   readonly hasAnswer: boolean;
-  /** True if nobody can tell what the schema would make of the input that the caller sent. */
+  /** True if it is unknown whether the current schema would accept the caller's original input. */
   readonly isUnvalidated?: boolean;
   /** Runs the handler on a new copy of the input. @throws `CannotRerun`, and whatever rejects the command */
   readonly execute: (tx: Transaction<Tables>) => unknown;
@@ -23,10 +23,10 @@ export interface Rerun {
 /** A command that cannot run again. */
 export type Obstacle = Omit<MergedCommand, 'offset'>;
 
-/** Undefined for a batch that no command of the program has made. */
+/** Undefined if the batch did not come from one of the program's commands. */
 export type FoundCommand = Rerun | Obstacle | undefined;
 
-/** Finds the command of each batch. It is asked for the batches in their order. */
+/** Finds the command of each batch. Callers must pass the batches in log order. */
 export interface CommandSource {
   commandOf(batch: AnyBatch): FoundCommand | Promise<FoundCommand>;
   close?(): Promise<void>;

@@ -5,11 +5,11 @@ import { sameCommonParts } from '../report/comparison.js';
 import { CannotRerun } from './command-source.js';
 import { validatorOf, type Validate, type Validated } from './validate-again.js';
 
-/** Today's definition of a command. A recorded input is the output of a schema, whose transforms must not run twice. */
+/** A command's current definition. Recorded inputs are schema outputs, so transforms must not run on them again. */
 export class CurrentCommand {
   readonly handler: AnyCommand['handler'];
   readonly #withCodecs: ServedCommand;
-  /** By version. */
+  /** The input readers, by command version. */
   readonly #schemas: ReadonlyMap<number, ReadInput>;
   readonly #validators: ReadonlyMap<number, Validate>;
 
@@ -29,7 +29,7 @@ export class CurrentCommand {
     return version >= this.#withCodecs.oldest && version <= this.#withCodecs.version;
   }
 
-  /** Runs the Standard Schema of that version on a recorded input, as far as that can tell anything. */
+  /** Validates a recorded input with that version's Standard Schema. Transforms can make the result `unknown`. */
   validate(version: number, input: unknown): Validated {
     return this.#validators.get(version)!(input);
   }

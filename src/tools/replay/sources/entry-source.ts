@@ -74,7 +74,7 @@ export class EntrySource implements CommandSource {
   }
 }
 
-/** Entries have the whole input, but reports get printed. */
+/** Removes the `omit` fields from an input, because entries contain them and reports may be printed. */
 function withoutOmitted({ options }: AnyCommand, input: unknown): unknown {
   const { omit = [] } = options as CommandRecordingOptions<unknown>;
   if (omit === true) return undefined;

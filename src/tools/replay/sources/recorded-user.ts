@@ -2,12 +2,12 @@ import { cloneData } from '../../../codecs/values/plain-data.js';
 import type { RecordedCommand } from '../../../features/recorded-commands/recorded-command.js';
 import { CannotRerun } from './command-source.js';
 
-/** Stands for the field of a handler that copies the whole user. */
+/** The field name that is reported when a handler copies the whole user. */
 const ALL_FIELDS = '*';
 
 /**
  * @param isPartial true if the user had more fields than the record
- * @throws `CannotRerun` if the handler has asked for a field that the record lacks, whatever it did afterwards
+ * @throws `CannotRerun` if the handler read a field that the record lacks, whether it then returned or threw
  */
 export function withRecordedUser(
   { name, user }: RecordedCommand,

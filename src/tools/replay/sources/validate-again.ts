@@ -1,5 +1,5 @@
-// A recorded input is the output of its schema. Whether the schema would still accept what the caller sent can be told
-// only if it changes no value.
+// A recorded input is the output of its schema, not what the caller sent. Validating it again is therefore conclusive
+// only if the schema transforms no value.
 
 import type { StandardIssue, StandardSchema } from '../../../codecs/standard-schema/standard-schema.js';
 import type { Row } from '../../../codecs/definitions/index-definition.js';
@@ -13,7 +13,7 @@ import { sameCommonParts } from '../report/comparison.js';
 export interface Validated {
   /** `unknown` if the schema does not return the input as it is, which a transform or the clock may explain. */
   readonly validity: 'valid' | 'invalid' | 'unknown';
-  /** What the handler gets: as recorded, unless the schema now tidies it, for example by `trim`. */
+  /** The input for the handler: as recorded, unless the schema now normalizes it, for example with `trim`. */
   readonly input: unknown;
 }
 
@@ -23,7 +23,7 @@ export function validatorOf(schema: StandardSchema | undefined): Validate {
   if (schema === undefined) return (input) => ({ validity: 'valid', input });
   if (!mayTransform(schema)) return (input) => validate(schema, input);
   const fields = Object.entries(fieldsOf(schema));
-  // On demand, since a schema can be recursive.
+  // Field validators are created lazily, because a schema can be recursive.
   const validators = new Map<string, Validate>();
   return (input) => {
     if (returnsUnchanged(schema, input)) return { validity: 'valid', input };
@@ -56,7 +56,7 @@ function returnsUnchanged(schema: StandardSchema, input: unknown): boolean {
   return issues === undefined && sameCommonParts(input, value);
 }
 
-/** A default need not pass the checks of its field, so a refused value counts if the schema would fill it in. */
+/** True if all rejected values are the schema's own defaults, which need not pass the checks of their fields. */
 function areDefaults(schema: StandardSchema, input: unknown, issues: readonly StandardIssue[]): boolean {
   const rest = { input: cloneData(input) };
   for (const issue of issues) Reflect.deleteProperty(...placeOf(rest, issue));
@@ -74,12 +74,12 @@ function run(
     if (!isThenable(result)) return result;
     ignoreRejection(result);
   } catch {
-    // A server refuses the input, too.
+    // A schema that throws counts as rejecting the input, as it does on a server.
   }
   return { issues: [{ message: 'the schema throws' }] };
 }
 
-/** The input is wrapped, so that an issue of the whole has a place, too. */
+/** Locates the value that an issue refers to. The input is wrapped so that the root value also has a holder. */
 function placeOf(
   wrapped: { input: unknown },
   { path = [] }: StandardIssue,
