@@ -12,7 +12,7 @@ export function failureOf(error: unknown): Failure {
   switch (error.code) {
     case 'Damaged': {
       const advice = 'Run "memoir verify" for a report, and "memoir repair" to keep what is intact';
-      return new Failure(EXIT.damaged, `${sentenceOf(error)}. ${advice}`);
+      return new Failure(EXIT.damaged, `${error.summary ?? error.message}. ${advice}`);
     }
     case 'LogLocked':
       return new Failure(EXIT.locked, error.message);
@@ -28,20 +28,14 @@ export function failureOf(error: unknown): Failure {
     case 'LogNotEmpty':
     case 'OptionInvalid':
     case 'DefinitionInvalid':
-      return new Failure(EXIT.usage, sentenceOf(error));
+      return new Failure(EXIT.usage, error.summary ?? error.message);
     default:
       return new Failure(EXIT.failed, error.message);
   }
 }
 
-function withAdvice({ message, reason }: MemoirError): string {
+function withAdvice({ message, summary, reason, path }: MemoirError): string {
   if (reason === 'UpgradeMissed') return `${message}. The module of --definitions must export them`;
-  const [missing, advice] = message.split(': open it once without `readOnly`');
-  if (advice === undefined) return `${message}. Pass them with --definitions`;
-  return `${missing}: let the program open it, or leave out --definitions to see it as it is stored`;
-}
-
-/** The message without advice to call functions of the library. */
-function sentenceOf({ message }: Error): string {
-  return message.replace(/([.,] [Cc]all|: pass) `.*$/s, '');
+  if (path !== 'readOnly' || summary === undefined) return `${message}. Pass them with --definitions`;
+  return `${summary}: let the program open it, or leave out --definitions to see it as it is stored`;
 }

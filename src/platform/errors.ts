@@ -122,6 +122,8 @@ export interface ErrorFields {
     | WarningReason;
   /** Set for a warning that `onError` gets: nothing has failed, but the program may not do what it is meant to. */
   readonly isWarning?: true;
+  /** The message without its advice, for tools that give their own. Only some errors have it. Not enumerable. */
+  readonly summary?: string;
   readonly table?: string;
   /** The name of the index; `primaryKey` for the primary key. */
   readonly index?: string;
@@ -192,8 +194,8 @@ export interface ErrorFields {
   readonly cause?: unknown;
 }
 
-/** These hold stored rows. They are not enumerable, so that an error which is logged or sent as JSON lacks them. */
-const ROW_FIELDS = ['row', 'rows', 'conflicts'] as const;
+/** Not enumerable, so that logs and JSON neither reveal stored rows nor repeat the message. */
+const HIDDEN_FIELDS = ['row', 'rows', 'conflicts', 'summary'] as const;
 
 /** `Error`, typed with the fields that the constructor of `MemoirError` assigns. */
 const ErrorWithFields = Error as new (message: string, options?: ErrorOptions) => Error & ErrorFields;
@@ -228,7 +230,7 @@ export class MemoirError extends ErrorWithFields {
     this.code = code;
     const { cause: _cause, ...named } = fields;
     Object.assign(this, named);
-    for (const name of ROW_FIELDS) if (name in named) Object.defineProperty(this, name, { enumerable: false });
+    for (const name of HIDDEN_FIELDS) if (name in named) Object.defineProperty(this, name, { enumerable: false });
   }
 }
 

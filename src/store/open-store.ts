@@ -214,7 +214,7 @@ async function openToRead(options: FollowingOptions<Tables>): Promise<ReadableSt
   const follower = await followLog(settings, () => plan.follow!(settings.onError), 'readsOnlyWindow' in plan);
   try {
     const advice = 'open it once without `readOnly`, which runs the upgrade';
-    refuseMissingUpgrades(pendingUpgrades(follower.parts), 'this log', advice);
+    refuseMissingUpgrades(pendingUpgrades(follower.parts), 'this log', advice, 'readOnly');
     await settings.codecCheck.checkAtOpening(follower.parts);
   } catch (error) {
     await follower.close();

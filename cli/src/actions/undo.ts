@@ -69,12 +69,15 @@ async function send(stored: StoredLog, request: ControlRequest, module: string |
 
 function explainRefusal(error: unknown): never {
   if (!isMemoirError(error)) throw error;
-  if (error.code === 'OptionInvalid' && error.message.includes('`compensate`'))
-    throw new Failure(EXIT.usage, error.message.replace(/pass `compensate`.*/, '--keep-events undoes only the rows'));
-  if (error.code !== 'Conflict') throw error;
-  const message = error.message
-    .replace('`resolve`', '--resolve')
-    .replace('`dryRun`', '--dry-run')
-    .replace('`merge: true`', '--merge');
-  throw new Failure(EXIT.refused, message);
+  const { message, summary, reason, path, table } = error;
+  if (path === 'compensate' && summary !== undefined)
+    throw new Failure(EXIT.usage, `${summary}: --keep-events undoes only the rows`);
+  if (reason !== 'MergeConflict' && reason !== 'RowsChanged') throw error;
+  const advice = reason === 'MergeConflict' ? 'pass --resolve to decide, or --dry-run to see all' : 'pass --merge';
+  // A program on memoir 0.5 sends no summary, and its message names the library's options.
+  if (summary === undefined) throw new Failure(EXIT.refused, `${message}. On the command line, ${advice}`);
+  if (reason === 'MergeConflict') throw new Failure(EXIT.refused, `${summary}: ${advice}`);
+  // The error names no table if the obstacle is a merged replay.
+  if (table === undefined) throw new Failure(EXIT.refused, `${summary}. To take back only its own changes, ${advice}`);
+  throw new Failure(EXIT.refused, `${summary}. Undo the later batches first, or keep their changes with --merge`);
 }

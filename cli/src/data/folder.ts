@@ -60,9 +60,8 @@ export class Folder implements StoredLog {
 /** Throws the error of opening a folder, with advice if a program has it. */
 export function explainLocked(error: unknown): never {
   if (!isMemoirError(error) || error.code !== 'LogLocked') throw error;
-  const found = error.message.replace(/: close it there.*$/s, '');
   const advice = 'stop that program, or let it call openControlSocket from memoir/control, and repeat the command';
-  throw new Failure(EXIT.locked, `${found}: ${advice}`);
+  throw new Failure(EXIT.locked, `${error.summary ?? error.message}: ${advice}`);
 }
 
 /** Tells what a data folder holds. Fails with a sentence if it is another folder, or if a newer version wrote it. */

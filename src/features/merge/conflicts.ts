@@ -35,10 +35,14 @@ export function conflictError(refusal: string, conflicts: readonly AnyConflict[]
     invalid: 'the changes of both sides together do not fit its schema',
   };
   const others = conflicts.length === 1 ? '' : `, and ${conflicts.length - 1} more`;
-  return new MemoirError(
-    'Conflict',
-    `${refusal}, because of a conflict in ${table} ${tupleOf(key).map(show).join(', ')} (${causes[kind]})${others}: ` +
-      'pass `resolve` to decide, or `dryRun` to see all',
-    { reason: 'MergeConflict', table, key: tupleOf(key), conflicts },
-  );
+  const first = `${table} ${tupleOf(key).map(show).join(', ')}`;
+  const summary = `${refusal}, because of a conflict in ${first} (${causes[kind]})${others}`;
+  const message = `${summary}: pass \`resolve\` to decide, or \`dryRun\` to see all`;
+  return new MemoirError('Conflict', message, {
+    reason: 'MergeConflict',
+    summary,
+    table,
+    key: tupleOf(key),
+    conflicts,
+  });
 }

@@ -23,19 +23,17 @@ export function refuseChangedRows(
 
 /** The correction of a batch may have changed rows that the batch itself has not. */
 function correctedError(offset: number): MemoirError {
-  const problem = `batch ${offset} cannot be undone, because a replay that may have corrected it has been merged`;
-  const message = `${problem}. To take back only its own changes, pass \`merge: true\``;
-  return new MemoirError('Conflict', message, { reason: 'RowsChanged', offset, rows: [] });
+  const summary = `batch ${offset} cannot be undone, because a replay that may have corrected it has been merged`;
+  const message = `${summary}. To take back only its own changes, pass \`merge: true\``;
+  return new MemoirError('Conflict', message, { reason: 'RowsChanged', summary, offset, rows: [] });
 }
 
 function changedSinceError(offset: number, changed: readonly Versions[]): MemoirError {
   const rows = changed.map(({ table, key }) => ({ table: table.name, key, row: cloneData(table.rowByKey(key)) }));
   const [{ table, key, row }] = rows as [(typeof rows)[0]];
   const others = rows.length === 1 ? '' : `, and ${rows.length - 1} more`;
-  return new MemoirError(
-    'Conflict',
-    `batch ${offset} cannot be undone, because rows have changed since: ${table} ${key.map(show).join(', ')}` +
-      `${others}. Undo the later batches first, or keep their changes with \`merge: true\``,
-    { reason: 'RowsChanged', offset, table, key, row, rows },
-  );
+  const first = `${table} ${key.map(show).join(', ')}`;
+  const summary = `batch ${offset} cannot be undone, because rows have changed since: ${first}${others}`;
+  const message = `${summary}. Undo the later batches first, or keep their changes with \`merge: true\``;
+  return new MemoirError('Conflict', message, { reason: 'RowsChanged', summary, offset, table, key, row, rows });
 }

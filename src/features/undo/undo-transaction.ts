@@ -104,20 +104,15 @@ function partialError(offset: number): MemoirError {
 }
 
 function truncationError(offset: number, stream: string): MemoirError {
-  return new MemoirError(
-    'OptionInvalid',
-    `batch ${offset} truncated the stream ${show(stream)}, which cannot be taken back: to undo its other changes, ` +
-      'pass `compensate`, a function of tx and the batch',
-    { offset, stream },
-  );
+  const summary = `batch ${offset} truncated the stream ${show(stream)}, which cannot be taken back`;
+  const message = `${summary}: to undo its other changes, pass \`compensate\`, a function of tx and the batch`;
+  return new MemoirError('OptionInvalid', message, { summary, path: 'compensate', offset, stream });
 }
 
 function eventsError({ offset, events }: AnyBatch): MemoirError {
   const { type } = events[0]!;
-  return new MemoirError(
-    'OptionInvalid',
-    `batch ${offset} emitted ${events.length === 1 ? type : `${events.length} events, the first ${type}`}, and ` +
-      'events cannot be taken back: pass `compensate`, a function of tx and the batch, which can emit others',
-    { offset, event: type },
-  );
+  const emitted = events.length === 1 ? type : `${events.length} events, the first ${type}`;
+  const summary = `batch ${offset} emitted ${emitted}, and events cannot be taken back`;
+  const message = `${summary}: pass \`compensate\`, a function of tx and the batch, which can emit others`;
+  return new MemoirError('OptionInvalid', message, { summary, path: 'compensate', offset, event: type });
 }

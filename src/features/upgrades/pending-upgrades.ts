@@ -21,9 +21,18 @@ export function missingUpgrades(
   return upgrades.filter(({ name }) => sequences.get(upgradeSequence(name)) !== UPGRADED);
 }
 
-/** @param advice what to do @throws `SchemaIncompatible` if there are any */
-export function refuseMissingUpgrades([first]: readonly UpgradeDefinition[], what: string, advice: string): void {
+/** @param path the option that prevents the upgrades from running @throws `SchemaIncompatible` if there are any */
+export function refuseMissingUpgrades(
+  [first]: readonly UpgradeDefinition[],
+  what: string,
+  advice: string,
+  path?: string,
+): void {
   if (first === undefined) return;
-  const reason = `the upgrade ${first.name} has not run on ${what}`;
-  throw new MemoirError('SchemaIncompatible', `${reason}: ${advice}`, { reasons: [reason] });
+  const summary = `the upgrade ${first.name} has not run on ${what}`;
+  throw new MemoirError('SchemaIncompatible', `${summary}: ${advice}`, {
+    summary,
+    reasons: [summary],
+    ...(path !== undefined && { path }),
+  });
 }

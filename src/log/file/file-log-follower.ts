@@ -253,8 +253,8 @@ class FileFollower implements FollowedLog, IndexableLog {
     // The writer has begun another file since.
     if (now.at(-1)?.[0] !== found.at(-1)?.[0]) return;
     const file = `${this.#dir}/${SHUTDOWN_MARKER}`;
-    const message = `${file} says that the log ends with entry ${offset}, but it ends with ${head}. Call \`repair\``;
-    throw new MemoirError('Damaged', message, { file, byte: 0, offset: head + 1 });
+    const summary = `${file} says that the log ends with entry ${offset}, but it ends with ${head}`;
+    throw new MemoirError('Damaged', `${summary}. Call \`repair\``, { summary, file, byte: 0, offset: head + 1 });
   }
 
   /** Records that the log was reset, whatever files of the old one remain. */

@@ -52,6 +52,6 @@ export async function askProgram(
   for await (const chunk of response as AsyncIterable<Buffer>) chunks.push(chunk);
   const reply = deserialize(Buffer.concat(chunks)) as Reply;
   if ('answer' in reply) return reply.answer;
-  const { code, message: problem, reason } = reply;
-  throw new MemoirError(code, problem, reason === undefined ? {} : { reason });
+  const { code, message: problem, ...fields } = reply;
+  throw new MemoirError(code, problem, fields);
 }

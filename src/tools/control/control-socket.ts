@@ -134,8 +134,15 @@ async function answerRequest(
 
 function refusal(error: unknown): Reply {
   if (!(error instanceof MemoirError)) return { code: 'OptionInvalid', message: messageOf(error) };
-  const { code, message, reason } = error;
-  return { code, message, ...(reason !== undefined && { reason }) };
+  const { code, message, reason, summary, path, table } = error;
+  return {
+    code,
+    message,
+    ...(reason !== undefined && { reason }),
+    ...(summary !== undefined && { summary }),
+    ...(path !== undefined && { path }),
+    ...(table !== undefined && { table }),
+  };
 }
 
 async function readAll(request: IncomingMessage): Promise<Buffer> {

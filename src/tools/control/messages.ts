@@ -92,7 +92,10 @@ export interface ControlAnswer {
   };
 }
 
-/** An answer, or an error of memoir without its stack. */
+/** An answer, or an error of memoir without its stack. Of the optional fields, memoir 0.5 sends only `reason`. */
 export type Reply =
   | { readonly answer: ControlAnswer }
-  | { readonly code: ErrorCode; readonly message: string; readonly reason?: ErrorFields['reason'] };
+  | ({ readonly code: ErrorCode; readonly message: string } & Pick<
+      ErrorFields,
+      'reason' | 'summary' | 'path' | 'table'
+    >);

@@ -106,12 +106,13 @@ async function copyUntilConsistent({ host }: FileLogSettings, from: string, to: 
 /** Damage is reported for the original, since the copy has been removed. */
 function inOriginal(error: unknown, copy: string, from: string): unknown {
   if (!(error instanceof MemoirError) || error.file?.includes(copy) !== true) return error;
-  const { code, message, cause, byte, offset, file } = error;
+  const { code, message, summary, cause, byte, offset, file } = error;
   // The path of the copy may have become an absolute one.
   const folder = file.slice(0, file.lastIndexOf('/'));
   return new MemoirError(code, message.replaceAll(folder, from), {
     cause,
     file: file.replace(folder, from),
+    ...(summary !== undefined && { summary: summary.replaceAll(folder, from) }),
     ...(byte !== undefined && { byte }),
     ...(offset !== undefined && { offset }),
   });

@@ -11,12 +11,13 @@ export function damagedError(error: unknown, file: string, offset: number): unkn
   if (file.endsWith(UNFINISHED)) return unfinishedCopyError(file.slice(0, -UNFINISHED.length - 1));
   const byte = error instanceof SegmentError ? error.byte : 0;
   const why = error.cause === undefined ? '' : `: ${messageOf(error.cause)}`;
-  const what =
-    error.code === 'FormatUnknown'
-      ? `${file} ${error.message}. Open it with the version of memoir that wrote it, or a newer one`
-      : `${file} ${error.message}, at byte ${byte}, entry ${offset}${why}. ` +
-        'Call `verify` for a full report, or `repair` to keep the valid entries';
-  return new MemoirError(error.code, what, {
+  const isNewer = error.code === 'FormatUnknown';
+  const summary = `${file} ${error.message}${isNewer ? '' : `, at byte ${byte}, entry ${offset}${why}`}`;
+  const advice = isNewer
+    ? 'Open it with the version of memoir that wrote it, or a newer one'
+    : 'Call `verify` for a full report, or `repair` to keep the valid entries';
+  return new MemoirError(error.code, `${summary}. ${advice}`, {
+    summary,
     file,
     byte,
     offset,

@@ -104,8 +104,6 @@ function lockedError(host: Host, path: string, record: LockRecord): MemoirError 
     record.beat === undefined && !isHere
       ? `. If that machine is gone for good, remove ${path}`
       : `, or open it read-only${isHere && !isInContainer ? LOADED_TWICE : ''}`;
-  return new MemoirError('LogLocked', `${dir} is open for writing in ${where}: close it there${advice}`, {
-    file: path,
-    holder,
-  });
+  const summary = `${dir} is open for writing in ${where}`;
+  return new MemoirError('LogLocked', `${summary}: close it there${advice}`, { summary, file: path, holder });
 }

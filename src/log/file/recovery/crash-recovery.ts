@@ -125,12 +125,15 @@ async function withLineage(
 function checkMarker(dir: string, marker: ShutdownMarker, last: EntryRef): void {
   if (marker.offset === last.offset && equalBytes(marker.digest, last.digest)) return;
   const file = `${dir}/${SHUTDOWN_MARKER}`;
-  throw new MemoirError(
-    'Damaged',
+  const summary =
     `${file} says that the log ends with entry ${marker.offset}, but it ends with ${last.offset} or another ` +
-      `${marker.offset}: a file is missing or was replaced. Call \`repair\` to keep the valid entries`,
-    { file, byte: 0, offset: Math.min(marker.offset, last.offset) + 1 },
-  );
+    `${marker.offset}: a file is missing or was replaced`;
+  throw new MemoirError('Damaged', `${summary}. Call \`repair\` to keep the valid entries`, {
+    summary,
+    file,
+    byte: 0,
+    offset: Math.min(marker.offset, last.offset) + 1,
+  });
 }
 
 /** Throws if a segment does not continue the previous one. @throws SegmentError */

@@ -33,7 +33,9 @@ export async function readShutdownMarker(disk: Disk, dir: string): Promise<Shutd
   } catch {
     // handled like a wrong checksum
   }
-  throw new MemoirError('Damaged', `${path} is damaged. Call \`repair\` to keep the valid entries`, {
+  const summary = `${path} is damaged`;
+  throw new MemoirError('Damaged', `${summary}. Call \`repair\` to keep the valid entries`, {
+    summary,
     file: path,
     byte: 0,
   });
