@@ -167,4 +167,6 @@ export interface CallAnswer {
   readonly kind: 'new' | 'repeated' | 'early';
   /** The details of a rejection that may be sent to the user. */
   readonly refusal?: Refusal | undefined;
+  /** The index that caused a `UniqueViolation`. It is not stored, so the answer to a retry lacks it. */
+  readonly violated?: { readonly table: string; readonly index: string };
 }

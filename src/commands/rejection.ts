@@ -53,11 +53,18 @@ export function rejectionOfRefusal(command: string, refusal: Refusal): Rejection
   return new Rejection(code, message, data, { userMessage });
 }
 
+/** The index that caused a `UniqueViolation`. It is never part of a stored outcome. */
+export interface ViolatedIndex {
+  readonly table: string;
+  readonly index: string;
+}
+
 export interface RejectionReason {
   readonly code: string;
   readonly message: string;
   readonly data?: unknown;
   readonly userMessage?: string;
+  readonly violated?: ViolatedIndex;
 }
 
 /** The code is stored in the batch, so its length is limited. */
@@ -72,11 +79,15 @@ export function rejectionReason(error: unknown): RejectionReason {
     const message = String(error instanceof Error ? error.message : error);
     if (error instanceof Rejection && isCode(error.code))
       return { code: error.code, message, data: error.data, ...userMessageOf(error) };
-    if (error instanceof MemoirError) return { code: error.code, message };
+    if (error instanceof MemoirError) return { code: error.code, message, ...violationOf(error) };
     return { code: 'CommandFailed', message: message === '' ? messageOf(error) : message };
   } catch {
     return { code: 'CommandFailed', message: 'the command threw a value that cannot be converted to text' };
   }
+}
+
+function violationOf({ code, table, index }: MemoirError): Pick<RejectionReason, 'violated'> {
+  return code === 'UniqueViolation' && table !== undefined && index !== undefined ? { violated: { table, index } } : {};
 }
 
 function userMessageOf({ userMessage }: Rejection): Pick<RejectionReason, 'userMessage'> {

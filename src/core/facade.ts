@@ -82,4 +82,3 @@ export { DEFER_CONSTRAINTS, type DefersConstraints } from '../txn/writes/defer-c
 export { createStore, type CoreStoreOptions } from './core-store.js';
 export type { CoreStore, RowChange } from './store-types.js';
 export { table } from './table.js';
-export { violationPrefix } from '../txn/writes/write-row.js';

@@ -1,3 +1,4 @@
+import type { RejectionReason } from '../commands/rejection.js';
 import { optionalDetails, type CallResult } from '../commands/run-once.js';
 import type { Answer } from './types.js';
 
@@ -6,13 +7,14 @@ export function answerOf(
   { kind, value, refusal }: CallResult,
   index: number,
   offset: number,
-  message?: string,
+  cause?: RejectionReason,
 ): Answer<unknown> {
-  const call = refusal === undefined ? { kind } : { kind, refusal };
+  const call =
+    refusal === undefined ? { kind } : { kind, refusal, ...(cause?.violated && { violated: cause.violated }) };
   if (kind === 'early')
     return { status: 'rejected', index, offset, code: 'Conflict', message: 'an earlier command is missing', call };
   if (refusal === undefined) return { status: 'accepted', index, offset, value, call };
   const { code } = refusal;
-  const text = message ?? refusal.message ?? code;
+  const text = cause?.message ?? refusal.message ?? code;
   return { status: 'rejected', index, offset, code, message: text, ...optionalDetails(refusal), call };
 }

@@ -17,7 +17,7 @@ import { answerOf } from './call-answer.js';
 import { CommandCoder, type CommandCoderParts, type DecodedCommand } from './command-coder.js';
 import type { CommandGuard } from './command-guard.js';
 import { EntryIndexes } from './entry-indexes.js';
-import { rejectionReason } from '../commands/rejection.js';
+import { rejectionReason, type RejectionReason } from '../commands/rejection.js';
 import {
   infoOfCall,
   metaOfCall,
@@ -235,8 +235,8 @@ export class EntryApplier {
     return { status: 'accepted', index, offset: setup.effects!.apply(entry, idOf(index), meta), value: undefined };
   }
 
-  /** Runs a command from a server once, and records its outcome. @param message of the error that has refused it */
-  #runCall(command: DecodedCommand, call: Call, info: EntryInfo, message?: string): Answer<unknown> {
+  /** Runs a command from a server once, and records its outcome. @param cause why its handler failed */
+  #runCall(command: DecodedCommand, call: Call, info: EntryInfo, cause?: RejectionReason): Answer<unknown> {
     const { name } = command;
     const { index, term, at } = info;
     const handler = this.#handlerOf(command, index, () => infoOfCall(call, at, index, term));
@@ -246,11 +246,11 @@ export class EntryApplier {
       if (result.kind !== 'new') throw new NotRun(result);
       return result;
     });
-    if ('offset' in done) return answerOf(done.result as CallResult, index, done.offset, message);
+    if ('offset' in done) return answerOf(done.result as CallResult, index, done.offset, cause);
     const { error } = done;
     const refusal = error instanceof NotRun ? undefined : refusalAfter(call, error);
     if (refusal !== undefined)
-      return this.#runCall(command, { ...call, refusal }, info, message ?? rejectionReason(error).message);
+      return this.#runCall(command, { ...call, refusal }, info, cause ?? rejectionReason(error));
     const { offset } = this.#append({ index, term, outcome: 'skipped', command: name }, at);
     if (error instanceof NotRun) return answerOf(error.result, index, offset);
     return { status: 'skipped', index, offset, message: `its outcome cannot be stored: ${messageOf(error)}` };

@@ -57,12 +57,7 @@ export function removeRow(tx: WriteContext, table: TableState, slot: number): vo
 export function uniqueViolation({ name }: { readonly name: string }, index: string, key: Key, row: Row): MemoirError {
   return new MemoirError(
     'UniqueViolation',
-    `${violationPrefix(name, index)}${key.map(show).join(', ')}: update that row, or use another key`,
+    `${name} already has a row with ${index} ${key.map(show).join(', ')}: update that row, or use another key`,
     { table: name, index, key: cloneData(key), row: cloneData(row) },
   );
-}
-
-/** How the message of `uniqueViolation` begins. The answer of a state machine has nothing else that names the index. */
-export function violationPrefix(table: string, index: string): string {
-  return `${table} already has a row with ${index} `;
 }

@@ -30,13 +30,12 @@ export function machineExecutor(
     if (answer.status === 'skipped') onError(new MemoirError('EntryInvalid', answer.message, { offset: answer.index }));
     if (answer.status === 'repeated' || answer.status === 'skipped' || answer.call === undefined)
       throw unknownOutcome();
-    const { kind, refusal } = answer.call;
+    const { kind, refusal, violated } = answer.call;
     if (answer.status === 'rejected' && answer.code === 'CommandFailed' && kind === 'new')
       onError(new Error(`the command ${command.name} of entry ${answer.index} has failed: ${answer.message}`));
     const value = answer.status === 'accepted' ? answer.value : undefined;
     // Only in this answer: the stored outcome is hashed, and must be the same on nodes of all versions.
-    const named =
-      answer.status === 'rejected' && refusal ? nameFields(refusal, answer.message, job.call.user) : refusal;
+    const named = refusal && nameFields(refusal, violated, job.call.user);
     return { result: { kind, value, refusal: named }, position: { lineage: fsm.store.lineage, offset: answer.offset } };
   };
 }

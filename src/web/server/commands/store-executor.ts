@@ -1,4 +1,4 @@
-import { Rejection } from '../../../commands/rejection.js';
+import { Rejection, rejectionReason } from '../../../commands/rejection.js';
 import { infoOfCall, metaOfCall, refusalAfter, runOnce, type CallResult } from '../../../commands/run-once.js';
 import {
   cloneData,
@@ -120,7 +120,7 @@ export class StoreExecutor {
       if (error instanceof MemoirError && error.reason === 'ReleaseTooOld') throw needsNewerRelease();
       const refusal = refusalAfter(call, error);
       if (refusal === undefined) throw outcomeNotStored();
-      const named = error instanceof MemoirError ? this.#nameFields(refusal, error.message, call.user) : refusal;
+      const named = this.#nameFields(refusal, rejectionReason(error).violated, call.user);
       const refused = job.record && { ...job.record, run: job.record.run ?? runOf(progress.tx) };
       return await this.#commit(
         { ...job, call: { ...call, refusal: filterRefusal(named, filter) }, record: refused },

@@ -70,6 +70,20 @@ it('names them in the first answer of a state machine, whose stored outcome has 
   expect(data).toEqual([{ table: 'users', fields: ['id'] }, undefined]);
 });
 
+it('names them whatever the message says, and stores nothing about the index', async () => {
+  const fsm = createFsm({ tables, commands });
+  let stored = '';
+  const propose = (data: Uint8Array) => {
+    const answer = fsm.apply({ index: fsm.appliedIndex + 1, term: 1, data });
+    stored += JSON.stringify(fsm.store.lastBatch());
+    return { ...answer, message: '' };
+  };
+  const [data] = await dataOf(serve(fsm, { ...options, propose }), { name: 'Ada' });
+  expect(data).toEqual({ table: 'users', fields: ['team', 'name'] });
+  expect(stored).toContain('UniqueViolation');
+  expect(stored).not.toContain('byName');
+});
+
 it('names them in the first answer of a node', async () => {
   const { handler } = servedNode(await upgradedNode({ tables: { users }, commands }), options);
   expect((await dataOf(handler, { id: 'u1' }))[0]).toEqual({ table: 'users', fields: ['id'] });
