@@ -8,7 +8,7 @@ import type { NodeStatus } from './node-types.js';
 import { isRefusal } from './proposals.js';
 import type { Releases } from './releases.js';
 import type { LeaderClient } from './requests.js';
-import { sleep, Wakeup, type Runtime } from './runtime.js';
+import { sleep, type Runtime } from './runtime.js';
 
 export interface BackgroundParts {
   readonly consensus: Consensus;
@@ -30,7 +30,6 @@ const RETRY_MS = 5000;
 export class Background {
   readonly #parts: BackgroundParts;
   readonly #stopped = new Cancellation();
-  readonly #reportDue: Wakeup;
   readonly #compactions = new SerialQueue();
   readonly #compacting: Promise<void>;
   /** The index up to which the consensus library has deleted its entries. */
@@ -41,13 +40,8 @@ export class Background {
 
   constructor(parts: BackgroundParts) {
     this.#parts = parts;
-    this.#reportDue = new Wakeup(parts.runtime);
     void this.#keepReporting();
     this.#compacting = this.#keepCompacting();
-  }
-
-  reportNow(): void {
-    this.#reportDue.notify();
   }
 
   /** Takes the snapshot that an activation has asked for, if that is still to do. */
@@ -70,7 +64,7 @@ export class Background {
       this.#report().catch(() => undefined);
       this.#reportIfStale();
       // The leader may learn of its election after the others.
-      await this.#reportDue.next(this.#stopped, state.hasReported ? REPORT_MS : REPORT_MS / 10);
+      await state.askAgain.next(this.#stopped, state.hasReported ? REPORT_MS : REPORT_MS / 10);
     }
   }
 
@@ -103,6 +97,7 @@ export class Background {
     this.#foreignSince = isForeign ? Math.min(this.#foreignSince, sentAt) : Infinity;
     if (counts && !isForeign && members.some(({ id }) => id === consensus.id)) freshness.onLeaderIndex(index, sentAt);
     if (machines.current.isActive) freshness.onApplied(machines.current.fsm.appliedIndex);
+    this.#reportIfStale();
     state.changed.notify();
   }
 
@@ -151,7 +146,7 @@ export class Background {
     if (wantsSnapshot) state.wantsSnapshot = false;
     if (!isDeleting || machine !== machines.current) return;
     state.deletedBefore = deletedBefore;
-    this.reportNow();
+    state.askAgain.notify();
   }
 }
 

@@ -1,3 +1,5 @@
+import type { Subject } from 'rxjs';
+
 import type { Entry, FsmSnapshot } from '../types.js';
 
 /** A node of the cluster, as its consensus library knows it. */
@@ -83,4 +85,12 @@ export interface Consensus {
 export interface ConsensusPlan<K extends Consensus = Consensus> {
   /** Resolves when the node runs, without waiting for a leader. May call the listener before that. */
   start(listener: ConsensusListener): Promise<K>;
+}
+
+export const ANNOUNCEMENTS = Symbol.for('memoir.leaderAnnouncements');
+
+/** A consensus whose nodes share a process. The leader wakes them directly, so they start without any timer firing. */
+export interface LocalConsensus extends Consensus {
+  /** Shared by all members. Emits when the leader may answer requests differently than before. */
+  readonly [ANNOUNCEMENTS]?: Subject<void>;
 }

@@ -6,6 +6,7 @@ const CAUGHT_UP_MS = 1000;
 /** Knows when the state of a node was last as new as the leader's. Times are those of the monotonic clock. */
 export class Freshness {
   readonly #runtime: Runtime;
+  readonly #requestTarget: (() => void) | undefined;
   #currentAt = -Infinity;
   #pausedAt: number | undefined;
   /** How long the node took to reach the last target, in ms. */
@@ -13,8 +14,9 @@ export class Freshness {
   /** An index that the leader had at a time. */
   #target: { readonly index: number; readonly at: number } | undefined;
 
-  constructor(runtime: Runtime) {
+  constructor(runtime: Runtime, requestTarget?: () => void) {
     this.#runtime = runtime;
+    this.#requestTarget = requestTarget;
   }
 
   /** Whether the node has caught up once. */
@@ -48,6 +50,7 @@ export class Freshness {
     // The leader has moved on meanwhile, so a starting node takes another target as long as it gains on the leader.
     if (this.hasStarted || lagMs >= this.#lagMs) this.confirm(this.#target.at);
     else if (lagMs <= CAUGHT_UP_MS) this.confirm();
+    else this.#requestTarget?.();
     this.#lagMs = lagMs;
     this.#target = undefined;
   }

@@ -1,3 +1,5 @@
+import type { Subscription } from 'rxjs';
+
 import { detached, MemoirError, type Abort } from '../../core/facade.js';
 import type { Hosting } from '../plan-machine.js';
 import type { Answer } from '../types.js';
@@ -6,7 +8,7 @@ import { Background } from './background.js';
 import { checkConversion } from './check-conversion.js';
 import { ClockWarnings } from './clock-warnings.js';
 import { CommandWindow } from './command-window.js';
-import type { Consensus, ConsensusListener, ConsensusPlan } from './consensus.js';
+import { ANNOUNCEMENTS, type ConsensusListener, type ConsensusPlan, type LocalConsensus } from './consensus.js';
 import { Leader } from './leader/leader.js';
 import type { LeaderSettings } from './leader/leader-parts.js';
 import { LogApplier } from './log-applier.js';
@@ -45,7 +47,7 @@ export class Host {
   readonly releases: Releases;
   machines!: NodeMachines;
   store!: ReturnType<typeof nodeStore>;
-  consensus!: Consensus;
+  consensus!: LocalConsensus;
   client!: LeaderClient;
   reads!: Reads;
   subscriptions!: ClusterSubscriptions;
@@ -56,6 +58,7 @@ export class Host {
   readonly #window: CommandWindow;
   #applier!: LogApplier;
   #background: Background | undefined;
+  #announcements: Subscription | undefined;
   #closed: Promise<void> | undefined;
   #isDraining = false;
 
@@ -118,6 +121,7 @@ export class Host {
       clocks: new ClockWarnings(state, runtime, this.settings.leader.clockSkewMax),
       staleAfterMs: this.settings.staleAfterMs,
     });
+    this.#announcements = consensus[ANNOUNCEMENTS]?.subscribe(() => state.askAgain.notify());
     this.#onLeader(state.leader);
     this.subscriptions.start();
   }
@@ -148,7 +152,7 @@ export class Host {
     this.leader?.end();
     const parts = { consensus, machines, releases, runtime, state, proposals: this.#proposals };
     this.leader = id === consensus.id ? new Leader({ ...parts, settings: this.settings.leader }) : undefined;
-    this.#background.reportNow();
+    state.askAgain.notify();
     this.subscriptions.onLeader();
     state.changed.notify();
   }
@@ -245,6 +249,7 @@ export class Host {
     state.isClosed = true;
     this.#proposals.giveUp('the node was closed');
     state.changed.notify();
+    this.#announcements?.unsubscribe();
     const stopped = this.#background!.stop();
     try {
       await consensus.close();

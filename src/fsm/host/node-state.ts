@@ -11,6 +11,8 @@ export const REPLACE = 'Move the folders of the node and of its consensus librar
 export class NodeState {
   /** Notified when entries were applied, and when anything else here has changed. */
   readonly changed: Wakeup;
+  /** Notified when the leader may answer differently, so that reports and refused requests are repeated early. */
+  readonly askAgain: Wakeup;
   readonly freshness: Freshness;
   readonly digests = new OutcomeDigests();
   readonly #onError: (error: unknown) => void;
@@ -47,7 +49,8 @@ export class NodeState {
 
   constructor(runtime: Runtime, onError: (error: unknown) => void) {
     this.changed = new Wakeup(runtime);
-    this.freshness = new Freshness(runtime);
+    this.askAgain = new Wakeup(runtime);
+    this.freshness = new Freshness(runtime, () => this.askAgain.notify());
     this.#onError = onError;
   }
 

@@ -6,7 +6,7 @@ import { MemoirError, messageOf, onAbort, type Abort } from '../../core/facade.j
 import type { Answer } from '../types.js';
 import { encodeEnvelope } from './envelope.js';
 import type { NodeState } from './node-state.js';
-import { sleep, type Runtime } from './runtime.js';
+import type { Runtime } from './runtime.js';
 
 /** Passes an entry to the leader or to the log. Rejects with `LogRefused` if it is certainly not in the log. */
 export type Send = (entry: Uint8Array) => Promise<unknown>;
@@ -35,14 +35,12 @@ const RETRY_MS_MAX = 200;
 /** The entries that this node has proposed, and has not applied yet. */
 export class Proposals {
   readonly #state: NodeState;
-  readonly #runtime: Runtime;
   readonly #pending = new Map<number, { readonly term: number; readonly end: (attempt: Attempt) => void }>();
   /** Begins at a random number of 52 bits, so that no two processes use the same ids. */
   #nextId: number;
 
   constructor(state: NodeState, runtime: Runtime) {
     this.#state = state;
-    this.#runtime = runtime;
     this.#nextId = Number.parseInt(runtime.randomId().slice(0, 13), 16);
   }
 
@@ -56,6 +54,7 @@ export class Proposals {
     let waitMs = RETRY_MS_MIN;
     do {
       this.#state.checkRunning();
+      const pause = this.#state.askAgain.fromNow();
       const attempt = await this.#attempt(proposal, deadline);
       if (attempt.kind === 'applied') return attempt.answer;
       if (attempt.kind === 'unknown') {
@@ -65,7 +64,7 @@ export class Proposals {
       if (attempt.kind === 'void') continue;
       refusal = attempt.error;
       if (!isRefusal(refusal)) throw refusal;
-      await sleep(this.#runtime, waitMs, deadline);
+      await pause(deadline, waitMs);
       waitMs = Math.min(2 * waitMs, RETRY_MS_MAX);
     } while (!deadline.aborted);
     throw noLeader('the command was not run', refusal);

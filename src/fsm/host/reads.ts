@@ -92,7 +92,8 @@ export class Reads {
   }
 
   async #askLeader(group: Group): Promise<LogPosition | undefined> {
-    const { client, runtime } = this.#parts;
+    const { client, state } = this.#parts;
+    const pause = state.askAgain.fromNow();
     const outcome = await client.attempt({ kind: 'read' }, group.over);
     if (outcome?.status === 'fulfilled') {
       group.obstacle = undefined;
@@ -100,7 +101,7 @@ export class Reads {
     }
     if (outcome !== undefined) {
       group.obstacle = outcome.reason;
-      await sleep(runtime, RETRY_MS, group.over);
+      await pause(group.over, RETRY_MS);
     }
     return undefined;
   }

@@ -74,13 +74,21 @@ export class Deadlines {
 export class Wakeup {
   readonly #runtime: Runtime;
   readonly #waiting = new Set<() => void>();
+  #notifications = 0;
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
   }
 
   notify(): void {
+    this.#notifications++;
     for (const wake of this.#waiting) wake();
+  }
+
+  /** Returns a `next` that does not miss a notification between now and its call. */
+  fromNow(): Wakeup['next'] {
+    const seen = this.#notifications;
+    return (signal, ms) => (seen === this.#notifications ? this.next(signal, ms) : Promise.resolve());
   }
 
   /** Resolves at the next `notify`, when the signal aborts, or after `ms`. */

@@ -1,5 +1,12 @@
+import { Subject } from 'rxjs';
+
 import { binarySearch, getOrInsert, MemoirError, SerialQueue } from '../../core/facade.js';
-import type { Consensus, ConsensusListener, ConsensusPlan } from '../../fsm/host/consensus.js';
+import {
+  ANNOUNCEMENTS,
+  type ConsensusListener,
+  type ConsensusPlan,
+  type LocalConsensus,
+} from '../../fsm/host/consensus.js';
 import { readAll } from '../../fsm/replicated-fsm.js';
 import type { Entry } from '../../fsm/types.js';
 
@@ -20,11 +27,13 @@ interface Server {
 
 /**
  * A replicated log in the memory of one process, for tests of a program that uses `openNode`. It has no elections and
- * no faults: the first node that runs is the leader, and an entry is committed at once.
+ * no faults: the first node that runs is the leader, and an entry is committed immediately. Under fake timers,
+ * nodes open, run commands, read, change their leader and close while the time stands still.
  */
 export class LocalCluster {
   readonly #servers = new Map<string, Server>();
   readonly #entries: Entry[] = [];
+  readonly #announcements = new Subject<void>();
   /** The newest backup that was restored. */
   #backup: Snapshot | undefined;
   #index = 0;
@@ -64,7 +73,7 @@ export class LocalCluster {
     return this.#index;
   }
 
-  async #start(id: string, server: Server, listener: ConsensusListener): Promise<Consensus> {
+  async #start(id: string, server: Server, listener: ConsensusListener): Promise<LocalConsensus> {
     const node = { listener, calls: new SerialQueue(), delivered: 0 };
     const stop = (): Promise<void> => {
       server.node = undefined;
@@ -89,6 +98,7 @@ export class LocalCluster {
       compact: (upTo) => this.#compact(server, node, upTo),
       restore: (bytes, index) => asLeader(() => this.#restore(bytes, index)),
       close: stop,
+      [ANNOUNCEMENTS]: this.#announcements,
     };
   }
 

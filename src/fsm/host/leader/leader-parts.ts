@@ -1,4 +1,4 @@
-import type { Consensus } from '../consensus.js';
+import type { LocalConsensus } from '../consensus.js';
 import type { Control } from '../envelope.js';
 import type { NodeMachine, NodeMachines } from '../node-machines.js';
 import type { NodeState } from '../node-state.js';
@@ -15,7 +15,7 @@ export interface LeaderSettings {
 }
 
 export interface LeaderParts {
-  readonly consensus: Consensus;
+  readonly consensus: LocalConsensus;
   readonly machines: NodeMachines;
   readonly releases: Releases;
   readonly proposals: Proposals;

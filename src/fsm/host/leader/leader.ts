@@ -1,4 +1,5 @@
-import { Cancellation, MemoirError, messageOf, SerialQueue } from '../../../core/facade.js';
+import { Cancellation, equalPlain, MemoirError, messageOf, SerialQueue } from '../../../core/facade.js';
+import { ANNOUNCEMENTS } from '../consensus.js';
 import { decodeEnvelope, encodeUnbound, stamp, toJson, type Control } from '../envelope.js';
 import { serveHistory, type ListHistory, type ReadHistory } from '../history/serve-history.js';
 import type { NodeMachine } from '../node-machines.js';
@@ -37,8 +38,10 @@ export class Leader {
   #listedAt = -Infinity;
   #skewedSince = Infinity;
   #hasReportedClock = false;
+  #hasNewMember = false;
   /** The index of the last entry on which this leader has appended a verdict. */
   #decided = 0;
+  #announced: unknown;
 
   constructor(parts: LeaderParts) {
     this.#parts = parts;
@@ -133,6 +136,9 @@ export class Leader {
     const before = this.#members.add(report, index);
     if (report.divergedAt !== undefined && before?.divergedAt === undefined && report.id !== consensus.id)
       state.report(divergedError(`the node ${report.id}`, report.divergedAt));
+    // A member that has just joined cannot start until the leader lists it.
+    this.#hasNewMember ||= before === undefined && !this.#members.list.some(({ id }) => id === report.id);
+    this.#announceChanges();
     state.changed.notify();
     const notReady = this.#ready === undefined && { notReady: this.#whyNotReady() };
     return { members: this.#members.statuses(), lineage: store.lineage, index, servesHistory: true, ...notReady };
@@ -155,8 +161,9 @@ export class Leader {
       try {
         if (!hasCaughtUp) await consensus.readBarrier();
         hasCaughtUp = true;
+        const pause = state.changed.fromNow();
         const waitMs = await this.#step();
-        if (waitMs > 0) await state.changed.next(this.#ended, waitMs);
+        if (waitMs > 0) await pause(this.#ended, waitMs);
       } catch (error) {
         // An adapter can fail with any error when its node loses the leadership.
         if (error instanceof MemoirError ? !EXPECTED.includes(error.code) : error instanceof TypeError)
@@ -169,9 +176,11 @@ export class Leader {
   /** Does what is due. Returns the time until something else may be, in ms. */
   async #step(): Promise<number> {
     const { state, runtime, machines, consensus, settings } = this.#parts;
-    if (runtime.elapsed() - this.#listedAt >= REPORT_MS) {
+    if (this.#hasNewMember || runtime.elapsed() - this.#listedAt >= REPORT_MS) {
+      this.#hasNewMember = false;
       this.#members.list = await consensus.members();
       this.#listedAt = runtime.elapsed();
+      this.#announceChanges();
       await this.#appendVerdictIfDue();
     }
     if (state.halted !== undefined) return this.#stepDown();
@@ -210,6 +219,18 @@ export class Leader {
     const isPaused = this.#parts.state.isRestoring || this.#activator.isRunning;
     this.#ready = this.#ended.aborted || isPaused ? undefined : machine;
     this.#ready?.fsm.setup.effects?.setActive(true);
+    this.#announceChanges();
+  }
+
+  /** Wakes the members in this process if the leader's answers have changed. Remote members find out by retrying. */
+  #announceChanges(): void {
+    const { consensus, settings } = this.#parts;
+    const announcements = consensus[ANNOUNCEMENTS];
+    if (announcements === undefined) return;
+    const status = [this.isReady, this.#members.list, this.#members.compareClocks(settings.clockSkewMax)];
+    if (equalPlain(status, this.#announced)) return;
+    this.#announced = status;
+    announcements.next();
   }
 
   async #stepDown(reason?: MemoirError): Promise<number> {
@@ -242,6 +263,7 @@ export class Leader {
 
   #checkClock(): void {
     if (this.#members.compareClocks(this.#parts.settings.clockSkewMax) === 'agreed') return;
+    this.#announceChanges();
     throw refused('no majority of the members confirms the clock of the leader');
   }
 }
