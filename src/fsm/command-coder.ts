@@ -43,8 +43,8 @@ export class CommandCoder {
   }
 
   /**
-   * @param call of a command from a server, which has checked the input. With a refusal, there is no input.
-   * @param olderVersion that of the call's input, unless it is the current one
+   * @param call set for a command from a server, which has validated the input. A refused call has no input.
+   * @param olderVersion the version of the call's input, if it is not the current one
    */
   encode(name: string, input: unknown, at: number, call?: Call, olderVersion?: number): Uint8Array {
     const inputs = this.#inputs.get(name);

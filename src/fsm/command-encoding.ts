@@ -71,7 +71,7 @@ function isTime(at: number): boolean {
   return Number.isInteger(at) && Math.abs(at) <= TIME_MAX;
 }
 
-// One view for all commands: to create one for each would take longer than the rest of the decoding.
+// All commands share one DataView, because creating one takes longer than the rest of the decoding.
 const timeBytes = new Uint8Array(8);
 const timeView = new DataView(timeBytes.buffer);
 

@@ -1,6 +1,6 @@
 import { MemoirError } from '../core/facade.js';
 
-/** Notices when the running command uses something that is local to this node, so that its outcome may be, too. */
+/** Detects when a command uses data that is local to this node, because its outcome could then differ between nodes. */
 export class CommandGuard {
   #name: string | undefined;
   #index = 0;

@@ -30,7 +30,7 @@ export class CommandInputCoder {
   readonly #name: string;
   readonly #development: boolean;
   readonly #current: ValueCoder<unknown>;
-  /** As `#current`, but it runs the Standard Schema, if there is one. */
+  /** Like `#current`, but also runs the Standard Schema, if there is one. */
   readonly #proposed: ValueCoder<unknown>;
   /** The coder of each older version, from 1, and the conversion to the next. */
   readonly #upcasts: readonly { readonly coder: ValueCoder<unknown>; readonly to: (input: never) => unknown }[];
@@ -75,7 +75,7 @@ export class CommandInputCoder {
     const old = upcasts[0]!.coder.decode(bytes);
     const convert = (): unknown => upcasts.reduce<unknown>((input, { to }) => to(input as never), old);
     const input = this.#development ? purely(`an upcast of ${this.#name} from ${version}`, convert) : convert();
-    // Encoding it checks the converted input, and gives it the form that a newly proposed one has.
+    // The round trip validates the converted input, and normalizes it like a newly proposed one.
     return this.#current.decode(this.#current.encode(input));
   }
 }

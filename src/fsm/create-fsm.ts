@@ -49,7 +49,7 @@ export function createFsm<
   return buildFsm(options as unknown as AnyFsmOptions) as unknown as Fsm<S & TablesOf<P>, C, E>;
 }
 
-/** Implements `createFsm`, and creates the machines in memory of a node. */
+/** Implements `createFsm`, and creates a node's in-memory machines. */
 export function buildFsm(options: AnyFsmOptions, hosting?: Hosting): ReplicatedFsm {
   const { storeOptions, complete } = planMachine(options, hosting);
   return complete(createStore(storeOptions));

@@ -72,7 +72,7 @@ interface Committed {
 
 type Run = (tx: Transaction<Tables>, input: unknown) => unknown;
 
-/** Ends the transaction of a call that is repeated or early, whose batch has another `meta`. */
+/** Rolls back the transaction of a duplicate or out-of-order call, because its batch needs a different `meta`. */
 class NotRun extends Error {
   constructor(readonly result: CallResult) {
     super('the command was not run');
@@ -145,7 +145,7 @@ export class EntryApplier {
   /**
    * Applies an entry that a node has proposed for itself.
    *
-   * @param writes what its batch records; without them, the batch has the rows that have expired
+   * @param writes the content of the batch; if omitted, the batch only deletes expired rows
    */
   record(meta: EntryMeta, at: number, writes?: InternalWrites): number {
     const { store, setup, setTime } = this.#parts;
@@ -156,12 +156,12 @@ export class EntryApplier {
   }
 
   /**
-   * Compares an entry with the one that was applied at its index, if the id of that one's batch is remembered. In Raft,
+   * Compares an entry with the one that was applied at its index, if the store remembers that batch's id. In Raft,
    * entries with the same index and term are equal (the Log Matching Property), and terms never decrease in one log.
    */
   #checkRepeated({ index, term }: Entry): void {
     const first = metaOf(this.#parts.store.batchOf(idOf(index)));
-    // Without its batch, only the id is known.
+    // The store may remember the id after it has dropped the batch, and then the term is unknown.
     const isKnown = first?.index === index;
     if (isKnown ? first.term === term : term <= this.term) return;
     const problem = isKnown
@@ -194,7 +194,7 @@ export class EntryApplier {
   #run(command: DecodedCommand, info: EntryInfo): Answer<unknown> {
     const { name } = command;
     const { index, term, at } = info;
-    // Sorted, as it is when it has been decoded: commands see it in the events of streams.
+    // The keys are sorted like those of a decoded `meta`, because commands can see their order in stream events.
     const meta = { command: name, index, outcome: 'accepted', term };
     const done = this.#transact(
       command,
@@ -235,7 +235,7 @@ export class EntryApplier {
     return { status: 'accepted', index, offset: setup.effects!.apply(entry, idOf(index), meta), value: undefined };
   }
 
-  /** Runs a command from a server once, and records its outcome. @param message of the error that has refused it */
+  /** Runs a command from a server once, and records its outcome. @param message why the call was refused */
   #runCall(command: DecodedCommand, call: Call, info: EntryInfo, message?: string): Answer<unknown> {
     const { name } = command;
     const { index, term, at } = info;
@@ -351,12 +351,12 @@ export function metaOf(batch: { readonly meta: unknown } | undefined): EntryMeta
   return batch?.meta as EntryMeta | undefined;
 }
 
-/** As `store.lastBatch()`, which would copy all changes of the batch. */
+/** Like `store.lastBatch()`, but without copying the batch's changes. */
 function lastBatchOf(store: Store<Tables>): Batch<Tables> | undefined {
   return internalsOf(store)[STORED_LAST_BATCH]!() as Batch<Tables> | undefined;
 }
 
-/** As it is when it has been decoded. */
+/** Sorts the keys as decoding does, so that `meta` is the same on a node that has loaded it from bytes. */
 function sortedMeta(meta: Meta): Meta {
   return Object.fromEntries(Object.entries(meta).sort(([a], [b]) => (a < b ? -1 : 1)));
 }

@@ -1,7 +1,7 @@
 import { binarySearch, isCopiedLog, MemoirError, type Tables } from '../core/facade.js';
 import type { MachineSetup, Store } from '../store/facade.js';
 
-/** The most gaps that are remembered, of those in the history. The oldest ones are needed first. */
+/** The maximum number of index gaps to remember. The oldest are kept, because their batches are dropped first. */
 const GAPS_MAX = 2 ** 16;
 
 /**
@@ -12,9 +12,9 @@ export class EntryIndexes {
   readonly #store: Store<Tables>;
   readonly #setup: MachineSetup;
   readonly #applied: () => number;
-  /** The indexes that a gap follows, by offset, ascending. Without its batch, nothing else tells such an index. */
+  /** The last index before each gap, by ascending offset. It cannot be derived once its batch is dropped. */
   readonly #gaps = new Map<number, number>();
-  /** The state before the oldest batch, as it was last looked up. */
+  /** Caches the index of the state before the oldest batch. */
   #oldest: { readonly offset: number; readonly index: number } | undefined;
 
   constructor(store: Store<Tables>, setup: MachineSetup, applied: () => number) {
@@ -23,7 +23,7 @@ export class EntryIndexes {
     this.#applied = applied;
   }
 
-  /** Call before an entry is applied that does not follow the newest one directly. */
+  /** Call before applying an entry whose index leaves a gap. */
   recordGap(): void {
     const { floor, head } = this.#store;
     for (const offset of this.#gaps.keys()) {
@@ -55,7 +55,7 @@ export class EntryIndexes {
   /** The offset of an index that is applied; undefined if its state is no longer in the history. */
   find(index: number): number | undefined {
     const { head, floor } = this.#store;
-    // Each batch has an index of its own, so the search need not read older ones from the disk.
+    // Each batch uses at least one index, which bounds the search and avoids reading older batches from disk.
     const first = Math.max(floor, head + 1 - (this.#applied() - index));
     const offset = binarySearch(first, head + 1, (at) => this.indexOf(at) > index) - 1;
     if (offset >= floor) return offset;
@@ -72,7 +72,7 @@ export class EntryIndexes {
     return this.#oldest.index;
   }
 
-  /** If nothing tells the index of the state before the oldest batch, the last index of the gap names it. */
+  /** The index of the state before the oldest batch. If it is unknown, the index just before that batch is used. */
   #indexBefore(floor: number): number {
     if (floor === 1) return 0;
     const { deletedOffset, deletedBefore } = this.#setup.hosted;

@@ -42,6 +42,6 @@ export interface FsmOptions<
   readonly stateHash?: boolean;
 }
 
-/** The options of any state machine. Only that of a node takes `effects`. */
+/** The options of any state machine. Only a node's machine accepts `effects`. */
 export type AnyFsmOptions = FsmOptions<Tables, Commands<Tables, EventSchemas>, EventSchemas, readonly Projection[]> &
   Pick<StoreOptions<Tables, EventSchemas>, 'effects'>;

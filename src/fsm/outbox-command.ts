@@ -17,7 +17,7 @@ const Change = t.union([
   t.strict({ kind: t.literal('resume'), lineage: t.string, from: t.number }),
 ]);
 
-/** `MachineEffects` applies its entries. The handler gets those that arrive after a release has removed all effects. */
+/** `MachineEffects` applies outbox entries. This handler only gets those that arrive after all effects are removed. */
 export function outboxCommand(): AnyCommand {
   return { codec: t.strict({ effect: t.string, change: Change }), handler: () => undefined, options: {} };
 }

@@ -8,16 +8,16 @@ import { OUTBOX, outboxCommand } from './outbox-command.js';
 import { ReplicatedFsm } from './replicated-fsm.js';
 import { SETUP_COMMANDS, setupCommands } from './setup.js';
 
-/** The key of the number of a node's release, among its options. */
+/** The hidden option that passes the release number to a node's machine. */
 export const RELEASE = Symbol('memoir.release');
 
-/** What a machine has if a node runs it. */
+/** The services that a node provides to its machine. */
 export interface Hosting {
-  /** Whether a release is active. Until then, the machine must answer as one without a node does. */
+  /** Whether a release is active. Until then, the machine must answer like one from `createFsm`. */
   readonly isActive: boolean;
   /** Proposes a built-in command from any node, and resolves when this node has applied it. */
   readonly propose: (name: string, input: unknown) => Promise<void>;
-  /** Waits by the timers of the node, which a simulation replaces. */
+  /** Sleeps on the node's timers, which a simulation replaces. */
   readonly wait: (ms: number, signal?: Abort) => Promise<void>;
 }
 
@@ -51,7 +51,7 @@ export function planMachine(
   };
   const storeOptions = {
     idWindow: 1,
-    // With tables that this code does not define, a restored node would differ from one that has applied all entries.
+    // Unknown tables are dropped, or a restored node would differ from one that has applied all entries.
     drop: 'all',
     ...rest,
     ...(isActive && effects !== undefined && { effects }),
@@ -96,7 +96,7 @@ const REFUSED: Readonly<Record<string, string>> = {
     'option upgrades: keep the old tables until a command has moved their rows, at the same entry on every node',
 };
 
-/** Those of them that a node has. */
+/** The options in `REFUSED` that a node does accept. */
 const OF_NODES = ['effects', 'environment'];
 
 export function isRefusedOption(name: string, isHosted: boolean): boolean {

@@ -48,17 +48,17 @@ export const METHODS = [
 /** The positions of named consumers belong to the folder of a node, and are not replicated. */
 const OF_FOLDER = ['consumers', 'removeConsumer'];
 
-/** What a command can use of the store on any node. */
+/** Methods that are safe in a command, because they give the same result on every node. */
 const OF_STATE: ReadonlySet<string> = new Set(['now', 'read', 'lastBatch']);
 
-/** What differs even between nodes that have the whole history. */
+/** Methods whose results differ even between nodes that have the whole history. */
 const OF_NODE: ReadonlySet<string> = new Set(['holders', 'stats', 'batchOf', ...OF_FOLDER]);
 
 const ADVICE = 'A command must read through `tx`';
 
 /**
- * An object with only the reading methods of a store, so that nothing can write past the replicated log. A command that
- * reads history through it gets what a node with the whole history gives, or halts the machine.
+ * An object with only the reading methods of a store, so that nothing can bypass the replicated log. A command that
+ * reads history through it gets the same result as on a node with the full history, or halts the machine.
  */
 export function readOnlyStore(store: Store<Tables>, guard: CommandGuard): ReadableStore<Tables> {
   const methods = store as unknown as Readonly<Record<string | symbol, (...args: readonly unknown[]) => unknown>>;

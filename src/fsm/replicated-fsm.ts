@@ -26,7 +26,7 @@ import { watch, type View } from './watch.js';
 /** Entries applied before subscribers are notified. Until then, the history of the whole group is kept. */
 export const GROUP_MAX = 1024;
 
-/** The longest wait for a timer without a look at the clock, which can be set, in ms. */
+/** How often a wait for a timer rereads the clock, in ms, because the system clock can jump. */
 const CLOCK_CHECK_MS = 60_000;
 
 /** The key of the method by which `serve` encodes a command with its call. */
@@ -47,9 +47,9 @@ export interface FsmParts {
 }
 
 interface RestoreAs {
-  /** Default: that of the snapshot. */
+  /** The lineage of the restored store. Default: the snapshot's. */
   readonly lineage?: string | undefined;
-  /** That of the snapshot, if it is not the machine's. */
+  /** The snapshot's codec, if it differs from the machine's. */
   readonly codec?: ByteCodec;
 }
 
@@ -209,7 +209,7 @@ export class ReplicatedFsm {
     }
   }
 
-  /** The restore would discard entries that are applied meanwhile, or the state of another restore. */
+  /** Refuses calls during a restore, because the restore would overwrite their effects. */
   #checkNotRestoring(method: string): void {
     if (!this.#isRestoring) return;
     throw new MemoirError('OptionInvalid', `${method} was called during a restore: await the restore first`);
@@ -261,7 +261,7 @@ export class ReplicatedFsm {
     const timeout = new AbortController();
     const cancel = startTimer(timeoutMs, () => timeout.abort());
     try {
-      // An index that was applied before a restore to an earlier one names a state that is gone, not one to wait for.
+      // The watch does not wait for an index that a restore has discarded, because that state is gone.
       if (since > Math.max(this.appliedIndex, this.#replaced)) await this.#waitUntil(timeout.signal, since, signal);
       const blocking = { query, since: this.findOffset(since), indexOf: (at: number) => this.indexOf(at) };
       return await watch(this.#store, blocking, { timeout: timeout.signal, signal });

@@ -54,7 +54,7 @@ export function setupCommands(setup: MachineSetup): Readonly<Record<string, Comm
   };
 }
 
-/** The names and inputs of the commands that bring the log up to date with a node. */
+/** The names and inputs of the commands that write this node's settings and older events to the log. */
 export function* pendingSetup(setup: MachineSetup): Generator<readonly [string, unknown], void, undefined> {
   const settings = setup.unloggedSettings();
   if (settings !== undefined) yield [SETTINGS, settings];

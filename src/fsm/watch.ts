@@ -31,7 +31,7 @@ export async function watch<A>(
   { timeout, signal }: WatchSignals,
 ): Promise<Watched<A>> {
   const watched = (value: A): Watched<A> => ({ index: indexOf(store.head), value });
-  // A query can fail in the old state, as for a row that did not exist yet. Any result differs from that.
+  // A query can fail in the old state, for example on a missing row. Any result then counts as a change.
   const before = since === undefined ? NO_RESULT : await readAt(store, since, query).catch(() => NO_RESULT);
   if (before === NO_RESULT || timeout.aborted) return watched(store.read(query));
   return new Promise<Watched<A>>((resolve, reject) => {
@@ -46,7 +46,7 @@ export async function watch<A>(
     const abort = (): void => fail(new MemoirError('WaitAborted', 'the blocking query was aborted'));
     subscription.add(onAbort(timeout, () => settle(() => resolve(watched(current as A)))));
     subscription.add(onAbort(signal, abort));
-    // `subscribe` emits the first result synchronously and may settle the promise. `add` then unsubscribes at once.
+    // `subscribe` emits the first result synchronously and may settle the promise. `add` then unsubscribes immediately.
     const results = store.live(query, { label: 'watch()' }).subscribe({
       next: (result) => {
         current = result;

@@ -14,12 +14,12 @@ export interface FolderMachine {
   readonly fsm: ReplicatedFsm;
   /** Undefined for a machine in memory. */
   readonly folder: OpenFolder | undefined;
-  /** Undefined unless so much waits for the disk that applying should pause. Never rejects. */
+  /** A promise to await while too many batches are queued for the disk; otherwise undefined. Never rejects. */
   backlog(): Promise<void> | undefined;
   /** Resolves when the batches up to now are synced. */
   flush(): Promise<void>;
   /**
-   * Deletes the batches and snapshots before an offset from memory and from the files. Can be repeated.
+   * Deletes the batches and snapshots before an offset from memory and from the files. Idempotent.
    * @param index identifies the deletion, for backups. Default: the offset
    */
   deleteHistory(before: number, index?: number): Promise<void>;

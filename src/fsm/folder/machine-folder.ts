@@ -72,7 +72,7 @@ export async function resetFolder(log: LogPlan, { lineage, offset, bytes }: Snap
   await withFolder(log, (opened) => opened.begin({ lineage, offset, snapshot: asChunks(bytes) }));
 }
 
-/** A snapshot of the newest state of a backup, which stays as it is. */
+/** A snapshot of the newest state of a backup. The backup is not modified. */
 export async function snapshotOfFolder(
   options: AnyFsmOptions,
   hosting: Hosting | undefined,

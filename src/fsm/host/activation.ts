@@ -18,7 +18,7 @@ const COMMAND = 'memoir.activate';
 /**
  * Applies the entry that activates a release. The leader has found that the state can be converted.
  *
- * @throws (rejects) if this node cannot do what the others do, and must halt
+ * @throws (rejects) if this node cannot activate the release; it must then halt
  */
 export async function applyActivation(
   { machines, releases, state }: ActivationParts,
@@ -33,7 +33,7 @@ export async function applyActivation(
   const next = machines.canContinueAs(release) ? undefined : await convertState(machines, release);
   const sequences = {
     ...releaseSequences(fsm.setup.hosted.release, { number, since: head === 0 ? 0 : index, digests }),
-    // A folder gets the batch without their tables, and then the converted state.
+    // New projections count as built in this batch. A folder gets their rows afterwards, with the converted state.
     ...(next?.fsm ?? fsm).setup.hosted.builtSequences(),
     ...startSequences(fsm, release.subscriptions, positions),
   };

@@ -1,12 +1,12 @@
 import { ignoreRejection, SerialQueue } from '../../core/facade.js';
 import type { NodeState } from './node-state.js';
 
-/** The size of the calls that are queued in memory, from which the consensus library has to wait. */
+/** The limit on queued bytes. Above it, calls block the consensus library again. */
 const QUEUED_BYTES_MAX = 2 ** 26;
 
 /**
  * Runs the calls of the consensus library one at a time. While one of them waits for the cluster, the library must not
- * wait in turn: it may need that thread to finish its start, or to vote. So calls then return before they have run.
+ * block, because it may need its thread to start up or to vote. During such a wait, calls return once they are queued.
  */
 export class ApplyQueue {
   readonly #state: NodeState;
@@ -40,7 +40,7 @@ export class ApplyQueue {
     return this.#calls.run(() => Promise.resolve(work()));
   }
 
-  /** Call from within `run`. @param what for the status of the node */
+  /** Waits for the cluster without blocking the library. Call it inside `run`. @param what shown as `waitingFor` */
   async waitFor<A>(what: string, work: () => Promise<A>): Promise<A> {
     const state = this.#state;
     const waiting = { what };

@@ -26,7 +26,7 @@ export interface BackgroundParts {
 /** The pause after a failed compaction, in ms. */
 const RETRY_MS = 5000;
 
-/** What every node does in the background: it reports to the leader, and deletes what the log says to delete. */
+/** What every node does in the background: it reports to the leader, and compacts its log and history. */
 export class Background {
   readonly #parts: BackgroundParts;
   readonly #stopped = new Cancellation();
@@ -35,7 +35,7 @@ export class Background {
   /** The index up to which the consensus library has deleted its entries. */
   #compacted = 0;
   #staleReportAt: number | undefined;
-  /** Since when the leader has had another lineage than the state of this node, by the monotonic clock. */
+  /** When this node first saw that the leader's lineage differs from its own, in monotonic time. */
   #foreignSince = Infinity;
 
   constructor(parts: BackgroundParts) {
@@ -44,7 +44,7 @@ export class Background {
     this.#compacting = this.#keepCompacting();
   }
 
-  /** Takes the snapshot that an activation has asked for, if that is still to do. */
+  /** Takes the snapshot that an activation has asked for, if it is still pending. */
   async finishSnapshot(): Promise<void> {
     const { state } = this.#parts;
     if (!state.wantsSnapshot || state.halted !== undefined || state.waiting !== undefined) return;
@@ -60,10 +60,10 @@ export class Background {
   async #keepReporting(): Promise<void> {
     const { state } = this.#parts;
     while (!this.#stopped.aborted) {
-      // The next report repeats one that fails or hangs.
+      // A report that fails or hangs needs no handling, because the next one replaces it.
       this.#report().catch(() => undefined);
       this.#reportIfStale();
-      // The leader may learn of its election after the others.
+      // The first report is retried quickly, because a new leader may not be ready to answer yet.
       await state.askAgain.next(this.#stopped, state.hasReported ? REPORT_MS : REPORT_MS / 10);
     }
   }
@@ -101,7 +101,7 @@ export class Background {
     state.changed.notify();
   }
 
-  /** Once for each outage, and not at once: a process that has paused is stale only until its next report. */
+  /** Reports each outage once, after a delay, because a process that was paused is stale only until its next report. */
   #reportIfStale(): void {
     const { state, runtime, status, staleAfterMs } = this.#parts;
     const now = runtime.elapsed();
@@ -137,7 +137,7 @@ export class Background {
     const { deletedBefore } = machine.fsm.setup.hosted;
     const isDeleting = deletedBefore > state.deletedBefore;
     if (isDeleting) await deleteRecordedHistory(machine);
-    // A snapshot has the newest batch with its old rows, so the one at that index goes, too.
+    // The snapshot at `deletedBefore` is deleted too, because it contains the old rows of its last batch.
     const upTo = Math.max(state.obsolete, deletedBefore > 0 ? deletedBefore + 1 : 0);
     const { wantsSnapshot } = state;
     if (!isDeleting && !wantsSnapshot && upTo <= this.#compacted) return;

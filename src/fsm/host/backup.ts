@@ -27,7 +27,7 @@ export async function restoreBackup(host: Host, backup: Backup, deadline: Abort)
   const snapshot = await bytesOf(fsm).finally(() => fsm.close());
   const replaced = machines.current.fsm.setup.hosted.release;
   await leaderOf(host).restore(snapshot.bytes, appliedIndex);
-  // A new cluster has activated its release without data.
+  // A new cluster gets no warning: `since` is 0 there, and the restore is not an attempt to roll back.
   if (replaced.since > 0 && active.number < replaced.number && host.settings.leader.activation === 'automatic')
     state.report(activatesAgain(active.number, replaced.number));
   await host.reads.catchUp(deadline).catch((error: unknown) => Promise.reject(restoreUnknown(error)));
@@ -46,7 +46,7 @@ function leaderOf({ leader, state }: Host): Leader {
   throw new MemoirError('LogRefused', message, { reason: 'NoLeader' });
 }
 
-/** A member that cannot use the snapshot would halt. */
+/** Refuses a backup whose release a member lacks, because that member would halt. */
 function checkMembers({ state }: Host, release: number): void {
   const lacking = state.members.filter(({ releases }) => releases?.includes(release) === false).map(({ id }) => id);
   if (lacking.length === 0) return;
@@ -58,7 +58,7 @@ async function snapshotOf({ releases, hosting }: Host, backup: Backup): Promise<
   if (backup instanceof Uint8Array) return backup;
   if (typeof (backup as Partial<LogPlan> | undefined)?.open !== 'function')
     return readAll(backup as AsyncIterable<Uint8Array>);
-  // Only the newest state of a folder tells its release, and other definitions would drop a part of it.
+  // Each release is tried, because a folder's release is only known after loading, and the wrong one drops data.
   let failure: unknown;
   for (const release of releases.all.toReversed()) {
     try {

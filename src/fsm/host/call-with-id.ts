@@ -5,7 +5,7 @@ import { decodeCommand, encodeCommand } from '../command-encoding.js';
 import type { GivenRelease } from './node-internals.js';
 import { hashOf } from './outcome-digests.js';
 
-/** Ids are stored by user, and the calls of a node have this one. */
+/** Ids are stored by user, and all calls of `node.run` belong to this user. */
 const USER = { id: 'memoir.node' };
 
 /** How long an id is remembered, in ms. A server has the same default. */
@@ -26,13 +26,13 @@ export function encodeWithId(
     throw new MemoirError('OptionInvalid', `id must be a text of 1 to ${ID_LENGTH_MAX} characters, got ${show(id)}`);
   const command = decodeCommand(encoder.encode(name, input))!;
   const { omit } = commands[name]!.options as CommandRecordingOptions<unknown>;
-  // The digest is stored, and even its 16 bits would give away a short secret.
+  // An input with `omit` is not hashed, because even a stored digest of 16 bits could reveal a short secret.
   const digest = hashOf([name, omit === undefined ? input : null]) >>> 16;
   calls ??= callCoder();
   return encodeCommand({ ...command, call: calls.encode({ user: USER, retentionMs: RETENTION_MS, id, digest }) });
 }
 
-/** Such an entry would halt a machine without these tables. @throws `OptionInvalid` */
+/** A command with an id would halt a machine that lacks the session tables. @throws `OptionInvalid` */
 export function checkSessionTables({ tables, number }: GivenRelease): void {
   if (Object.hasOwn(tables, COMMAND_IDS)) return;
   throw new MemoirError(

@@ -5,8 +5,8 @@ import type { Hosting } from '../plan-machine.js';
 import type { Releases } from './releases.js';
 
 /**
- * Finds at the start what would keep any state from being converted to the newest release, or would lose data on all
- * nodes. What a release drops is known here, so `drop: 'all'` names nothing.
+ * Checks at startup that the previous release can be converted to the newest one without losing data by accident.
+ * Every dropped table and field must be named in `drop`; `drop: 'all'` does not count.
  *
  * @throws (rejects) `SchemaIncompatible`
  */

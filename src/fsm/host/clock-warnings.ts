@@ -5,7 +5,7 @@ import type { Runtime } from './runtime.js';
 /** How long a clock must differ before that is reported, in ms. A delayed report looks like a slow clock. */
 const LASTING_MS = 4000;
 
-/** Warns once of each member whose clock is wrong: on that member, and on the leader. */
+/** Warns once about each member whose clock is wrong: on that member, and on the leader. */
 export class ClockWarnings {
   readonly #state: NodeState;
   readonly #runtime: Runtime;

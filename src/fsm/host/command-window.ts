@@ -4,7 +4,7 @@ import { isRefusal, noLeader, type Applied, type Proposal, type Proposals } from
 import { NO_LEADER } from './requests.js';
 import { Deadline, type Runtime } from './runtime.js';
 
-/** The most commands that a node has in flight: enough to fill two groups of raftd. */
+/** The maximum number of commands that a node has in flight: enough to fill two groups of raftd. */
 export const IN_FLIGHT_MAX = 1024;
 
 /** Frees a command's place in the window. Further calls do nothing. */
@@ -50,7 +50,7 @@ export class CommandWindow {
     try {
       return await this.#proposals.propose({ payload, release, send: countedSend }, deadline);
     } finally {
-      // An entry is still in flight when its caller gives up. Otherwise, a burst that times out would be sent whole.
+      // A timed-out entry keeps its place until it is answered, or a burst of timeouts would bypass the window.
       if (deadline.aborted) this.#waitUntil(() => unanswered === 0).then(leave, leave);
       else leave();
     }

@@ -44,7 +44,7 @@ export interface Consensus {
   readonly id: string;
   /**
    * Appends an entry, if this node is the leader.
-   * @param isOrdered true for entries that must get their indexes in the order of their calls, as those of timers
+   * @param isOrdered true for entries that must get their indexes in the order of their calls, such as timer entries
    * @returns the index, once the entry is committed
    * @throws (rejects) an error with the `code` `LogRefused` if the entry is certainly not in the log, or
    *   `BatchTooLarge` if it never can be; after any other error, it may still be committed
@@ -55,7 +55,7 @@ export interface Consensus {
    * committed before the call. With Raft's ReadIndex: get the index, and wait until it is applied.
    */
   readBarrier(): Promise<void>;
-  /** The present members, including this node. */
+  /** The current members, including this node. */
   members(): Promise<readonly Member[]>;
   /**
    * Passes a request to `respond` of the leader, at most once, and resolves with the response. Only members may be able

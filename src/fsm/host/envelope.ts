@@ -12,7 +12,7 @@ const ID_AT = 13;
 const PAYLOAD_AT = 21;
 const JSON_START = '{'.charCodeAt(0);
 
-/** An entry takes effect only if it is applied under its `release`, and has got its `term` in the log. */
+/** An entry takes effect only if it is applied under its `release`, and was appended in its `term`. */
 export interface Envelope {
   readonly release: number;
   readonly term: number;
@@ -26,9 +26,9 @@ export interface Activate {
   readonly at: number;
   readonly release: number;
   readonly digests: Readonly<Record<string, number>>;
-  /** The offset of the state that the leader has converted on trial. For another one, the entry has no effect. */
+  /** The offset at which the leader tested the conversion. At any other offset, the entry has no effect. */
   readonly offset: number;
-  /** That of the cluster from now on. Only the first activation changes it. */
+  /** The cluster's lineage from this entry on. Only the first activation changes it. */
   readonly lineage: string;
   /** The offsets of the local subscriptions whose names the release gives to the cluster. */
   readonly positions?: Readonly<Record<string, number>>;
@@ -56,7 +56,7 @@ export interface Check {
   /** The indexes of the entries, each as the difference from the one before. */
   readonly steps: readonly number[];
   readonly digests: readonly number[];
-  /** The members no longer need the entries up to this index, which are of earlier releases. */
+  /** The members no longer need the entries up to this index, which belong to earlier releases. */
   readonly obsolete: number;
 }
 
@@ -91,11 +91,11 @@ export function controlIn(envelope: Envelope | undefined): Control | undefined {
   return envelope !== undefined && isJson(envelope.payload) ? (fromJson(envelope.payload) as Control) : undefined;
 }
 
-// One view for all entries: to create one for each would take longer than the rest of the decoding.
+// All entries share one DataView, because creating one takes longer than the rest of the decoding.
 const header = new Uint8Array(PAYLOAD_AT);
 const headerView = new DataView(header.buffer);
 
-/** Undefined for other bytes, such as a command of a machine without a node. */
+/** Returns undefined if the bytes have no envelope, such as a command encoded by `createFsm`. */
 export function decodeEnvelope(bytes: Uint8Array): Envelope | undefined {
   if (bytes[0] !== FORMAT || bytes.length <= PAYLOAD_AT) return undefined;
   for (let i = 0; i < PAYLOAD_AT; i++) header[i] = bytes[i]!;

@@ -3,7 +3,7 @@ import type { Runtime } from './runtime.js';
 /** A starting node has caught up when it is at most this far behind the leader, in ms. */
 const CAUGHT_UP_MS = 1000;
 
-/** Knows when the state of a node was last as new as the leader's. Times are those of the monotonic clock. */
+/** Tracks when a node was last up to date with the leader. Times come from the monotonic clock. */
 export class Freshness {
   readonly #runtime: Runtime;
   readonly #requestTarget: (() => void) | undefined;
@@ -11,7 +11,7 @@ export class Freshness {
   #pausedAt: number | undefined;
   /** How long the node took to reach the last target, in ms. */
   #lagMs = Infinity;
-  /** An index that the leader had at a time. */
+  /** The index that the node must reach next, and the time at which the leader had it. */
   #target: { readonly index: number; readonly at: number } | undefined;
 
   constructor(runtime: Runtime, requestTarget?: () => void) {
@@ -40,7 +40,7 @@ export class Freshness {
   }
 
   onLeaderIndex(index: number, at: number): void {
-    // A restore can lower the index.
+    // A pending target is kept, unless a restore has lowered the leader's index.
     if (this.#target === undefined || index < this.#target.index) this.#target = { index, at };
   }
 

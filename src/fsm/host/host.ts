@@ -37,7 +37,7 @@ export interface HostSettings extends Pick<NodeMachinesParts, 'folder'> {
   readonly onError: (error: unknown) => void;
 }
 
-/** How long `close` waits for the answers to commands, and then for another node to lead, in ms. */
+/** How long `close` waits for pending commands, in ms. */
 const DRAIN_MS = 3000;
 
 /** Connects the parts of a node with its consensus library, and starts and stops them. */
@@ -84,7 +84,7 @@ export class Host {
     const machines = await NodeMachines.open({ releases, folder, hosting: this.hosting });
     this.machines = machines;
     this.subscriptions = new ClusterSubscriptions(this);
-    // Once entries arrive, the machine can be closed at any time.
+    // The store is created before consensus starts, because any entry may close the machine in order to replace it.
     this.store = nodeStore(machines, this.subscriptions);
     this.#applier = new LogApplier({
       machines,
@@ -102,7 +102,7 @@ export class Host {
       state.isClosed = true;
       state.changed.notify();
       await this.#applier.whenIdle();
-      // The caller gets the first error.
+      // A failure to close must not hide the original error.
       await machines.close().catch(() => undefined);
       throw error;
     }
@@ -188,7 +188,7 @@ export class Host {
     };
   }
 
-  /** Whether a release that is not active here may be so in a moment. */
+  /** Whether an inactive release may soon become active, so that its commands should wait rather than fail. */
   expects({ number }: GivenRelease): boolean {
     const { members } = this.state;
     if (!this.state.freshness.hasStarted) return true;
@@ -199,12 +199,12 @@ export class Host {
   /**
    * Resolves when this node has applied an entry.
    *
-   * @param suited the release under which the payload may be applied now
+   * @param suited returns the release under which the payload can be applied; called before each attempt
    */
   async propose(payload: Uint8Array, deadline: Abort, suited: () => GivenRelease): Promise<Answer<unknown>> {
     const { state, machines, client } = this;
     if (this.#isDraining) throw new MemoirError('StoreClosed', 'the node is closed');
-    // A node that lags would learn only much later that the term or the release has changed.
+    // The node catches up before it proposes, because it could otherwise use an outdated term or release.
     const isSettled = state.isFollowing && !state.isReplacing;
     if (!isSettled && !(await state.until(() => state.isFollowing, deadline))) {
       const why =
@@ -244,7 +244,7 @@ export class Host {
     }
     this.leader?.end();
     this.leader = undefined;
-    // Without the snapshot of an activation, the next program would need the release before it.
+    // An activation needs its snapshot, or the next start would need the previous release to replay the log.
     await this.#background!.finishSnapshot();
     state.isClosed = true;
     this.#proposals.giveUp('the node was closed');

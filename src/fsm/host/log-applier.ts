@@ -26,13 +26,13 @@ export interface LogApplierParts extends InstallParts {
   readonly rejections: Rejections;
 }
 
-/** The rest of an entry that cannot be applied synchronously. */
+/** The asynchronous part of applying an entry. */
 type Rest = () => Promise<void>;
 
 /** The approximate memory of a queued entry without its data, in bytes. */
 const ENTRY_BYTES = 200;
 
-/** The pause before an entry is applied again that open views have held up, in ms. */
+/** The delay before retrying an entry that failed because open views hold too much history, in ms. */
 const HISTORY_FULL_MS = 100;
 
 /** Applies the entries and snapshots of the replicated log to the machine of a node, one call at a time. */
@@ -99,7 +99,7 @@ export class LogApplier {
     if (content.kind === 'activate') return () => this.#activate(entry, id, content);
     if (content.kind === 'recover') return () => this.#recover(entry, content);
     this.#applyControl(entry, id, content);
-    // A running node deletes in the background. One that was down must not begin to serve what is deleted.
+    // A running node deletes history in the background. A starting node does it now, so that it never serves it.
     if (content.kind !== 'delete-history' || state.freshness.hasStarted) return undefined;
     return () => state.replacing(() => deleteRecordedHistory(machines.current));
   }
@@ -114,10 +114,10 @@ export class LogApplier {
     if (envelope === undefined) return isRepeated ? undefined : { id: undefined, content: entry.data };
     const { id, payload } = envelope;
     const control = controlIn(envelope);
-    // Also after a restart, since the process may have ended before it compacted the log.
+    // A replayed verdict also triggers compaction, because the process may have exited before it compacted the log.
     if (control?.kind === 'verdict' && control.appliedBy.length === 0) this.#compactUpTo(control);
     if (control?.kind === 'recover') return isRecoveryDue(fsm, entry) ? { id, content: control } : undefined;
-    // A folder can be ahead of what is delivered, but not have an entry that this process has just proposed.
+    // A folder that is already past an entry that this process just proposed must belong to another log.
     if (isRepeated && proposals.has(id)) throw foreignFolder(entry);
     const lineage = control?.kind === 'check' ? control.lineage : undefined;
     if (lineage !== undefined && lineage !== fsm.store.lineage && fsm.setup.hosted.endOf(lineage) === undefined)
@@ -196,7 +196,7 @@ export class LogApplier {
     this.#answer(id, machines.current.fsm.reject(entry));
   }
 
-  /** Has a snapshot replace an entry, so that later starts and new members do not meet it. */
+  /** Requests a snapshot that covers an entry, so that restarted nodes and new members never replay it. */
   #compactUpTo({ index }: Pick<Entry, 'index'>): void {
     const { state } = this.#parts;
     state.wantsSnapshot = true;

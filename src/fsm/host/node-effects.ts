@@ -11,7 +11,7 @@ export function nodeEffects(host: Host): StoreEffects {
     if (hasEffects) return machines.current.fsm.setup.effects?.control;
     throw new MemoirError('OptionInvalid', 'the node has no effects: open it with { effects: [effects({ … })] }');
   };
-  /** The caller may know of a delivery from another node. */
+  /** Catches up with the leader first, because the caller may have seen a delivery on another node. */
   const upToDate = async (): Promise<StoreEffects | undefined> => {
     using deadline = new Deadline(runtime);
     await host.reads.catchUp(deadline, 'the outbox cannot be read');

@@ -39,7 +39,7 @@ export interface NodeInternals {
   readonly newest: GivenRelease;
   readonly previous: GivenRelease | undefined;
   status(): NodeStatus;
-  /** Resolves when the node has caught up once and its machine is open, or after the time of a request. */
+  /** Resolves when the node has caught up once and its machine is open, or after the default timeout. */
   whenStarted(): Promise<void>;
   /**
    * Proposes a command that a machine has encoded, and resolves when this node has applied it. The leader sets its

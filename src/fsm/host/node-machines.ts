@@ -24,7 +24,7 @@ import { hasSameStore, hasSameStoreDigests } from './same-store.js';
 export interface LoadedMachine {
   readonly fsm: ReplicatedFsm;
   readonly release: NodeRelease;
-  /** False if it runs the definitions as a machine without a node would. */
+  /** False before the first activation, while the machine behaves like one from `createFsm`. */
   readonly isActive: boolean;
 }
 
@@ -130,7 +130,7 @@ export class NodeMachines implements Machines {
     this.#current = { ...this.#current, release, retired: this.#retiring.signal };
   }
 
-  /** Loads the present state under the definitions of a release. */
+  /** Loads the current state under the definitions of a release. */
   async convert(release: NodeRelease, { isActive = true, lineage = this.#current.fsm.store.lineage } = {}) {
     return this.load({ release, isActive }, (await bytesOf(this.#current.fsm)).bytes, lineage);
   }
@@ -147,7 +147,7 @@ export class NodeMachines implements Machines {
     }
   }
 
-  /** @param history of the folder; it can be kept if the machine has the present state, converted */
+  /** @param history the folder can keep its history only if `next` is a conversion of the current state */
   async replace(next: LoadedMachine, history: 'keep history' | 'drop history'): Promise<void> {
     const { folder } = this.#parts;
     if (folder === undefined) {
@@ -202,7 +202,7 @@ function inMemory(fsm: ReplicatedFsm): FolderMachine {
   };
 }
 
-/** Deletes the history that the state records as deleted. Can be repeated. */
+/** Deletes the history that the state records as deleted. Idempotent. */
 export async function deleteRecordedHistory(machine: FolderMachine): Promise<void> {
   const { deletedBefore } = machine.fsm.setup.hosted;
   if (deletedBefore > 0) await machine.deleteHistory(lastOffsetUpTo(machine.fsm, deletedBefore) + 1, deletedBefore);

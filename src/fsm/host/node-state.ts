@@ -7,7 +7,7 @@ import { Wakeup, type Runtime } from './runtime.js';
 /** The advice for a node whose state cannot be repaired. */
 export const REPLACE = 'Move the folders of the node and of its consensus library away, and let it join again';
 
-/** What the parts of a node tell each other. */
+/** The mutable state that the parts of a node share. */
 export class NodeState {
   /** Notified when entries were applied, and when anything else here has changed. */
   readonly changed: Wakeup;
@@ -20,30 +20,30 @@ export class NodeState {
   leader: string | undefined;
   /** The highest term of the entries that were delivered. */
   term = 0;
-  /** As a leader has last sent them; empty until then. */
+  /** The members, from the leader's latest acknowledgement; empty before the first one. */
   members: readonly MemberStatus[] = [];
-  /** Whether the present leader has answered a report. */
+  /** Whether the current leader has answered a report. */
   hasReported = false;
-  /** Why the leader takes no commands, as it has last said. */
+  /** Why the leader refuses commands, from its latest acknowledgement. */
   leaderNotReady: string | undefined;
-  /** False if the leader is too old to send its history; undefined until it has answered a report. */
+  /** False if the leader runs memoir 0.5, which cannot send history; undefined until it has answered a report. */
   leaderServesHistory: boolean | undefined;
   /** Set while delivered entries are queued behind a wait for the cluster. A read barrier does not cover those. */
   waiting: { readonly what: string } | undefined;
-  /** The index of the entry before which this node waits for a verdict. */
+  /** The index of the entry that this node wants to reject, while it waits for the leader's verdict. */
   rejecting: number | undefined;
   /** True after an activation, until the consensus library has taken a snapshot. */
   wantsSnapshot = false;
-  /** True while the state is converted or replaced. The applied index says nothing about it then. */
+  /** True while the state is converted or replaced. The applied index is unreliable during that time. */
   isReplacing = false;
-  /** True while this node, as the leader, gives the cluster a backup. */
+  /** True while this node, as the leader, restores a backup. */
   isRestoring = false;
   /** The index up to which the log is to be compacted, because a later program may be unable to apply it. */
   obsolete = 0;
   /** The index before which this node has deleted its history. */
   deletedBefore = 0;
   halted: MemoirError | undefined;
-  /** True once the consensus library has failed. Unlike other halts, no snapshot ends that one. */
+  /** True once the consensus library has failed. Unlike other halts, this one is not cleared by a snapshot. */
   hasLostConsensus = false;
   isClosed = false;
 
@@ -68,7 +68,7 @@ export class NodeState {
     try {
       this.#onError(error);
     } catch {
-      // An error of `onError` itself can be reported nowhere.
+      // There is nowhere to report an error that `onError` itself throws.
     }
   }
 

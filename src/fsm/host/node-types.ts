@@ -18,7 +18,7 @@ export const LOCAL_OPTIONS = ['keep', 'history', 'mode', 'onError', 'checkPurity
 
 type LocalOption = (typeof LOCAL_OPTIONS)[number];
 
-/** What all nodes of a cluster must run alike: tables, commands, and the other options that decide an outcome. */
+/** The definitions that all nodes must share: tables, commands, and the other options that decide an outcome. */
 export interface Release<
   S extends Tables,
   C extends Commands<S & TablesOf<P>, E>,
@@ -45,7 +45,7 @@ export interface AnyRelease {
   readonly commands: object;
 }
 
-/** The options of `openNode` beside those of its {@link Release}. */
+/** The options of `openNode` in addition to those of its {@link Release}. */
 export interface NodeOptions<
   K extends Consensus = Consensus,
   R extends AnyRelease | undefined = undefined,
@@ -129,28 +129,28 @@ export interface Committed<A> {
   readonly offset: number;
 }
 
-/** What a member has last told the leader. */
+/** A member's status, from its latest report to the leader. */
 export interface MemberStatus extends Member {
   /** False if the leader has not heard from it for some seconds. The other fields are then missing, or out of date. */
   readonly isReachable: boolean;
   readonly state?: NodeStatus['state'];
   readonly waitingFor?: string;
   readonly appliedIndex?: number;
-  /** By how many entries it is behind the leader. */
+  /** The number of entries by which the member lags behind the leader. */
   readonly lag?: number;
-  /** Its clock minus that of the leader, in ms. The time that its report took makes this lower. */
+  /** The member's clock minus the leader's, in ms. Network latency lowers this value. */
   readonly clockSkewMs?: number;
   /** The offsets of its local named consumers, except those whose batches are lost. */
   readonly consumers?: Readonly<Record<string, number>>;
-  /** The release that is active on it. */
+  /** The release that is active on the member. */
   readonly release?: number;
-  /** The releases that its program has. */
+  /** The releases that the member's program defines. */
   readonly releases?: readonly number[];
-  /** Why it has halted. */
+  /** Why the member has halted. */
   readonly halted?: string;
-  /** The index of the first entry whose outcome was not that on the leader. */
+  /** The index of the first entry whose outcome differed from the leader's. */
   readonly divergedAt?: number;
-  /** The index before which it has deleted the history, by `deleteHistory`; 0 if it has not. */
+  /** The index before which `deleteHistory` has deleted the member's history; 0 if nothing was deleted. */
   readonly deletedBefore?: number;
 }
 
@@ -170,9 +170,9 @@ export interface NodeStatus {
   /** The active release; 0 before the first one. */
   readonly release: number;
   readonly appliedIndex: number;
-  /** The index of the first entry whose outcome on this node was not that on the leader. */
+  /** The index of the first entry whose outcome on this node differed from the leader's. */
   readonly divergedAt?: number;
-  /** As the leader knows them. */
+  /** The members, as last reported by the leader. */
   readonly members: readonly MemberStatus[];
 }
 
@@ -238,7 +238,7 @@ export interface ClusterNode<
    */
   waitForRelease(options?: WaitOptions): Promise<void>;
   /**
-   * Activates the release of this node, and resolves when it is active here. The leader converts the state on trial
+   * Activates the release of this node, and resolves when it is active here. The leader tests the conversion
    * first, so commands wait two to three times as long as it takes to write and load a snapshot. Live queries and
    * streams continue, unless they name what the release lacks. Nothing is converted if the release shares all its
    * definitions but the commands with `previous`, as the same objects.
@@ -250,12 +250,12 @@ export interface ClusterNode<
    * Deletes the history before an entry on every member: from memory, from the folder, and from the log and snapshots
    * of the consensus library. Resolves when all have done so. raftd rewrites its log file for this, so that no free
    * page keeps the bytes, and takes no entries meanwhile.
-   * @throws (rejects) `WaitAborted`, which names the members that have not, if the time is up. They do it later.
+   * @throws (rejects) `WaitAborted`, on timeout, naming the members that are not done. They finish later.
    */
   deleteHistory(before: number, options?: DeleteHistoryOptions): Promise<void>;
   /**
    * Replaces the state of the cluster by a backup, under a new lineage. Call it on the leader. If that fails meanwhile,
-   * repeat it on the next one: a node that alone has got the backup reports `NodeStale`, or halts.
+   * repeat it on the next one: if only one node received the backup, it reports `NodeStale`, or halts.
    * @param backup the bytes of a snapshot, or `fileLog({ dir })` for a backup of a node's folder
    * @throws (rejects) `LogRefused` on another node; `Damaged`; `SchemaIncompatible` if this node lacks its release;
    *   `OutcomeUnknown` if the leader changes meanwhile

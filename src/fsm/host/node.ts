@@ -106,7 +106,7 @@ export class Node {
     const data = id === undefined ? release.encoder.encode(name, input) : encodeWithId(release, name, input, id);
     if (id !== undefined) checkSessionTables(release);
     const { machines, state } = this.#host;
-    // The bytes also suit another release in which the command has the same input.
+    // The encoded command can also run under the active release, if both releases define the same input for it.
     const suited = (): NodeRelease => {
       const active = machines.current.release;
       const isSame = (definition: string): boolean => active.digests[definition] === release.digests[definition];
@@ -151,13 +151,13 @@ export class Node {
     for (;;) {
       await state.until(() => true, signal);
       const { fsm, retired } = machines.current;
-      // The past is read under the present release, so it does not tell what the caller saw before the activation.
+      // A watch from before an activation returns immediately, because the old release's result cannot be recomputed.
       const isOver = isGone || since < fsm.setup.hosted.release.since;
       const leftMs = options.timeoutMs > 0 ? Math.max(0, options.timeoutMs - (runtime.elapsed() - start)) : undefined;
       const wait = isOver ? { since: fsm.appliedIndex, timeoutMs: 0 } : { timeoutMs: leftMs ?? options.timeoutMs };
       try {
         const watched = await fsm.watch(query, { ...options, ...wait });
-        // The state of a halted node stands still, which is no answer.
+        // A halted node must throw, because its frozen state would look like an unchanged result.
         state.checkRunning();
         return watched;
       } catch (error) {

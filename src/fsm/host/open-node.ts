@@ -69,7 +69,7 @@ const NODE_OPTIONS: readonly string[] = [
   'rejectEntries',
 ];
 
-/** A node needs the defaults of these. */
+/** Options of `createFsm` that cannot be set, because a node relies on their defaults. */
 const FIXED_OPTIONS = ['onInvalid', 'contiguous', 'stateHash'];
 
 function settingsOf(options: AnyOptions): HostSettings {
@@ -119,7 +119,7 @@ function isLocal(name: string): boolean {
   return (LOCAL_OPTIONS as readonly string[]).includes(name);
 }
 
-/** The previous release may be the whole options of the previous program. */
+/** Drops the node's options from a release, because `previous` may be the old program's entire options object. */
 function releaseOptions(given: AnyRelease, local: object): ReleaseOptions {
   const own = Object.entries(given).filter(([name]) => !NODE_OPTIONS.includes(name) && !isLocal(name));
   const fixed = own.find(([name]) => FIXED_OPTIONS.includes(name));

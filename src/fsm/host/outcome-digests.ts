@@ -3,7 +3,7 @@ import type { HostedState } from '../../store/facade.js';
 import type { Answer } from '../types.js';
 import type { Check } from './envelope.js';
 
-/** The most digests in one entry: about 100 kB. */
+/** The maximum number of digests in one entry: about 100 kB. */
 const CHECK_MAX = 8192;
 
 /** Deeper parts of a result are left out, so that one with a cycle has a digest, too. */
@@ -32,7 +32,7 @@ export class OutcomeDigests {
     this.#byIndex.set(answer.index, digest);
   }
 
-  /** For the leader: the oldest digests. */
+  /** The oldest digests, for the leader's next check entry. */
   toCheck(): Pick<Check, 'steps' | 'digests'> {
     const steps: number[] = [];
     const digests: number[] = [];

@@ -1,6 +1,6 @@
 // A command runs once although leaders change, and no node has to remember its id for that. An entry takes effect only
 // if it gets the term in its envelope, and terms never decrease along the log. So when a node has applied an entry of
-// a later term without meeting its own, its own can never take effect, and it may propose the command again.
+// a later term without having seen its own entry, that entry is void, and the command can safely be proposed again.
 
 import { MemoirError, messageOf, onAbort, type Abort } from '../../core/facade.js';
 import type { Answer } from '../types.js';
@@ -23,12 +23,12 @@ export type Applied = Answer<unknown> | undefined;
 
 type Attempt =
   | { readonly kind: 'applied'; readonly answer: Applied }
-  /** The entry has no effect, wherever it is. */
+  /** The entry can never take effect, even if it is in the log. */
   | { readonly kind: 'void' }
   | { readonly kind: 'refused'; readonly error: unknown }
   | { readonly kind: 'unknown'; readonly why: string };
 
-/** The pauses between attempts that the leader refuses double between these limits, in ms. */
+/** The limits of the exponential backoff after the leader refuses an entry, in ms. */
 const RETRY_MS_MIN = 10;
 const RETRY_MS_MAX = 200;
 
@@ -82,7 +82,7 @@ export class Proposals {
       };
       const stopListening = onAbort(deadline, () => end({ kind: 'unknown', why: 'no answer has come in time' }));
       this.#pending.set(id, { term, end });
-      // After any other failure, the log tells the outcome.
+      // After any other failure the entry may be in the log, so the attempt stays pending.
       send(entry).catch(
         (error: unknown) => (isRefusal(error) || codeOf(error) === 'BatchTooLarge') && end({ kind: 'refused', error }),
       );
@@ -109,7 +109,7 @@ export class Proposals {
     for (const pending of this.#pending.values()) if (pending.term < term) pending.end({ kind: 'void' });
   }
 
-  /** Call when this node will not see the entries that follow its state. */
+  /** Fails all pending proposals with an unknown outcome. Call when this node will never apply their entries. */
   giveUp(why: string): void {
     for (const { end } of this.#pending.values()) end({ kind: 'unknown', why });
   }

@@ -15,7 +15,7 @@ export interface ReadsParts {
   readonly runtime: Runtime;
 }
 
-/** How long reads gather behind a request without an answer, which may be lost, in ms. */
+/** How long new reads queue behind an unanswered request, in ms. The wait is limited because requests get lost. */
 const GATHER_MS_MAX = 20;
 
 /** How long a read waits for the lineage that the leader has named, before it asks again, in ms. */
@@ -25,7 +25,7 @@ const LINEAGE_MS = 200;
 class Group {
   /** Aborts when the group has ended, or when all its reads have given up. */
   readonly over = new Cancellation();
-  /** Why the leader has named no index yet; undefined once it has. */
+  /** Why the leader has not returned a read index yet; undefined once it has. */
   obstacle: unknown = NO_ANSWER;
   readonly #reads = new Set<{ resolve(): void; reject(error: unknown): void; stopListening(): void }>();
 
@@ -77,7 +77,7 @@ export class Reads {
   }
 
   async #serve(group: Group): Promise<void> {
-    // Also without an earlier request, the reads of the current task join during this `await`.
+    // This `await` yields even if there is no earlier request, so that reads of the same tick join the group.
     await (this.#lastSent && sleep(this.#parts.runtime, GATHER_MS_MAX, this.#lastSent.over));
     if (this.#unsent === group) this.#unsent = undefined;
     this.#lastSent = group;

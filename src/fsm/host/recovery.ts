@@ -6,7 +6,7 @@ import { encodeUnbound, type Recover } from './envelope.js';
 import type { NodeMachines } from './node-machines.js';
 
 /**
- * The entry that ends the log of a survivor which becomes a new cluster.
+ * The entry to append to a surviving node's log when that node is recovered as a new cluster.
  *
  * @example
  * ```ts ignore it needs the folder of a node
@@ -17,7 +17,7 @@ export function recoveryEntry(): Uint8Array {
   return encodeUnbound({ kind: 'recover', random: platform.lineage() });
 }
 
-/** Also true if the process has ended after the batch of a recovery, and before the lineage was changed. */
+/** Whether a recovery entry must be applied. That includes one whose batch was written, but not its new lineage. */
 export function isRecoveryDue({ appliedIndex, store, setup }: ReplicatedFsm, { index }: Entry): boolean {
   if (index === appliedIndex) return setup.hosted.endOf(store.lineage) !== undefined;
   return index > appliedIndex && setup.hosted.release.number > 0;

@@ -1,4 +1,4 @@
-// An operator can have an entry rejected that halts the nodes. All members must agree, so a node stops before it,
+// An operator can reject an entry that halts the nodes. All members must agree, so each node stops before the entry
 // and reads ahead in the log for the leader's verdict. The first verdict counts. See ADR 078.
 
 import { MemoirError, show } from '../../core/facade.js';
@@ -34,7 +34,7 @@ export class Rejections {
     this.#state = state;
   }
 
-  /** A node that has read the verdict needs no setting. */
+  /** Whether `rejectEntries` lists an entry, or a verdict in the log has already rejected it. */
   has({ index, term }: Entry): boolean {
     return this.#entries.get(index) === term || this.#verdicts.get(index)?.length === 0;
   }
@@ -43,7 +43,7 @@ export class Rejections {
   readAhead(entries: readonly Entry[]): void {
     for (const { data } of entries) {
       const envelope = decodeEnvelope(data);
-      // A verdict has release 0. Digests matter only with the setting.
+      // Without `rejectEntries`, only verdicts need parsing, and those always have release 0.
       if (envelope?.release !== 0 && this.#entries.size === 0) continue;
       const control = controlIn(envelope);
       if (control?.kind === 'verdict') this.#decide(control.index, control.appliedBy);

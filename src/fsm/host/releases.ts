@@ -8,13 +8,13 @@ import { toJson } from './envelope.js';
 import type { GivenRelease } from './node-internals.js';
 import { subscriptionDigests, subscriptionTables } from './subscriptions/position-rows.js';
 
-/** A release of the program, checked. */
+/** A release whose definitions have been validated. */
 export interface NodeRelease extends GivenRelease {
   readonly options: AnyFsmOptions;
   /** The names of the subscriptions that belong to the cluster. */
   readonly subscriptions: readonly string[];
   readonly digests: Digests;
-  /** Of all its definitions together. */
+  /** One hash over all of `digests`, by which members compare their definitions. */
   readonly digest: string;
   /** An empty machine, which encodes the commands of the release whether it is active or not. */
   readonly encoder: ReplicatedFsm;
@@ -51,7 +51,7 @@ export class Releases {
   /**
    * The definitions for a state, or for the activation of a release.
    *
-   * @param source who has the release, as the subject of a sentence
+   * @param source where the release was found, such as "the folder"; it starts the error message
    * @throws `SchemaIncompatible` if the program lacks the release, or has other definitions under its number
    */
   find({ number, digests }: Pick<ActiveRelease, 'number' | 'digests'>, source: string): NodeRelease {

@@ -19,7 +19,7 @@ import type { NodeState } from './node-state.js';
 import { isRefusal, noLeader, refused } from './proposals.js';
 import { sleep, type Runtime } from './runtime.js';
 
-/** A state of the cluster. */
+/** Identifies a state of the cluster. An index is only meaningful within its lineage. */
 export interface LogPosition {
   readonly lineage: string;
   readonly index: number;

@@ -1,7 +1,7 @@
 import { Cancellation, MemoirError, onAbort, platform, show, startTimer, type Abort } from '../../core/facade.js';
 import type { RequestOptions } from './node-types.js';
 
-/** The key of an option of `openNode` by which a simulation replaces the `Runtime`. */
+/** The hidden option of `openNode` that lets a simulation replace the `Runtime`. */
 export const RUNTIME = Symbol.for('memoir.nodeRuntime');
 
 /** The clocks, timers and randomness of a node. */
@@ -25,7 +25,7 @@ export const REAL_RUNTIME: Runtime = {
 
 const TIMEOUT_MS = 10_000;
 
-/** Aborts when the time of a call is up, or its caller aborts it. */
+/** Aborts when a call times out, or when its caller aborts it. */
 export class Deadline extends Cancellation implements Disposable {
   readonly #stops: readonly (() => void)[];
   #users = 1;
@@ -38,7 +38,7 @@ export class Deadline extends Cancellation implements Disposable {
     this.#stops = [runtime.after(timeoutMs, () => this.abort()), onAbort(signal, () => this.abort())];
   }
 
-  /** Adds a user, which must dispose it, too. Returns false if it has ended. */
+  /** Shares the deadline with another call, which must also dispose it. Returns false if the deadline has ended. */
   share(): boolean {
     if (this.aborted || this.#users === 0) return false;
     this.#users++;

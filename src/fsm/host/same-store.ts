@@ -4,10 +4,10 @@ import type { AnyFsmOptions } from '../fsm-options.js';
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** A release can change these and keep its store. With the same tables, `drop` has no data to delete. */
+/** Options that a release can change without a new store. With the same tables, `drop` has nothing to delete. */
 const WITHOUT_DATA = ['commands', 'drop'];
 
-/** The members of these options are definitions, which are known by their identity. */
+/** The members of these options are definitions, which are compared by identity. */
 const DEFINITIONS = ['tables', 'events', 'projections', 'effects'];
 
 /** Each call of `sessionTables` makes new objects for the same tables. */
@@ -22,7 +22,7 @@ export function hasSameStore(one: AnyFsmOptions, other: AnyFsmOptions): boolean 
   );
 }
 
-/** The order of members counts, since that of tables and projections decides the order of changes. */
+/** Compares the order of keys too, because the order of tables and projections determines the order of changes. */
 function isSame(one: unknown, other: unknown, depth: number): boolean {
   if (Object.is(one, other)) return true;
   if (depth === 0 || !hasMembers(one) || !hasMembers(other)) return false;
@@ -37,7 +37,7 @@ function hasMembers(value: unknown): value is Fields {
   return Array.isArray(value) || isPlainObject(value);
 }
 
-/** True if the recorded definitions of two releases differ only in what a store does not know. */
+/** True if the recorded definitions of two releases differ only in commands and subscriptions. */
 export function hasSameStoreDigests(one: Digests, other: Digests): boolean {
   return Object.keys({ ...one, ...other }).every(
     (name) => one[name] === other[name] || /^(?:command|subscription)\./.test(name),

@@ -63,7 +63,7 @@ export class Bridge {
     }
   }
 
-  /** After a failure, raftd goes on voting and storing entries, which the listener gets at its next start. */
+  /** After a failure, raftd keeps voting and storing entries, which the listener gets at its next start. */
   async #deliver(call: () => Promise<void>): Promise<void> {
     if (this.#failure !== undefined) return;
     try {
@@ -103,7 +103,7 @@ export class Bridge {
   }
 }
 
-/** Yields no empty chunk, which would mean the end. */
+/** Yields no empty chunk, because raftd would read it as the end of the data. */
 async function* chunksOf(source: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
   for await (const piece of source)
     for (let at = 0; at < piece.length; at += CHUNK_BYTES) yield piece.subarray(at, at + CHUNK_BYTES);

@@ -6,7 +6,7 @@ import { raftdOptionsOf, type RaftOptions } from './raft-options.js';
 import type { RaftConsensus, RaftStatus } from './raft-types.js';
 import { spawnRaftd, type RaftdProcess } from './raftd-process.js';
 
-/** The limit of an entry and of a request. raftd/network.go has the same. */
+/** The maximum size of an entry or a request. It must match raftd/network.go. */
 const BYTES_MAX = 64 << 20;
 /** After this time, `close` kills a raftd that has not ended by itself. */
 const CLOSE_MS_MAX = 10_000;
@@ -14,7 +14,7 @@ const CLOSE_MS_MAX = 10_000;
 /**
  * Consensus by hashicorp/raft, which runs in a child process, raftd.
  * Build that with `npx --no-install memoir-raftd build`. If raftd dies, or cannot write its log, the node halts. raftd
- * ignores SIGTERM, SIGINT and SIGHUP. An entry, and a request to the leader, can have 64 MiB.
+ * ignores SIGTERM, SIGINT and SIGHUP. An entry, and a request to the leader, can be up to 64 MiB.
  *
  * @returns the plan, for the option `consensus` of `openNode`
  * @throws `OptionInvalid`

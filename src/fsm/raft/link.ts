@@ -3,7 +3,7 @@ import type { Readable, Writable } from 'node:stream';
 import { MemoirError, messageOf, platform, type ErrorCode } from '../../core/facade.js';
 import { frameOf, FrameReader, Kind, type Frame } from './frames.js';
 
-/** By the first byte of an error. */
+/** Error codes, indexed by the first byte of raftd's error reply. */
 const CODES: readonly ErrorCode[] = ['Defect', 'LogRefused', 'OutcomeUnknown', 'LogLocked', 'OptionInvalid'];
 
 /** Answers a request of raftd. Requests run concurrently. */
@@ -23,7 +23,7 @@ export class Link {
     this.#output = output;
     this.#respond = respond;
     const reader = new FrameReader();
-    // A write fails if raftd has ended, and then the input closes, too.
+    // Write errors are ignored: they mean that raftd has exited, which the closed input also signals.
     output.on('error', () => undefined);
     input.on('data', (chunk: Buffer) => {
       for (const frame of reader.take(chunk)) {
@@ -52,7 +52,7 @@ export class Link {
     });
   }
 
-  /** Makes raftd end. Replies still arrive until it has. */
+  /** Tells raftd to exit. Replies keep arriving until it does. */
   close(): void {
     this.#output.end();
   }

@@ -5,9 +5,9 @@ import { checkOptions, MemoirError, show } from '../../core/facade.js';
 
 /** Certificates for mutual TLS: the contents of PEM files. */
 export interface RaftTls {
-  /** The authority of this cluster. Whoever has one of its certificates can write to the log. */
+  /** The cluster's certificate authority. Anyone with one of its certificates can write to the log. */
   readonly ca: string | Uint8Array;
-  /** For the host of `advertise`, and valid for both servers and clients. */
+  /** This node's certificate. It must name the host of `advertise`, and be valid for both servers and clients. */
   readonly cert: string | Uint8Array;
   readonly key: string | Uint8Array;
 }
@@ -88,7 +88,7 @@ function foundersOf({ id, dir, bootstrap = false }: RaftOptions, advertise: stri
   if (typeof bootstrap === 'boolean') return bootstrap ? { [id]: advertise } : {};
   const founders = { ...bootstrap };
   const addresses = Object.values(founders);
-  // A recovered node can have another address than in its old map, which raftd ignores once the folder has state.
+  // A recovered node may have moved from its address in `bootstrap`, which raftd ignores once the folder has state.
   const hasSelf = founders[id] === advertise || (id in founders && existsSync(resolve(dir, 'raft.db')));
   const isValid = hasSelf && addresses.every(isAddress);
   const expected = `true, or distinct addresses by id, with ${advertise} for ${show(id)}`;
@@ -98,7 +98,7 @@ function foundersOf({ id, dir, bootstrap = false }: RaftOptions, advertise: stri
 
 function pemsOf(tls: RaftTls): Record<string, string> {
   const names = ['ca', 'cert', 'key'] as const;
-  // Not `check` or `checkOptions` alone, whose messages could show a key.
+  // The values are validated here, because the messages of `check` and `checkOptions` could print a private key.
   const pems = names.map((name) => {
     const value = (tls as Partial<RaftTls> | null)?.[name];
     const text = value instanceof Uint8Array ? Buffer.from(value).toString() : value;

@@ -43,7 +43,7 @@ async function checkedBinary(given: string | undefined): Promise<string> {
   throw new MemoirError('OptionInvalid', message, { path: 'binary' });
 }
 
-/** Where raftd/build.mjs puts it. */
+/** The path to which raftd/build.mjs writes the binary. */
 function defaultBinary(): string {
   const root = dirname(createRequire(import.meta.url).resolve('memoir/package.json'));
   return join(root, 'raftd', 'bin', process.platform === 'win32' ? 'raftd.exe' : 'raftd');

@@ -27,7 +27,7 @@ export interface RaftRecovery {
 
 /**
  * Makes a stopped node the only voter of a new cluster. Its next start commits all entries that it has. Repeat an
- * interrupted call: each one draws a new id, and appends its own `entry`.
+ * interrupted call: each one generates a new cluster id, and appends its own `entry`.
  *
  * @throws (rejects) `LogLocked` if the node is running; `OptionInvalid` if the folder has no state of a member
  */

@@ -27,7 +27,7 @@ export async function installSnapshot(parts: InstallParts, bytes: Uint8Array): P
   const { lineage, head } = fsm.store;
   const floor = head > 0 && snapshot.lineage === lineage ? fsm.store.retainedFrom : 1;
   const covered = snapshot.lineage === lineage ? head : (fsm.setup.hosted.endOf(snapshot.lineage) ?? -1);
-  // A halted node has dropped entries, and gets only those after the snapshot.
+  // A halted node installs even an old snapshot, because it has dropped entries and must resume from there.
   if (snapshot.offset <= covered && state.halted === undefined) return;
   const wanted = { release: releases.find(snapshot.release, 'the snapshot'), isActive: snapshot.release.number > 0 };
   const canCopy =
@@ -68,7 +68,7 @@ async function tryToCopy(parts: InstallParts, end: Snapshot): Promise<{ history?
   }
 }
 
-/** @param head the newest batch that the node had before @param cause why nothing was copied */
+/** @param head the newest batch that the node had before the snapshot @param cause why nothing was copied */
 function historyBegins(fsm: ReplicatedFsm, head: number, cause: unknown): MemoirError {
   const floor = fsm.indexOf(Math.min(fsm.store.retainedFrom, fsm.store.head));
   const lost = head === 0 ? '' : ', and has deleted its earlier history';

@@ -27,7 +27,7 @@ const FAILING_MS = 60_000;
 /** How long a request may keep the cluster from taking commands, in ms. */
 const BLOCKING_MS = 10_000;
 
-/** With these codes, the leader says that it cannot send what was asked for. */
+/** Error codes that are not retried, because the leader cannot send the requested history. */
 const FINAL: readonly string[] = ['OffsetCompacted', 'LineageChanged', 'Damaged'];
 
 /** The history in the folder of whichever node leads. Requests are repeated across elections. */

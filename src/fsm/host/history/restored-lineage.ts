@@ -1,5 +1,5 @@
 // No node has the batches before a restored backup, so none may wait for them. The last digits of the new lineage are a
-// checksum that includes the backup's offset. They tell the backup from later snapshots, also after a restart.
+// checksum that includes the backup's offset. It distinguishes the backup from later snapshots, even after a restart.
 
 import { lineageOfCopy } from '../../../core/facade.js';
 import { hashOf } from '../outcome-digests.js';

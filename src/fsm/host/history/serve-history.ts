@@ -36,7 +36,7 @@ function sourceOf({ machines, state }: LeaderParts, { lineage, offset }: History
   if (folder === undefined) throw new MemoirError('OffsetCompacted', 'the leader has no folder');
   const isSameLog = fsm.store.lineage === lineage;
   const end = isSameLog ? fsm.store.head : (fsm.setup.hosted.endOf(lineage) ?? -1);
-  // A leader that waits for a verdict serves, too: the verdict may need this member.
+  // A leader that waits for a verdict still serves history: the verdict may need this member.
   if (offset <= end && !state.isReplacing) return folder.history;
   if (isSameLog || state.isReplacing || state.waiting !== undefined) throw refused('the leader has not caught up');
   throw new MemoirError('LineageChanged', 'the leader has another lineage');

@@ -10,13 +10,13 @@ import { REPORT_MS } from './members.js';
 const DELIVERIES_MS = 10_000;
 
 /**
- * Decides when the leader proposes to activate a release. It first converts the state on trial: an entry that failed
- * would stay in the log, and halt the nodes that have gone back to the previous program.
+ * Decides when the leader proposes to activate a release. It does a dry run of the conversion first: a failed entry
+ * would stay in the log, and halt the nodes that have been rolled back to the previous program.
  */
 export class Activator {
   /** Why no release is active yet. */
   obstacles: readonly string[] = [];
-  /** True from the trial to the entry. The leader must append nothing else meanwhile. */
+  /** True from the dry run until the activation is applied. The leader must append nothing else meanwhile. */
   isRunning = false;
   readonly #parts: TaskParts;
   readonly #stopCommands: () => Promise<void>;
@@ -24,7 +24,7 @@ export class Activator {
   #hasFailed = false;
   #reportAt: number | undefined;
 
-  /** @param stopCommands resolves when the leader has applied the entries that it has taken */
+  /** @param stopCommands resolves when the leader has applied the entries that it has accepted */
   constructor(parts: TaskParts, stopCommands: () => Promise<void>) {
     this.#parts = parts;
     this.#stopCommands = stopCommands;
@@ -35,7 +35,7 @@ export class Activator {
     const { releases, machines, members, settings } = this.#parts;
     const { fsm, release: running, isActive } = machines.current;
     const isEmpty = fsm.store.head === 0;
-    // A cluster that ran without nodes first records the definitions that it has.
+    // A cluster that has data from `createFsm` activates its existing definitions first, before any upgrade.
     const release = isActive || isEmpty ? releases.newest : running;
     if (this.#hasFailed || (isActive && (release === running || settings.activation === 'manual'))) return false;
     if (!isEmpty) {
@@ -69,7 +69,7 @@ export class Activator {
     return this.#parts.machines.current.fsm.setup.effects?.lossIn(encoder.setup.effects);
   }
 
-  /** Reports a wait that lasts, once. */
+  /** True while activating would lose pending deliveries of effects. A long wait is reported once. */
   #waitsForDeliveries(release: NodeRelease): boolean {
     const { runtime, state } = this.#parts;
     const loss = this.#lostDeliveries(release);
@@ -82,7 +82,7 @@ export class Activator {
     return true;
   }
 
-  /** Waits for new reports: a member may have joined, or have stopped in order to go back. */
+  /** Waits for fresh reports, because a member may have joined or been stopped for a rollback. */
   async #obstaclesTo(release: NodeRelease): Promise<readonly string[]> {
     const { members, consensus, runtime, state } = this.#parts;
     const since = runtime.elapsed();

@@ -7,12 +7,12 @@ export const CHECK_MS = 500;
 /** How long the entries before an activation stay in the log for a member that has not applied it, in ms. */
 const LAGGING_MS = 60_000;
 
-/** Proposes the leader's digests of outcomes. The first entry of a term also tells that the earlier terms are over. */
+/** Proposes the leader's outcome digests. The first check is sent even if empty, so that nodes learn the new term. */
 export class Checks {
   readonly #parts: TaskParts;
-  /** By the monotonic clock, as the next. */
+  /** When the last check was applied. Times in this class come from the monotonic clock. */
   #checkedAt = -Infinity;
-  /** The index of the newest activation, and since when this leader knows it. */
+  /** The index of the newest activation, and when this leader first saw it. */
   #activation = { index: -1, seenAt: 0 };
 
   constructor(parts: TaskParts) {
@@ -29,7 +29,7 @@ export class Checks {
     this.#checkedAt = runtime.elapsed();
   }
 
-  /** A member that lacks deleted entries gets a snapshot, and has to copy the history. */
+  /** The index up to which the log may be compacted; 0 while a lagging member would then have to copy history. */
   #obsolete(index: number): number {
     const { runtime, members } = this.#parts;
     if (this.#activation.index !== index) this.#activation = { index, seenAt: runtime.elapsed() };

@@ -24,9 +24,8 @@ export interface LeaderParts {
   readonly settings: LeaderSettings;
 }
 
-/** What the tasks of a leader work with. */
 export interface TaskParts extends LeaderParts {
   readonly members: Members;
-  /** Resolves when the leader has applied the entry. Rejects if the machine or the leader is replaced before. */
+  /** Resolves when the leader has applied the entry. Rejects if the machine or the leader is replaced first. */
   readonly propose: (message: Control | Uint8Array, machine: NodeMachine) => Promise<Applied>;
 }

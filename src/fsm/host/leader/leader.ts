@@ -15,13 +15,13 @@ import { Members, REPORT_MS, type Acknowledgement, type Report } from './members
 /** The pause after a failure, and after an attempt to step down, in ms. */
 const RETRY_MS = 500;
 
-/** How long the clocks must disagree before the leader steps down, in ms. Reports are old after it has paused. */
+/** How long the clocks must disagree before the leader steps down, in ms. A pause can look like brief skew. */
 const SKEW_MS = 2 * REPORT_MS;
 
-/** These come from a change of the leader, or were reported when the node halted. */
+/** Error codes that are not reported: they follow from a leader change, or from a halt that was already reported. */
 const EXPECTED: readonly string[] = ['LogRefused', 'OutcomeUnknown', 'StoreClosed'];
 
-/** A node during one term as the leader: it appends the entries of the members, and does what is due. */
+/** A node during one term as the leader: it appends the entries of the members, and runs periodic tasks. */
 export class Leader {
   readonly #parts: LeaderParts;
   readonly #members: Members;
@@ -32,9 +32,9 @@ export class Leader {
   readonly #appending = new Set<Promise<unknown>>();
   readonly #barriers = new SerialQueue();
   #nextBarrier: Promise<void> | undefined;
-  /** The machine whose settings are in the log. Until then, the leader takes no commands. */
+  /** The machine for which the leader accepts commands; undefined until its settings are in the log. */
   #ready: NodeMachine | undefined;
-  /** By the monotonic clock, as the next. */
+  /** When the member list was last fetched. Times in this class come from the monotonic clock. */
   #listedAt = -Infinity;
   #skewedSince = Infinity;
   #hasReportedClock = false;
@@ -53,7 +53,7 @@ export class Leader {
     void this.#run();
   }
 
-  /** True while it has caught up, and takes commands. */
+  /** True if the leader has caught up and accepts commands. */
   get isReady(): boolean {
     return this.#ready === this.#parts.machines.current;
   }
@@ -68,7 +68,7 @@ export class Leader {
     const { machines, runtime, state } = this.#parts;
     state.checkRunning();
     if (!this.isReady) throw refused(this.#whyNotReady());
-    // It would halt the nodes. Its member has yet to install a backup of an earlier release.
+    // An entry of a later release would halt all nodes. Its sender has not yet installed a restored, older backup.
     if (decodeEnvelope(entry)!.release > machines.current.release.number) throw refused('the state was replaced');
     this.#checkClock();
     stamp(entry, runtime.clock());
@@ -111,7 +111,7 @@ export class Leader {
     return `no release is active yet, because ${this.#activator.obstacles.join(', and ')}. ${advice}`;
   }
 
-  /** Resolves with where the state is that has all committed entries. */
+  /** Resolves with the position that a node must reach before it serves a linearizable read. */
   async readIndex(): Promise<{ readonly lineage: string; readonly index: number }> {
     const { machines, state } = this.#parts;
     await this.#sharedBarrier();
@@ -173,7 +173,7 @@ export class Leader {
     }
   }
 
-  /** Does what is due. Returns the time until something else may be, in ms. */
+  /** Runs the tasks that are due. Returns the delay until the next step, in ms. */
   async #step(): Promise<number> {
     const { state, runtime, machines, consensus, settings } = this.#parts;
     if (this.#hasNewMember || runtime.elapsed() - this.#listedAt >= REPORT_MS) {
@@ -253,7 +253,7 @@ export class Leader {
     const release = (): number => {
       if (state.isRestoring || machine.retired.aborted || machine.fsm.store.lineage !== lineage)
         throw refused('the state was replaced');
-      // Digests have no time.
+      // A check carries no timestamp, so it is safe even if the leader's clock is wrong.
       if (isEncoded || message.kind !== 'check') this.#checkClock();
       return number;
     };

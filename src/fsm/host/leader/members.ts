@@ -16,20 +16,20 @@ export interface Report extends Omit<MemberStatus, 'isVoter' | 'isReachable' | '
   readonly clock: number;
   readonly appliedIndex: number;
   readonly releases: readonly number[];
-  /** One for each of the releases. */
+  /** The digest of each release's definitions, in the order of `releases`. */
   readonly digests: readonly string[];
-  /** The index of the entry before which it waits for a verdict. */
+  /** The index of the entry that the member wants to reject, while it waits for the leader's verdict. */
   readonly rejecting?: number | undefined;
 }
 
 /** What the leader answers to a report. */
 export interface Acknowledgement {
-  /** Empty if it has yet to list them. */
+  /** Empty until the leader has fetched the member list. */
   readonly members: readonly MemberStatus[];
   readonly lineage: string;
-  /** Its applied index. */
+  /** The leader's applied index. */
   readonly index: number;
-  /** Why it takes no commands. */
+  /** Why the leader refuses commands; absent when it is ready. */
   readonly notReady?: string;
   /** Absent in version 0.5. */
   readonly servesHistory?: true;
@@ -38,17 +38,17 @@ export interface Acknowledgement {
 interface Received {
   readonly report: Report;
   readonly receivedAt: number;
-  /** The applied index of the leader at that time. */
+  /** The leader's applied index when the report arrived. */
   readonly index: number;
 }
 
-/** The reports that a leader has got in its term. */
+/** The reports that a leader has received in its term. */
 export class Members {
   readonly #id: string;
   readonly #runtime: Runtime;
   readonly #reports = new Map<string, Received>();
   #index = 0;
-  /** Empty until the consensus library has listed them. */
+  /** Empty until the consensus library has listed the members. */
   list: readonly Member[] = [];
 
   constructor(id: string, runtime: Runtime) {
@@ -56,7 +56,7 @@ export class Members {
     this.#runtime = runtime;
   }
 
-  /** Returns the report of the member that came before. @param index the applied index of the leader */
+  /** Returns the member's previous report. @param index the applied index of the leader */
   add(report: Report, index: number): Report | undefined {
     const before = this.#reports.get(report.id)?.report;
     this.#reports.set(report.id, { report, receivedAt: this.#runtime.elapsed(), index });
@@ -75,12 +75,12 @@ export class Members {
     });
   }
 
-  /** The member's clock is advanced by the monotonic time since its report, so a jump of this clock shows at once. */
+  /** Extrapolates the member's clock with monotonic time, so that a jump of the leader's clock shows immediately. */
   #skewOf({ report, receivedAt }: Received): number {
     return report.clock + this.#runtime.elapsed() - receivedAt - this.#runtime.clock();
   }
 
-  /** The verdict on the first entry before which a member waits; undefined while other members may still apply it. */
+  /** The verdict on the oldest entry that a member wants to reject; undefined while others may still apply it. */
   verdict(): Verdict | undefined {
     const reports = this.list.map(({ id }) => this.#reports.get(id)?.report);
     const index = Math.min(...reports.map((report) => report?.rejecting ?? Infinity));
@@ -91,7 +91,7 @@ export class Members {
     return isAgreed || appliedBy.length > 0 ? { kind: 'verdict', index, appliedBy } : undefined;
   }
 
-  /** For each of these names that members have as a local subscription, the furthest offset. */
+  /** The highest offset that any member has for each of these local subscriptions. */
   localOffsets(names: readonly string[]): Readonly<Record<string, number>> {
     const all = this.statuses().flatMap(({ consumers = {} }) => Object.entries(consumers));
     return Object.fromEntries(all.filter(([name]) => names.includes(name)).sort(([, a], [, b]) => a - b));
@@ -120,7 +120,7 @@ export class Members {
     });
   }
 
-  /** Whether a majority of the voters has the time of this node. */
+  /** Whether the clocks of a majority of voters are within `skewMax` of the leader's. */
   compareClocks(skewMax: number): 'agreed' | 'skewed' | 'unknown' {
     const counts = { voters: 0, near: 0, far: 0 };
     for (const { id, isVoter } of this.list) {

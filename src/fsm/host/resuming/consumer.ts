@@ -2,7 +2,7 @@ import { RELAY, type Relay } from '../../../core/facade.js';
 import type { OnError } from './observables.js';
 import { isInterrupted, type StoreSwitch, type Generation } from './store-switch.js';
 
-/** `consume` across stores. It turns to the present store when it has handled all that the closed one has. */
+/** `consume` across stores. It drains a closed store before it switches to the current one. */
 export class ResumingConsumer {
   closed = false;
   readonly #stores: StoreSwitch;
@@ -16,7 +16,7 @@ export class ResumingConsumer {
   constructor(stores: StoreSwitch, onError: OnError, handler: (item: unknown) => unknown, options: () => object) {
     this.#stores = stores;
     this.#onError = onError;
-    // The handler can close this while it gets the history, before `consume` has returned.
+    // The handler can close the consumer while history is replayed, before `consume` has returned.
     this.#handler = typeof handler === 'function' ? (item) => (this.closed ? undefined : handler(item)) : handler;
     this.#options = options;
     if (stores.isBetween) this.#continue(undefined);

@@ -10,7 +10,7 @@ interface Opened {
 
 const DONE: Step = { done: true, value: undefined };
 
-/** `follow` across stores. It reads what a closed store still has before it turns to the present one. */
+/** `follow` across stores. It drains a closed store before it switches to the current one. */
 export class ResumingFollower extends InteropIterator<unknown> {
   readonly #stores: StoreSwitch;
   readonly #options: () => object;
@@ -75,7 +75,7 @@ export class ResumingFollower extends InteropIterator<unknown> {
         resolve(undefined);
       };
     });
-    // The next call of `next` gets it.
+    // A failure to open is thrown by the next call of `next`.
     ignoreRejection(opened);
     return opened;
   }

@@ -22,7 +22,7 @@ export function resumingChanges(stores: StoreSwitch, onError: OnError, options: 
   });
 }
 
-/** `live` across stores. Each emits its first result, which is left out if it equals the last one. */
+/** `live` across stores. The first result of a new store is dropped if it equals the previous result. */
 export function resumingLive(
   stores: StoreSwitch,
   onError: OnError,
@@ -44,7 +44,7 @@ export function resumingLive(
 
 /** @param forSubscriber is called for each subscriber */
 function resuming(stores: StoreSwitch, onError: OnError, forSubscriber: () => Open): Observable<unknown> {
-  // Invalid options throw at once, as with any store.
+  // Invalid options throw immediately, as with any store.
   if (!stores.isBetween) forSubscriber()(stores.current.store);
   return new GuardedObservable(onError, (sink) => {
     const open = forSubscriber();
@@ -57,7 +57,7 @@ function resuming(stores: StoreSwitch, onError: OnError, forSubscriber: () => Op
           stores.whenSettled((next) => (next.retired.aborted ? finish(stores.failure ?? error) : run(next))),
         );
       };
-      // A subscriber can leave while it gets the history, before `subscribe` has returned.
+      // A subscriber can unsubscribe while history is replayed, before `subscribe` has returned.
       const items = defer(() => open(generation.store)).pipe(
         tap((item) => sink.next(item)),
         takeWhile(() => !sink.closed),

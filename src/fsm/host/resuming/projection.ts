@@ -5,7 +5,7 @@ import { isInterrupted, StoreSwitch, type Generation } from './store-switch.js';
 
 type Projected = ProjectedStore<Tables>;
 
-/** `project` across stores: each builds the projection again, since it may read the rows differently. */
+/** `project` across stores: each new store rebuilds the projection, since it may read the rows differently. */
 export async function resumingProjection(
   sources: StoreSwitch,
   given: Projection,
@@ -24,7 +24,7 @@ export async function resumingProjection(
   const buildNext = (): Promise<Generation<Projected>> =>
     build(sources, projection, { ...options, snapshot: undefined }).catch(async (error: unknown) => {
       if ((error as Partial<MemoirError>).code !== 'OffsetCompacted') throw error;
-      // Without the earlier batches, it goes on from its own state.
+      // The earlier batches are gone, so the projection resumes from a snapshot of its own state.
       const snapshot = await readSnapshot!(await present().snapshot().toBytes());
       return build(sources, projection, { ...options, snapshot });
     });
@@ -65,7 +65,7 @@ export async function resumingProjection(
   }) as Projected;
 }
 
-/** Starts again if the source is replaced meanwhile. */
+/** Builds the projection, and restarts if the source store is replaced meanwhile. */
 async function build(sources: StoreSwitch, projection: Projection, options: object): Promise<Generation<Projected>> {
   for (;;) {
     await sources.settled();

@@ -24,9 +24,9 @@ const GETTERS = ['lineage', 'head', 'lastErasure', 'floor', 'retainedFrom'];
 type Members = Readonly<Record<string | symbol, (...args: readonly unknown[]) => unknown>>;
 
 /**
- * One store in place of those that replace each other. It reads the present one, and its streams go on.
+ * A facade that forwards to the current store. Its streams continue when that store is replaced.
  *
- * @param own members that it has in addition, or in place of those that it forwards
+ * @param own members that extend or override the forwarded ones
  */
 export function resumingStore(stores: StoreSwitch, own: object): ReadableStore<Tables> {
   const setup = resumingSetup(stores);
@@ -67,7 +67,7 @@ function streamMethods(stores: StoreSwitch, onError: OnError): object {
 }
 
 async function waitFor(stores: StoreSwitch, point: number | Position, options: WaitOptions = {}): Promise<void> {
-  // The offset may mean another batch in a later store.
+  // An offset is tied to the current lineage, because it may identify a different batch in a later store.
   const position = typeof point === 'number' ? { lineage: stores.current.store.lineage, offset: point } : point;
   for (;;) {
     const generation = stores.current;
@@ -85,7 +85,7 @@ async function waitFor(stores: StoreSwitch, point: number | Position, options: W
   }
 }
 
-/** A timeline cannot go on, since the next store may read the earlier states differently. It must not just complete. */
+/** A timeline fails when the store is replaced, because the next store may read past states differently. */
 function pastReads(stores: StoreSwitch): PastReads {
   const { store, retired } = stores.current;
   const past = internalsOf(store)[PAST]!();
@@ -101,7 +101,7 @@ function pastReads(stores: StoreSwitch): PastReads {
   return { ...past, timeline: (query, options) => past.timeline(query, options).pipe(concatWith(end)) };
 }
 
-/** A closed store has no setup, so the last one counts until the next store is there. */
+/** A closed store has no setup, so the last known setup is used until the next store opens. */
 function resumingSetup(stores: StoreSwitch): () => StoreSetup {
   let last: StoreSetup;
   const setup = (): StoreSetup => {
@@ -113,7 +113,7 @@ function resumingSetup(stores: StoreSwitch): () => StoreSetup {
   return setup;
 }
 
-/** Their listeners get the durations of every store. */
+/** Histograms that forward the durations of each successive store to the same listeners. */
 function resumingHistograms(stores: StoreSwitch): Histograms {
   const all = {
     durations: { listeners: new Set<(seconds: number) => void>() },

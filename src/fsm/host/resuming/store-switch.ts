@@ -8,14 +8,14 @@ export interface Generation<Store = ReadableStore<Tables>> {
   readonly retired: AbortSignal;
 }
 
-/** Stores that replace each other. */
+/** Holds the current store, and notifies its users when another store replaces it. */
 export class StoreSwitch<Store extends ReadableStore<Tables> = ReadableStore<Tables>> {
   current: Generation<Store>;
-  /** Why no store follows, unless they were closed. */
+  /** The error that prevented the next store from opening; undefined after a normal close. */
   failure: MemoirError | undefined;
   readonly #watchers: ((generation: Generation) => void)[] = [];
   readonly #waiting = new Set<() => void>();
-  /** For the lineage of each store that was replaced before its first batch, the one that has followed it. */
+  /** Maps the lineage of a store that was replaced while empty to the lineage of its successor. */
   readonly #successors = new Map<unknown, string>();
   #isEnded = false;
 
@@ -36,21 +36,21 @@ export class StoreSwitch<Store extends ReadableStore<Tables> = ReadableStore<Tab
     this.#wake();
   }
 
-  /** Says that no store follows. */
+  /** Marks the current store as the last one. */
   end(failure?: MemoirError): void {
     this.#isEnded = true;
     this.failure ??= failure;
     this.#wake();
   }
 
-  /** Calls `act` with the present generation, and with each later one. */
+  /** Calls `act` with the current generation, and with each later one. */
   forEach(act: (generation: Generation) => void): void {
     this.#watchers.push(act);
     act(this.current);
   }
 
   /**
-   * Calls `act` at once, or in the turn in which `isBetween` ends, so that it misses no batch. It gets a retired store
+   * Calls `act` immediately, or as soon as `isBetween` ends, so that it misses no batch. It gets a retired store
    * if no other follows. Returns a function that cancels the call.
    */
   whenSettled(act: (generation: Generation) => void): () => void {

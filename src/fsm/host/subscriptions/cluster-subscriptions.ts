@@ -39,7 +39,7 @@ export class ClusterSubscriptions implements Replication {
     return isActive ? release.subscriptions : [];
   }
 
-  /** Whether a name belongs to the cluster, now or once the newest release is active. */
+  /** Whether a subscription belongs to the cluster, now or once the newest release is active. */
   has(name: unknown): boolean {
     const { machines, releases } = this.#host;
     return [machines.current.release, releases.newest].some(({ subscriptions }) =>
@@ -61,7 +61,7 @@ export class ClusterSubscriptions implements Replication {
     return registry.claim(request);
   }
 
-  /** Changes a position for an operator, and returns the one before. The new token ends the term of its reader. */
+  /** Changes a position for an operator, and returns the old one. The new token ends the subscriber's term. */
   async edit(name: string, edit: PositionEdit): Promise<ConsumerPosition> {
     const { machines, runtime, reads } = this.#host;
     using deadline = new Deadline(runtime);
@@ -79,7 +79,7 @@ export class ClusterSubscriptions implements Replication {
     return before;
   }
 
-  /** The offsets of the cluster's names that can continue. */
+  /** The offsets of the cluster's subscriptions, except those that can no longer resume. */
   clusterOffsets(): Readonly<Record<string, number>> {
     const { fsm } = this.#host.machines.current;
     const oldest = Math.max(0, fsm.setup.hosted.deletedOffset);
@@ -89,7 +89,7 @@ export class ClusterSubscriptions implements Replication {
     return offsetsOf(positions, oldest + 1);
   }
 
-  /** The offsets of this node's own names that can continue. */
+  /** The offsets of this node's local subscriptions, except those that can no longer resume. */
   localOffsets(): Readonly<Record<string, number>> {
     const { fsm, folder, closing } = this.#host.machines.current;
     if (folder === undefined || closing.aborted) return this.#localOffsets;
@@ -113,7 +113,7 @@ export class ClusterSubscriptions implements Replication {
     this.#due.notify();
   }
 
-  /** Lets the subscribers handle what they have got, and saves their positions for the next leader. */
+  /** Lets the subscribers finish their current batches, and saves their positions for the next leader. */
   async close(): Promise<void> {
     if (this.#running === undefined) return;
     await this.#host.machines.current.folder!.subscribers.close();
@@ -130,7 +130,7 @@ export class ClusterSubscriptions implements Replication {
     }
   }
 
-  /** Returns false if it has failed. */
+  /** Proposes the pending changes of positions. Returns false on failure. */
   async #save(): Promise<boolean> {
     const { state, runtime } = this.#host;
     if (!state.isSettled) return true;
@@ -159,7 +159,7 @@ export class ClusterSubscriptions implements Replication {
     await this.#host.propose(toJson(entry), deadline, () => release);
   }
 
-  /** Passes the rows to the names, and to the folder. */
+  /** Rereads each subscription's replicated position, and mirrors it into the folder. */
   #refresh(): void {
     if (!this.#host.state.isSettled) return;
     const { fsm, folder } = this.#host.machines.current;

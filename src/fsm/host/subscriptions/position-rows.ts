@@ -17,7 +17,7 @@ import type { ReplicatedFsm } from '../../replicated-fsm.js';
 
 const PositionRow = t.strict({
   subscription: t.string,
-  /** Tells the row from one that is left of an earlier release with the same name. */
+  /** The offset at which a release listed the name. It distinguishes a leftover row of an earlier release. */
   listedAt: t.number,
   /** The node that has claimed the name last. */
   owner: t.union([t.string, t.null]),
@@ -52,10 +52,10 @@ export interface PositionChanges {
   readonly changes: readonly PositionChange[];
 }
 
-/** Followed by a name: the offset before the activation that has listed it. */
+/** Prefix of the setting that holds the offset just before the activation that listed a subscription. */
 const LISTED_PREFIX = `${SETTING_PREFIX}subscription-listed.`;
 
-/** Followed by a name: the offset that a local subscription had then; -1 if there was none. */
+/** Prefix of the setting that holds the offset adopted from a local subscription of that name; -1 if there was none. */
 const ADOPTED_PREFIX = `${SETTING_PREFIX}subscription-adopted.`;
 
 let tables: Tables | undefined;
@@ -88,7 +88,7 @@ export function startSequences(
   );
 }
 
-/** The row of a name that the active release lists, or the row that it begins with. */
+/** The stored row of a subscription that the active release lists, or its initial row if none is stored. */
 export function rowOf(fsm: ReplicatedFsm, name: string): PositionRow {
   const { store, setup } = fsm;
   const stored = store.read((db) => db[SUBSCRIPTIONS_TABLE]?.get(name as never)) as PositionRow | undefined;
@@ -101,7 +101,7 @@ export function rowOf(fsm: ReplicatedFsm, name: string): PositionRow {
   return { subscription: name, listedAt, lineage: store.lineage, offset, isNew, ...unclaimed };
 }
 
-/** The batch of an entry. Names that have caught up move over that batch, or each save would cause another one. */
+/** The rows that an entry writes. Caught-up subscriptions skip its batch, or each save would trigger another. */
 export function changedRows(
   fsm: ReplicatedFsm,
   names: readonly string[],
@@ -137,7 +137,7 @@ export function positionOf({ store, setup }: ReplicatedFsm, row: PositionRow): S
     : { ...position, lineage: row.lineage, status: 'invalid' };
 }
 
-/** A checkpoint after batches that its subscriber does not select. */
+/** Advances a checkpoint past batches that its subscriber does not select. */
 export function movedTo(text: string, offset: number): string {
   const checkpoint = readCheckpoint(text);
   return offset > checkpoint.newest ? writeCheckpoint({ ...checkpoint, offset, newest: offset, at: undefined }) : text;

@@ -4,7 +4,7 @@
 //   token.
 // - Acknowledgements move a position in memory, which outlives subscribers and machines. It is saved only while the row
 //   has the token, also by a node that no longer leads.
-// - A save that finds another token may follow writes of the next owner to the target. So a copy of rows is reloaded.
+// - If a save finds another token, this node may have overwritten the next owner's output, so copied rows are reloaded.
 
 import { Cancellation, MemoirError, show } from '../../../core/facade.js';
 import {
@@ -17,7 +17,7 @@ import {
 import { movedTo, positionOf, rowOf, type PositionChange, type PositionRow } from './position-rows.js';
 import type { SubscribingNode } from './subscribing-node.js';
 
-/** What a name needs of the loop that replicates the positions. */
+/** What a subscription needs from the loop that replicates the positions. */
 export interface Replication {
   /** Whether the active release lists the name. @throws if no release of this program will */
   isActive(name: string): boolean;
@@ -50,7 +50,7 @@ export interface PendingChange {
   readonly onApplied?: () => void;
 }
 
-/** How long a new leader leaves the last owner to save its position, in ms. */
+/** How long a new leader waits for the previous owner to save its position, in ms. */
 const HANDOVER_MS = 500;
 
 /** A subscriber on a follower is warned if a leader has not claimed its name after this time, in ms. */
@@ -72,7 +72,7 @@ export class SharedName {
   #warnAt: number | undefined;
   /** The acknowledgements from earlier terms that the log does not know of yet. */
   #lateAcks = 0;
-  /** The newest term. The acknowledgements of earlier ones move nothing. */
+  /** The newest term. The acknowledgements from earlier terms do not advance the position. */
   #term: Term | undefined;
 
   constructor(name: string, host: SubscribingNode, replication: Replication) {
@@ -205,7 +205,7 @@ export class SharedName {
     };
   }
 
-  /** True for a step that the row has made already, by moving over the batches that have saved positions. */
+  /** True if this progress needs no save, because the stored row has already skipped the same position-only batches. */
   #isStored({ token }: Ownership, from: Progress, to: Progress): boolean {
     const { state, machines } = this.#host;
     if (!state.isSettled || from.checkpoint === undefined || to.checkpoint === undefined) return false;
@@ -222,7 +222,7 @@ export class SharedName {
   }
 }
 
-/** The position before the first batch that a new subscriber wants. It has located a Date by now. */
+/** The position before the first batch that a new subscriber wants. The subscriber resolves a Date itself. */
 function startAt(from: ConsumerRequest['stream']['from']): Partial<PositionRow> {
   if (from === undefined || from instanceof Date) return {};
   if (typeof from === 'number') return { offset: Math.max(0, from - 1) };
