@@ -1,0 +1,127 @@
+// Runs the recipes of docs/start/develop.md on the files of the web tutorial.
+
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { appendFileSync, mkdtempSync, readFileSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { promisify } from 'node:util';
+
+import { chromium } from 'playwright';
+import { expect, it, onTestFinished } from 'vitest';
+import { createViteServer } from 'vitest/node';
+
+import { root } from '../../support/repository/repository.js';
+
+const { compilerOptions } = JSON.parse(readFileSync(join(root, 'tsconfig.json'), 'utf8')) as {
+  readonly compilerOptions: { readonly paths: Readonly<Record<string, readonly [string]>> };
+};
+
+/** Creates a project from the blocks that start with a file name. It imports memoir's sources. */
+function createProject(): string {
+  const dir = realpathSync(mkdtempSync(join(tmpdir(), 'memoir-develop-')));
+  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+  const write = (name: string, text: string): void => writeFileSync(join(dir, name), text);
+  for (const page of ['web-application', 'develop']) {
+    const text = readFileSync(join(root, `docs/start/${page}.md`), 'utf8');
+    for (const [, name, code] of text.matchAll(/^```.+\n\/\/ (\S+)\n([^]*?)^```/gm)) write(name!, code!);
+  }
+  const entries = Object.entries(compilerOptions.paths).map(([name, [path]]) => [name, join(root, path)] as const);
+  const paths = Object.fromEntries(entries.map(([name, path]) => [name, [path]]));
+  // Vite takes the first alias that is a prefix of the import.
+  const alias = Object.fromEntries(entries.toSorted(([a], [b]) => b.length - a.length));
+  symlinkSync(join(root, 'node_modules'), join(dir, 'node_modules'), 'junction');
+  write('package.json', '{"type":"module"}');
+  write('tsconfig.json', JSON.stringify({ compilerOptions: { paths } }));
+  write(
+    'vite.config.js',
+    `export default ${JSON.stringify({ resolve: { alias }, cacheDir: '.vite', oxc: { target: 'es2022' } })};`,
+  );
+  return dir;
+}
+
+/** Starts `tsx watch`. Returns a function that resolves with the origin of the next server that it starts. */
+function watchServer(cwd: string): () => Promise<string> {
+  const args = [join(root, 'node_modules/tsx/dist/cli.mjs'), 'watch', 'server.ts'];
+  const child = spawn(process.execPath, args, {
+    cwd,
+    env: { ...process.env, PORT: '0' },
+    stdio: ['pipe', 'pipe', 'inherit'],
+  });
+  const exited = once(child, 'exit');
+  onTestFinished(async () => {
+    child.kill();
+    await exited;
+  });
+  const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
+  return async () => {
+    for (let line = await lines.next(); line.done !== true; line = await lines.next()) {
+      const origin = /http:\/\/[\d.:]+/.exec(line.value);
+      if (origin !== null) return origin[0];
+    }
+    throw new Error('tsx has exited');
+  };
+}
+
+const COMPONENT = `
+import { desk } from './client.js';
+import { newest } from './shared.js';
+Object.assign(window, { desk, newest });
+(window.clients ??= []).push(desk);
+import.meta.hot.accept();
+`;
+
+it('passes the tests with fake timers and marbles', async () => {
+  const args = [
+    join(root, 'node_modules/vitest/vitest.mjs'),
+    'run',
+    '--reporter=json',
+    '--configLoader=native',
+    '--testTimeout=0',
+  ];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: createProject() });
+  expect(JSON.parse(stdout)).toMatchObject({ numPassedTests: 2, success: true });
+});
+
+it('keeps the client and the data while files are edited', async () => {
+  const dir = createProject();
+  writeFileSync(join(dir, 'component.js'), COMPONENT);
+  writeFileSync(join(dir, 'index.html'), '<script type="module" src="/component.js"></script>');
+  const nextOrigin = watchServer(dir);
+  let proxied: { target?: unknown } = {};
+  const vite = await createViteServer({
+    root: dir,
+    configLoader: 'native',
+    logLevel: 'silent',
+    server: {
+      host: '127.0.0.1',
+      port: 0,
+      proxy: { '/api': { target: await nextOrigin(), configure: (_, options) => void (proxied = options) } },
+    },
+  });
+  onTestFinished(() => vite.close());
+  await vite.listen();
+  const browser = await chromium.launch({
+    executablePath: process.env['CHROMIUM'] ?? '/usr/bin/chromium',
+    args: ['--disable-gpu', '--disable-quic', '--disable-background-networking', '--disable-component-update'],
+  });
+  onTestFinished(() => browser.close());
+  const page = await browser.newPage();
+  page.setDefaultTimeout(0);
+  await page.goto(vite.resolvedUrls!.local[0]!);
+  await page.waitForFunction('window.desk');
+  await page.evaluate("desk.run('open', { title: 'first' })");
+
+  appendFileSync(join(dir, 'component.js'), 'window.isEdited = true;');
+  await page.waitForFunction('window.isEdited');
+  expect(await page.evaluate('clients.length > 1 && new Set(clients).size')).toBe(1);
+
+  appendFileSync(join(dir, 'server.ts'), '// edited');
+  proxied.target = await nextOrigin();
+  await page.evaluate("desk.run('open', { title: 'second' })");
+  expect(await page.evaluate('desk.query(newest)')).toMatchObject([{ title: 'second' }, { title: 'first' }]);
+
+  appendFileSync(join(dir, 'shared.ts'), 'globalThis.hasNewDefinitions = true;');
+  await page.waitForFunction('window.hasNewDefinitions && window.clients?.length === 1');
+});
