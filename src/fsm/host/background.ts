@@ -8,7 +8,7 @@ import type { NodeStatus } from './node-types.js';
 import { isRefusal } from './proposals.js';
 import type { Releases } from './releases.js';
 import type { LeaderClient } from './requests.js';
-import { sleep, Wakeup, type Runtime } from './runtime.js';
+import { sleep, type Runtime } from './runtime.js';
 
 export interface BackgroundParts {
   readonly consensus: Consensus;
@@ -26,31 +26,25 @@ export interface BackgroundParts {
 /** The pause after a failed compaction, in ms. */
 const RETRY_MS = 5000;
 
-/** What every node does in the background: it reports to the leader, and deletes what the log says to delete. */
+/** What every node does in the background: it reports to the leader, and compacts its log and history. */
 export class Background {
   readonly #parts: BackgroundParts;
   readonly #stopped = new Cancellation();
-  readonly #reportDue: Wakeup;
   readonly #compactions = new SerialQueue();
   readonly #compacting: Promise<void>;
   /** The index up to which the consensus library has deleted its entries. */
   #compacted = 0;
   #staleReportAt: number | undefined;
-  /** Since when the leader has had another lineage than the state of this node, by the monotonic clock. */
+  /** When this node first saw that the leader's lineage differs from its own, in monotonic time. */
   #foreignSince = Infinity;
 
   constructor(parts: BackgroundParts) {
     this.#parts = parts;
-    this.#reportDue = new Wakeup(parts.runtime);
     void this.#keepReporting();
     this.#compacting = this.#keepCompacting();
   }
 
-  reportNow(): void {
-    this.#reportDue.notify();
-  }
-
-  /** Takes the snapshot that an activation has asked for, if that is still to do. */
+  /** Takes the snapshot that an activation has asked for, if it is still pending. */
   async finishSnapshot(): Promise<void> {
     const { state } = this.#parts;
     if (!state.wantsSnapshot || state.halted !== undefined || state.waiting !== undefined) return;
@@ -66,11 +60,11 @@ export class Background {
   async #keepReporting(): Promise<void> {
     const { state } = this.#parts;
     while (!this.#stopped.aborted) {
-      // The next report repeats one that fails or hangs.
+      // A report that fails or hangs needs no handling, because the next one replaces it.
       this.#report().catch(() => undefined);
       this.#reportIfStale();
-      // The leader may learn of its election after the others.
-      await this.#reportDue.next(this.#stopped, state.hasReported ? REPORT_MS : REPORT_MS / 10);
+      // The first report is retried quickly, because a new leader may not be ready to answer yet.
+      await state.askAgain.next(this.#stopped, state.hasReported ? REPORT_MS : REPORT_MS / 10);
     }
   }
 
@@ -103,10 +97,11 @@ export class Background {
     this.#foreignSince = isForeign ? Math.min(this.#foreignSince, sentAt) : Infinity;
     if (counts && !isForeign && members.some(({ id }) => id === consensus.id)) freshness.onLeaderIndex(index, sentAt);
     if (machines.current.isActive) freshness.onApplied(machines.current.fsm.appliedIndex);
+    this.#reportIfStale();
     state.changed.notify();
   }
 
-  /** Once for each outage, and not at once: a process that has paused is stale only until its next report. */
+  /** Reports each outage once, after a delay, because a process that was paused is stale only until its next report. */
   #reportIfStale(): void {
     const { state, runtime, status, staleAfterMs } = this.#parts;
     const now = runtime.elapsed();
@@ -142,7 +137,7 @@ export class Background {
     const { deletedBefore } = machine.fsm.setup.hosted;
     const isDeleting = deletedBefore > state.deletedBefore;
     if (isDeleting) await deleteRecordedHistory(machine);
-    // A snapshot has the newest batch with its old rows, so the one at that index goes, too.
+    // The snapshot at `deletedBefore` is deleted too, because it contains the old rows of its last batch.
     const upTo = Math.max(state.obsolete, deletedBefore > 0 ? deletedBefore + 1 : 0);
     const { wantsSnapshot } = state;
     if (!isDeleting && !wantsSnapshot && upTo <= this.#compacted) return;
@@ -151,7 +146,7 @@ export class Background {
     if (wantsSnapshot) state.wantsSnapshot = false;
     if (!isDeleting || machine !== machines.current) return;
     state.deletedBefore = deletedBefore;
-    this.reportNow();
+    state.askAgain.notify();
   }
 }
 

@@ -1,3 +1,5 @@
+import type { Subject } from 'rxjs';
+
 import type { Entry, FsmSnapshot } from '../types.js';
 
 /** A node of the cluster, as its consensus library knows it. */
@@ -42,7 +44,7 @@ export interface Consensus {
   readonly id: string;
   /**
    * Appends an entry, if this node is the leader.
-   * @param isOrdered true for entries that must get their indexes in the order of their calls, as those of timers
+   * @param isOrdered true for entries that must get their indexes in the order of their calls, such as timer entries
    * @returns the index, once the entry is committed
    * @throws (rejects) an error with the `code` `LogRefused` if the entry is certainly not in the log, or
    *   `BatchTooLarge` if it never can be; after any other error, it may still be committed
@@ -53,7 +55,7 @@ export interface Consensus {
    * committed before the call. With Raft's ReadIndex: get the index, and wait until it is applied.
    */
   readBarrier(): Promise<void>;
-  /** The present members, including this node. */
+  /** The current members, including this node. */
   members(): Promise<readonly Member[]>;
   /**
    * Passes a request to `respond` of the leader, at most once, and resolves with the response. Only members may be able
@@ -83,4 +85,12 @@ export interface Consensus {
 export interface ConsensusPlan<K extends Consensus = Consensus> {
   /** Resolves when the node runs, without waiting for a leader. May call the listener before that. */
   start(listener: ConsensusListener): Promise<K>;
+}
+
+export const ANNOUNCEMENTS = Symbol.for('memoir.leaderAnnouncements');
+
+/** A consensus whose nodes share a process. The leader wakes them directly, so they start without any timer firing. */
+export interface LocalConsensus extends Consensus {
+  /** Shared by all members. Emits when the leader may answer requests differently than before. */
+  readonly [ANNOUNCEMENTS]?: Subject<void>;
 }

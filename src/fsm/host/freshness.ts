@@ -3,18 +3,20 @@ import type { Runtime } from './runtime.js';
 /** A starting node has caught up when it is at most this far behind the leader, in ms. */
 const CAUGHT_UP_MS = 1000;
 
-/** Knows when the state of a node was last as new as the leader's. Times are those of the monotonic clock. */
+/** Tracks when a node was last up to date with the leader. Times come from the monotonic clock. */
 export class Freshness {
   readonly #runtime: Runtime;
+  readonly #requestTarget: (() => void) | undefined;
   #currentAt = -Infinity;
   #pausedAt: number | undefined;
   /** How long the node took to reach the last target, in ms. */
   #lagMs = Infinity;
-  /** An index that the leader had at a time. */
+  /** The index that the node must reach next, and the time at which the leader had it. */
   #target: { readonly index: number; readonly at: number } | undefined;
 
-  constructor(runtime: Runtime) {
+  constructor(runtime: Runtime, requestTarget?: () => void) {
     this.#runtime = runtime;
+    this.#requestTarget = requestTarget;
   }
 
   /** Whether the node has caught up once. */
@@ -38,7 +40,7 @@ export class Freshness {
   }
 
   onLeaderIndex(index: number, at: number): void {
-    // A restore can lower the index.
+    // A pending target is kept, unless a restore has lowered the leader's index.
     if (this.#target === undefined || index < this.#target.index) this.#target = { index, at };
   }
 
@@ -48,6 +50,7 @@ export class Freshness {
     // The leader has moved on meanwhile, so a starting node takes another target as long as it gains on the leader.
     if (this.hasStarted || lagMs >= this.#lagMs) this.confirm(this.#target.at);
     else if (lagMs <= CAUGHT_UP_MS) this.confirm();
+    else this.#requestTarget?.();
     this.#lagMs = lagMs;
     this.#target = undefined;
   }

@@ -1,12 +1,12 @@
 // A command runs once although leaders change, and no node has to remember its id for that. An entry takes effect only
 // if it gets the term in its envelope, and terms never decrease along the log. So when a node has applied an entry of
-// a later term without meeting its own, its own can never take effect, and it may propose the command again.
+// a later term without having seen its own entry, that entry is void, and the command can safely be proposed again.
 
 import { MemoirError, messageOf, onAbort, type Abort } from '../../core/facade.js';
 import type { Answer } from '../types.js';
 import { encodeEnvelope } from './envelope.js';
 import type { NodeState } from './node-state.js';
-import { sleep, type Runtime } from './runtime.js';
+import type { Runtime } from './runtime.js';
 
 /** Passes an entry to the leader or to the log. Rejects with `LogRefused` if it is certainly not in the log. */
 export type Send = (entry: Uint8Array) => Promise<unknown>;
@@ -23,26 +23,24 @@ export type Applied = Answer<unknown> | undefined;
 
 type Attempt =
   | { readonly kind: 'applied'; readonly answer: Applied }
-  /** The entry has no effect, wherever it is. */
+  /** The entry can never take effect, even if it is in the log. */
   | { readonly kind: 'void' }
   | { readonly kind: 'refused'; readonly error: unknown }
   | { readonly kind: 'unknown'; readonly why: string };
 
-/** The pauses between attempts that the leader refuses double between these limits, in ms. */
+/** The limits of the exponential backoff after the leader refuses an entry, in ms. */
 const RETRY_MS_MIN = 10;
 const RETRY_MS_MAX = 200;
 
 /** The entries that this node has proposed, and has not applied yet. */
 export class Proposals {
   readonly #state: NodeState;
-  readonly #runtime: Runtime;
   readonly #pending = new Map<number, { readonly term: number; readonly end: (attempt: Attempt) => void }>();
   /** Begins at a random number of 52 bits, so that no two processes use the same ids. */
   #nextId: number;
 
   constructor(state: NodeState, runtime: Runtime) {
     this.#state = state;
-    this.#runtime = runtime;
     this.#nextId = Number.parseInt(runtime.randomId().slice(0, 13), 16);
   }
 
@@ -56,6 +54,7 @@ export class Proposals {
     let waitMs = RETRY_MS_MIN;
     do {
       this.#state.checkRunning();
+      const pause = this.#state.askAgain.fromNow();
       const attempt = await this.#attempt(proposal, deadline);
       if (attempt.kind === 'applied') return attempt.answer;
       if (attempt.kind === 'unknown') {
@@ -65,7 +64,7 @@ export class Proposals {
       if (attempt.kind === 'void') continue;
       refusal = attempt.error;
       if (!isRefusal(refusal)) throw refusal;
-      await sleep(this.#runtime, waitMs, deadline);
+      await pause(deadline, waitMs);
       waitMs = Math.min(2 * waitMs, RETRY_MS_MAX);
     } while (!deadline.aborted);
     throw noLeader('the command was not run', refusal);
@@ -83,7 +82,7 @@ export class Proposals {
       };
       const stopListening = onAbort(deadline, () => end({ kind: 'unknown', why: 'no answer has come in time' }));
       this.#pending.set(id, { term, end });
-      // After any other failure, the log tells the outcome.
+      // After any other failure the entry may be in the log, so the attempt stays pending.
       send(entry).catch(
         (error: unknown) => (isRefusal(error) || codeOf(error) === 'BatchTooLarge') && end({ kind: 'refused', error }),
       );
@@ -110,7 +109,7 @@ export class Proposals {
     for (const pending of this.#pending.values()) if (pending.term < term) pending.end({ kind: 'void' });
   }
 
-  /** Call when this node will not see the entries that follow its state. */
+  /** Fails all pending proposals with an unknown outcome. Call when this node will never apply their entries. */
   giveUp(why: string): void {
     for (const { end } of this.#pending.values()) end({ kind: 'unknown', why });
   }

@@ -1,4 +1,4 @@
-import type { Consensus } from '../consensus.js';
+import type { LocalConsensus } from '../consensus.js';
 import type { Control } from '../envelope.js';
 import type { NodeMachine, NodeMachines } from '../node-machines.js';
 import type { NodeState } from '../node-state.js';
@@ -15,7 +15,7 @@ export interface LeaderSettings {
 }
 
 export interface LeaderParts {
-  readonly consensus: Consensus;
+  readonly consensus: LocalConsensus;
   readonly machines: NodeMachines;
   readonly releases: Releases;
   readonly proposals: Proposals;
@@ -24,9 +24,8 @@ export interface LeaderParts {
   readonly settings: LeaderSettings;
 }
 
-/** What the tasks of a leader work with. */
 export interface TaskParts extends LeaderParts {
   readonly members: Members;
-  /** Resolves when the leader has applied the entry. Rejects if the machine or the leader is replaced before. */
+  /** Resolves when the leader has applied the entry. Rejects if the machine or the leader is replaced first. */
   readonly propose: (message: Control | Uint8Array, machine: NodeMachine) => Promise<Applied>;
 }

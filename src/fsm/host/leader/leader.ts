@@ -1,4 +1,5 @@
-import { Cancellation, MemoirError, messageOf, SerialQueue } from '../../../core/facade.js';
+import { Cancellation, equalPlain, MemoirError, messageOf, SerialQueue } from '../../../core/facade.js';
+import { ANNOUNCEMENTS } from '../consensus.js';
 import { decodeEnvelope, encodeUnbound, stamp, toJson, type Control } from '../envelope.js';
 import { serveHistory, type ListHistory, type ReadHistory } from '../history/serve-history.js';
 import type { NodeMachine } from '../node-machines.js';
@@ -14,13 +15,13 @@ import { Members, REPORT_MS, type Acknowledgement, type Report } from './members
 /** The pause after a failure, and after an attempt to step down, in ms. */
 const RETRY_MS = 500;
 
-/** How long the clocks must disagree before the leader steps down, in ms. Reports are old after it has paused. */
+/** How long the clocks must disagree before the leader steps down, in ms. A pause can look like brief skew. */
 const SKEW_MS = 2 * REPORT_MS;
 
-/** These come from a change of the leader, or were reported when the node halted. */
+/** Error codes that are not reported: they follow from a leader change, or from a halt that was already reported. */
 const EXPECTED: readonly string[] = ['LogRefused', 'OutcomeUnknown', 'StoreClosed'];
 
-/** A node during one term as the leader: it appends the entries of the members, and does what is due. */
+/** A node during one term as the leader: it appends the entries of the members, and runs periodic tasks. */
 export class Leader {
   readonly #parts: LeaderParts;
   readonly #members: Members;
@@ -31,14 +32,16 @@ export class Leader {
   readonly #appending = new Set<Promise<unknown>>();
   readonly #barriers = new SerialQueue();
   #nextBarrier: Promise<void> | undefined;
-  /** The machine whose settings are in the log. Until then, the leader takes no commands. */
+  /** The machine for which the leader accepts commands; undefined until its settings are in the log. */
   #ready: NodeMachine | undefined;
-  /** By the monotonic clock, as the next. */
+  /** When the member list was last fetched. Times in this class come from the monotonic clock. */
   #listedAt = -Infinity;
   #skewedSince = Infinity;
   #hasReportedClock = false;
+  #hasNewMember = false;
   /** The index of the last entry on which this leader has appended a verdict. */
   #decided = 0;
+  #announced: unknown;
 
   constructor(parts: LeaderParts) {
     this.#parts = parts;
@@ -50,7 +53,7 @@ export class Leader {
     void this.#run();
   }
 
-  /** True while it has caught up, and takes commands. */
+  /** True if the leader has caught up and accepts commands. */
   get isReady(): boolean {
     return this.#ready === this.#parts.machines.current;
   }
@@ -65,7 +68,7 @@ export class Leader {
     const { machines, runtime, state } = this.#parts;
     state.checkRunning();
     if (!this.isReady) throw refused(this.#whyNotReady());
-    // It would halt the nodes. Its member has yet to install a backup of an earlier release.
+    // An entry of a later release would halt all nodes. Its sender has not yet installed a restored, older backup.
     if (decodeEnvelope(entry)!.release > machines.current.release.number) throw refused('the state was replaced');
     this.#checkClock();
     stamp(entry, runtime.clock());
@@ -108,7 +111,7 @@ export class Leader {
     return `no release is active yet, because ${this.#activator.obstacles.join(', and ')}. ${advice}`;
   }
 
-  /** Resolves with where the state is that has all committed entries. */
+  /** Resolves with the position that a node must reach before it serves a linearizable read. */
   async readIndex(): Promise<{ readonly lineage: string; readonly index: number }> {
     const { machines, state } = this.#parts;
     await this.#sharedBarrier();
@@ -133,6 +136,9 @@ export class Leader {
     const before = this.#members.add(report, index);
     if (report.divergedAt !== undefined && before?.divergedAt === undefined && report.id !== consensus.id)
       state.report(divergedError(`the node ${report.id}`, report.divergedAt));
+    // A member that has just joined cannot start until the leader lists it.
+    this.#hasNewMember ||= before === undefined && !this.#members.list.some(({ id }) => id === report.id);
+    this.#announceChanges();
     state.changed.notify();
     const notReady = this.#ready === undefined && { notReady: this.#whyNotReady() };
     return { members: this.#members.statuses(), lineage: store.lineage, index, servesHistory: true, ...notReady };
@@ -155,8 +161,9 @@ export class Leader {
       try {
         if (!hasCaughtUp) await consensus.readBarrier();
         hasCaughtUp = true;
+        const pause = state.changed.fromNow();
         const waitMs = await this.#step();
-        if (waitMs > 0) await state.changed.next(this.#ended, waitMs);
+        if (waitMs > 0) await pause(this.#ended, waitMs);
       } catch (error) {
         // An adapter can fail with any error when its node loses the leadership.
         if (error instanceof MemoirError ? !EXPECTED.includes(error.code) : error instanceof TypeError)
@@ -166,12 +173,14 @@ export class Leader {
     }
   }
 
-  /** Does what is due. Returns the time until something else may be, in ms. */
+  /** Runs the tasks that are due. Returns the delay until the next step, in ms. */
   async #step(): Promise<number> {
     const { state, runtime, machines, consensus, settings } = this.#parts;
-    if (runtime.elapsed() - this.#listedAt >= REPORT_MS) {
+    if (this.#hasNewMember || runtime.elapsed() - this.#listedAt >= REPORT_MS) {
+      this.#hasNewMember = false;
       this.#members.list = await consensus.members();
       this.#listedAt = runtime.elapsed();
+      this.#announceChanges();
       await this.#appendVerdictIfDue();
     }
     if (state.halted !== undefined) return this.#stepDown();
@@ -210,6 +219,18 @@ export class Leader {
     const isPaused = this.#parts.state.isRestoring || this.#activator.isRunning;
     this.#ready = this.#ended.aborted || isPaused ? undefined : machine;
     this.#ready?.fsm.setup.effects?.setActive(true);
+    this.#announceChanges();
+  }
+
+  /** Wakes the members in this process if the leader's answers have changed. Remote members find out by retrying. */
+  #announceChanges(): void {
+    const { consensus, settings } = this.#parts;
+    const announcements = consensus[ANNOUNCEMENTS];
+    if (announcements === undefined) return;
+    const status = [this.isReady, this.#members.list, this.#members.compareClocks(settings.clockSkewMax)];
+    if (equalPlain(status, this.#announced)) return;
+    this.#announced = status;
+    announcements.next();
   }
 
   async #stepDown(reason?: MemoirError): Promise<number> {
@@ -232,7 +253,7 @@ export class Leader {
     const release = (): number => {
       if (state.isRestoring || machine.retired.aborted || machine.fsm.store.lineage !== lineage)
         throw refused('the state was replaced');
-      // Digests have no time.
+      // A check carries no timestamp, so it is safe even if the leader's clock is wrong.
       if (isEncoded || message.kind !== 'check') this.#checkClock();
       return number;
     };
@@ -242,6 +263,7 @@ export class Leader {
 
   #checkClock(): void {
     if (this.#members.compareClocks(this.#parts.settings.clockSkewMax) === 'agreed') return;
+    this.#announceChanges();
     throw refused('no majority of the members confirms the clock of the leader');
   }
 }
