@@ -89,6 +89,9 @@ const PAIRS = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStar
 /** The two hexadecimal digits of each byte, in the two bytes of an element. */
 const HEX = new Uint16Array(Uint8Array.from(new TextEncoder().encode(PAIRS.join(''))).buffer);
 
+/** The mock timers of node:test have no marker, so they are detected by comparison with this. */
+const initialImmediate = globalThis.setImmediate;
+
 async function pause(): Promise<void> {
   await new Promise<void>((resolve) => {
     // Browsers have no setImmediate, and throttle the timers of hidden pages to one per second, later one per minute
@@ -97,7 +100,7 @@ async function pause(): Promise<void> {
     const immediate = setImmediate(resolve);
     // The fake timers of Jest and Vitest (@sinonjs/fake-timers) have a `clock`, and run only when the test advances it.
     // A pause waits for no time, so a test that awaits a snapshot must not have to do that.
-    if (!('clock' in setImmediate)) return;
+    if (setImmediate === initialImmediate && !('clock' in setImmediate)) return;
     const clear = clearImmediate;
     afterMessage(() => {
       clear(immediate);

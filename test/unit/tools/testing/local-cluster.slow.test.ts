@@ -35,7 +35,7 @@ const CLOCKS = [
   },
   {
     name: 'node:test',
-    install: () => mock.timers.enable({ apis: ['setTimeout', 'setInterval', 'Date'] }),
+    install: () => mock.timers.enable(),
     advance: (ms: number) => mock.timers.tick(ms),
     set: (at: number) => mock.timers.setTime(at),
     uninstall: () => mock.timers.reset(),
