@@ -8,6 +8,7 @@ import { readerOf } from './engine/run.js';
 import { catalogOf, lookUp, type Catalog } from './language/catalog.js';
 import type { OnParam } from './language/check-condition.js';
 import { checkSelection } from './language/check-selection.js';
+import type { Completions, DetectInference, Suggested } from './language/completion-types.js';
 import { invalidQuery } from './language/errors.js';
 import type { Condition, Findings, Flat, Options, Param, ParamsOf, Result } from './language/option-types.js';
 import type { Database, StatedRelations } from './language/schema-types.js';
@@ -38,7 +39,12 @@ interface Definitions<S extends Tables, X> {
 }
 
 /** Invalid options are compared with the type that they should have, so that the error names the property at fault. */
-type Checked<O, T> = [O] extends [T] ? ('unknown name' extends Findings<O, T> ? T : O) : T;
+type Checked<O, T, Suggestions> = [O] extends [T] ? ('unknown name' extends Findings<O, T> ? T : O | Suggestions) : T;
+
+/** `X` is `never` while a generic call that returns the relations is inferred. That call must not see completions. */
+type GivenRelations<S extends Tables, X, Inferred> = [X] extends [never]
+  ? X
+  : X | Suggested<X, StatedRelations<S>, Inferred>;
 
 /** An error about a template in the place of a query begins with this name, and then lists the parameters. */
 type QueryWithUnboundParams<P, A, V> = QueryTemplate<P, A, V>;
@@ -53,9 +59,13 @@ export interface QueryBuilder<S extends Tables, X = unknown> {
    * Builds a query on the table `from`. If the options contain a `param`, returns a `QueryTemplate` instead.
    * @throws `OptionInvalid` with the reason `QueryInvalid` and the path of the problem
    */
-  <N extends keyof S & string, const O = Record<never, never>>(
-    from: N,
-    options?: Checked<O, NoInfer<Options<Definitions<S, X>, N, O>>>,
+  <N extends keyof S & string, const O = Record<never, never>, Inferred = never>(
+    from: DetectInference<N, Inferred>,
+    options?: Checked<
+      O,
+      NoInfer<Options<Definitions<S, X>, N, O>>,
+      Suggested<O, Completions<Definitions<S, X>, N, O>, Inferred>
+    >,
   ): Built<Definitions<S, X>, Result<Definitions<S, X>, N, O>, ParamsOf<Findings<O, Options<Definitions<S, X>, N, O>>>>;
   /**
    * Validates the `data` of a query, for example from a request, and returns the query.
@@ -103,13 +113,13 @@ const refuseParam: OnParam = (name, path) => {
  * console.log(urgent(store.now())); // [ { id: 't1' } ]
  * ```
  */
-export function queryOn<S extends Tables, const X extends StatedRelations<S> = Record<never, never>>(
-  tables: S,
-  options: { readonly relations?: X } = {},
+export function queryOn<S extends Tables, const X extends StatedRelations<S> = Record<never, never>, Inferred = never>(
+  tables: DetectInference<S, Inferred>,
+  options: { readonly relations?: GivenRelations<S, X, Inferred> } = {},
 ): QueryBuilder<S, X> {
   checkOptions('queryOn', options, ['relations']);
   assertObject(tables, 'tables');
-  const definitions = Object.entries<Tables[string]>(tables).map(
+  const definitions = Object.entries<Tables[string]>(tables as S).map(
     ([name, table]) => [name, definitionOf(name, table)] as const,
   );
   return builderOf(catalogOf(definitions, options.relations ?? {})) as QueryBuilder<S, X>;

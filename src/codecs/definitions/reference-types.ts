@@ -59,8 +59,9 @@ export interface ReferenceOptions<R, P, F> {
 }
 
 /**
- * `unknown` if a reference is valid; otherwise a message as the type of its `fields`. An error there names them,
- * whereas one at `to` would begin with the whole type of the table.
+ * A valid reference gets the constraint that it already meets, so that an editor suggests the remaining options. An
+ * invalid one gets a message as the type of its `fields`. An error there names them, whereas one at `to` would begin
+ * with the whole type of the table.
  */
 type Checked<R, P, F> = F extends {
   readonly fields: infer N extends readonly unknown[];
@@ -89,9 +90,9 @@ type AnyTuple<K> = unknown extends K ? readonly unknown[] : [K] extends [readonl
 
 type CheckedAction<R, N, F> = F extends { readonly onDelete: 'setNull' }
   ? N extends readonly NullableField<R>[]
-    ? unknown
+    ? GivenReference<R>
     : { readonly fields: 'setNull needs fields that allow null' }
-  : unknown;
+  : GivenReference<R>;
 
 type NullableField<R> = { [F in keyof R]: null extends R[F] ? F : never }[keyof R];
 
