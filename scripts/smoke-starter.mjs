@@ -78,7 +78,7 @@ async function withServer(cwd, script, variables, use) {
       return fetch(`${url}/${path}`, { method: 'POST', headers, body: JSON.stringify(body) });
     });
   } finally {
-    if (npm.exitCode === null && npm.signalCode === null) process.kill(-npm.pid, 'SIGINT');
+    if (npm.exitCode === null && npm.signalCode === null) process.kill(-Number(npm.pid), 'SIGINT');
     await closed;
   }
 }

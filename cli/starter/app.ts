@@ -17,8 +17,8 @@ export async function openApp({ dir, mode, environment, secret, tokens }: Config
     ...schema,
     log: fileLog({ dir }),
     mode,
-    environment, // a copy of this log runs no effects in another environment
-    retain: 'all', // history stays on disk, even if you limit memory with `keep`
+    environment, // if you add effects, such as emails, a staging copy of this log does not send them
+    retain: 'all', // the whole history stays on disk
     waitForLock: mode === 'production' ? 30_000 : 0, // during a deploy, the old process may still be closing
     onError,
   });
@@ -27,7 +27,7 @@ export async function openApp({ dir, mode, environment, secret, tokens }: Config
     authenticate: tokenLogin(tokens),
     access: { tasks: { read: (user) => ({ owner: user.id }) } }, // a table without a rule is hidden
     hideInResults: true, // fields that a rule hides are also removed from the results of commands
-    reconnectMs: 60_000, // streams end after a logout, even if you move the login into middleware
+    reconnectMs: 60_000, // open streams must authenticate again every minute
     secret, // clients resume after a restart, instead of downloading their rows again
     onError,
   });
