@@ -19,4 +19,10 @@ export const DIFFERENCES: readonly Difference[] = [
     name: 'test/unit/examples/grafana.test.ts > docs/operate/monitor.md lists every metric',
     reason: 'The manual of 0.5 lacks the new metrics.',
   },
+  {
+    name:
+      'test/cluster/operations.test.ts > ' +
+      'loses nothing while leaders die, a node is replaced, and two releases are rolled out',
+    reason: "It expects a new node to lack the cluster's history, which the node copies from the leader (ADR 078).",
+  },
 ];
