@@ -6,6 +6,7 @@ import { createStore, effects, event, readSnapshot, table, undoStacks } from '..
 import { commandOn } from '../../../../src/entries/commands.js';
 import { replay } from '../../../../src/entries/replay.js';
 import { serve, sessionTables } from '../../../../src/entries/server.js';
+import { subscriptionTables } from '../../../../src/fsm/host/subscriptions/position-rows.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
 
 allowWarnings('ErasureIncomplete');
@@ -14,7 +15,8 @@ const events = { Sent: t.strict({ to: t.string }) };
 
 it('declares the primary key that each system table really has', () => {
   const mail = effects({ name: 'mail', events, on: { Sent: () => {} } });
-  using store = createStore({ tables: sessionTables(), events, effects: [mail], streamsAsState: true });
+  const given = { ...sessionTables(), ...subscriptionTables() };
+  using store = createStore({ tables: given, events, effects: [mail], streamsAsState: true });
   const { tables } = store.stats();
   const names = [...Object.keys(tables), 'memoir.timers'];
   const keyOf = (name: string) => store.read((db) => db[name as 'memoir.sessions'].explain().order);
