@@ -44,8 +44,8 @@ type Outcome = { readonly _tag: 'Left' | 'Right' };
  *
  * const events = { Joined: t.strict({ name: t.string }) };
  * const greet = (name: string) => T.fromIO(() => console.log('hello', name)); // hello ada
- * const mails = effects({ name: 'mails', events, on: { Joined: effectTask(({ data }) => greet(data.name)) } });
- * const store = createStore({ events, effects: [mails] });
+ * const emails = effects({ name: 'emails', events, on: { Joined: effectTask(({ data }) => greet(data.name)) } });
+ * const store = createStore({ events, effects: [emails] });
  * store.transact((tx) => tx.emit('Joined', { name: 'ada' }));
  * await store.effects.idle();
  * ```

@@ -33,7 +33,7 @@ describe('effectTask', () => {
     const sent: string[] = [];
     const { store, errors, place } = shop(
       effects({
-        name: 'mails',
+        name: 'emails',
         events,
         on: {
           Placed: effectTask(({ data }, { attempt }) => {
@@ -52,7 +52,7 @@ describe('effectTask', () => {
     const when = vi.fn<(error: unknown) => boolean>(() => true);
     const Placed = effectTask((_event, { attempt }) => (attempt === 1 ? fail() : EMPTY));
     const { store, errors, place } = shop(
-      effects({ name: 'mails', events, on: { Placed }, retry: { firstMs: 0, when } }),
+      effects({ name: 'emails', events, on: { Placed }, retry: { firstMs: 0, when } }),
     );
     place();
     await store.effects.idle();
@@ -61,7 +61,7 @@ describe('effectTask', () => {
 
   it('unsubscribes when the store closes', async () => {
     const request = new Subject();
-    const { store, place } = shop(effects({ name: 'mails', events, on: { Placed: effectTask(() => request) } }));
+    const { store, place } = shop(effects({ name: 'emails', events, on: { Placed: effectTask(() => request) } }));
     place();
     await expect.poll(() => request.observed).toBe(true);
     store.close();
@@ -159,7 +159,7 @@ describe('a plain handler', () => {
     ['a Right', () => E.right(1), false],
     ['an object whose getters throw', () => unreadable, false],
   ])('that returns %s succeeds, with at most one warning', async (_, Placed, isWarned) => {
-    const { store, errors, place } = shop(effects({ name: 'mails', events, on: { Placed } }));
+    const { store, errors, place } = shop(effects({ name: 'emails', events, on: { Placed } }));
     const handler = vi.fn<(item: unknown) => unknown>(Placed);
     store.consume(handler, { policy, label: 'audit', events: ['Placed'] });
     place();
@@ -172,7 +172,7 @@ describe('a plain handler', () => {
       isWarned
         ? [
             { ...warning, holder: 'audit' },
-            { ...warning, effect: 'mails' },
+            { ...warning, effect: 'emails' },
           ]
         : [],
     );
@@ -192,7 +192,7 @@ describe('arrays', () => {
     async (one) => {
       const result: unknown[] = [1, [one]];
       result.push(result);
-      const { store, errors, place } = shop(effects({ name: 'mails', events, on: { Placed: () => result } }));
+      const { store, errors, place } = shop(effects({ name: 'emails', events, on: { Placed: () => result } }));
       place();
       await store.effects.idle();
       expect(errors).toMatchObject([{ reason: 'ResultIgnored' }]);

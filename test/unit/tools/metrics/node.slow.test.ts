@@ -27,8 +27,8 @@ const commands = {
 async function start() {
   const dir = mkdtempSync(join(tmpdir(), 'memoir-metrics-'));
   onTestFinished(() => rmSync(dir, { recursive: true }));
-  const mails = effects({ name: 'mails', events, on: { Due: () => Promise.reject(new Error('down')) } });
-  const release = { tables, events, commands, effects: [mails], subscriptions: ['search'] };
+  const emails = effects({ name: 'emails', events, on: { Due: () => Promise.reject(new Error('down')) } });
+  const release = { tables, events, commands, effects: [emails], subscriptions: ['search'] };
   const cluster = localCluster();
   const node = await openNode({
     ...release,
