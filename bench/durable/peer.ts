@@ -1,6 +1,7 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 
+import { checkNodeFor } from '../harness/node-version.js';
 import type { Row } from '../peers/rows.js';
 import { HERE } from './places.js';
 
@@ -33,5 +34,6 @@ const require = createRequire(join(HERE, 'package.json'));
 
 /** Imports a package that is installed only in this folder, so the compiler does not find its types. */
 export function requirePeer(name: string): unknown {
+  checkNodeFor(name);
   return require(name);
 }

@@ -2,6 +2,7 @@ import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
+import { checkNodeFor } from '../harness/node-version.js';
 import type { Row } from './rows.js';
 
 /** An update of two indexed fields. */
@@ -90,5 +91,6 @@ const require = createRequire(resolve('bench/peers/package.json'));
 
 /** Imports a package that is installed only in this folder, so the compiler does not find its types. */
 export async function importPeer(name: string): Promise<unknown> {
+  checkNodeFor(name);
   return import(pathToFileURL(require.resolve(name)).href);
 }

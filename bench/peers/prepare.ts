@@ -20,10 +20,15 @@ type Needs = Pick<Options, 'peers' | 'rows' | 'smoke'>;
 /** Builds the peers and generates the rows. If something is missing, throws an error that says how to install it. */
 export function prepare(options: Needs): { readonly peers: readonly string[]; readonly data: string } {
   const peers = withGo(options);
-  if (!peers.every(isInstalled)) run('npm', ['ci', '--no-audit', '--no-fund'], HERE);
+  if (!peers.every(isInstalled)) installPeers(HERE);
   build();
   if (peers.some(isGo)) buildGo(join(HERE, 'go'), GO_HARNESS);
   return { peers, data: rowsFile(options.rows) };
+}
+
+/** Installs the packages of a benchmark. Their native code is prebuilt, so they need no install scripts. */
+export function installPeers(folder: string): void {
+  run('npm', ['ci', '--no-audit', '--no-fund', '--ignore-scripts'], folder);
 }
 
 /** Whether the package of a peer, if it has one, is installed. */

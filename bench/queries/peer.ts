@@ -1,3 +1,4 @@
+import { checkNodeFor } from '../harness/node-version.js';
 import type { Pairs, QueryName, Row, TableName } from './workload.js';
 
 /** A way to keep the results of the queries up to date. */
@@ -20,6 +21,7 @@ export interface Watched {
 
 /** Imports a package of this folder's package.json. Those are not installed with the project, so they have no types. */
 export async function importPeer<A>(name: string): Promise<A> {
+  checkNodeFor(name);
   const { load } = (await import(new URL('../../../queries/load.mjs', import.meta.url).href)) as {
     load: (name: string) => Promise<A>;
   };
