@@ -44,7 +44,7 @@ func inRaft(fsm raft.FSM, entries func(name string) [][]byte) map[string]float64
 	moves := entries("alone")
 	begin := time.Now()
 	for _, move := range moves {
-		must(node.Apply(move, 0).Error())
+		propose(node, move)
 	}
 	figures["alone"] = float64(time.Since(begin).Nanoseconds()) / float64(len(moves))
 
@@ -67,6 +67,15 @@ func inRaft(fsm raft.FSM, entries func(name string) [][]byte) map[string]float64
 	return figures
 }
 
+// propose returns when the entry is applied. The bridge responds earlier, with a channel that is closed then.
+func propose(node *raft.Raft, entry []byte) {
+	future := node.Apply(entry, 0)
+	must(future.Error())
+	if applied, ok := future.Response().(<-chan struct{}); ok {
+		<-applied
+	}
+}
+
 // Nanoseconds per entry.
 func together(node *raft.Raft, entries [][]byte) float64 {
 	var proposing sync.WaitGroup
@@ -77,7 +86,7 @@ func together(node *raft.Raft, entries [][]byte) float64 {
 		go func() {
 			defer proposing.Done()
 			for entry := range left {
-				must(node.Apply(entry, 0).Error())
+				propose(node, entry)
 			}
 		}()
 	}
@@ -94,7 +103,7 @@ func beside(node *raft.Raft, entries [][]byte, done chan error) []time.Duration 
 	var waits []time.Duration
 	for i := 0; ; i++ {
 		begin := time.Now()
-		must(node.Apply(entries[i%len(entries)], 0).Error())
+		propose(node, entries[i%len(entries)])
 		waits = append(waits, time.Since(begin))
 		select {
 		case err := <-done:
@@ -107,11 +116,19 @@ func beside(node *raft.Raft, entries [][]byte, done chan error) []time.Duration 
 
 func milliseconds(took time.Duration) float64 { return float64(took.Nanoseconds()) / 1e6 }
 
+// bridgedMachine completes raftd's machine to a raft.FSM.
+type bridgedMachine struct{ *machine }
+
+func (m bridgedMachine) Restore(source io.ReadCloser) error {
+	<-m.restore(io.NopCloser(source)) // Raft closes the source
+	return nil
+}
+
 // bridged measures the machine of the parent process, over the bridge of raftd, whose code is compiled into this
 // program. The files of dir contain the entries, each preceded by its length. The measurements are written there.
 func bridged(dir string) {
 	l := newLink(os.Stdin, os.Stdout)
-	m := &machine{link: l, onCommitted: func(*raft.Log) {}}
+	m := &machine{link: l, backlog: newBacklog(l.closed), onCommitted: func(*raft.Log) {}}
 	go func() {
 		l.serve(math.MaxUint32, func(f frame) {
 			go func() {
@@ -121,7 +138,7 @@ func bridged(dir string) {
 		})
 		os.Exit(3)
 	}()
-	figures := inRaft(m, func(name string) [][]byte {
+	figures := inRaft(bridgedMachine{m}, func(name string) [][]byte {
 		rest, err := os.ReadFile(filepath.Join(dir, name))
 		must(err)
 		var entries [][]byte

@@ -1,0 +1,1 @@
+../../../raftd/backlog.go
