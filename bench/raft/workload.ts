@@ -13,7 +13,10 @@ export interface Sizes {
   readonly warmup: number;
 }
 
-const MANY = 256;
+export const FULL: Sizes = { keys: 100_000, seconds: 3, warmup: 20 };
+export const SMOKE: Sizes = { keys: 100, seconds: 0.1, warmup: 0 };
+
+export const MANY = 256;
 /** The share of the warm-up on each of the two members. Writes run more code, so V8 needs longer to compile it. */
 const WARMUP_SHARES = { write: 0.4, read: 0.1 };
 /** Each case first runs untimed for this share of its duration. */

@@ -6,11 +6,15 @@ import { prepare } from '../durable/prepare.js';
 import type { Sample } from '../harness/launch.js';
 import { memoryJobs as historyJobs, storedJobs } from '../history/jobs.js';
 import { report as historyReport } from '../history/report.js';
+import { measureClusters, prepareClusters } from '../raft/measure.js';
+import { PEERS } from '../raft/peers.js';
+import { report as raftReport } from '../raft/report.js';
+import { FULL, SMOKE } from '../raft/workload.js';
 import { heapFor, memoryJobs } from '../scale/jobs.js';
 import { report as scaleReport } from '../scale/report.js';
 import { fsm, live, projections, schemas, snapshots } from './features.js';
 import { inOrder, type Group } from './group.js';
-import { memdb, others } from './in-memory.js';
+import { memdb, others, sqlite } from './in-memory.js';
 import { available, commits, opening } from './on-disk.js';
 
 const scale: Group = {
@@ -66,13 +70,21 @@ const postgres: Group = {
   report: clusterReport,
 };
 
+const raft: Group = {
+  prepare: () => prepareClusters(Object.keys(PEERS)),
+  measure: ({ smoke }, round) => measureClusters(Object.keys(PEERS), smoke ? SMOKE : FULL, round),
+  report: raftReport,
+};
+
 export const GROUPS: Readonly<Record<string, Group>> = {
   memdb,
   opening,
   commits,
+  sqlite,
   others,
   snapshots,
   fsm,
+  raft,
   live,
   schemas,
   projections,

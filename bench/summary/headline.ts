@@ -3,6 +3,7 @@ import type { Order } from '../harness/launch.js';
 import { digits, table } from '../harness/markdown.js';
 import { median } from '../peers/statistics.js';
 import type { Workload } from '../peers/workload.js';
+import { MANY, type Case } from '../raft/workload.js';
 
 export type Groups = Readonly<Record<string, Figures | undefined>>;
 
@@ -19,12 +20,12 @@ function medianOf(figures: Figures, options: Partial<Order> & { part: string }, 
   return order && figures.median(order, name);
 }
 
-/** The table of the README; undefined if the run lacks one of its groups. */
-export function headline({ others, commits, opening, stored, fsm }: Groups): string | undefined {
-  if (!others || !commits || !opening || !stored || !fsm) return undefined;
+/** The README's table of a single store; undefined if the run lacks one of its groups. */
+export function headline({ sqlite, commits, opening, stored, fsm }: Groups): string | undefined {
+  if (!sqlite || !commits || !opening || !stored || !fsm) return undefined;
   const micros = (ns: number | undefined) => rough(ns && ns / 1000, 'µs');
   const inMemory = (workload: Workload) =>
-    PEERS.map((peer) => micros(medianOf(others, { part: 'peers', peer }, workload)));
+    PEERS.map((peer) => micros(medianOf(sqlite, { part: 'peers', peer }, workload)));
   const entry = ['memoir, default mode', 'memoir', 'go-memdb'].map((peer) =>
     micros(medianOf(fsm, { part: 'apply', peer }, 'move')),
   );
@@ -50,6 +51,24 @@ export function headline({ others, commits, opening, stored, fsm }: Groups): str
       ['synced commits, 64 in flight', ...synced(64)],
       ['read 100 versions of a row from disk', '', versions('history'), '', versions('sqlite')],
       ['open a million rows', opened('memoir-default'), opened('memoir'), '', 'at once'],
+    ],
+  );
+}
+
+/** The README's table of a cluster, with the callers on its leader; undefined if the run lacks its group. */
+export function clusterHeadline({ raft }: Groups): string | undefined {
+  if (raft === undefined) return undefined;
+  const rates = (work: Case['work'], callers: number) =>
+    ['memoir', 'etcd'].map((peer) =>
+      rough(medianOf(raft, { part: 'calls', peer, work, callers, role: 'leader' }, 'perSecond'), '/ s'),
+    );
+  return table(
+    ['three nodes', 'memoir, production', 'etcd'],
+    [
+      ['writes, one at a time', ...rates('write', 1)],
+      [`writes, ${MANY} in flight`, ...rates('write', MANY)],
+      ['linearizable reads, one at a time', ...rates('read', 1)],
+      [`linearizable reads, ${MANY} in flight`, ...rates('read', MANY)],
     ],
   );
 }

@@ -76,20 +76,28 @@ export const memdb: Group = {
   },
 };
 
-const OTHERS = [...MEMOIRS, 'native-map', GO, 'better-sqlite3', 'tanstack-db', 'lokijs'];
 const COMMON: readonly Workload[] = ['W1', 'W2', 'W4a', 'W5hit', 'W6', 'W7', 'W8'];
-const othersOf = ({ smoke }: Sizes) => (smoke ? OTHERS.filter(isInstalled) : OTHERS);
 
-export const others: Group = {
-  prepare: (sizes) => preparePeers(othersOf(sizes), sizes.few),
-  measure: (sizes, round) =>
-    measurePeers(othersOf(sizes), { rows: sizes.few, only: COMMON, memory: false, lockstep: true }, round),
-  report(figures) {
-    const orders = OTHERS.flatMap((peer) => figures.find('peers', { peer }) ?? []);
-    const rows = COMMON.map((name) => [TITLES[name], ...orders.map((order) => digits(figures.median(order, name)))]);
-    return [
-      `**Time**, in ns; ${count(orders[0]!.rows)} rows, ${shownRounds(figures.rounds(orders[0]!))}:`,
-      table(['work', ...orders.map(({ peer }) => peerTitle(String(peer)))], rows),
-    ].join('\n\n');
-  },
-};
+/** Compares memoir with other stores, in the workloads that all of them support. */
+function comparison(stores: readonly string[], size: 'few' | 'usual'): Group {
+  const peers = [...MEMOIRS, ...stores];
+  const peersOf = ({ smoke }: Sizes) => (smoke ? peers.filter(isInstalled) : peers);
+  return {
+    prepare: (sizes) => preparePeers(peersOf(sizes), sizes[size]),
+    measure: (sizes, round) =>
+      measurePeers(peersOf(sizes), { rows: sizes[size], only: COMMON, memory: false, lockstep: true }, round),
+    report(figures) {
+      const orders = peers.flatMap((peer) => figures.find('peers', { peer }) ?? []);
+      const rows = COMMON.map((name) => [TITLES[name], ...orders.map((order) => digits(figures.median(order, name)))]);
+      return [
+        `**Time**, in ns; ${count(orders[0]!.rows)} rows, ${shownRounds(figures.rounds(orders[0]!))}:`,
+        table(['work', ...orders.map(({ peer }) => peerTitle(String(peer)))], rows),
+      ].join('\n\n');
+    },
+  };
+}
+
+export const sqlite = comparison([GO, 'better-sqlite3'], 'usual');
+
+/** Has a small table, because TanStack DB and LokiJS take too long with the usual one. */
+export const others = comparison(['native-map', GO, 'better-sqlite3', 'tanstack-db', 'lokijs'], 'few');

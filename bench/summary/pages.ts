@@ -6,15 +6,21 @@ import { Figures, shownOrigin } from '../harness/figures.js';
 import { ROOT } from '../harness/launch.js';
 import { chart } from './chart.js';
 import { GROUPS } from './groups.js';
-import { headline, sizing } from './headline.js';
+import { clusterHeadline, headline, sizing } from './headline.js';
 import type { Summary } from './published.js';
 
 /** The pages with generated sections. */
-export const PAGES = ['README.md', 'docs/reference/performance.md', 'bench/RESULTS.md', 'bench/history/RESULTS.md'];
+export const PAGES = [
+  'README.md',
+  'docs/reference/performance.md',
+  'bench/RESULTS.md',
+  'bench/history/RESULTS.md',
+  'bench/raft/RESULTS.md',
+];
 
 export const CHART = 'docs/images/peers.svg';
 
-/** A generated section. Its name is that of a group, `headline`, `sizing`, `machine` or `origin`. */
+/** A generated section. Its name is that of a group, `headline`, `clusterHeadline`, `sizing`, `machine` or `origin`. */
 export const SECTION = /<!-- (\w+):begin -->[^]*?<!-- \1:end -->/g;
 
 const NOT_MEASURED = 'Not measured yet: `npm run bench -- --publish` writes this part.';
@@ -27,6 +33,7 @@ export function sectionsOf(summary: Summary): Sections {
   return {
     ...Object.fromEntries(Object.entries(figures).map(([name, own]) => [name, GROUPS[name]!.report(own)])),
     headline: headline(figures),
+    clusterHeadline: clusterHeadline(figures),
     sizing: sizing(figures),
     machine: `Measured on ${shownOrigin(summary)}.`,
     origin: originOf(summary),

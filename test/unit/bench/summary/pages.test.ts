@@ -55,7 +55,9 @@ describe('the figures in the documentation', () => {
 
   it('show every group of the run', () => {
     const shown = new Set(PAGES.flatMap((page) => [...textOf(page).matchAll(SECTION)].map(([, name]) => name)));
-    expect(shown).toEqual(new Set([...Object.keys(GROUPS), 'headline', 'sizing', 'machine', 'origin']));
+    expect(shown).toEqual(
+      new Set([...Object.keys(GROUPS), 'headline', 'clusterHeadline', 'sizing', 'machine', 'origin']),
+    );
     expect(Object.keys(published?.groups ?? GROUPS).toSorted()).toEqual(Object.keys(GROUPS).toSorted());
   });
 });
