@@ -31,7 +31,7 @@ export async function checkStarter({ elsewhere, tarball, check, checkAsync, run 
     script('seed');
     await withServer(project, 'dev', {}, async (post) => {
       assert.deepEqual((await (await post('query', 'ada', TASKS)).json()).result, [{ title: 'Try memoir' }]);
-      assert.throws(() => script('reset'), /Error: Process \d+ is using/);
+      for (const name of ['seed', 'reset']) assert.throws(() => script(name), /^Process \d+ is using/m);
     });
   });
   await checkAsync('the starter refuses the development login and folder in production', async () => {
@@ -47,6 +47,7 @@ export async function checkStarter({ elsewhere, tarball, check, checkAsync, run 
   check('the starter resets only development data, and plans a release', () => {
     script('reset', { DATA_DIR });
     assert(!existsSync(data));
+    assert.throws(() => script('plan'), /no data to check/);
     assert.match(script('plan', deployed), /changes no stored data/);
     const schema = join(project, 'server/schema.ts');
     writeFileSync(schema, readFileSync(schema, 'utf8').replace('title: z.string()', 'title: z.number()'));

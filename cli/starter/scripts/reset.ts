@@ -1,14 +1,10 @@
-import { existsSync, readdirSync, rmSync } from 'node:fs';
-
-import { fileLog } from 'memoir/log/file';
+import { rmSync } from 'node:fs';
 
 import { developmentConfig } from '../config.js';
+import { exitIfInUse } from './development-store.js';
 
 // No argument or variable changes this folder, and a deployed server refuses to use it.
 const { dir } = developmentConfig();
-if (existsSync(dir) && readdirSync(dir).length > 0) {
-  const { writer } = await fileLog({ dir }).inspect();
-  if (writer?.isRunning) throw new Error(`Process ${writer.pid} is using ${dir}. Stop it first.`);
-  rmSync(dir, { recursive: true });
-}
+await exitIfInUse(dir);
+rmSync(dir, { recursive: true, force: true });
 console.log('The development store is empty.');

@@ -1,12 +1,15 @@
 import { openApp } from '../app.js';
 import { developmentConfig } from '../config.js';
+import { exitIfInUse } from './development-store.js';
 
 const tasks = [
   { id: 't1', owner: 'ada', title: 'Try memoir', done: false },
   { id: 't2', owner: 'bob', title: 'Add a table', done: false },
 ];
 
-const { store, handler } = await openApp(developmentConfig());
+const config = developmentConfig();
+await exitIfInUse(config.dir);
+const { store, handler } = await openApp(config);
 try {
   // `id` makes a second run do nothing, and `evenEmpty` records that id even if no row changes.
   // `input` makes a run with different tasks fail instead of being skipped: reset first.
