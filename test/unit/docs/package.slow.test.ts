@@ -12,7 +12,7 @@ it('the package has every file that the README and the manual link to, and no un
     { files: { path: string }[] },
   ];
   const packed = new Set(files.map(({ path }) => path));
-  const pages = filesIn('.', (path) => /^(?:README|CHANGELOG|docs\/(?!adr|internals).+)\.md$/.test(path));
+  const pages = filesIn('.', (path) => /^(?:README|CHANGELOG|CONTRIBUTING|docs\/(?!adr|internals).+)\.md$/.test(path));
   const targets = pages.flatMap(({ path, text }) =>
     Array.from(text.matchAll(/\]\(([\w./-]+)[#)]/g), ([, link]) => posix.join(posix.dirname(path), link!)),
   );
