@@ -109,10 +109,7 @@ function memory(figures: Figures): string {
     ...figures
       .orders('rowMemory')
       .filter((order) => order.rows === largest && order['keep'] === 'all')
-      .map((order) => {
-        const same = orders.find((other) => indexesOf(other) === indexesOf(order));
-        return ['its change in the log', digits(bytes(order)! - bytes(same)!)];
-      }),
+      .map((order) => [`a row with ${indexesOf(order)} secondary indexes and its log, in total`, digits(bytes(order))]),
     ...figures
       .orders('versionMemory')
       .filter((order) => order.rows === largest)
