@@ -65,7 +65,7 @@ function importsOf(file: string): readonly string[] {
 const portableTests = [...portable('test/unit'), ...portable('test/property')];
 
 /** Tests of avsc, which needs a Buffer and generates code, and those that use ajv, which generates code, too. */
-const generating = ['**/*-avro.property.test.ts', '**/openapi.test.ts'];
+const generating = ['**/*-avro.property.test.ts', '**/examples/wallet.test.ts', '**/openapi.test.ts'];
 
 /** Chromium has the same JavaScript engine as Node, so what matters is the platform and the bytes. */
 const browserTests = [
