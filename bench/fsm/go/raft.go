@@ -67,7 +67,7 @@ func inRaft(fsm raft.FSM, entries func(name string) [][]byte) map[string]float64
 	return figures
 }
 
-// propose returns when the entry is applied. The bridge responds earlier, with a channel that is closed then.
+// propose returns when the entry is applied. The bridge responds earlier, with a channel to wait on.
 func propose(node *raft.Raft, entry []byte) {
 	future := node.Apply(entry, 0)
 	must(future.Error())
@@ -116,7 +116,7 @@ func beside(node *raft.Raft, entries [][]byte, done chan error) []time.Duration 
 
 func milliseconds(took time.Duration) float64 { return float64(took.Nanoseconds()) / 1e6 }
 
-// bridgedMachine completes raftd's machine to a raft.FSM.
+// bridgedMachine adds the Restore method that raft.FSM requires.
 type bridgedMachine struct{ *machine }
 
 func (m bridgedMachine) Restore(source io.ReadCloser) error {
