@@ -7,12 +7,12 @@ import { filesIn, root } from '../../support/repository/repository.js';
 
 const run = (command: string): string => execSync(command, { cwd: root, encoding: 'utf8', maxBuffer: 2 ** 26 });
 
-it('the package has every file that the README and the manual link to, and no untracked example', () => {
+it('the package has every file that its pages link to, and no untracked example', () => {
   const [{ files }] = Object.values(JSON.parse(run('npm pack --dry-run --ignore-scripts --json'))) as [
     { files: { path: string }[] },
   ];
   const packed = new Set(files.map(({ path }) => path));
-  const pages = filesIn('.', (path) => /^(?:README|CHANGELOG|CONTRIBUTING|docs\/(?!adr|internals).+)\.md$/.test(path));
+  const pages = filesIn('.', (path) => path.endsWith('.md') && packed.has(path));
   const targets = pages.flatMap(({ path, text }) =>
     Array.from(text.matchAll(/\]\(([\w./-]+)[#)]/g), ([, link]) => posix.join(posix.dirname(path), link!)),
   );
