@@ -46,10 +46,10 @@ export function headline({ sqlite, commits, opening, stored, fsm }: Groups): str
       ['update a row', ...inMemory('W4a')],
       ['get a row', ...inMemory('W5hit')],
       ['read a range of 100 rows', ...inMemory('W7')],
-      ['apply a Raft entry', ...entry, ''],
+      ['apply an entry, without Raft', ...entry, ''],
       ['synced commits, one at a time', ...synced(1)],
       ['synced commits, 64 in flight', ...synced(64)],
-      ['read 100 versions of a row from disk', '', versions('history'), '', versions('sqlite')],
+      ['read 100 versions of a row from cached files', '', versions('history'), '', versions('sqlite')],
       ['open a million rows', opened('memoir-default'), opened('memoir'), '', 'at once'],
     ],
   );
@@ -86,7 +86,7 @@ export function sizing({ scale }: Groups): string | undefined {
     [
       ['a row of seven short fields, with its primary key', rough(bare, '')],
       ['its entry in a secondary index, on average', rough((more.at(-1)! - bare!) / more.length, '')],
-      ['an update of it, while that is in the window', rough(version, '')],
+      ['an update of it, while its history is in memory', rough(version, '')],
     ],
   );
 }
