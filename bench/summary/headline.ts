@@ -86,7 +86,7 @@ export function sizing({ scale }: Groups): string | undefined {
     [
       ['a row of seven short fields, with its primary key', rough(bare, '')],
       ['its entry in a secondary index, on average', rough((more.at(-1)! - bare!) / more.length, '')],
-      ['an update of it, while its history is in memory', rough(version, '')],
+      ['an update of it, within the [window](glossary.md)', rough(version, '')],
     ],
   );
 }
