@@ -4,7 +4,7 @@ import { declaredConstraints } from '../codecs/definitions/table.js';
 import { MemoryLog } from '../log/memory/memory-log.js';
 import type { Position } from '../log/position.js';
 import { invalidDefinition as invalid, show } from '../platform/errors.js';
-import { Engine } from '../projections/tables/engine.js';
+import { Engine } from '../engine/tables/engine.js';
 import { MemoryCommitter } from '../txn/commit/committer.js';
 import { StoreMetadata } from '../txn/metadata/store-metadata.js';
 import { NO_OPTIONS, type AnyBody, type AnyTransactOptions } from '../txn/transaction-runner.js';

@@ -6,7 +6,7 @@ import { offsetOf, timeOfBound, type Bound } from '../log/position.js';
 import type { RetainedLog } from '../log/retained-log.js';
 import type { Steps } from '../platform/async/steps.js';
 import type { Pacer } from '../platform/scheduling/pacer.js';
-import type { ViewFactory } from '../projections/views/view-factory.js';
+import type { ViewFactory } from '../engine/views/view-factory.js';
 
 interface Parts {
   readonly retained: RetainedLog;

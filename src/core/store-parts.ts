@@ -4,14 +4,14 @@ import { RetainedLog } from '../log/retained-log.js';
 import { Streams } from '../log/streams/streams.js';
 import { Subscribers } from '../log/streams/subscribers.js';
 import { platform } from '../platform/platform.js';
-import { BackgroundTrim } from '../projections/history/background-trim.js';
-import { Retention } from '../projections/history/retention.js';
-import { ConflictCheck } from '../projections/views/live/conflict-check.js';
-import { LiveQueries, type TrackedView } from '../projections/views/live/live-queries.js';
-import type { ReadSet } from '../projections/views/read-set.js';
-import { ViewFactory } from '../projections/views/view-factory.js';
-import { PinnedView } from '../projections/views/view.js';
-import type { Engine } from '../projections/tables/engine.js';
+import { BackgroundTrim } from '../engine/history/background-trim.js';
+import { Retention } from '../engine/history/retention.js';
+import { ConflictCheck } from '../engine/views/live/conflict-check.js';
+import { LiveQueries, type TrackedView } from '../engine/views/live/live-queries.js';
+import type { ReadSet } from '../engine/views/read-set.js';
+import { ViewFactory } from '../engine/views/view-factory.js';
+import { PinnedView } from '../engine/views/view.js';
+import type { Engine } from '../engine/tables/engine.js';
 import { ChangedKeys } from '../txn/changed-keys.js';
 import type { Committer } from '../txn/commit/committer.js';
 import type { TrackReads } from '../txn/expectation.js';
@@ -24,7 +24,7 @@ import type { OffsetRange } from '../log/archive.js';
 import type { AnyChange } from '../log/batch.js';
 import type { Steps } from '../platform/async/steps.js';
 import type { Pacer } from '../platform/scheduling/pacer.js';
-import type { RowRef, AnyRowChange } from '../projections/history/row-history.js';
+import type { RowRef, AnyRowChange } from '../engine/history/row-history.js';
 
 /** What differs between a store in memory and one with a log outside the process. */
 export interface StorePartsInit {

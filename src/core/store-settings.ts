@@ -7,7 +7,7 @@ import { invalidDefinition as invalid, refuseUnknownOptions, show } from '../pla
 import { platform } from '../platform/platform.js';
 import { ignoreRejection, isThenable } from '../platform/async/promises.js';
 import { warnOnce, type Warnings } from '../platform/warnings.js';
-import type { HistorySettings } from '../projections/history/retention.js';
+import type { HistorySettings } from '../engine/history/retention.js';
 import type { CoreOptions } from './store-options.js';
 
 /** The checked options that every store has, with defaults filled in. */

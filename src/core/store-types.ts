@@ -4,9 +4,9 @@ import type { KeyOf, RowOf, Tables } from '../codecs/definitions/table-types.js'
 import type { Batch, Change, ChangeKind, Meta } from '../log/batch.js';
 import type { Position } from '../log/position.js';
 import type { Marker } from '../log/streams/cursor.js';
-import type { Holder } from '../projections/history/pins.js';
-import type { Equality, Stamped } from '../projections/views/live/maintainer.js';
-import type { View } from '../projections/views/view-types.js';
+import type { Holder } from '../engine/history/pins.js';
+import type { Equality, Stamped } from '../engine/views/live/maintainer.js';
+import type { View } from '../engine/views/view-types.js';
 import type { Appended, Body, DryRun, Repeated, TransactOptions, Unchanged } from '../txn/transaction-types.js';
 import type { FollowOptions, StreamOptions, WithMarkers } from './stream-options.js';
 

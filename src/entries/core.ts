@@ -22,9 +22,9 @@ export type { Batch, Change, ChangeKind, Meta } from '../log/batch.js';
 export type { Position } from '../log/position.js';
 export type { Keep } from '../log/retention-options.js';
 export type { Marker } from '../log/streams/cursor.js';
-export type { Holder } from '../projections/history/pins.js';
-export type { Bound, Explanation } from '../projections/views/explain.js';
-export type { Equality, Stamped } from '../projections/views/live/maintainer.js';
+export type { Holder } from '../engine/history/pins.js';
+export type { Bound, Explanation } from '../engine/views/explain.js';
+export type { Equality, Stamped } from '../engine/views/live/maintainer.js';
 export type {
   Page,
   PageRange,
@@ -34,7 +34,7 @@ export type {
   TableReader,
   TableWriter,
   View,
-} from '../projections/views/view-types.js';
+} from '../engine/views/view-types.js';
 export type { Expectation, QueryExpectation } from '../txn/expectation.js';
 export type { Appended, DryRun, Repeated, Transaction, TransactOptions, Unchanged } from '../txn/transaction-types.js';
 export { createStore, type CoreStoreOptions } from '../core/core-store.js';

@@ -56,13 +56,13 @@ export type { Abort } from '../platform/async/abort.js';
 export type { DurationStats } from '../platform/collections/duration-histogram.js';
 export type { Subscriber } from '../log/streams/subscribers.js';
 export type { QuotaStats } from '../features/quotas/quotas.js';
-export type { Bound, Explanation } from '../projections/views/explain.js';
-export type { Holder } from '../projections/history/pins.js';
+export type { Bound, Explanation } from '../engine/views/explain.js';
+export type { Holder } from '../engine/history/pins.js';
 export type { PinStats } from '../features/statistics/stats.js';
 export { effects } from '../features/effects/effect.js';
 export type { EffectContext, EffectOptions, EffectRetry, Effects } from '../features/effects/effect-types.js';
-export type { HistoryOptions } from '../projections/history/retention.js';
-export type { Equality, Stamped } from '../projections/views/live/maintainer.js';
+export type { HistoryOptions } from '../engine/history/retention.js';
+export type { Equality, Stamped } from '../engine/views/live/maintainer.js';
 export type {
   Page,
   PageRange,
@@ -72,7 +72,7 @@ export type {
   TableReader,
   TableWriter,
   View,
-} from '../projections/views/view-types.js';
+} from '../engine/views/view-types.js';
 export type {
   BuildStats,
   HistoryStats,

@@ -34,7 +34,7 @@ export { checkOptions, show } from '../platform/errors.js';
 export { platform, startTimer } from '../platform/platform.js';
 export { settlesWithin } from '../platform/async/settles-within.js';
 export { runSteps, settled, type Steps } from '../platform/async/steps.js';
-export { MAINTAINER, type Maintainer, type MaintainerHost } from '../projections/views/live/maintainer.js';
+export { MAINTAINER, type Maintainer, type MaintainerHost } from '../engine/views/live/maintainer.js';
 export { compileQuery, createQuery, selectionOf } from '../query/query.js';
 export { queryOnView, type UntypedQueryBuilder } from '../query/query-on.js';
 export type { Column, Condition, Included, Link, Selection, Source } from '../query/checked-query.js';

@@ -2,7 +2,7 @@ import { checkOptions, MemoirError, show } from '../platform/errors.js';
 import { definitionOf } from '../codecs/definitions/table.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import { isPlainObject } from '../codecs/values/plain-data.js';
-import type { Readers } from '../projections/views/view-types.js';
+import type { Readers } from '../engine/views/view-types.js';
 import type { Selection } from './checked-query.js';
 import { readerOf } from './engine/run.js';
 import { catalogOf, lookUp, type Catalog } from './language/catalog.js';

@@ -23,7 +23,7 @@ import { addUpgrades } from '../features/upgrades/upgrades-feature.js';
 import { Erasures } from '../log/erasures.js';
 import type { Feed } from '../log/memory/feed.js';
 import type { LogOrigin } from '../log/memory/memory-log.js';
-import type { Retention } from '../projections/history/retention.js';
+import type { Retention } from '../engine/history/retention.js';
 import { createStoreParts, type PastChecks, type StorePartsInit } from '../core/store-parts.js';
 import type { Committer } from '../txn/commit/committer.js';
 import type { FullSettings } from './full-settings.js';

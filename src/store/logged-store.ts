@@ -15,7 +15,7 @@ import {
 } from '../features/consumers/consumer-registry.js';
 import { firstInLog } from '../features/past-states/first-in-log.js';
 import type { Condition } from '../features/past-states/first-where.js';
-import type { View } from '../projections/views/view-types.js';
+import type { View } from '../engine/views/view-types.js';
 import { checkedFollower } from '../features/subscriptions/checked-follower.js';
 import { DurableSubscribers } from '../features/subscriptions/durable-subscribers.js';
 import type { SubscriptionHost } from '../features/subscriptions/subscriber.js';

@@ -3,7 +3,7 @@ import { StoredMetadata } from '../features/encoding/stored-metadata.js';
 import { adoptProjections } from '../features/derived-tables/build/stored-projections.js';
 import { LoadedState, type LoadOptions } from '../features/snapshots/snapshot-loader.js';
 import type { VerifiedSnapshotFile } from '../features/snapshots/verified-snapshot.js';
-import { Engine } from '../projections/tables/engine.js';
+import { Engine } from '../engine/tables/engine.js';
 import { MemoryCommitter } from '../txn/commit/committer.js';
 import { createFullParts, createLog, type FullParts } from './full-parts.js';
 import type { FullSettings } from './full-settings.js';

@@ -10,8 +10,8 @@ import type { TimelineOptions, TimelinePoint } from '../features/past-states/tim
 import type { Position } from '../log/position.js';
 import { runSteps, settled, type Steps } from '../platform/async/steps.js';
 import { checkOptions, MemoirError, show } from '../platform/errors.js';
-import type { View } from '../projections/views/view-types.js';
-import type { ViewFacade } from '../projections/views/view.js';
+import type { View } from '../engine/views/view-types.js';
+import type { ViewFacade } from '../engine/views/view.js';
 import { internalsOf, PAST } from './internals.js';
 import type { ReadableStore } from './types/readable-store.js';
 

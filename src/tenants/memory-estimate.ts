@@ -1,5 +1,5 @@
 import { memoryStats } from '../features/memory-budget/memory-estimate.js';
-import { measureRows } from '../projections/tables/row-size.js';
+import { measureRows } from '../engine/tables/row-size.js';
 import type { FullParts } from '../store/full-parts.js';
 
 /** The memory of a store without tables, in bytes. */

@@ -5,8 +5,8 @@ import type { HistoryStamp } from '../log/history-stamp.js';
 import { binarySearch } from '../platform/collections/binary-search.js';
 import { platform } from '../platform/platform.js';
 import { isStackFull } from '../platform/runtime/stack-guard.js';
-import type { TableIndex } from '../projections/indexes/table-index.js';
-import type { Read } from '../projections/views/read-set.js';
+import type { TableIndex } from '../engine/indexes/table-index.js';
+import type { Read } from '../engine/views/read-set.js';
 import type { Committer } from './commit/committer.js';
 
 /** The numbers of batches in a block, largest first. A block begins after a multiple of its size. */

@@ -1,5 +1,5 @@
-import { withProtectedTables } from '../projections/views/protected-table.js';
-import { ViewFacade } from '../projections/views/view.js';
+import { withProtectedTables } from '../engine/views/protected-table.js';
+import { ViewFacade } from '../engine/views/view.js';
 import { PublicTransaction } from './transaction.js';
 
 /** A class whose subclasses have a getter per table. */

@@ -1,6 +1,6 @@
 import type { AnyChange, AnyEvent } from '../log/batch.js';
 import type { MemoirError } from '../platform/errors.js';
-import type { Read } from '../projections/views/read-set.js';
+import type { Read } from '../engine/views/read-set.js';
 import type { RowHooks } from './writes/write-context.js';
 
 /** Writes further rows. Returns the given changes, followed by its own. */

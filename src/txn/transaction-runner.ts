@@ -7,8 +7,8 @@ import { createBatch, NO_META, type AnyBatch, type AnyChange, type Meta } from '
 import { NO_EVENTS } from '../log/format/batch-coder.js';
 import { handOutBatch, handOutChanges, handOutEvent } from '../log/hand-out.js';
 import type { Log } from '../log/log.js';
-import type { Engine } from '../projections/tables/engine.js';
-import type { Retention } from '../projections/history/retention.js';
+import type { Engine } from '../engine/tables/engine.js';
+import type { Retention } from '../engine/history/retention.js';
 import { isLeft } from '../platform/async/callback-results.js';
 import { ignoreRejection, isThenable } from '../platform/async/promises.js';
 import { TransactionHooks } from './transaction-hooks.js';

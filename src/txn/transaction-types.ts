@@ -4,7 +4,7 @@ import type { DomainEvent, Events, NoEvents } from '../codecs/definitions/event-
 import type { Tables } from '../codecs/definitions/table-types.js';
 import type { WrittenOf } from '../codecs/standard-schema/standard-types.js';
 import type { Batch, Change, Meta } from '../log/batch.js';
-import type { Writers } from '../projections/views/view-types.js';
+import type { Writers } from '../engine/views/view-types.js';
 import type { Expectation } from './expectation.js';
 
 /**

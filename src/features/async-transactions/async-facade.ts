@@ -1,7 +1,7 @@
 import { MemoirError } from '../../platform/errors.js';
 import type { AnyEvent } from '../../log/batch.js';
-import { INSPECT } from '../../projections/views/summary.js';
-import { tablesSummary, type UntypedTableReader } from '../../projections/views/table-reader.js';
+import { INSPECT } from '../../engine/views/summary.js';
+import { tablesSummary, type UntypedTableReader } from '../../engine/views/table-reader.js';
 import type { TransactionStream } from '../events/stream-state/transaction-stream.js';
 import { TIMER_STATEMENTS, type HasTimerStatements, type TimerStatements } from '../timers/timer-statements.js';
 

@@ -1,7 +1,7 @@
 import type { Abort } from '../../platform/async/abort.js';
 import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
-import type { Writers } from '../../projections/views/view-types.js';
+import type { Writers } from '../../engine/views/view-types.js';
 import type {
   Appended,
   EmitterOf,

@@ -1,4 +1,4 @@
-import { tablesOf, type ReadSet } from '../../projections/views/read-set.js';
+import { tablesOf, type ReadSet } from '../../engine/views/read-set.js';
 import type { StoreParts } from '../../core/store-parts.js';
 import { erasureConflict, lastErasure } from '../../txn/metadata/erases.js';
 import type { ReadConflict } from './read-conflict.js';

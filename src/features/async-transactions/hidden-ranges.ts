@@ -1,7 +1,7 @@
 import { compareBounds, type KeyInterval, type RangeBound } from '../../codecs/keys/key-range.js';
 import type { Key } from '../../codecs/keys/key.js';
-import type { TableIndex } from '../../projections/indexes/table-index.js';
-import type { ScanPlan } from '../../projections/views/scan-iterator.js';
+import type { TableIndex } from '../../engine/indexes/table-index.js';
+import type { ScanPlan } from '../../engine/views/scan-iterator.js';
 
 interface HiddenRange extends KeyInterval {
   /** The transaction had replaced all its rows by this savepoint. */

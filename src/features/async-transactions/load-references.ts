@@ -1,11 +1,11 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { Key } from '../../codecs/keys/key.js';
 import { prefixInterval } from '../../codecs/keys/key-range.js';
-import type { ReadContext } from '../../projections/views/read-context.js';
-import type { ReadSet } from '../../projections/views/read-set.js';
-import { ScanIterator } from '../../projections/views/scan-iterator.js';
+import type { ReadContext } from '../../engine/views/read-context.js';
+import type { ReadSet } from '../../engine/views/read-set.js';
+import { ScanIterator } from '../../engine/views/scan-iterator.js';
 import { isSameReference, referencedKey, referrerRange, referrers, type References } from '../references/references.js';
-import type { TableState } from '../../projections/tables/table-state.js';
+import type { TableState } from '../../engine/tables/table-state.js';
 import type { OwnTable } from './own-writes.js';
 
 /** The state that an asynchronous transaction reads, and its own writes. */

@@ -4,7 +4,7 @@ import { onAbort, type Abort } from '../../platform/async/abort.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 import { OffsetHeap } from '../../platform/collections/offset-heap.js';
-import type { Retention, TransactionPin } from '../../projections/history/retention.js';
+import type { Retention, TransactionPin } from '../../engine/history/retention.js';
 import type { AsyncOptions } from './async-options.js';
 import type { OpenAsyncTransaction } from './open-async-transaction.js';
 

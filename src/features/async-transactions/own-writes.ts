@@ -1,8 +1,8 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { TableDefinition } from '../../codecs/definitions/table.js';
 import type { Key } from '../../codecs/keys/key.js';
-import type { Engine } from '../../projections/tables/engine.js';
-import type { TableState } from '../../projections/tables/table-state.js';
+import type { Engine } from '../../engine/tables/engine.js';
+import type { TableState } from '../../engine/tables/table-state.js';
 import type { UntypedTableWriter } from '../../txn/writes/table-writer.js';
 import type { BodyWrites } from '../../txn/transaction-hooks.js';
 import type { OpenTransaction } from '../../txn/transaction.js';

@@ -1,9 +1,9 @@
 import { show } from '../../platform/errors.js';
 import { tupleOf, type AnyBatch, type AnyChange } from '../../log/batch.js';
-import type { TableIndex } from '../../projections/indexes/table-index.js';
-import { ConflictCheck } from '../../projections/views/live/conflict-check.js';
-import type { ReadSet } from '../../projections/views/read-set.js';
-import type { Engine } from '../../projections/tables/engine.js';
+import type { TableIndex } from '../../engine/indexes/table-index.js';
+import { ConflictCheck } from '../../engine/views/live/conflict-check.js';
+import type { ReadSet } from '../../engine/views/read-set.js';
+import type { Engine } from '../../engine/tables/engine.js';
 import type { ChangedKeys } from '../../txn/changed-keys.js';
 import type { Committer } from '../../txn/commit/committer.js';
 import type { ReadConflict } from './read-conflict.js';

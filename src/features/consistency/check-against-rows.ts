@@ -1,8 +1,8 @@
 import { assert } from '../../platform/assert.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { compareKeys, type Key } from '../../codecs/keys/key.js';
-import { hashKey } from '../../projections/indexes/key-hash.js';
-import type { TableIndex } from '../../projections/indexes/table-index.js';
+import { hashKey } from '../../engine/indexes/key-hash.js';
+import type { TableIndex } from '../../engine/indexes/table-index.js';
 import { historyEntries } from './check-history.js';
 import { treeEntries } from './check-tree.js';
 

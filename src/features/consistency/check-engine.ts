@@ -1,8 +1,8 @@
 import { assert } from '../../platform/assert.js';
-import { ExpressionIndex } from '../../projections/indexes/expression-index.js';
-import type { TableIndex } from '../../projections/indexes/table-index.js';
-import type { Engine } from '../../projections/tables/engine.js';
-import type { TableState } from '../../projections/tables/table-state.js';
+import { ExpressionIndex } from '../../engine/indexes/expression-index.js';
+import type { TableIndex } from '../../engine/indexes/table-index.js';
+import type { Engine } from '../../engine/tables/engine.js';
+import type { TableState } from '../../engine/tables/table-state.js';
 import { checkAgainstRows } from './check-against-rows.js';
 import { checkHistory } from './check-history.js';
 import { checkCachedRows, checkTree, treeEntries } from './check-tree.js';

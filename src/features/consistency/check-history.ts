@@ -1,10 +1,10 @@
 import { compareKeys, type Key } from '../../codecs/keys/key.js';
 import { assert } from '../../platform/assert.js';
-import { LEAF_MAX } from '../../projections/indexes/removed-entries/history-leaf.js';
-import type { HistoryPartition } from '../../projections/indexes/removed-entries/history-partition.js';
-import { levelOf, type AnyIndexHistory } from '../../projections/indexes/removed-entries/index-history.js';
-import type { RemovalQueue } from '../../projections/indexes/removed-entries/removal-queue.js';
-import { encodePrefix, PREFIX_WORDS } from '../../projections/indexes/tree/key-prefix.js';
+import { LEAF_MAX } from '../../engine/indexes/removed-entries/history-leaf.js';
+import type { HistoryPartition } from '../../engine/indexes/removed-entries/history-partition.js';
+import { levelOf, type AnyIndexHistory } from '../../engine/indexes/removed-entries/index-history.js';
+import type { RemovalQueue } from '../../engine/indexes/removed-entries/removal-queue.js';
+import { encodePrefix, PREFIX_WORDS } from '../../engine/indexes/tree/key-prefix.js';
 
 /** An entry that was removed from the tree. */
 interface RemovedEntry {

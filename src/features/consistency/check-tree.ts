@@ -1,12 +1,12 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { assert } from '../../platform/assert.js';
-import type { ChunkedArray } from '../../projections/indexes/chunked-array.js';
-import { readRows } from '../../projections/indexes/leaf-rows.js';
-import { ADDED, ENTRY_BITS } from '../../projections/indexes/tree/entry-array.js';
-import { PREFIX_WORDS } from '../../projections/indexes/tree/key-prefix.js';
-import { LEAF_BITS, LEAF_SIZE, type EntryPosition } from '../../projections/indexes/tree/leaf-storage.js';
-import type { Leaves } from '../../projections/indexes/tree/leaves.js';
-import type { OrderedTree } from '../../projections/indexes/tree/ordered-tree.js';
+import type { ChunkedArray } from '../../engine/indexes/chunked-array.js';
+import { readRows } from '../../engine/indexes/leaf-rows.js';
+import { ADDED, ENTRY_BITS } from '../../engine/indexes/tree/entry-array.js';
+import { PREFIX_WORDS } from '../../engine/indexes/tree/key-prefix.js';
+import { LEAF_BITS, LEAF_SIZE, type EntryPosition } from '../../engine/indexes/tree/leaf-storage.js';
+import type { Leaves } from '../../engine/indexes/tree/leaves.js';
+import type { OrderedTree } from '../../engine/indexes/tree/ordered-tree.js';
 
 /** Every entry of a tree in order, with the version at which it was added. Inserts the pending entries first. */
 export function* treeEntries(tree: OrderedTree): Generator<readonly [ref: number, added: number]> {

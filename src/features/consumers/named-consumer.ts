@@ -1,7 +1,7 @@
 import type { ConsumerPosition, ConsumerStatus } from '../../log/byte-log.js';
 import type { Log } from '../../log/log.js';
 import { lineageChangedError } from '../../log/position.js';
-import type { Retention } from '../../projections/history/retention.js';
+import type { Retention } from '../../engine/history/retention.js';
 import { followingError } from './consumer-errors.js';
 import type { HoldLimit, PositionPatch } from './consumer-registry.js';
 

@@ -1,8 +1,8 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { cloneData } from '../../codecs/values/plain-data.js';
 import type { AnyBatch, AnyChange } from '../../log/batch.js';
-import { applyChange } from '../../projections/tables/apply-batch.js';
-import { invertChange } from '../../projections/tables/diff.js';
+import { applyChange } from '../../engine/tables/apply-batch.js';
+import { invertChange } from '../../engine/tables/diff.js';
 import { changeOf } from '../../txn/writes/row-change.js';
 import { transactionFor } from './build/standalone-projection.js';
 import { isClose } from './check-projection.js';

@@ -1,7 +1,7 @@
 import { platform } from '../../platform/platform.js';
-import type { EngineDefinitions } from '../../projections/tables/engine-definitions.js';
+import type { EngineDefinitions } from '../../engine/tables/engine-definitions.js';
 import type { ProjectionDefinition } from './definition/projection.js';
-import { Engine } from '../../projections/tables/engine.js';
+import { Engine } from '../../engine/tables/engine.js';
 import { StandaloneProjection } from './build/standalone-projection.js';
 import { OnlineBuild, type OnlineBuildPlan } from './build/online-build.js';
 import { loadLastFolded } from './last-folded.js';

@@ -3,7 +3,7 @@ import type { ProjectionParts } from './projections-feature.js';
 import type { OffsetRange } from '../../log/archive.js';
 import type { Steps } from '../../platform/async/steps.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
-import type { AnyRowChange } from '../../projections/history/row-history.js';
+import type { AnyRowChange } from '../../engine/history/row-history.js';
 
 /**
  * Checks the history of a projection's row against the states that views refuse. If a rebuild had to correct the row,

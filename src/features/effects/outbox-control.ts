@@ -1,7 +1,7 @@
 import { cloneData } from '../../codecs/values/plain-data.js';
 import { DELIVERIES_TABLE } from '../../codecs/schema/table-roles.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
-import type { UntypedTableReader } from '../../projections/views/table-reader.js';
+import type { UntypedTableReader } from '../../engine/views/table-reader.js';
 import type { DeliveryRow } from './outbox-tables.js';
 import type { Delivery, StoreEffects } from './control-types.js';
 import type { OutboxReader } from './outbox-reader.js';

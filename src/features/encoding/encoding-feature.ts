@@ -17,8 +17,8 @@ import { batchFormat, type BatchFormat } from '../../log/format/batch-schema.js'
 import { SnapshotLayout } from '../../log/format/snapshot-layout.js';
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
-import { definitionsOf } from '../../projections/tables/engine-definitions.js';
-import type { Engine } from '../../projections/tables/engine.js';
+import { definitionsOf } from '../../engine/tables/engine-definitions.js';
+import type { Engine } from '../../engine/tables/engine.js';
 import type { StoreParts } from '../../core/store-parts.js';
 import type { StoreSettings } from '../../core/store-settings.js';
 import { BackgroundEncoder } from './background-encoder.js';

@@ -1,6 +1,6 @@
 import type { Erasures } from '../../log/erasures.js';
 import { MemoirError } from '../../platform/errors.js';
-import { tablesOf } from '../../projections/views/read-set.js';
+import { tablesOf } from '../../engine/views/read-set.js';
 import type { StoreParts } from '../../core/store-parts.js';
 import { erasureConflict } from '../../txn/metadata/erases.js';
 import type { ExpiryParts } from '../expiry/expiry-feature.js';

@@ -2,7 +2,7 @@ import type { KeyOf, RowOf, Tables } from '../../codecs/definitions/table-types.
 import type { CodecEvents } from '../../codecs/definitions/event-types.js';
 import type { Batch, Meta } from '../../log/batch.js';
 import type { RewrittenFiles } from '../../log/byte-log.js';
-import type { Holder } from '../../projections/history/pins.js';
+import type { Holder } from '../../engine/history/pins.js';
 
 /** The row that `erase` erases. */
 export interface ErasedRow<S extends Tables, N extends keyof S & string> {

@@ -1,7 +1,7 @@
 import { FULL_RANGE, type RangeBound } from '../../codecs/keys/key-range.js';
-import type { TableIndex } from '../../projections/indexes/table-index.js';
-import type { EntryPosition } from '../../projections/indexes/tree/leaf-storage.js';
-import type { TableState } from '../../projections/tables/table-state.js';
+import type { TableIndex } from '../../engine/indexes/table-index.js';
+import type { EntryPosition } from '../../engine/indexes/tree/leaf-storage.js';
+import type { TableState } from '../../engine/tables/table-state.js';
 
 type TableStates = ReadonlyMap<string, TableState>;
 

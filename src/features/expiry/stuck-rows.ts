@@ -3,10 +3,10 @@ import { compareBounds, FULL_RANGE, type KeyInterval } from '../../codecs/keys/k
 import type { Key } from '../../codecs/keys/key.js';
 import { messageOf } from '../../platform/error-message.js';
 import { MemoirError, show } from '../../platform/errors.js';
-import type { TableIndex } from '../../projections/indexes/table-index.js';
-import { ReadSet } from '../../projections/views/read-set.js';
-import type { ScanIterator, ScanPlan } from '../../projections/views/scan-iterator.js';
-import type { TableState } from '../../projections/tables/table-state.js';
+import type { TableIndex } from '../../engine/indexes/table-index.js';
+import { ReadSet } from '../../engine/views/read-set.js';
+import type { ScanIterator, ScanPlan } from '../../engine/views/scan-iterator.js';
+import type { TableState } from '../../engine/tables/table-state.js';
 
 /** A row that has expired, but whose deletion was refused. */
 export interface StuckRow {

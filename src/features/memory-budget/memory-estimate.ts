@@ -1,8 +1,8 @@
 import type { Log } from '../../log/log.js';
 import { heap } from '../../platform/runtime/heap.js';
-import type { Retention } from '../../projections/history/retention.js';
-import type { Engine } from '../../projections/tables/engine.js';
-import type { TableState } from '../../projections/tables/table-state.js';
+import type { Retention } from '../../engine/history/retention.js';
+import type { Engine } from '../../engine/tables/engine.js';
+import type { TableState } from '../../engine/tables/table-state.js';
 
 // What V8 needs beside the values themselves, in bytes. `npm run bench -- stores` compares the estimate with the heap.
 const INDEX_BYTES = 2000;

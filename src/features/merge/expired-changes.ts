@@ -3,9 +3,9 @@ import { equalRows, keepUnknownFields } from '../../codecs/values/unknown-fields
 import { tupleOf, type AnyBatch, type AnyChange } from '../../log/batch.js';
 import { rowId } from '../../log/streams/net-changes.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
-import type { Engine } from '../../projections/tables/engine.js';
+import type { Engine } from '../../engine/tables/engine.js';
 import { referencedKey, type References, type TableReference } from '../references/references.js';
-import type { TableState } from '../../projections/tables/table-state.js';
+import type { TableState } from '../../engine/tables/table-state.js';
 
 /** The tables of a store, and the references between them. */
 export interface RelatedTables {

@@ -5,7 +5,7 @@ import { equalRows, keepUnknownFields } from '../../codecs/values/unknown-fields
 import { systemTableOf } from '../../codecs/schema/table-roles.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { ignoreRejection, isThenable } from '../../platform/async/promises.js';
-import type { TableState } from '../../projections/tables/table-state.js';
+import type { TableState } from '../../engine/tables/table-state.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { AnyConflict, AnyResolve, FoundConflicts } from './conflicts.js';
 import { changedFields, mergeFields, withFields } from './merge-fields.js';

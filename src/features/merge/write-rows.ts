@@ -5,7 +5,7 @@ import { freezePlain } from '../../codecs/values/plain-data.js';
 import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
 import { keepUnknownFields } from '../../codecs/values/unknown-fields.js';
 import type { MemoirError } from '../../platform/errors.js';
-import type { TableState } from '../../projections/tables/table-state.js';
+import type { TableState } from '../../engine/tables/table-state.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import { chargeWrite } from '../../txn/writes/write-context.js';
 import { deleteRows, removeRow, uniqueViolation } from '../../txn/writes/write-row.js';

@@ -9,11 +9,11 @@ import type { Log } from '../../log/log.js';
 import type { Listener } from '../../log/memory/feed.js';
 import { detached } from '../../platform/async/async-context.js';
 import type { Scheduler } from '../../platform/scheduling/time-slices.js';
-import { PinnedView } from '../../projections/views/view.js';
+import { PinnedView } from '../../engine/views/view.js';
 import { Snapshot } from '../snapshots/snapshot.js';
 import { UnknownTables } from '../../log/format/unknown-tables.js';
-import type { Engine } from '../../projections/tables/engine.js';
-import type { Retention } from '../../projections/history/retention.js';
+import type { Engine } from '../../engine/tables/engine.js';
+import type { Retention } from '../../engine/history/retention.js';
 
 export interface CheckpointParts {
   readonly engine: Engine;

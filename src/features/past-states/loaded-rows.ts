@@ -3,7 +3,7 @@ import { equalRows } from '../../codecs/values/unknown-fields.js';
 import type { AnyChange } from '../../log/batch.js';
 import { MemoirError } from '../../platform/errors.js';
 import { heap, HEAP_SHARE, isTooMuchForHeap } from '../../platform/runtime/heap.js';
-import type { Engine } from '../../projections/tables/engine.js';
+import type { Engine } from '../../engine/tables/engine.js';
 
 /** What a row takes in a table beside its values, in bytes. */
 const ROW_BYTES = 100;

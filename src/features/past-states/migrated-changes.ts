@@ -7,8 +7,8 @@ import { kindOf, tupleOf, type AnyChange } from '../../log/batch.js';
 import { NetChanges, rowId } from '../../log/streams/net-changes.js';
 import type { Steps } from '../../platform/async/steps.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
-import type { RowRef, AnyRowChange } from '../../projections/history/row-history.js';
-import type { TableState } from '../../projections/tables/table-state.js';
+import type { RowRef, AnyRowChange } from '../../engine/history/row-history.js';
+import type { TableState } from '../../engine/tables/table-state.js';
 
 /** @throws `SchemaIncompatible` if the changes of a key are those of several rows that had it at the same time */
 export function* checkSingleRow(

@@ -2,7 +2,7 @@ import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { invalidDefinition as invalid, refuseUnknownOptions, show } from '../../platform/errors.js';
 import type { Erasures } from '../../log/erasures.js';
 import { platform } from '../../platform/platform.js';
-import type { HistorySettings } from '../../projections/history/retention.js';
+import type { HistorySettings } from '../../engine/history/retention.js';
 import { limitOrDefault } from '../../core/store-settings.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
 import { StateReconstruction } from './state-reconstruction.js';

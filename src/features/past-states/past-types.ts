@@ -3,7 +3,7 @@ import type { KeyOf, RowOf, Tables } from '../../codecs/definitions/table-types.
 import type { Batch, Change } from '../../log/batch.js';
 import type { Position } from '../../log/position.js';
 import type { Abort } from '../../platform/async/abort.js';
-import type { View } from '../../projections/views/view-types.js';
+import type { View } from '../../engine/views/view-types.js';
 import type { HistoryRange, RowChange } from '../../core/store-types.js';
 
 /** The batches to step through. If `from` is after `to`, they come newest first. */

@@ -2,10 +2,10 @@ import type { BatchReader } from '../../log/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { Steps } from '../../platform/async/steps.js';
 import { heap, HEAP_SHARE } from '../../platform/runtime/heap.js';
-import type { TableIndex } from '../../projections/indexes/table-index.js';
-import type { PinnedState } from '../../projections/views/view.js';
-import type { Engine } from '../../projections/tables/engine.js';
-import { applyBatch, revertBatch } from '../../projections/tables/apply-batch.js';
+import type { TableIndex } from '../../engine/indexes/table-index.js';
+import type { PinnedState } from '../../engine/views/view.js';
+import type { Engine } from '../../engine/tables/engine.js';
+import { applyBatch, revertBatch } from '../../engine/tables/apply-batch.js';
 import { approximateBytes } from '../encoding/stored-batches.js';
 
 /** While states are skipped, their row versions are dropped after this many batches. */

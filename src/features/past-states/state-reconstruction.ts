@@ -3,17 +3,17 @@ import type { Feed, Listener } from '../../log/memory/feed.js';
 import { MemoirError } from '../../platform/errors.js';
 import { SYNC, type Pacer } from '../../platform/scheduling/pacer.js';
 import { runStepsNow, type Steps } from '../../platform/async/steps.js';
-import { readableAt, type IndexRegistry } from '../../projections/indexes/index-registry.js';
-import type { TableIndex } from '../../projections/indexes/table-index.js';
-import type { PinnedState } from '../../projections/views/view.js';
-import { trackDuplicates } from '../../projections/tables/duplicate-keys.js';
-import { definitionsOf } from '../../projections/tables/engine-definitions.js';
-import { Engine } from '../../projections/tables/engine.js';
+import { readableAt, type IndexRegistry } from '../../engine/indexes/index-registry.js';
+import type { TableIndex } from '../../engine/indexes/table-index.js';
+import type { PinnedState } from '../../engine/views/view.js';
+import { trackDuplicates } from '../../engine/tables/duplicate-keys.js';
+import { definitionsOf } from '../../engine/tables/engine-definitions.js';
+import { Engine } from '../../engine/tables/engine.js';
 import { checkEngine } from '../consistency/check-engine.js';
 import { Checkpoints, type CheckpointParts } from './checkpoints.js';
 import { LoadedRows } from './loaded-rows.js';
 import { ReplayedRange } from './replayed-range.js';
-import type { HistorySettings } from '../../projections/history/retention.js';
+import type { HistorySettings } from '../../engine/history/retention.js';
 import { TableCache } from './partial/table-cache.js';
 import {
   fromFirstUsable,

@@ -10,9 +10,9 @@ import { checkOptions } from '../../platform/errors.js';
 import { SYNC, type Pacer } from '../../platform/scheduling/pacer.js';
 import { runStepsNow, type Steps } from '../../platform/async/steps.js';
 import type { PastStateParts } from './past-states-feature.js';
-import { invertChange } from '../../projections/tables/diff.js';
+import { invertChange } from '../../engine/tables/diff.js';
 import { PartialState } from './partial/partial-state.js';
-import type { ViewFacade } from '../../projections/views/view.js';
+import type { ViewFacade } from '../../engine/views/view.js';
 import { SlicedRead } from './sliced-read.js';
 
 /** `Step` without the types of the tables. */

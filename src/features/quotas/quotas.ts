@@ -1,8 +1,8 @@
 import type { Quota } from '../../codecs/definitions/table-types.js';
 import type { TableDefinition } from '../../codecs/definitions/table.js';
 import { MemoirError } from '../../platform/errors.js';
-import type { Engine } from '../../projections/tables/engine.js';
-import type { TableState } from '../../projections/tables/table-state.js';
+import type { Engine } from '../../engine/tables/engine.js';
+import type { TableState } from '../../engine/tables/table-state.js';
 import type { TransactionRunner } from '../../txn/transaction-runner.js';
 
 /** The usage of one of the `limits` of a store or table, including transactions that are not yet in the log. */

@@ -1,5 +1,5 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
-import { Engine } from '../../projections/tables/engine.js';
+import { Engine } from '../../engine/tables/engine.js';
 import { checkStoredReferences } from './check-stored-references.js';
 import type { LinkedTable } from './link-table.js';
 

@@ -3,7 +3,7 @@ import { prefixInterval } from '../../codecs/keys/key-range.js';
 import type { Key } from '../../codecs/keys/key.js';
 import type { MemoirError } from '../../platform/errors.js';
 import { tupleOf, type AnyChange } from '../../log/batch.js';
-import type { Engine } from '../../projections/tables/engine.js';
+import type { Engine } from '../../engine/tables/engine.js';
 import {
   firstReferrer,
   isSameReference,
@@ -12,7 +12,7 @@ import {
   type References,
   type TableReference,
 } from './references.js';
-import type { TableState } from '../../projections/tables/table-state.js';
+import type { TableState } from '../../engine/tables/table-state.js';
 import type { WriteContext } from '../../txn/writes/write-context.js';
 import { missingRowError, stillReferencedError } from './reference-errors.js';
 

@@ -2,7 +2,7 @@ import { MemoirError, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { inSlices, SLICE_MS } from '../../platform/scheduling/time-slices.js';
 import { compareKeys, type Key } from '../../codecs/keys/key.js';
-import type { Engine } from '../../projections/tables/engine.js';
+import type { Engine } from '../../engine/tables/engine.js';
 import { missingKey, type References, type TableReference } from './references.js';
 
 /** Rows checked per step. */

@@ -3,7 +3,7 @@ import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { Key } from '../../codecs/keys/key.js';
 import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
 import { referrers, type References, type TableReference } from './references.js';
-import type { TableState } from '../../projections/tables/table-state.js';
+import type { TableState } from '../../engine/tables/table-state.js';
 import type { WriteContext } from '../../txn/writes/write-context.js';
 import { removeRow, writeRow } from '../../txn/writes/write-row.js';
 import { referrerError } from './check-references.js';

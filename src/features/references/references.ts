@@ -3,8 +3,8 @@ import type { ReferenceDefinition } from '../../codecs/definitions/reference-typ
 import { compareKeys, type Key, type KeyPart } from '../../codecs/keys/key.js';
 import { prefixInterval, type KeyInterval } from '../../codecs/keys/key-range.js';
 import { getOwn } from '../../codecs/values/plain-data.js';
-import type { EntryPosition } from '../../projections/indexes/tree/leaf-storage.js';
-import type { TableState } from '../../projections/tables/table-state.js';
+import type { EntryPosition } from '../../engine/indexes/tree/leaf-storage.js';
+import type { TableState } from '../../engine/tables/table-state.js';
 
 /** A reference between two tables of a store. */
 export interface TableReference extends Omit<ReferenceDefinition, 'to'> {

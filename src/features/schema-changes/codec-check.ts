@@ -9,7 +9,7 @@ import { show, type ErrorFields } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { inSlices, SLICE_MS } from '../../platform/scheduling/time-slices.js';
 import type { Warn } from '../../platform/warnings.js';
-import type { TableState } from '../../projections/tables/table-state.js';
+import type { TableState } from '../../engine/tables/table-state.js';
 import { keptProjections } from '../derived-tables/changed-folds.js';
 import type { ProjectionParts } from '../derived-tables/projections-feature.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';

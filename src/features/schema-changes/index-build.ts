@@ -2,11 +2,11 @@ import { MemoirError, show } from '../../platform/errors.js';
 import type { IndexDefinition, Row } from '../../codecs/definitions/index-definition.js';
 import type { Key } from '../../codecs/keys/key.js';
 import { prefixInterval } from '../../codecs/keys/key-range.js';
-import type { ChunkedArray } from '../../projections/indexes/chunked-array.js';
-import type { AnyIndexHistory } from '../../projections/indexes/removed-entries/index-history.js';
-import type { EntryPosition } from '../../projections/indexes/tree/leaf-storage.js';
-import type { OrderedTree } from '../../projections/indexes/tree/ordered-tree.js';
-import type { TableIndex, UnfinishedIndex, UniqueConflict } from '../../projections/indexes/table-index.js';
+import type { ChunkedArray } from '../../engine/indexes/chunked-array.js';
+import type { AnyIndexHistory } from '../../engine/indexes/removed-entries/index-history.js';
+import type { EntryPosition } from '../../engine/indexes/tree/leaf-storage.js';
+import type { OrderedTree } from '../../engine/indexes/tree/ordered-tree.js';
+import type { TableIndex, UnfinishedIndex, UniqueConflict } from '../../engine/indexes/table-index.js';
 
 export interface IndexedTable {
   readonly name: string;

@@ -1,7 +1,7 @@
 import { assert } from '../../platform/assert.js';
 import { invalidDefinition, MemoirError } from '../../platform/errors.js';
-import type { IndexLookup, IndexRegistry, ReadableFrom } from '../../projections/indexes/index-registry.js';
-import type { TableIndex, UnfinishedIndex } from '../../projections/indexes/table-index.js';
+import type { IndexLookup, IndexRegistry, ReadableFrom } from '../../engine/indexes/index-registry.js';
+import type { TableIndex, UnfinishedIndex } from '../../engine/indexes/table-index.js';
 
 /** Adds and drops the indexes of a table, and tells readers why they cannot use one. */
 export class IndexChanges implements IndexLookup {

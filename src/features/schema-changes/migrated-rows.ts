@@ -3,7 +3,7 @@ import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
 import { messageOf } from '../../platform/error-message.js';
 import { show } from '../../platform/errors.js';
 import type { Warn } from '../../platform/warnings.js';
-import type { TableState } from '../../projections/tables/table-state.js';
+import type { TableState } from '../../engine/tables/table-state.js';
 
 const ROWS_PER_STEP = 256;
 

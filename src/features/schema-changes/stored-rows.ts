@@ -8,7 +8,7 @@ import { tableConverter } from '../../codecs/evolution/schema-readers.js';
 import { rootIdentityOf } from '../../codecs/schema-history/placed-definition.js';
 import { keepUnknownFields } from '../../codecs/values/unknown-fields.js';
 import { ignoreRejection, isThenable } from '../../platform/async/promises.js';
-import { definitionsOf } from '../../projections/tables/engine-definitions.js';
+import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import { changeOf } from '../../txn/writes/row-change.js';
 import type { StoreWriter } from '../../core/store-writer.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';

@@ -5,7 +5,7 @@ import type { RowSchema } from '../../codecs/schema/store-schema.js';
 import { shapeToJson } from '../../codecs/shapes/shape-json.js';
 import type { SnapshotState } from '../../log/format/snapshot-encoder.js';
 import { SnapshotLayout } from '../../log/format/snapshot-layout.js';
-import type { PinnedView } from '../../projections/views/view.js';
+import type { PinnedView } from '../../engine/views/view.js';
 
 type State = SnapshotState & { readonly view: PinnedView };
 

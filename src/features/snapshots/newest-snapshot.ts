@@ -2,7 +2,7 @@ import { isWritten } from '../../codecs/bytes/avro-container.js';
 import type { ByteLog, ReadableLog } from '../../log/byte-log.js';
 import { MemoirError } from '../../platform/errors.js';
 import { SLICE_MS } from '../../platform/scheduling/time-slices.js';
-import type { Engine } from '../../projections/tables/engine.js';
+import type { Engine } from '../../engine/tables/engine.js';
 import type { LogReadOptions } from '../encoding/stored-batches.js';
 import { LoadedState } from './snapshot-loader.js';
 

@@ -1,14 +1,14 @@
 import { StateHash, tableLabel } from '../../codecs/values/state-hash.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { MemoirError, show } from '../../platform/errors.js';
-import { definitionsOf } from '../../projections/tables/engine-definitions.js';
+import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
 import { StoredMetadata, type MetadataStart } from '../encoding/stored-metadata.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { ReadableLog } from '../../log/byte-log.js';
-import { loadBatch, withReplacedRows } from '../../projections/tables/apply-batch.js';
-import { findDuplicate, stopTrackingDuplicates, trackDuplicates } from '../../projections/tables/duplicate-keys.js';
-import { Engine } from '../../projections/tables/engine.js';
+import { loadBatch, withReplacedRows } from '../../engine/tables/apply-batch.js';
+import { findDuplicate, stopTrackingDuplicates, trackDuplicates } from '../../engine/tables/duplicate-keys.js';
+import { Engine } from '../../engine/tables/engine.js';
 import { logReadOptions, readBatches } from '../encoding/stored-batches.js';
 import { loadNewestSnapshot } from './newest-snapshot.js';
 import type { LoadedState } from './snapshot-loader.js';

@@ -13,16 +13,16 @@ import {
   stopTrackingDuplicates,
   trackDuplicates,
   type DuplicateKey,
-} from '../../projections/tables/duplicate-keys.js';
-import type { Engine } from '../../projections/tables/engine.js';
+} from '../../engine/tables/duplicate-keys.js';
+import type { Engine } from '../../engine/tables/engine.js';
 import { inSlices, type Scheduler } from '../../platform/scheduling/time-slices.js';
 import type { SnapshotSink, SnapshotMetadata } from '../../log/format/snapshot-decoder.js';
 import type { SnapshotLayout } from '../../log/format/snapshot-layout.js';
 import { Snapshot } from './snapshot.js';
-import type { TableState } from '../../projections/tables/table-state.js';
+import type { TableState } from '../../engine/tables/table-state.js';
 import { UnknownTables } from '../../log/format/unknown-tables.js';
 import { verifySnapshot, type ReadSnapshotOptions, type VerifiedSnapshotFile } from './verified-snapshot.js';
-import { PinnedView } from '../../projections/views/view.js';
+import { PinnedView } from '../../engine/views/view.js';
 
 type Row = Readonly<Record<string, unknown>>;
 

@@ -1,11 +1,11 @@
 import { MemoirError, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
-import { INSPECT, sizesOf, summary } from '../../projections/views/summary.js';
+import { INSPECT, sizesOf, summary } from '../../engine/views/summary.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
 import { encodeSnapshot, type SnapshotState } from '../../log/format/snapshot-encoder.js';
 import type { SnapshotLayout } from '../../log/format/snapshot-layout.js';
 import { inSlices, SLICE_MS, type Scheduler } from '../../platform/scheduling/time-slices.js';
-import type { PinnedView } from '../../projections/views/view.js';
+import type { PinnedView } from '../../engine/views/view.js';
 import { fittingLayout } from './fitting-layout.js';
 
 /** Options of a snapshot's `toBytes` and `chunks`. */

@@ -1,5 +1,5 @@
 import { tableLabel, StateHash } from '../../codecs/values/state-hash.js';
-import type { Engine } from '../../projections/tables/engine.js';
+import type { Engine } from '../../engine/tables/engine.js';
 import { inSlices, SLICE_MS, type Scheduler } from '../../platform/scheduling/time-slices.js';
 
 /** Hashes all rows in slices, if `wanted`. The rows must not change meanwhile. */

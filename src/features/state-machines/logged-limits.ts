@@ -1,4 +1,4 @@
-import { measureRows } from '../../projections/tables/row-size.js';
+import { measureRows } from '../../engine/tables/row-size.js';
 import { limitSequence } from '../../txn/metadata/reserved-sequences.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';

@@ -15,7 +15,7 @@ import { erasedTables } from '../../log/erasure-batch.js';
 import { isCompacted, type Position } from '../../log/position.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 import { platform } from '../../platform/platform.js';
-import { definitionsOf } from '../../projections/tables/engine-definitions.js';
+import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import { CORRECTION_SEQUENCE } from '../../txn/metadata/reserved-sequences.js';
 import { DependencyRecord } from '../derived-tables/build/dependency-record.js';
 import { derivedTablesOf, rebuiltBy, withReaders } from '../derived-tables/build/projection-versions.js';

@@ -1,7 +1,7 @@
 import type { AnyChange } from '../../log/batch.js';
 import type { HistoryStamp } from '../../log/history-stamp.js';
 import { platform } from '../../platform/platform.js';
-import type { PinnedView } from '../../projections/views/view.js';
+import type { PinnedView } from '../../engine/views/view.js';
 import { changeOf } from '../../txn/writes/row-change.js';
 import type { ProjectionParts } from '../derived-tables/projections-feature.js';
 import { tablesOutdatedBy } from './copy-validity.js';

@@ -1,6 +1,6 @@
 import { TIMER_ROWS } from './timer-statements.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
-import type { UntypedTableReader } from '../../projections/views/table-reader.js';
+import type { UntypedTableReader } from '../../engine/views/table-reader.js';
 import { checkTimerKey } from './check-schedule.js';
 import { PARKED_INDEX, timerOf, WAITING_INDEX, type TimerRow } from './timer-row.js';
 import type { ListTimersOptions, Timer } from './timer-types.js';

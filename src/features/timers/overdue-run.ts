@@ -4,7 +4,7 @@
 import { isPlainObject } from '../../codecs/values/plain-data.js';
 import type { Meta } from '../../log/batch.js';
 import { show } from '../../platform/errors.js';
-import type { Engine } from '../../projections/tables/engine.js';
+import type { Engine } from '../../engine/tables/engine.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { Timer } from './timer-types.js';
 

@@ -3,8 +3,8 @@ import * as t from 'io-ts';
 import { definitionOf, plainTable, type TableDefinition } from '../../codecs/definitions/table.js';
 import type { Table } from '../../codecs/definitions/table-types.js';
 import { systemTableOf, TIMER_KEY, TIMERS_TABLE } from '../../codecs/schema/table-roles.js';
-import type { Engine } from '../../projections/tables/engine.js';
-import type { TableState } from '../../projections/tables/table-state.js';
+import type { Engine } from '../../engine/tables/engine.js';
+import type { TableState } from '../../engine/tables/table-state.js';
 import { PARKED_INDEX, WAITING_INDEX, type TimerRow } from './timer-row.js';
 
 const TimerCodec = t.strict({

@@ -2,7 +2,7 @@ import { cloneData } from '../../codecs/values/plain-data.js';
 import { equalRows } from '../../codecs/values/unknown-fields.js';
 import type { AnyChange } from '../../log/batch.js';
 import { MemoirError, show } from '../../platform/errors.js';
-import { invertChange } from '../../projections/tables/diff.js';
+import { invertChange } from '../../engine/tables/diff.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { MergeParts } from '../merge/expired-rows.js';
 import { versionsOf } from '../merge/merge-changes.js';

@@ -8,7 +8,7 @@ import { compactedError, inFutureError } from '../../log/position.js';
 import { MemoirError, releaseTooOld, show } from '../../platform/errors.js';
 import { SYNC } from '../../platform/scheduling/pacer.js';
 import { runStepsNow } from '../../platform/async/steps.js';
-import { invertChange } from '../../projections/tables/diff.js';
+import { invertChange } from '../../engine/tables/diff.js';
 import type { EventParts } from '../events/events-feature.js';
 import type { ExpiryParts } from '../expiry/expiry-feature.js';
 import type { ReferenceParts } from '../references/references-feature.js';

@@ -6,7 +6,7 @@ import { lineageChangedError, offsetOf, type Position } from '../../log/position
 import { checkOptions, MemoirError } from '../../platform/errors.js';
 import { SYNC, type Pacer } from '../../platform/scheduling/pacer.js';
 import { runStepsNow, type Steps } from '../../platform/async/steps.js';
-import { invertChange } from '../../projections/tables/diff.js';
+import { invertChange } from '../../engine/tables/diff.js';
 import type { StoreWriter } from '../../core/store-writer.js';
 import { lastErasure } from '../../txn/metadata/erases.js';
 import type { AnyTransactOptions } from '../../txn/transaction-runner.js';

@@ -9,8 +9,8 @@ import { allPositions, Position } from '../../codecs/schema-history/position.js'
 import { isObject } from '../../codecs/values/codec.js';
 import { invalidDefinition as invalid, refuseUnknownOptions, show } from '../../platform/errors.js';
 import { OwnDefinitions } from '../../platform/runtime/own-definitions.js';
-import type { ViewFacade } from '../../projections/views/view.js';
-import type { View } from '../../projections/views/view-types.js';
+import type { ViewFacade } from '../../engine/views/view.js';
+import type { View } from '../../engine/views/view-types.js';
 import type { PublicTransaction } from '../../txn/transaction.js';
 import type { Transaction } from '../../txn/transaction-types.js';
 

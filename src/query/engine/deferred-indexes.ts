@@ -2,8 +2,8 @@
 // that can pause inserts them in slices before it reads the index.
 
 import type { Steps } from '../../platform/async/steps.js';
-import type { TableIndex } from '../../projections/indexes/table-index.js';
-import type { TableStatistics } from '../../projections/views/statistics.js';
+import type { TableIndex } from '../../engine/indexes/table-index.js';
+import type { TableStatistics } from '../../engine/views/statistics.js';
 import type { Plan, Read } from './plan-types.js';
 import { planWith } from './planner.js';
 import { readerOf, type Run } from './run.js';

@@ -3,7 +3,7 @@
 
 import type { IndexDefinition } from '../../codecs/definitions/index-definition.js';
 import type { Key } from '../../codecs/keys/key.js';
-import type { TableStatistics } from '../../projections/views/statistics.js';
+import type { TableStatistics } from '../../engine/views/statistics.js';
 import type { Condition } from '../checked-query.js';
 import { isComparison } from './comparisons.js';
 import { compileCondition, conjunctsOf } from './condition.js';

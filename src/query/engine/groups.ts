@@ -1,7 +1,7 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { Key } from '../../codecs/keys/key.js';
 import type { Steps } from '../../platform/async/steps.js';
-import { addTo, sumOrAverage, type Sum } from '../../projections/views/exact-sum.js';
+import { addTo, sumOrAverage, type Sum } from '../../engine/views/exact-sum.js';
 import type { Column, Grouping, GroupKey, MeasureKind, Source } from '../checked-query.js';
 import { compileCount, compileIndexMeasures, type ReadMeasures } from './index-measures.js';
 import { retried } from './pausing.js';

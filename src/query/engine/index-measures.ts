@@ -2,7 +2,7 @@
 
 import type { Key } from '../../codecs/keys/key.js';
 import type { Steps } from '../../platform/async/steps.js';
-import type { UntypedTableReader } from '../../projections/views/table-reader.js';
+import type { UntypedTableReader } from '../../engine/views/table-reader.js';
 import { MEASURES_AT_ONCE, type Grouping, type Measure, type Source } from '../checked-query.js';
 import { completeIndex } from './deferred-indexes.js';
 import { exactRangesOf, filtersOf, type ExactRanges } from './exact-ranges.js';

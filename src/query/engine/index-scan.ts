@@ -1,7 +1,7 @@
 import type { IndexDefinition } from '../../codecs/definitions/index-definition.js';
 import type { TableDefinition } from '../../codecs/definitions/table.js';
 import type { Key, KeyPart } from '../../codecs/keys/key.js';
-import { WITH_PRIMARY_KEY, type TableStatistics } from '../../projections/views/statistics.js';
+import { WITH_PRIMARY_KEY, type TableStatistics } from '../../engine/views/statistics.js';
 import { INEQUALITIES, isComparison, isInequality } from './comparisons.js';
 import { conditionsFor, isLowerCase, topLevelField, type ConditionsOn, type KeyCondition } from './index-coverage.js';
 import type { IndexScan, Plan, PrefixPart, Read } from './plan-types.js';

@@ -1,6 +1,6 @@
 import type { IndexDefinition } from '../../codecs/definitions/index-definition.js';
 import type { TableDefinition } from '../../codecs/definitions/table.js';
-import type { TableStatistics } from '../../projections/views/statistics.js';
+import type { TableStatistics } from '../../engine/views/statistics.js';
 import { isInequality } from './comparisons.js';
 import { conjunctsOf } from './condition.js';
 import { elementConditionsOf, isLowerCase, isRequired, keyConditionsOf, topLevelField } from './index-coverage.js';

@@ -1,4 +1,4 @@
-import type { TableStatistics } from '../../projections/views/statistics.js';
+import type { TableStatistics } from '../../engine/views/statistics.js';
 import { ALWAYS, type Condition, type Link } from '../checked-query.js';
 import { conjunctsOf } from './condition.js';
 import { planScans, sortedTermsOf } from './index-scan.js';

@@ -1,7 +1,7 @@
 import { MemoirError, show } from '../../platform/errors.js';
 import type { Steps } from '../../platform/async/steps.js';
 import type { KeyPart } from '../../codecs/keys/key.js';
-import type { UntypedTableReader } from '../../projections/views/table-reader.js';
+import type { UntypedTableReader } from '../../engine/views/table-reader.js';
 import type { Link } from '../checked-query.js';
 import { Suspended, UNMETERED, type RunMeter } from './pausing.js';
 import { compileKey, compilePath, idBytes, idOf, idOfAll } from './values.js';

@@ -1,7 +1,7 @@
 import { equalPlain } from '../../codecs/values/equality.js';
 import type { SafeSink } from '../../log/streams/safe-sink.js';
 import { refusePromise } from '../../platform/async/promises.js';
-import type { Equality, Stamped } from '../../projections/views/live/maintainer.js';
+import type { Equality, Stamped } from '../../engine/views/live/maintainer.js';
 import type { Observer } from './live-result.js';
 import type { Item } from './operator.js';
 import type { ResultChanges } from './result-changes.js';

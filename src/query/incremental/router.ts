@@ -12,7 +12,7 @@
 // routes twice, the first removal ends both.
 
 import { isKeyPart } from '../../codecs/keys/key.js';
-import { IntervalTree } from '../../projections/views/live/interval-tree.js';
+import { IntervalTree } from '../../engine/views/live/interval-tree.js';
 import { ALWAYS } from '../checked-query.js';
 import { lower } from '../engine/condition.js';
 import { compileRead } from '../engine/read.js';

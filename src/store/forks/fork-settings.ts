@@ -7,7 +7,7 @@ import { DEFAULT_KEEP } from '../../log/retention-options.js';
 import { invalidDefinition as invalid, MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import type { Warn } from '../../platform/warnings.js';
-import { definitionsOf } from '../../projections/tables/engine-definitions.js';
+import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import type { FullParts } from '../full-parts.js';
 import { resolveStoreOptions, type FullSettings } from '../full-settings.js';
 import type { StoreOptions } from '../types/options.js';

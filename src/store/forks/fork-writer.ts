@@ -1,7 +1,7 @@
 import { StoredMetadata } from '../../features/encoding/stored-metadata.js';
 import type { AnyBatch } from '../../log/batch.js';
-import { definitionsOf } from '../../projections/tables/engine-definitions.js';
-import { Engine } from '../../projections/tables/engine.js';
+import { definitionsOf } from '../../engine/tables/engine-definitions.js';
+import { Engine } from '../../engine/tables/engine.js';
 import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
 import type { FullParts } from '../full-parts.js';
 import { replaceState } from '../restore.js';

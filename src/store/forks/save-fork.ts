@@ -9,7 +9,7 @@ import { invalidDefinition as invalid, MemoirError } from '../../platform/errors
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import { platform } from '../../platform/platform.js';
 import { settled, type Steps } from '../../platform/async/steps.js';
-import { definitionsOf } from '../../projections/tables/engine-definitions.js';
+import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import { withoutOldValues } from '../../txn/metadata/erases.js';
 import { recordSavedRetention } from '../archive/recorded-retention.js';
 import type { FullParts } from '../full-parts.js';

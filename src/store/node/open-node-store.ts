@@ -14,7 +14,7 @@ import type { ConsumerPosition, LogPlan, PositionStore } from '../../log/byte-lo
 import { NODE_FOLDER, type NodeFolder, type NodeLog, type NodePlan } from '../../log/node-log.js';
 import type { Keep } from '../../log/retention-options.js';
 import { invalidDefinition, MemoirError } from '../../platform/errors.js';
-import { Engine } from '../../projections/tables/engine.js';
+import { Engine } from '../../engine/tables/engine.js';
 import { recordRetention } from '../archive/recorded-retention.js';
 import { retentionOf } from '../archive/retention-limit.js';
 import { durableStore } from '../compose-store.js';

@@ -9,7 +9,7 @@ import { SerialQueue } from '../../platform/async/serial-queue.js';
 import { MemoirError } from '../../platform/errors.js';
 import { messageOf } from '../../platform/error-message.js';
 import { platform } from '../../platform/platform.js';
-import type { TransactionPin } from '../../projections/history/retention.js';
+import type { TransactionPin } from '../../engine/history/retention.js';
 import { MemoryCommitter } from '../../txn/commit/committer.js';
 import { encodeBatch } from '../../txn/commit/encode-batch.js';
 import type { DurableCommitterInit } from '../recovery/recover-store.js';

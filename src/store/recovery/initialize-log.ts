@@ -8,7 +8,7 @@ import { platform } from '../../platform/platform.js';
 import { LoadedState } from '../../features/snapshots/snapshot-loader.js';
 import type { VerifiedSnapshotFile } from '../../features/snapshots/verified-snapshot.js';
 import { SLICE_MS } from '../../platform/scheduling/time-slices.js';
-import { Engine } from '../../projections/tables/engine.js';
+import { Engine } from '../../engine/tables/engine.js';
 import { adoptProjections } from '../../features/derived-tables/build/stored-projections.js';
 import { missingUpgrades } from '../../features/upgrades/pending-upgrades.js';
 import { checkReferencesInSlices } from '../../features/references/check-stored-references.js';

@@ -2,8 +2,8 @@ import type { StoredMetadata } from '../../features/encoding/stored-metadata.js'
 import { assert } from '../../platform/assert.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { AnyBatch } from '../../log/batch.js';
-import type { Engine } from '../../projections/tables/engine.js';
-import { applyBatch, withReplacedRows } from '../../projections/tables/apply-batch.js';
+import type { Engine } from '../../engine/tables/engine.js';
+import { applyBatch, withReplacedRows } from '../../engine/tables/apply-batch.js';
 import { approximateBytes } from '../../features/encoding/stored-batches.js';
 import type { Committer } from '../../txn/commit/committer.js';
 import type { TransactionRunner } from '../../txn/transaction-runner.js';

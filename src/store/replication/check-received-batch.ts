@@ -7,7 +7,7 @@ import { SYSTEM_TABLES } from '../../codecs/schema/table-roles.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { createBatch, kindOf, type AnyBatch, type AnyChange, type AnyEvent, type Meta } from '../../log/batch.js';
 import { NO_EVENTS } from '../../log/format/batch-coder.js';
-import type { Engine } from '../../projections/tables/engine.js';
+import type { Engine } from '../../engine/tables/engine.js';
 import { checkNextOffset } from './batch-applier.js';
 import { refusal, type EventDefinitions } from '../../features/events/emitted-events.js';
 

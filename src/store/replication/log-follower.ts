@@ -6,7 +6,7 @@ import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { FollowedLog } from '../../log/byte-log.js';
 import { storeFailedError } from '../../log/streams/store-failure.js';
-import { definitionsOf } from '../../projections/tables/engine-definitions.js';
+import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import { MemoryCommitter, type Committer } from '../../txn/commit/committer.js';
 import type { FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';

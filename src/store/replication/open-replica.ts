@@ -2,7 +2,7 @@ import { checkOptions, invalidDefinition, MemoirError, show } from '../../platfo
 import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import type { AnyBatch } from '../../log/batch.js';
-import { INSPECT, summary } from '../../projections/views/summary.js';
+import { INSPECT, summary } from '../../engine/views/summary.js';
 import type { FullParts } from '../full-parts.js';
 import { createMemoryParts } from '../memory-parts.js';
 import type { Projection, TablesOf } from '../../features/derived-tables/definition/projection-types.js';

@@ -13,7 +13,7 @@ import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { ignoreRejection } from '../../platform/async/promises.js';
 import { settlesWithin } from '../../platform/async/settles-within.js';
-import { definitionsOf } from '../../projections/tables/engine-definitions.js';
+import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import { timedOutError, unansweredError } from '../../txn/commit/commit-errors.js';
 import type { CommitQueue } from '../../txn/commit/commit-queue.js';
 import { MemoryCommitter } from '../../txn/commit/committer.js';

@@ -11,7 +11,7 @@ import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { ignoreRejection } from '../../platform/async/promises.js';
 import { settlesWithin } from '../../platform/async/settles-within.js';
-import { revertBatch } from '../../projections/tables/apply-batch.js';
+import { revertBatch } from '../../engine/tables/apply-batch.js';
 import { prepareForWrites } from '../../core/store-parts.js';
 import { CommitQueue, type CommitQueueParts } from '../../txn/commit/commit-queue.js';
 import type { LogSharing } from '../../txn/commit/log-sharing.js';

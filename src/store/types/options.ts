@@ -7,7 +7,7 @@ import type { CodecEvents, Events, NoEvents } from '../../codecs/definitions/eve
 import type { LogPlan } from '../../log/byte-log.js';
 import type { Batch } from '../../log/batch.js';
 import type { Keep } from '../../log/retention-options.js';
-import type { HistoryOptions } from '../../projections/history/retention.js';
+import type { HistoryOptions } from '../../engine/history/retention.js';
 import type { ReadSnapshotOptions, VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
 import type { Projection } from '../../features/derived-tables/definition/projection-types.js';
 import type { Effects } from '../../features/effects/effect-types.js';

@@ -4,7 +4,7 @@ import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Block, Policy } from '../../features/consumers/backpressure.js';
 import type { Position } from '../../log/position.js';
 import type { VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
-import type { View } from '../../projections/views/view-types.js';
+import type { View } from '../../engine/views/view-types.js';
 import type { StoreEffects } from '../../features/effects/control-types.js';
 import type { CoreStore, TransactMethods, WriteMethods } from '../../core/store-types.js';
 import type { ForkOptions, RestoreOptions, StoreOptions } from './options.js';

@@ -21,7 +21,7 @@ import type { ByteLog, WrittenSchema } from '../../log/byte-log.js';
 import { LogMoved } from '../../log/blocks/block.js';
 import type { Feed } from '../../log/memory/feed.js';
 import type { MemoryLog } from '../../log/memory/memory-log.js';
-import type { Retention } from '../../projections/history/retention.js';
+import type { Retention } from '../../engine/history/retention.js';
 import type { StoreMetadata } from '../metadata/store-metadata.js';
 import { withoutOldValues } from '../metadata/erases.js';
 import { generateId } from '../metadata/generated-id.js';

@@ -2,7 +2,7 @@ import type { AnyBatch } from '../../log/batch.js';
 import type { Feed } from '../../log/memory/feed.js';
 import type { Log } from '../../log/log.js';
 import type { MemoirError } from '../../platform/errors.js';
-import type { Retention } from '../../projections/history/retention.js';
+import type { Retention } from '../../engine/history/retention.js';
 
 /** What a store has committed since it was opened. Batches of other processes do not count. */
 export class CommitCounts {

@@ -1,5 +1,5 @@
 import type { RememberedId } from '../../log/batch.js';
-import { hashKey } from '../../projections/indexes/key-hash.js';
+import { hashKey } from '../../engine/indexes/key-hash.js';
 import { PackedIds } from './packed-ids.js';
 
 /** The newest ids are packed when there are this many. */

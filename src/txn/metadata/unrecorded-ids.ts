@@ -1,6 +1,6 @@
 import { show } from '../../platform/errors.js';
 import type { Warn } from '../../platform/warnings.js';
-import { hashStringKey } from '../../projections/indexes/key-hash.js';
+import { hashStringKey } from '../../engine/indexes/key-hash.js';
 
 /** At least this many ids are remembered, and at most twice as many. */
 const GENERATION_SIZE = 10_000;

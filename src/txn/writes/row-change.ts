@@ -2,7 +2,7 @@ import { PRIMARY } from '../../codecs/definitions/check-index.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { toKey } from '../../codecs/keys/key.js';
 import { kindOf, type AnyChange } from '../../log/batch.js';
-import type { TableState } from '../../projections/tables/table-state.js';
+import type { TableState } from '../../engine/tables/table-state.js';
 
 /** The change of a row as batches contain it. */
 export function changeOf(table: TableState, before: Row | undefined, after: Row | undefined): AnyChange {

@@ -1,9 +1,9 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { Key } from '../../codecs/keys/key.js';
 import { MemoirError } from '../../platform/errors.js';
-import type { ReadContext } from '../../projections/views/read-context.js';
-import type { Engine } from '../../projections/tables/engine.js';
-import type { TableState } from '../../projections/tables/table-state.js';
+import type { ReadContext } from '../../engine/views/read-context.js';
+import type { Engine } from '../../engine/tables/engine.js';
+import type { TableState } from '../../engine/tables/table-state.js';
 
 /**
  * Limits on what is written. A statement that exceeds one is refused. Sizes are approximate: strings count by their

@@ -5,7 +5,7 @@ import { cloneData, freezePlain } from '../../codecs/values/plain-data.js';
 import { protectWatched } from '../../codecs/values/protect.js';
 import { keepUnknownFields } from '../../codecs/values/unknown-fields.js';
 import { MemoirError, show } from '../../platform/errors.js';
-import type { TableState } from '../../projections/tables/table-state.js';
+import type { TableState } from '../../engine/tables/table-state.js';
 import { chargeWrite, type WriteContext } from './write-context.js';
 
 /**

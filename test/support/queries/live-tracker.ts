@@ -3,8 +3,8 @@ import { createStore, table, type StoreOptions, type Transaction } from 'memoir'
 import { queryOn } from 'memoir/query';
 import { vi } from 'vitest';
 
-import { ScanIterator } from '../../../src/projections/views/scan-iterator.js';
-import { UntypedTableReader } from '../../../src/projections/views/table-reader.js';
+import { ScanIterator } from '../../../src/engine/views/scan-iterator.js';
+import { UntypedTableReader } from '../../../src/engine/views/table-reader.js';
 import { onError } from '../assertions/live-results.js';
 
 const users = table(t.strict({ id: t.number, name: t.string, team: t.string }), { primaryKey: 'id' });

@@ -1,4 +1,4 @@
-import { Engine } from '../../../src/projections/tables/engine.js';
+import { Engine } from '../../../src/engine/tables/engine.js';
 
 /** More than an ordinary test creates, so that only property tests exceed it. */
 const ENGINES_MAX = 100;

@@ -16,7 +16,7 @@ const TABLES: Readonly<Record<string, readonly Declared[]>> = {
     ['txn/writes/write-context.ts', 'Limits'],
     ['features/timers/timer-types.ts', 'TimerOptions'],
     ['store/types/options.ts', 'StoreOptions'],
-    ['projections/history/retention.ts', 'HistoryOptions', 'history'],
+    ['engine/history/retention.ts', 'HistoryOptions', 'history'],
     ['codecs/definitions/table-types.ts', 'Quota', 'limits'],
   ],
   openStore: [

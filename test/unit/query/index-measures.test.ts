@@ -4,7 +4,7 @@ import { queryOn, type Query } from 'memoir/query';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 
 import { runStepsNow } from '../../../src/platform/async/steps.js';
-import { ScanIterator } from '../../../src/projections/views/scan-iterator.js';
+import { ScanIterator } from '../../../src/engine/views/scan-iterator.js';
 import { ALWAYS } from '../../../src/query/checked-query.js';
 import { compileCount } from '../../../src/query/engine/index-measures.js';
 import { Run } from '../../../src/query/engine/run.js';

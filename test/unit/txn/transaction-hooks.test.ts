@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { declaredConstraints, definitionOf } from '../../../src/codecs/definitions/table.js';
 import { MemoirError, table } from '../../../src/entries/index.js';
 import { MemoryLog } from '../../../src/log/memory/memory-log.js';
-import { Engine } from '../../../src/projections/tables/engine.js';
+import { Engine } from '../../../src/engine/tables/engine.js';
 import { createStoreParts } from '../../../src/core/store-parts.js';
 import { coreSettings, tableDefinitions } from '../../../src/core/store-settings.js';
 import { MemoryCommitter } from '../../../src/txn/commit/committer.js';

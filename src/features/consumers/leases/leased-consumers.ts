@@ -15,7 +15,7 @@ import { Cancellation } from '../../../platform/async/abort.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { platform } from '../../../platform/platform.js';
 import { SerialQueue } from '../../../platform/async/serial-queue.js';
-import type { Holder, StoredFollowers } from '../../../projections/history/pins.js';
+import type { Holder, StoredFollowers } from '../../../engine/history/pins.js';
 import type { StoreParts } from '../../../core/store-parts.js';
 import { followingError, noConsumerError } from '../consumer-errors.js';
 import type {

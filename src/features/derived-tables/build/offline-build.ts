@@ -1,7 +1,7 @@
-import { Engine } from '../../../projections/tables/engine.js';
+import { Engine } from '../../../engine/tables/engine.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
 import type { LoadedState } from '../../snapshots/snapshot-loader.js';
-import { UntypedTableReader } from '../../../projections/views/table-reader.js';
+import { UntypedTableReader } from '../../../engine/views/table-reader.js';
 import { tableLabel } from '../../../codecs/values/state-hash.js';
 import { Projector } from '../projector.js';
 import { OpenTransaction } from '../../../txn/transaction.js';

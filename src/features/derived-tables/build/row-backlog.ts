@@ -1,8 +1,8 @@
 import { compareKeys, type Key } from '../../../codecs/keys/key.js';
 import { tupleOf, type AnyBatch, type AnyChange } from '../../../log/batch.js';
 import type { ReadOnlyLog } from '../../../log/log.js';
-import type { TableState } from '../../../projections/tables/table-state.js';
-import type { PinnedView } from '../../../projections/views/view.js';
+import type { TableState } from '../../../engine/tables/table-state.js';
+import type { PinnedView } from '../../../engine/views/view.js';
 import type { Backlog, Step } from './backlog.js';
 import { withChanges, type FoldBatch } from './fold-retry.js';
 import { insertBatches } from './standalone-projection.js';

@@ -1,11 +1,11 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import type { AnyBatch, AnyChange } from '../../../log/batch.js';
 import { NO_EVENTS } from '../../../log/format/batch-coder.js';
-import { definitionsOf, type EngineDefinitions } from '../../../projections/tables/engine-definitions.js';
-import type { Engine } from '../../../projections/tables/engine.js';
-import { applyChange } from '../../../projections/tables/apply-batch.js';
+import { definitionsOf, type EngineDefinitions } from '../../../engine/tables/engine-definitions.js';
+import type { Engine } from '../../../engine/tables/engine.js';
+import { applyChange } from '../../../engine/tables/apply-batch.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
-import type { TableState } from '../../../projections/tables/table-state.js';
+import type { TableState } from '../../../engine/tables/table-state.js';
 import { changeOf } from '../../../txn/writes/row-change.js';
 import { Projector, type ProjectorSettings } from '../projector.js';
 import { OpenTransaction } from '../../../txn/transaction.js';

@@ -1,9 +1,9 @@
 import { equalPlain } from '../../../codecs/values/equality.js';
 import type { AnyChange } from '../../../log/batch.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
-import { UntypedTableReader } from '../../../projections/views/table-reader.js';
-import type { TableState } from '../../../projections/tables/table-state.js';
-import type { ReadContext } from '../../../projections/views/read-context.js';
+import { UntypedTableReader } from '../../../engine/views/table-reader.js';
+import type { TableState } from '../../../engine/tables/table-state.js';
+import type { ReadContext } from '../../../engine/views/read-context.js';
 import type { Projector } from '../projector.js';
 import { changeOf } from '../../../txn/writes/row-change.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';

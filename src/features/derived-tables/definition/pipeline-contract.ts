@@ -2,7 +2,7 @@
 // not bundle it.
 import type { AnyBatch, AnyChange } from '../../../log/batch.js';
 import type { MemoirError } from '../../../platform/errors.js';
-import type { Engine } from '../../../projections/tables/engine.js';
+import type { Engine } from '../../../engine/tables/engine.js';
 
 export interface PipelineDefinition {
   /** @param onError receives errors of the pipeline's teardown */

@@ -7,7 +7,7 @@ import type { Declared, Input, PrimaryKey, RowOf, Table, Tables } from '../../..
 import { codeOf } from '../definition/fold-indexes.js';
 import { readyMadeProjection, type FoldParameters } from '../definition/projection.js';
 import type { Projection } from '../definition/projection-types.js';
-import { addTo, sumOrAverage, type Sum } from '../../../projections/views/exact-sum.js';
+import { addTo, sumOrAverage, type Sum } from '../../../engine/views/exact-sum.js';
 import { columns, numberIn, onlyTable, valuesOf } from './fold-tables.js';
 import type { FoldedChange, FoldedTable, FoldTables, IndexesFor, KeyFields, Row } from './fold-tables.js';
 import {

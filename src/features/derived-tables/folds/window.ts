@@ -8,7 +8,7 @@ import { eventCodecOf } from '../../events/event.js';
 import { rowFields, type RowFields } from '../../../codecs/definitions/row-fields.js';
 import { plainTable } from '../../../codecs/definitions/table.js';
 import type { Table } from '../../../codecs/definitions/table-types.js';
-import { sumOrAverage } from '../../../projections/views/exact-sum.js';
+import { sumOrAverage } from '../../../engine/views/exact-sum.js';
 import { readyMadeProjection } from '../definition/projection.js';
 import type { FoldedBatch, Projection } from '../definition/projection-types.js';
 import { numberIn, onlyEntry, type FoldedTable, type FoldTables, type Row } from './fold-tables.js';

@@ -3,7 +3,7 @@ import type { Observable } from 'rxjs';
 import type { DomainEvent, Events } from '../../../codecs/definitions/event-types.js';
 import type { IndexesOf, KeyOf, RowOf, Tables } from '../../../codecs/definitions/table-types.js';
 import type { Change } from '../../../log/batch.js';
-import type { Readers, TableReader } from '../../../projections/views/view-types.js';
+import type { Readers, TableReader } from '../../../engine/views/view-types.js';
 import type { FoldedBatch, ProjectionSources } from '../definition/projection-types.js';
 
 declare const definition: unique symbol;

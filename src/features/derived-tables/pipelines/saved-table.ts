@@ -1,6 +1,6 @@
 import { MemoirError, show } from '../../../platform/errors.js';
 import type { TableDefinition } from '../../../codecs/definitions/table.js';
-import { UntypedTableReader } from '../../../projections/views/table-reader.js';
+import { UntypedTableReader } from '../../../engine/views/table-reader.js';
 import type { UntypedTableWriter } from '../../../txn/writes/table-writer.js';
 
 /** The writable side of a table in `saved`. */

@@ -4,7 +4,7 @@ import { compactedError } from '../../../log/position.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { platform } from '../../../platform/platform.js';
 import type { ProjectionDefinition } from '../../derived-tables/definition/projection.js';
-import type { Engine } from '../../../projections/tables/engine.js';
+import type { Engine } from '../../../engine/tables/engine.js';
 import type { ErasuresSince } from '../../../log/erasures.js';
 import type { Revision } from '../../derived-tables/build/standalone-projection.js';
 import { CORRECTION_SEQUENCE } from '../../../txn/metadata/reserved-sequences.js';

@@ -1,10 +1,10 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { equalPlain } from '../../../codecs/values/equality.js';
 import type { AnyBatch, AnyChange } from '../../../log/batch.js';
-import { definitionsOf } from '../../../projections/tables/engine-definitions.js';
+import { definitionsOf } from '../../../engine/tables/engine-definitions.js';
 import type { ProjectionDefinition } from '../../derived-tables/definition/projection.js';
-import { applyChange } from '../../../projections/tables/apply-batch.js';
-import { Engine } from '../../../projections/tables/engine.js';
+import { applyChange } from '../../../engine/tables/apply-batch.js';
+import { Engine } from '../../../engine/tables/engine.js';
 import { insertBatches, transactionFor } from '../../derived-tables/build/standalone-projection.js';
 import { replaceRows } from '../../derived-tables/build/table-replacement.js';
 import { Projector } from '../../derived-tables/projector.js';

@@ -4,7 +4,7 @@ import type { ByteLog, LogEntry, LogRewrite, RewrittenFiles, WrittenSchema } fro
 import { offsetOfBody } from '../../../log/format/frame.js';
 import { messageOf } from '../../../platform/error-message.js';
 import { MemoirError } from '../../../platform/errors.js';
-import { definitionsOf } from '../../../projections/tables/engine-definitions.js';
+import { definitionsOf } from '../../../engine/tables/engine-definitions.js';
 import { decodeBatches, logReadOptions } from '../../encoding/stored-batches.js';
 import { entrySearch, type ByteSearch } from '../texts/byte-search.js';
 import type { ErasureParts } from '../erasure-parts.js';

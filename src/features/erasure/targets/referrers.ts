@@ -1,7 +1,7 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import type { AnyBatch, AnyChange } from '../../../log/batch.js';
 import { groupBy } from '../../../platform/collections/maps.js';
-import type { Engine } from '../../../projections/tables/engine.js';
+import type { Engine } from '../../../engine/tables/engine.js';
 import { referencedKey, type References, type TableReference } from '../../references/references.js';
 import { EVERYTHING, rowSearch } from '../texts/byte-search.js';
 import { rowId, type RowPatch } from './erasure-plan.js';

@@ -2,7 +2,7 @@ import type { CurrentSchema } from '../../../codecs/evolution/current-schema.js'
 import { SchemaMapping } from '../../../codecs/evolution/schema-mapping.js';
 import type { Position } from '../../../codecs/schema-history/position.js';
 import { schemaInNotes } from '../../../log/format/schema-notes.js';
-import type { TableState } from '../../../projections/tables/table-state.js';
+import type { TableState } from '../../../engine/tables/table-state.js';
 import { tupleOf } from '../../../log/batch.js';
 import type { LogEntry } from '../../../log/byte-log.js';
 import { caseVariants, foldCase } from './letter-case.js';

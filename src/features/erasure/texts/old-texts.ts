@@ -1,7 +1,7 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { getOwn, isPlainObject } from '../../../codecs/values/plain-data.js';
 import { tupleOf, type AnyBatch } from '../../../log/batch.js';
-import type { TableState } from '../../../projections/tables/table-state.js';
+import type { TableState } from '../../../engine/tables/table-state.js';
 import { keyId, type ErasurePlan, type OldText } from '../targets/erasure-plan.js';
 import { fixedTextsOf } from './fixed-texts.js';
 import { foldCase } from './letter-case.js';

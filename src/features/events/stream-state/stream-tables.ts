@@ -7,8 +7,8 @@ import type { Key } from '../../../codecs/keys/key.js';
 import { EVENTS_TABLE, STREAMS_TABLE } from '../../../codecs/schema/table-roles.js';
 import type { Log } from '../../../log/log.js';
 import { lineageChangedError } from '../../../log/position.js';
-import type { Retention } from '../../../projections/history/retention.js';
-import type { Engine } from '../../../projections/tables/engine.js';
+import type { Retention } from '../../../engine/history/retention.js';
+import type { Engine } from '../../../engine/tables/engine.js';
 
 // The tables are in the store like any others, so that snapshots, replicas and the state hash have them. Only the store
 // writes them.

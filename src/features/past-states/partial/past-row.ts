@@ -3,9 +3,9 @@ import type { Key } from '../../../codecs/keys/key.js';
 import type { RetainedLog } from '../../../log/retained-log.js';
 import type { Steps } from '../../../platform/async/steps.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
-import { changeIn } from '../../../projections/history/row-history.js';
-import type { TableState } from '../../../projections/tables/table-state.js';
-import type { PinnedState } from '../../../projections/views/view.js';
+import { changeIn } from '../../../engine/history/row-history.js';
+import type { TableState } from '../../../engine/tables/table-state.js';
+import type { PinnedState } from '../../../engine/views/view.js';
 import { mayShareKeys, reverted, rowsAfter } from './shared-keys.js';
 import type { AnyChange } from '../../../log/batch.js';
 

@@ -1,14 +1,14 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { prefixInterval } from '../../../codecs/keys/key-range.js';
 import type { Key } from '../../../codecs/keys/key.js';
-import type { TableIndex } from '../../../projections/indexes/table-index.js';
-import type { TableState } from '../../../projections/tables/table-state.js';
-import { explain, type Explanation } from '../../../projections/views/explain.js';
-import { MergedIterator } from '../../../projections/views/merged-iterator.js';
-import type { ReadContext } from '../../../projections/views/read-context.js';
-import { ScanIterator, type RowIterator, type ScanPlan } from '../../../projections/views/scan-iterator.js';
-import { INSPECT } from '../../../projections/views/summary.js';
-import { Scan, scanSummary, UntypedTableReader } from '../../../projections/views/table-reader.js';
+import type { TableIndex } from '../../../engine/indexes/table-index.js';
+import type { TableState } from '../../../engine/tables/table-state.js';
+import { explain, type Explanation } from '../../../engine/views/explain.js';
+import { MergedIterator } from '../../../engine/views/merged-iterator.js';
+import type { ReadContext } from '../../../engine/views/read-context.js';
+import { ScanIterator, type RowIterator, type ScanPlan } from '../../../engine/views/scan-iterator.js';
+import { INSPECT } from '../../../engine/views/summary.js';
+import { Scan, scanSummary, UntypedTableReader } from '../../../engine/views/table-reader.js';
 import type { PastTable } from './past-table.js';
 import { sharedKeyError } from './shared-keys.js';
 

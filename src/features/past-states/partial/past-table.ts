@@ -5,11 +5,11 @@ import { duplicateKeyError } from '../../../log/format/primary-key-migration.js'
 import { rowId } from '../../../log/streams/net-changes.js';
 import type { Steps } from '../../../platform/async/steps.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
-import type { TableIndex } from '../../../projections/indexes/table-index.js';
-import { trackDuplicates } from '../../../projections/tables/duplicate-keys.js';
-import { Engine } from '../../../projections/tables/engine.js';
-import type { TableState } from '../../../projections/tables/table-state.js';
-import type { PinnedState } from '../../../projections/views/view.js';
+import type { TableIndex } from '../../../engine/indexes/table-index.js';
+import { trackDuplicates } from '../../../engine/tables/duplicate-keys.js';
+import { Engine } from '../../../engine/tables/engine.js';
+import type { TableState } from '../../../engine/tables/table-state.js';
+import type { PinnedState } from '../../../engine/views/view.js';
 import { rowsAfter, sharedKeyError } from './shared-keys.js';
 import type { AnyChange } from '../../../log/batch.js';
 

@@ -8,12 +8,12 @@ import type { RetainedLog } from '../../../log/retained-log.js';
 import type { Steps } from '../../../platform/async/steps.js';
 import { MemoirError, show } from '../../../platform/errors.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
-import { invertChange } from '../../../projections/tables/diff.js';
-import type { Engine } from '../../../projections/tables/engine.js';
+import { invertChange } from '../../../engine/tables/diff.js';
+import type { Engine } from '../../../engine/tables/engine.js';
 import { equalFields } from '../../../codecs/values/equality.js';
 import { NetChanges, rowId } from '../../../log/streams/net-changes.js';
 import { getOrInsert } from '../../../platform/collections/maps.js';
-import type { TableState } from '../../../projections/tables/table-state.js';
+import type { TableState } from '../../../engine/tables/table-state.js';
 
 /** False if the keys of a table are certainly unique from the state before a batch on. */
 export function* mayShareKeys(

@@ -3,7 +3,7 @@ import type { RetainedLog } from '../../../log/retained-log.js';
 import { Cancellation } from '../../../platform/async/abort.js';
 import type { Steps } from '../../../platform/async/steps.js';
 import { platform } from '../../../platform/platform.js';
-import type { Engine } from '../../../projections/tables/engine.js';
+import type { Engine } from '../../../engine/tables/engine.js';
 import type { PastTable } from './past-table.js';
 
 /** The cache has as many rows as the store, or this many if that is more. The newest table stays in any case. */

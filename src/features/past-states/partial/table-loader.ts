@@ -4,9 +4,9 @@ import type { SnapshotSink } from '../../../log/format/snapshot-decoder.js';
 import { freezePlain } from '../../../codecs/values/plain-data.js';
 import { settled, type Steps } from '../../../platform/async/steps.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
-import { readableAt } from '../../../projections/indexes/index-registry.js';
-import { definitionsOf } from '../../../projections/tables/engine-definitions.js';
-import type { PinnedState } from '../../../projections/views/view.js';
+import { readableAt } from '../../../engine/indexes/index-registry.js';
+import { definitionsOf } from '../../../engine/tables/engine-definitions.js';
+import type { PinnedState } from '../../../engine/views/view.js';
 import { LoadedRows } from '../loaded-rows.js';
 import type { StateReconstruction } from '../state-reconstruction.js';
 import {

@@ -12,7 +12,7 @@ import { detached } from '../../../platform/async/async-context.js';
 import type { Steps } from '../../../platform/async/steps.js';
 import { checkOptions, MemoirError } from '../../../platform/errors.js';
 import { platform } from '../../../platform/platform.js';
-import { LastResult } from '../../../projections/views/live/last-result.js';
+import { LastResult } from '../../../engine/views/live/last-result.js';
 import { lastErasure } from '../../../txn/metadata/erases.js';
 import { StateWalk, type AnyQuery } from '../partial/state-walk.js';
 import type { PastStateParts } from '../past-states-feature.js';

@@ -1,7 +1,7 @@
 import { equalRows } from '../../../codecs/values/unknown-fields.js';
 import { kindOf, tupleOf, type AnyChange } from '../../../log/batch.js';
 import { NetChanges, rowId } from '../../../log/streams/net-changes.js';
-import { invertChange } from '../../../projections/tables/diff.js';
+import { invertChange } from '../../../engine/tables/diff.js';
 
 /** The changes that lead from the rows of a store to those of its fork, kept up to date while both commit. */
 export class DifferentRows {

@@ -7,7 +7,7 @@ import { runSteps, type Steps } from '../../../platform/async/steps.js';
 import { platform } from '../../../platform/platform.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
 import { TimeSlice } from '../../../platform/scheduling/time-slices.js';
-import { diff } from '../../../projections/tables/diff.js';
+import { diff } from '../../../engine/tables/diff.js';
 import type { ReplaySettings } from '../replay-settings.js';
 import { ReplayStep, type Repeated } from '../replay-step.js';
 import { additionalEvents } from '../report/additional-events.js';

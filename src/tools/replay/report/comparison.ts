@@ -6,7 +6,7 @@ import type { AnyConflict } from '../../../features/merge/conflicts.js';
 import type { RecordedOutcome } from '../../../features/recorded-commands/recorded-command.js';
 import { tupleOf, type AnyChange, type AnyEvent } from '../../../log/batch.js';
 import { rowId } from '../../../log/streams/net-changes.js';
-import { invertChange } from '../../../projections/tables/diff.js';
+import { invertChange } from '../../../engine/tables/diff.js';
 import type { OriginalAndReplayed } from '../replay-types.js';
 
 export type ChangePair = OriginalAndReplayed<AnyChange | undefined>;

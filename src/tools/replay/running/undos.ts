@@ -5,7 +5,7 @@ import { createBatch, type AnyBatch } from '../../../log/batch.js';
 import { platform } from '../../../platform/platform.js';
 import type { Steps } from '../../../platform/async/steps.js';
 import { TimeSlice } from '../../../platform/scheduling/time-slices.js';
-import { invertChange } from '../../../projections/tables/diff.js';
+import { invertChange } from '../../../engine/tables/diff.js';
 import { EXACT } from '../report/comparison.js';
 import { isProgramTable, programChanges } from './program-changes.js';
 import type { ReplayTarget } from './replay-target.js';

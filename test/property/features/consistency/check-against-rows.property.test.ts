@@ -10,8 +10,8 @@ import { expect, it } from 'vitest';
 import type { Row } from '../../../../src/codecs/definitions/index-definition.js';
 import type { Key } from '../../../../src/codecs/keys/key.js';
 import { checkAgainstRows } from '../../../../src/features/consistency/check-against-rows.js';
-import type { TableIndex } from '../../../../src/projections/indexes/table-index.js';
-import type { EntryPosition } from '../../../../src/projections/indexes/tree/leaf-storage.js';
+import type { TableIndex } from '../../../../src/engine/indexes/table-index.js';
+import type { EntryPosition } from '../../../../src/engine/indexes/tree/leaf-storage.js';
 
 interface Entry {
   readonly slot: number;

@@ -6,14 +6,14 @@ import { createStore, table, type StoreOptions } from '../../../../src/entries/i
 import { MemoryLog } from '../../../../src/log/memory/memory-log.js';
 import { RetainedLog } from '../../../../src/log/retained-log.js';
 import { Subscribers } from '../../../../src/log/streams/subscribers.js';
-import { Engine } from '../../../../src/projections/tables/engine.js';
-import { Retention } from '../../../../src/projections/history/retention.js';
-import { IndexHistory } from '../../../../src/projections/indexes/removed-entries/index-history.js';
-import { OrderedTree } from '../../../../src/projections/indexes/tree/ordered-tree.js';
+import { Engine } from '../../../../src/engine/tables/engine.js';
+import { Retention } from '../../../../src/engine/history/retention.js';
+import { IndexHistory } from '../../../../src/engine/indexes/removed-entries/index-history.js';
+import { OrderedTree } from '../../../../src/engine/indexes/tree/ordered-tree.js';
 import { CommitCounts } from '../../../../src/txn/commit/committer.js';
 import { statsOf } from '../../../../src/features/statistics/stats.js';
 import { WriteMetrics } from '../../../../src/features/statistics/write-metrics.js';
-import { TableState } from '../../../../src/projections/tables/table-state.js';
+import { TableState } from '../../../../src/engine/tables/table-state.js';
 
 const tasks = table(t.strict({ id: t.Int, queue: t.string, tags: t.array(t.string) }), {
   primaryKey: 'id',

@@ -9,7 +9,7 @@ import { createStore, openStore, table, valueProjection } from '../../../../src/
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
 import { LoadedState } from '../../../../src/features/snapshots/snapshot-loader.js';
-import { Engine } from '../../../../src/projections/tables/engine.js';
+import { Engine } from '../../../../src/engine/tables/engine.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { accounts, bank, pay } from '../../../support/stores/forked-bank.js';
 

@@ -5,7 +5,7 @@ import * as t from 'io-ts';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { openStore, table } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
-import { OrderedTree } from '../../../../src/projections/indexes/tree/ordered-tree.js';
+import { OrderedTree } from '../../../../src/engine/indexes/tree/ordered-tree.js';
 
 const Task = t.strict({ id: t.string, status: t.string });
 const tables = { tasks: table(Task, { primaryKey: 'id', indexes: { byStatus: ['status'] } }) };

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { createStore, json, table } from '../../../../../src/entries/index.js';
 import { batchFormat } from '../../../../../src/log/format/batch-schema.js';
 import { byteSearch, textOfKey } from '../../../../../src/features/erasure/texts/byte-search.js';
-import { Engine } from '../../../../../src/projections/tables/engine.js';
+import { Engine } from '../../../../../src/engine/tables/engine.js';
 import { currentSchema } from '../../../../../src/codecs/evolution/current-schema.js';
 import { tableDefinitions } from '../../../../../src/core/store-settings.js';
 

@@ -3,8 +3,8 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 
 import { createStore, table } from '../../../../../src/entries/index.js';
 import { serve } from '../../../../../src/entries/server.js';
-import { OrderedTree } from '../../../../../src/projections/indexes/tree/ordered-tree.js';
-import { Engine } from '../../../../../src/projections/tables/engine.js';
+import { OrderedTree } from '../../../../../src/engine/indexes/tree/ordered-tree.js';
+import { Engine } from '../../../../../src/engine/tables/engine.js';
 
 const ROWS = 5000;
 const tickets = table(t.strict({ id: t.number, rank: t.number }), { primaryKey: 'id', indexes: { byRank: ['rank'] } });
