@@ -8,7 +8,7 @@ import { filesIn, root } from './support/repository/repository.js';
 const page = readFileSync(join(root, 'docs/internals/architecture.md'), 'utf8');
 const FEATURES = [...page.matchAll(/^\| `(features\/[\w-]+)`/gm)].map((row) => row[1]!);
 
-const INNER = ['platform', 'codecs', 'log', 'engine', 'txn', 'core', 'query', ...FEATURES, 'store'];
+const INNER = ['platform', 'codecs', 'log', 'engine', 'txn', 'core', 'query', 'projections', ...FEATURES, 'store'];
 
 /** A folder of `src` imports only from itself and those before it. */
 const LAYERS = [

@@ -1,5 +1,5 @@
-export { groupBy, type Grouped, type GroupByOptions } from '../features/derived-tables/folds/group-by.js';
-export { join, type JoinOptions } from '../features/derived-tables/folds/join.js';
+export { groupBy, type Grouped, type GroupByOptions } from '../projections/folds/group-by.js';
+export { join, type JoinOptions } from '../projections/folds/join.js';
 export {
   average,
   count,
@@ -9,15 +9,15 @@ export {
   type Measure,
   type Measured,
   type Measures,
-} from '../features/derived-tables/folds/measures.js';
-export { topN, type Ranked, type TopNOptions } from '../features/derived-tables/folds/top-n.js';
-export { window, type Windowed, type WindowOptions } from '../features/derived-tables/folds/window.js';
-export { ofType, put, remove, scanBy } from '../features/derived-tables/pipelines/operators.js';
-export { pipeline } from '../features/derived-tables/pipelines/pipeline.js';
+} from '../projections/folds/measures.js';
+export { topN, type Ranked, type TopNOptions } from '../projections/folds/top-n.js';
+export { window, type Windowed, type WindowOptions } from '../projections/folds/window.js';
+export { ofType, put, remove, scanBy } from '../projections/pipelines/operators.js';
+export { pipeline } from '../projections/pipelines/pipeline.js';
 export type {
   PipelineInput,
   PipelineOptions,
   RowWrite,
   SavedTable,
   ScannedRow,
-} from '../features/derived-tables/pipelines/pipeline-types.js';
+} from '../projections/pipelines/pipeline-types.js';

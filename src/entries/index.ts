@@ -9,7 +9,7 @@ export type { Shape } from '../codecs/shapes/shape.js';
 export { json } from '../codecs/json/json-codec.js';
 export type { Migrate } from '../codecs/evolution/current-schema.js';
 export type { Codec, TypeOf } from '../codecs/values/codec.js';
-export { event, type EventCodec, type EventOptions } from '../features/events/event.js';
+export { event, type EventCodec, type EventOptions } from '../codecs/definitions/event.js';
 export type {
   CodecEvents as Events,
   DomainEvent,
@@ -84,7 +84,7 @@ export type {
 } from '../features/statistics/stats.js';
 export type { Snapshot, SnapshotOptions } from '../features/snapshots/snapshot.js';
 export type { ReadSnapshotOptions, VerifiedSnapshot } from '../features/snapshots/verified-snapshot.js';
-export { projection, valueProjection } from '../features/derived-tables/definition/projection.js';
+export { projection, valueProjection } from '../projections/definition/projection.js';
 export type {
   DerivedTables,
   Fold,
@@ -99,7 +99,7 @@ export type {
   ValueProjection,
   ValueRow,
   ValueTable,
-} from '../features/derived-tables/definition/projection-types.js';
+} from '../projections/definition/projection-types.js';
 export { openStore } from '../store/open-store.js';
 export { readLog, type ReadLogOptions } from '../store/read-log-batches.js';
 export { openReplica } from '../store/replication/open-replica.js';
@@ -149,7 +149,7 @@ export type {
   Unchanged,
   WritableEventStream,
 } from '../txn/transaction-types.js';
-export type { Parked } from '../features/derived-tables/build/parked-batches.js';
+export type { Parked } from '../projections/build/parked-batches.js';
 export type { Skipped } from '../log/skipped.js';
 export type {
   CheckableStore,
@@ -159,7 +159,7 @@ export type {
   ProjectOptions,
   ReadableStore,
 } from '../store/types/readable-store.js';
-export type { Rebuilding, RebuildOptions, Rebuilt } from '../features/derived-tables/rebuild-types.js';
+export type { Rebuilding, RebuildOptions, Rebuilt } from '../projections/rebuild-types.js';
 export type { Delivery, StoreEffects } from '../features/effects/control-types.js';
 export type { EffectStats } from '../features/effects/outbox-reader.js';
 export type { FirstState, ReadOptions, Step, StepsRange } from '../features/past-states/past-types.js';
@@ -173,7 +173,7 @@ export type {
   ReplayWarning,
   ResolveConflict,
 } from '../features/merge/merge-types.js';
-export type { PersonalFields } from '../features/events/personal-fields.js';
+export type { PersonalFields } from '../codecs/definitions/personal-fields.js';
 export type {
   EraseOptions,
   ErasedRow,

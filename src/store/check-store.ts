@@ -1,7 +1,7 @@
 import { equalPlain } from '../codecs/values/equality.js';
 import { checkEngine } from '../features/consistency/check-engine.js';
 import { streamIndexOf } from '../features/events/stream-index.js';
-import { checkProjection, skippedProjection } from '../features/derived-tables/check-projection.js';
+import { checkProjection, skippedProjection } from '../projections/check-projection.js';
 import { forgottenStreams } from '../log/forgotten-streams.js';
 import { skippedField, type Skipped } from '../log/skipped.js';
 import { assert } from '../platform/assert.js';

@@ -8,7 +8,7 @@ import type { StoreWriter } from '../core/store-writer.js';
 import { LoggedStore, type LoggedStoreParts } from './logged-store.js';
 import type { FullParts } from './full-parts.js';
 import { followStore } from './projected/follow-store.js';
-import type { OlderBatches } from '../features/derived-tables/refolded-batches.js';
+import type { OlderBatches } from '../projections/refolded-batches.js';
 import { StoreReader } from './store-reader.js';
 import type { DurableStore, Store, SyncStore } from './types/writable-store.js';
 import { WritableStore } from './writable-store.js';

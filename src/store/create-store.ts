@@ -1,12 +1,12 @@
 import type { Events, NoEvents } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
-import type { Projection, TablesOf } from '../features/derived-tables/definition/projection-types.js';
+import type { Projection, TablesOf } from '../projections/definition/projection-types.js';
 import { MemoryWriter } from './writers/memory-writer.js';
 import { memoryStore } from './compose-store.js';
 import { MachineSetup } from '../features/state-machines/machine-setup.js';
 import { createMemoryParts } from './memory-parts.js';
 import { checkStoredReferences } from '../features/references/check-stored-references.js';
-import { ProjectionRebuilder } from '../features/derived-tables/projection-rebuilder.js';
+import { ProjectionRebuilder } from '../projections/projection-rebuilder.js';
 import { resolveStoreOptions } from './full-settings.js';
 import { checkRelease } from './planning/check-release.js';
 import { pendingUpgrades } from '../features/upgrades/pending-upgrades.js';

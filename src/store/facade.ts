@@ -1,6 +1,6 @@
 // What the outer folders use of the full store and its features.
 export type { AsyncTransaction, AsyncTransactOptions } from '../features/async-transactions/async-types.js';
-export type { Projection, TablesOf } from '../features/derived-tables/definition/projection-types.js';
+export type { Projection, TablesOf } from '../projections/definition/projection-types.js';
 export type { EffectContext } from '../features/effects/effect-types.js';
 export {
   decideOn,
@@ -11,9 +11,9 @@ export {
   type Decider,
   type FactOf,
 } from '../features/events/decider.js';
-export { isCodecEvent } from '../features/events/event.js';
+export { isCodecEvent } from '../codecs/definitions/event.js';
 export type { OldEvents } from '../features/events/old-events.js';
-export type { PersonalFields } from '../features/events/personal-fields.js';
+export type { PersonalFields } from '../codecs/definitions/personal-fields.js';
 export type { MergePreview } from '../features/merge/merge-types.js';
 export type { PastWork } from '../features/past-states/read-at.js';
 export { nextBoundary } from '../features/past-states/timeline/intervals.js';

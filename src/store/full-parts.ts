@@ -10,10 +10,10 @@ import { addEvents, type EventParts } from '../features/events/events-feature.js
 import { StreamIndex } from '../features/events/stream-index.js';
 import { addExpiry, type ExpiryParts } from '../features/expiry/expiry-feature.js';
 import { addMemoryBudget } from '../features/memory-budget/memory-budget-feature.js';
-import { addPastStates } from '../features/past-states/past-states-feature.js';
+import { addPastStates, type PastStateParts } from '../features/past-states/past-states-feature.js';
 import { SlicedRead } from '../features/past-states/sliced-read.js';
-import type { ProjectionGaps } from '../features/derived-tables/build/projection-gaps.js';
-import { addProjections, type ProjectionParts } from '../features/derived-tables/projections-feature.js';
+import type { ProjectionGaps } from '../projections/build/projection-gaps.js';
+import { addProjections, type ProjectionParts } from '../projections/projections-feature.js';
 import { addQuotas } from '../features/quotas/quotas-feature.js';
 import { addRecording } from '../features/recorded-commands/recording-feature.js';
 import { addReferences } from '../features/references/references-feature.js';
@@ -29,7 +29,7 @@ import type { Committer } from '../txn/commit/committer.js';
 import type { FullSettings } from './full-settings.js';
 import { addImporting } from '../features/importing/importing.js';
 import { addTimers, type TimerParts } from '../features/timers/timers-feature.js';
-import { warnOfStaleDiff, withoutStaleChanges } from '../features/derived-tables/stale-history.js';
+import { warnOfStaleDiff, withoutStaleChanges } from '../projections/stale-history.js';
 import { checkSingleRow, migratedDiff } from '../features/past-states/migrated-changes.js';
 
 export interface FullPartsInit extends Pick<StorePartsInit, 'engine' | 'retained'> {
@@ -92,7 +92,7 @@ export function createFullParts(init: FullPartsInit): FullParts {
   });
 }
 
-function pastChecksOf(parts: ProjectionParts): PastChecks {
+function pastChecksOf(parts: PastStateParts & ProjectionParts): PastChecks {
   return {
     *history(row, range, changes, pacer) {
       yield* checkSingleRow(parts, row, range.from, changes, pacer);

@@ -12,7 +12,7 @@ import {
 } from '../features/encoding/encoding-feature.js';
 import { environmentSettings, type EnvironmentSettings } from '../features/effects/environment.js';
 import { erasureSettings, type ErasureSettings } from '../features/erasure/erasure-parts.js';
-import { eventDefinitionsOf } from '../features/events/event.js';
+import { eventDefinitionsOf } from '../codecs/definitions/event.js';
 import type { EventSettings } from '../features/events/events-feature.js';
 import { streamPrefixesOf, withStreamTables } from '../features/events/stream-state/stream-tables.js';
 import { checkExpiringTables, expiringNames } from '../features/expiry/check-expiring-tables.js';
@@ -20,8 +20,8 @@ import { expirySettings, type ExpirySettings } from '../features/expiry/expiry-f
 import { withExpiryIndex } from '../features/expiry/expiry-index.js';
 import type { BudgetSettings } from '../features/memory-budget/store-window.js';
 import { historySettings } from '../features/past-states/past-states-feature.js';
-import { resolveProjections } from '../features/derived-tables/definition/projection-dependencies.js';
-import { purityCheckInterval, type ProjectionSettings } from '../features/derived-tables/projections-feature.js';
+import { resolveProjections } from '../projections/definition/projection-dependencies.js';
+import { purityCheckInterval, type ProjectionSettings } from '../projections/projections-feature.js';
 import { quotaSettings, type QuotaSettings } from '../features/quotas/quotas-feature.js';
 import { withMeasuredRows } from '../features/quotas/quotas.js';
 import { TableLinker } from '../features/references/link-table.js';

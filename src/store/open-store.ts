@@ -13,7 +13,7 @@ import { SyncWriter } from './writers/sync-writer.js';
 import { recordRetention } from './archive/recorded-retention.js';
 import { checkPlan, openLog, settingsWith } from './open-log.js';
 import { readOnlyStore, durableStore } from './compose-store.js';
-import type { Projection, TablesOf } from '../features/derived-tables/definition/projection-types.js';
+import type { Projection, TablesOf } from '../projections/definition/projection-types.js';
 import { followLog } from './replication/log-follower.js';
 import { restrictViews, withLoadedTables } from './replication/restricted-reads.js';
 import { initializeLog } from './recovery/initialize-log.js';

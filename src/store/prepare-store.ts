@@ -3,7 +3,7 @@ import { recordRelease } from '../features/encoding/log-history.js';
 import { StoredMetadata } from '../features/encoding/stored-metadata.js';
 import { nameLog } from '../features/effects/environment.js';
 import { AppendedLog } from '../features/erasure/storage/erasure-log.js';
-import { ProjectionRebuilder } from '../features/derived-tables/projection-rebuilder.js';
+import { ProjectionRebuilder } from '../projections/projection-rebuilder.js';
 import { checkReferencesInSlices } from '../features/references/check-stored-references.js';
 import { LateWrites } from '../features/upgrades/late-writes.js';
 import { runUpgrades } from '../features/upgrades/run-upgrades.js';

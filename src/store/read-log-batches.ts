@@ -7,7 +7,7 @@ import { timeOfBound } from '../log/position.js';
 import { onAbort, type Abort } from '../platform/async/abort.js';
 import { invalidDefinition as invalid } from '../platform/errors.js';
 import { platform } from '../platform/platform.js';
-import type { Projection, TablesOf } from '../features/derived-tables/definition/projection-types.js';
+import type { Projection, TablesOf } from '../projections/definition/projection-types.js';
 import { limitOrDefault } from '../core/store-settings.js';
 import { checkPlan, settingsWith } from './open-log.js';
 import { reopenErasedLog } from './replication/reopen-erased-log.js';

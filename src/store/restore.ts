@@ -17,13 +17,13 @@ import { FOREIGN_ERASURE } from '../features/erasure/targets/erasure-plan.js';
 import { warnOfUndoneErasure } from '../features/erasure/restored-values.js';
 import { warnOfDroppedData } from '../features/state-machines/dropped-data.js';
 import { missingUpgrades, refuseMissingUpgrades } from '../features/upgrades/pending-upgrades.js';
-import { rebuildOutdated } from '../features/derived-tables/build/offline-build.js';
+import { rebuildOutdated } from '../projections/build/offline-build.js';
 import type { FullParts } from './full-parts.js';
 import type { RestoreOptions } from './types/options.js';
 import { streamPrefixesIn, withoutUnknownProjections } from '../txn/metadata/reserved-sequences.js';
-import { DependencyRecord } from '../features/derived-tables/build/dependency-record.js';
-import { refuseOutdated } from '../features/derived-tables/build/projection-versions.js';
-import { adoptProjections } from '../features/derived-tables/build/stored-projections.js';
+import { DependencyRecord } from '../projections/build/dependency-record.js';
+import { refuseOutdated } from '../projections/build/projection-versions.js';
+import { adoptProjections } from '../projections/build/stored-projections.js';
 import { approximateBytes } from '../features/encoding/stored-batches.js';
 
 /** By log, the position that its last restored snapshot had in the original log. */

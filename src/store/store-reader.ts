@@ -8,7 +8,7 @@ import { environmentMismatch } from '../features/effects/environment.js';
 import type { AnyConsumeOptions } from '../features/consumers/consumers.js';
 import { openStream, scanStream } from '../features/events/stream-methods.js';
 import type { FirstState, ReadOptions, Step, StepsRange } from '../features/past-states/past-types.js';
-import type { Projection } from '../features/derived-tables/definition/projection-types.js';
+import type { Projection } from '../projections/definition/projection-types.js';
 import { readStateHash } from '../features/state-hashes/read-state-hash.js';
 import type { EventStream } from '../log/event-stream-types.js';
 import { OffsetWaiters } from '../log/streams/offset-waiters.js';

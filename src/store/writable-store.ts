@@ -3,7 +3,7 @@ import type { Table, Tables } from '../codecs/definitions/table-types.js';
 import { copyGraph } from '../codecs/values/copy-graph.js';
 import type { AsyncBody } from '../features/async-transactions/async-types.js';
 import type { ErasureReceipt } from '../features/erasure/erasure-types.js';
-import type { Projection } from '../features/derived-tables/definition/projection-types.js';
+import type { Projection } from '../projections/definition/projection-types.js';
 import type { UndoMethod, UndoRange } from '../features/undo/undo-types.js';
 import { mergeFork } from '../features/merge/merge-fork.js';
 import { undo } from '../features/undo/undo.js';
@@ -21,7 +21,7 @@ import { confirmEnvironment } from '../features/effects/environment.js';
 import { oldEventsOf, type OldEvents } from '../features/events/old-events.js';
 import { WRITTEN_BATCHES, type WrittenBatches } from '../features/undo/actor-stacks.js';
 import { LoggedCommandStacks, type CommandNames, type CommandStacks } from '../features/undo/command-stacks.js';
-import { ProjectionRebuilder } from '../features/derived-tables/projection-rebuilder.js';
+import { ProjectionRebuilder } from '../projections/projection-rebuilder.js';
 import { eraseRow } from '../features/erasure/erase-row.js';
 import { refusedError } from '../features/erasure/storage/erasure-log.js';
 import type { Appended, Body, DryRun } from '../txn/transaction-types.js';
@@ -32,7 +32,7 @@ import { SchemaChanges, type AddIndexOptions } from '../features/schema-changes/
 import { insertStoredRows, storedRows } from '../features/schema-changes/stored-rows.js';
 import type { StoreEffects } from '../features/effects/control-types.js';
 import type { RestoreOptions } from './types/options.js';
-import type { RebuildOptions, Rebuilt } from '../features/derived-tables/rebuild-types.js';
+import type { RebuildOptions, Rebuilt } from '../projections/rebuild-types.js';
 import type { AnyStore } from './types/writable-store.js';
 import type { FullWriter } from './writers/full-writer.js';
 import {

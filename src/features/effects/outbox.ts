@@ -1,5 +1,5 @@
 import { getOrInsert } from '../../platform/collections/maps.js';
-import type { EventDefinition } from '../events/event.js';
+import type { EventDefinition } from '../../codecs/definitions/event.js';
 import type { AnyBatch, AnyChange, AnyEvent } from '../../log/batch.js';
 import { isCopiedLog, isSameLog } from '../../log/lineage.js';
 import { platform } from '../../platform/platform.js';

@@ -4,18 +4,20 @@ import { tablesOf } from '../../engine/views/read-set.js';
 import type { StoreParts } from '../../core/store-parts.js';
 import { erasureConflict } from '../../txn/metadata/erases.js';
 import type { ExpiryParts } from '../expiry/expiry-feature.js';
-import type { ProjectionParts } from '../derived-tables/projections-feature.js';
+import type { ProjectionParts } from '../../projections/projections-feature.js';
 import type { QuotaParts } from '../quotas/quotas-feature.js';
 import type { ReferenceParts } from '../references/references-feature.js';
 import type { StoreErasure } from './targets/erasure-plan.js';
-import { personalRules, type PersonalRule } from '../events/personal-fields.js';
+import { personalRules, type PersonalRule } from '../../codecs/definitions/personal-fields.js';
+import type { PastStateParts } from '../past-states/past-states-feature.js';
 
 export interface ErasureSettings {
   /** Empty if the program says that nothing in `meta` is personal. */
   readonly personalMeta: readonly PersonalRule[] | undefined;
 }
 
-export type ErasureParts = ProjectionParts &
+export type ErasureParts = PastStateParts &
+  ProjectionParts &
   ReferenceParts &
   QuotaParts &
   ExpiryParts & {

@@ -1,6 +1,6 @@
 import type { AnyBatch } from '../../log/batch.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
-import type { ProjectionDefinition } from '../derived-tables/definition/projection.js';
+import type { ProjectionDefinition } from '../../projections/definition/projection.js';
 import type { ErasureDoubt } from './erasure-types.js';
 import { rowId } from './targets/erasure-plan.js';
 

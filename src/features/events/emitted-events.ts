@@ -15,7 +15,7 @@ import { checkStack, isStackFull } from '../../platform/runtime/stack-guard.js';
 import type { Committer } from '../../txn/commit/committer.js';
 import { batchTooLarge, type WriteContext } from '../../txn/writes/write-context.js';
 import { LoggedStream, streamEvent } from './event-stream.js';
-import type { EventDefinition } from './event.js';
+import type { EventDefinition } from '../../codecs/definitions/event.js';
 import type { PendingEvents } from './pending-events.js';
 
 /** The event types of a store, by name. */

@@ -9,7 +9,7 @@ import { shapeToJson } from '../../codecs/shapes/shape-json.js';
 import type { FieldShape, RecordShape, Shape } from '../../codecs/shapes/shape.js';
 import type { Codec } from '../../codecs/values/codec.js';
 import { groupBy } from '../../platform/collections/maps.js';
-import { event } from './event.js';
+import { event } from '../../codecs/definitions/event.js';
 import type { CodecEvents } from '../../codecs/definitions/event-types.js';
 import { plainTable } from '../../codecs/definitions/table.js';
 import type { Table, Tables } from '../../codecs/definitions/table-types.js';

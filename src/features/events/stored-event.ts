@@ -1,4 +1,4 @@
-import type { EventDefinition } from './event.js';
+import type { EventDefinition } from '../../codecs/definitions/event.js';
 import { nameOfId } from '../../codecs/schema-history/schema-history.js';
 import { cloneData, setOwn } from '../../codecs/values/plain-data.js';
 import { TraversalLimits } from '../../codecs/values/traversal-limits.js';

@@ -7,13 +7,14 @@ import { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import { settled, type Steps } from '../../platform/async/steps.js';
 import { definitionsOf, type EngineDefinitions } from '../../engine/tables/engine-definitions.js';
-import { copyRowsInSteps, LoadedState, type EncodedState } from '../snapshots/snapshot-loader.js';
+import { LoadedState, type EncodedState } from '../snapshots/snapshot-loader.js';
 import type { Engine } from '../../engine/tables/engine.js';
 import { rebuildsIn } from '../../txn/metadata/reserved-sequences.js';
 import { Checkpoint } from './checkpoints.js';
 import { LoadedRows } from './loaded-rows.js';
 import type { ReplayedRange } from './replayed-range.js';
 import type { Retention } from '../../engine/history/retention.js';
+import { copyRowsInSteps } from '../../engine/tables/copy-rows.js';
 
 export interface StateSourceParts {
   readonly engine: Engine;

@@ -4,7 +4,7 @@ import type { Shape } from '../../codecs/shapes/shape.js';
 import { copyPlain, setOwn, sizeOf } from '../../codecs/values/plain-data.js';
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import type { User } from '../sessions/caller.js';
-import { personalRules, type PersonalRule } from '../events/personal-fields.js';
+import { personalRules, type PersonalRule } from '../../codecs/definitions/personal-fields.js';
 import { checkPath, deletePath, omittedPaths, type FieldPath } from './omitted-fields.js';
 import { hasFreeOrder, propertyOrder } from './property-order.js';
 import type { RecordSettings } from './record-options.js';

@@ -1,5 +1,5 @@
 import type { TableDefinition } from '../../codecs/definitions/table.js';
-import { checkRuleTable } from '../events/personal-fields.js';
+import { checkRuleTable } from '../../codecs/definitions/personal-fields.js';
 import { CommandRecorder, type RecorderCommand } from './command-recorder.js';
 import { recordSettings } from './record-options.js';
 

@@ -1,6 +1,6 @@
 import { isPlainObject } from '../../codecs/values/plain-data.js';
 import { invalidDefinition as invalid, refuseUnknownOptions, show } from '../../platform/errors.js';
-import { personalRules, type PersonalRule } from '../events/personal-fields.js';
+import { personalRules, type PersonalRule } from '../../codecs/definitions/personal-fields.js';
 
 export interface RecordSettings {
   readonly userFields: readonly string[];

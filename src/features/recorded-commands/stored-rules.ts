@@ -1,6 +1,6 @@
 import { copyPlain, isPlainObject } from '../../codecs/values/plain-data.js';
 import type { User } from '../sessions/caller.js';
-import type { PersonalRule } from '../events/personal-fields.js';
+import type { PersonalRule } from '../../codecs/definitions/personal-fields.js';
 import type { StoredRule } from './stored-record.js';
 
 /** Finds out whom data are about. @throws what a function in `key` throws */

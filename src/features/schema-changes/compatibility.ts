@@ -1,5 +1,5 @@
 import { tableDefinitions } from '../../core/store-settings.js';
-import { eventDefinitionsOf } from '../events/event.js';
+import { eventDefinitionsOf } from '../../codecs/definitions/event.js';
 import type { Events } from '../../codecs/definitions/event-types.js';
 import { currentSchema, type Migrate, type CurrentSchema } from '../../codecs/evolution/current-schema.js';
 import { toMemoirError } from '../../codecs/bytes/value-error.js';

@@ -12,7 +12,7 @@ import type { TableState } from '../../engine/tables/table-state.js';
 import { checkExpiringTables, expiringNames } from '../expiry/check-expiring-tables.js';
 import type { ExpiryParts } from '../expiry/expiry-feature.js';
 import { expiryIndexName, withExpiryIndex } from '../expiry/expiry-index.js';
-import type { ProjectionParts } from '../derived-tables/projections-feature.js';
+import type { ProjectionParts } from '../../projections/projections-feature.js';
 import type { QuotaParts } from '../quotas/quotas-feature.js';
 import { withMeasuredRows } from '../quotas/quotas.js';
 import { checkAddedRows } from '../references/check-added-rows.js';

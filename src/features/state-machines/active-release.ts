@@ -11,7 +11,7 @@ import type { Codec } from '../../codecs/values/codec.js';
 import { SETTING_PREFIX } from '../../log/format/snapshot-layout.js';
 import type { EffectParts } from '../effects/effects-feature.js';
 import type { EventParts } from '../events/events-feature.js';
-import type { ProjectionSettings } from '../derived-tables/projections-feature.js';
+import type { ProjectionSettings } from '../../projections/projections-feature.js';
 import type { ReferenceSettings } from '../references/references-feature.js';
 
 /** A digest for each definition of a release, by names such as `table.tasks` and `command.add`. */

@@ -2,7 +2,7 @@ import type { AnyBatch } from '../../log/batch.js';
 import type { Marker } from '../../log/streams/cursor.js';
 import { show } from '../../platform/errors.js';
 import type { ConsumerRegistry, ConsumerRequest } from '../consumers/consumer-registry.js';
-import type { ProjectionParts } from '../derived-tables/projections-feature.js';
+import type { ProjectionParts } from '../../projections/projections-feature.js';
 import { emptyCheckpoint, inLineage, readCheckpoint, writeCheckpoint } from './checkpoint.js';
 import { Selection } from './selection.js';
 

@@ -17,11 +17,11 @@ import { getOrInsert } from '../../platform/collections/maps.js';
 import { platform } from '../../platform/platform.js';
 import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import { CORRECTION_SEQUENCE } from '../../txn/metadata/reserved-sequences.js';
-import { DependencyRecord } from '../derived-tables/build/dependency-record.js';
-import { derivedTablesOf, rebuiltBy, withReaders } from '../derived-tables/build/projection-versions.js';
-import { codeOf } from '../derived-tables/definition/fold-indexes.js';
-import type { ProjectionDefinition } from '../derived-tables/definition/projection.js';
-import type { ProjectionParts } from '../derived-tables/projections-feature.js';
+import { DependencyRecord } from '../../projections/build/dependency-record.js';
+import { derivedTablesOf, rebuiltBy, withReaders } from '../../projections/build/projection-versions.js';
+import { codeOf } from '../../projections/definition/fold-indexes.js';
+import type { ProjectionDefinition } from '../../projections/definition/projection.js';
+import type { ProjectionParts } from '../../projections/projections-feature.js';
 
 /** The public methods of a store that `isInHistory` needs. */
 export interface History {

@@ -9,7 +9,7 @@ import { HangWatch } from '../../platform/scheduling/hang-watch.js';
 import { TimeSlice } from '../../platform/scheduling/time-slices.js';
 import type { Erasures } from '../../log/erasures.js';
 import type { ConsumerTerm } from '../consumers/consumer-registry.js';
-import type { ProjectionParts } from '../derived-tables/projections-feature.js';
+import type { ProjectionParts } from '../../projections/projections-feature.js';
 import { approximateBytes } from '../encoding/stored-batches.js';
 import type { EnvironmentSettings } from '../effects/environment.js';
 import type { ReferenceSettings } from '../references/references-feature.js';
@@ -19,11 +19,13 @@ import { firstStale } from './copy-validity.js';
 import type { Reports } from './subscription-reports.js';
 import type { SubscriptionSettings } from './subscription-settings.js';
 import type { AnyMessage, Extra } from './subscription-types.js';
+import type { PastStateParts } from '../past-states/past-states-feature.js';
 
-export type SubscriptionParts = ProjectionParts & {
-  readonly erasures: Erasures;
-  readonly settings: EnvironmentSettings & ReferenceSettings;
-};
+export type SubscriptionParts = PastStateParts &
+  ProjectionParts & {
+    readonly erasures: Erasures;
+    readonly settings: EnvironmentSettings & ReferenceSettings;
+  };
 
 export interface EmitterParts {
   readonly parts: SubscriptionParts;

@@ -8,7 +8,7 @@ import { isFiltered, selectsChanges } from '../../log/streams/change-filter.js';
 import type { AnyStreamOptions } from '../../log/streams/streams.js';
 import { refusePromise } from '../../platform/async/promises.js';
 import { MemoirError, show } from '../../platform/errors.js';
-import type { ProjectionParts } from '../derived-tables/projections-feature.js';
+import type { ProjectionParts } from '../../projections/projections-feature.js';
 import { tableVersions } from './copy-validity.js';
 
 const LOAD_ADVICE = 'Feed a copy from `changes({ name, initial: true })`, which loads the rows again';

@@ -5,7 +5,7 @@ import { STREAM_OPTIONS, type AnyStreamOptions } from '../../log/streams/streams
 import { assert } from '../../platform/assert.js';
 import { checkFlag, checkOptions, MemoirError, show } from '../../platform/errors.js';
 import { checkConsumerName, holdLimitOf, type HoldLimit } from '../consumers/consumer-registry.js';
-import type { ProjectionParts } from '../derived-tables/projections-feature.js';
+import type { ProjectionParts } from '../../projections/projections-feature.js';
 import { Selection } from './selection.js';
 import type { AnySubscriptionOptions } from './subscription-types.js';
 

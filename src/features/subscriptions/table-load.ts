@@ -3,7 +3,7 @@ import type { HistoryStamp } from '../../log/history-stamp.js';
 import { platform } from '../../platform/platform.js';
 import type { PinnedView } from '../../engine/views/view.js';
 import { changeOf } from '../../txn/writes/row-change.js';
-import type { ProjectionParts } from '../derived-tables/projections-feature.js';
+import type { ProjectionParts } from '../../projections/projections-feature.js';
 import { tablesOutdatedBy } from './copy-validity.js';
 import type { Selection } from './selection.js';
 

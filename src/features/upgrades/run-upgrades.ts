@@ -2,7 +2,7 @@ import type { ReadableLog } from '../../log/byte-log.js';
 import { prepareForWrites } from '../../core/store-parts.js';
 import type { VerifiedSnapshotFile } from '../snapshots/verified-snapshot.js';
 import { UPGRADES_BASE } from '../../txn/metadata/reserved-sequences.js';
-import { ProjectionRebuilder } from '../derived-tables/projection-rebuilder.js';
+import { ProjectionRebuilder } from '../../projections/projection-rebuilder.js';
 import type { StoreWriter } from '../../core/store-writer.js';
 import { loadOldState, readOldState, type OldView } from './old-state.js';
 import { pendingUpgrades } from './pending-upgrades.js';

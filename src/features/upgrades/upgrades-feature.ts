@@ -4,10 +4,11 @@ import { UPGRADED, upgradeSequence } from '../../txn/metadata/reserved-sequences
 import { upgradedTableSequence, upgradeReleaseSequence } from '../../txn/metadata/upgrade-sequences.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { ExpiryParts } from '../expiry/expiry-feature.js';
-import type { ProjectionParts } from '../derived-tables/projections-feature.js';
+import type { ProjectionParts } from '../../projections/projections-feature.js';
 import type { ReferenceParts } from '../references/references-feature.js';
 import type { ReleaseOrderSettings } from '../release-order/release-order-feature.js';
 import type { UpgradeDefinition } from './upgrade.js';
+import type { PastStateParts } from '../past-states/past-states-feature.js';
 
 export interface UpgradeSettings extends Pick<ReleaseOrderSettings, 'releaseOrder'> {
   readonly upgrades: readonly UpgradeDefinition[];
@@ -16,7 +17,7 @@ export interface UpgradeSettings extends Pick<ReleaseOrderSettings, 'releaseOrde
 }
 
 type Needed = StoreParts & { readonly settings: UpgradeSettings };
-export type UpgradeParts = ProjectionParts & ReferenceParts & ExpiryParts & Needed;
+export type UpgradeParts = PastStateParts & ProjectionParts & ReferenceParts & ExpiryParts & Needed;
 
 /** A new store has nothing to upgrade, so its first batch records the upgrades as done. */
 export function addUpgrades({ transactions, settings: { upgrades, releases } }: Needed): void {

@@ -1,9 +1,9 @@
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { tableLabel } from '../../codecs/values/state-hash.js';
-import { adoptProjections } from '../../features/derived-tables/build/stored-projections.js';
+import { adoptProjections } from '../../projections/build/stored-projections.js';
 import { paced } from '../../features/past-states/state-sources.js';
 import { checkUniqueKeys, type ReplacementState } from '../../features/snapshots/read-state.js';
-import { copyRowsInSteps, LoadedState } from '../../features/snapshots/snapshot-loader.js';
+import { LoadedState } from '../../features/snapshots/snapshot-loader.js';
 import { verifySnapshot, type VerifiedSnapshotFile } from '../../features/snapshots/verified-snapshot.js';
 import { hashRows } from '../../features/state-hashes/rows-hash.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
@@ -16,6 +16,7 @@ import { Engine } from '../../engine/tables/engine.js';
 import type { FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
 import { snapshotOf, type WholeState } from './whole-state.js';
+import { copyRowsInSteps } from '../../engine/tables/copy-rows.js';
 
 /** The first state of a fork with the definitions of its parent. Both have the same row objects. */
 export function* sharedState(state: WholeState, settings: FullSettings, pacer: Pacer): Steps<ReplacementState> {

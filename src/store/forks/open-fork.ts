@@ -1,4 +1,4 @@
-import { ProjectionRebuilder } from '../../features/derived-tables/projection-rebuilder.js';
+import { ProjectionRebuilder } from '../../projections/projection-rebuilder.js';
 import { startEffects } from '../../features/effects/start-effects.js';
 import { FORK_LINK, type ForkLink } from '../../features/merge/fork-link.js';
 import { readAbortedError, SlicedRead } from '../../features/past-states/sliced-read.js';
@@ -29,8 +29,8 @@ import { ParentArchive } from './parent-archive.js';
 import { checkRepeatedUpgrades } from './repeated-upgrades.js';
 import { wholeStateAt } from './whole-state.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
-import { refuseOutdated } from '../../features/derived-tables/build/projection-versions.js';
-import { canBuild } from '../../features/derived-tables/new-build.js';
+import { refuseOutdated } from '../../projections/build/projection-versions.js';
+import { canBuild } from '../../projections/new-build.js';
 
 /** Implements `fork`. */
 export async function openFork(parent: FullParts, options: ForkOptions): Promise<ForkStore> {

@@ -5,7 +5,6 @@ import { snapshotLayoutFor } from '../../features/encoding/encoding-feature.js';
 import type { MetadataContent } from '../../features/encoding/stored-metadata.js';
 import { isUnreadable, paced } from '../../features/past-states/state-sources.js';
 import { readState } from '../../features/snapshots/read-state.js';
-import { copyRowsInSteps } from '../../features/snapshots/snapshot-loader.js';
 import { Snapshot } from '../../features/snapshots/snapshot.js';
 import type { ReadableLog } from '../../log/byte-log.js';
 import { MemoirError } from '../../platform/errors.js';
@@ -23,6 +22,7 @@ import { LogArchive } from '../archive/log-archive.js';
 import type { FullParts } from '../full-parts.js';
 import { canTakeBack, reachOf } from './near-past.js';
 import { metadataAt } from './past-metadata.js';
+import { copyRowsInSteps } from '../../engine/tables/copy-rows.js';
 
 /** The rows and the metadata of a store at one offset. */
 export interface WholeState extends MetadataContent {

@@ -2,7 +2,7 @@ import type { Events } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import { json } from '../../codecs/json/json-codec.js';
 import { NamedConsumers } from '../../features/consumers/named-consumers.js';
-import { ProjectionRebuilder } from '../../features/derived-tables/projection-rebuilder.js';
+import { ProjectionRebuilder } from '../../projections/projection-rebuilder.js';
 import { loadHistory, recordRelease, snapshotSchema } from '../../features/encoding/log-history.js';
 import { StoredMetadata } from '../../features/encoding/stored-metadata.js';
 import { dropSnapshotsAfterHead } from '../../features/snapshots/newest-snapshot.js';

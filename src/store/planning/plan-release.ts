@@ -5,7 +5,7 @@ import { isRowMisfit, type RowMisfit } from '../../codecs/evolution/row-converte
 import { loadHistory, newestStoredSchema } from '../../features/encoding/log-history.js';
 import { entryDecoder, logReadOptions } from '../../features/encoding/stored-batches.js';
 import { forEachInSlices } from '../../features/erasure/storage/history.js';
-import type { Projection } from '../../features/derived-tables/definition/projection-types.js';
+import type { Projection } from '../../projections/definition/projection-types.js';
 import { codecChanges } from '../../features/schema-changes/codec-changes.js';
 import { constraintChanges } from '../../features/schema-changes/constraint-changes.js';
 import { effectChanges } from '../../features/schema-changes/effect-changes.js';

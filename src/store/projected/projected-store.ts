@@ -10,20 +10,19 @@ import { compactedError, inFutureError, notKeptError, offsetOf, type Position } 
 import { storeFailedError } from '../../log/streams/store-failure.js';
 import type { Skipped } from '../../log/skipped.js';
 import { hashRows } from '../../features/state-hashes/rows-hash.js';
-import { copyRows } from '../../features/snapshots/snapshot-loader.js';
 import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import { Engine } from '../../engine/tables/engine.js';
-import { checkReplacement } from '../../features/derived-tables/definition/projection-dependencies.js';
-import type { ProjectionDefinition } from '../../features/derived-tables/definition/projection.js';
+import { checkReplacement } from '../../projections/definition/projection-dependencies.js';
+import type { ProjectionDefinition } from '../../projections/definition/projection.js';
 import { platform } from '../../platform/platform.js';
 import { SerialQueue } from '../../platform/async/serial-queue.js';
 import { FollowerErasures, type Correction } from '../../features/erasure/refolding/follower-erasure.js';
 import type { FullParts } from '../full-parts.js';
 import { replaceState } from '../restore.js';
-import { refoldedBatches, type OlderBatches } from '../../features/derived-tables/refolded-batches.js';
+import { refoldedBatches, type OlderBatches } from '../../projections/refolded-batches.js';
 import { CHECK_PROJECTIONS, StoreReader } from '../store-reader.js';
 import type { ProjectedStore, ProjectOptions } from '../types/readable-store.js';
-import { checkProjection, skippedProjection } from '../../features/derived-tables/check-projection.js';
+import { checkProjection, skippedProjection } from '../../projections/check-projection.js';
 import {
   discard,
   projectionMetadata,
@@ -34,13 +33,14 @@ import {
   type StartState,
 } from './projection-start.js';
 import { Restart } from './restart.js';
-import { buildAborted } from '../../features/derived-tables/build/online-build.js';
-import { withParked, type Parked } from '../../features/derived-tables/build/parked-batches.js';
-import { retry, foldError } from '../../features/derived-tables/build/fold-retry.js';
-import { StandaloneProjection } from '../../features/derived-tables/build/standalone-projection.js';
+import { buildAborted } from '../../projections/build/online-build.js';
+import { withParked, type Parked } from '../../projections/build/parked-batches.js';
+import { retry, foldError } from '../../projections/build/fold-retry.js';
+import { StandaloneProjection } from '../../projections/build/standalone-projection.js';
 import { approximateBytes } from '../../features/encoding/stored-batches.js';
 import { parkedSequences } from '../../txn/metadata/reserved-sequences.js';
 import { withoutRecording } from '../../log/command-record.js';
+import { copyRows } from '../../engine/tables/copy-rows.js';
 
 /** Starts a projection of the store with these parts. */
 type Follow = (

@@ -1,12 +1,12 @@
 import type { StateHash } from '../../codecs/values/state-hash.js';
 import type { MetadataStart } from '../../features/encoding/stored-metadata.js';
 import { UnknownTables } from '../../log/format/unknown-tables.js';
-import { DependencyRecord, type DependencySources } from '../../features/derived-tables/build/dependency-record.js';
-import type { RetryPolicy } from '../../features/derived-tables/build/fold-retry.js';
-import type { Parked } from '../../features/derived-tables/build/parked-batches.js';
-import type { StandaloneProjection } from '../../features/derived-tables/build/standalone-projection.js';
-import type { ProjectionDefinition } from '../../features/derived-tables/definition/projection.js';
-import type { OlderBatches } from '../../features/derived-tables/refolded-batches.js';
+import { DependencyRecord, type DependencySources } from '../../projections/build/dependency-record.js';
+import type { RetryPolicy } from '../../projections/build/fold-retry.js';
+import type { Parked } from '../../projections/build/parked-batches.js';
+import type { StandaloneProjection } from '../../projections/build/standalone-projection.js';
+import type { ProjectionDefinition } from '../../projections/definition/projection.js';
+import type { OlderBatches } from '../../projections/refolded-batches.js';
 import type { Committer } from '../../txn/commit/committer.js';
 import { parkedSequences, versionSequence } from '../../txn/metadata/reserved-sequences.js';
 import type { FullParts } from '../full-parts.js';

@@ -1,5 +1,5 @@
 import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
-import type { WrittenBatch } from '../../features/derived-tables/changed-folds.js';
+import type { WrittenBatch } from '../../projections/changed-folds.js';
 import { approximateBytes } from '../../features/encoding/stored-batches.js';
 import { runSteps } from '../../platform/async/steps.js';
 import { platform } from '../../platform/platform.js';

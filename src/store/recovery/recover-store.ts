@@ -10,11 +10,11 @@ import {
   type StoredBatch,
 } from '../../features/encoding/stored-batches.js';
 import type { StoredMetadata } from '../../features/encoding/stored-metadata.js';
-import { ProjectionGaps } from '../../features/derived-tables/build/projection-gaps.js';
-import { settleVersions } from '../../features/derived-tables/build/projection-versions.js';
-import { knownChanges } from '../../features/derived-tables/build/stored-projections.js';
+import { ProjectionGaps } from '../../projections/build/projection-gaps.js';
+import { settleVersions } from '../../projections/build/projection-versions.js';
+import { knownChanges } from '../../projections/build/stored-projections.js';
 import { checkMissedUpgrades } from '../../features/release-order/release-order-feature.js';
-import { reportChangedFolds } from '../../features/derived-tables/changed-folds.js';
+import { reportChangedFolds } from '../../projections/changed-folds.js';
 import { loadNewestSnapshot } from '../../features/snapshots/newest-snapshot.js';
 import { checkUniqueKeys } from '../../features/snapshots/read-state.js';
 import type { LoadedState } from '../../features/snapshots/snapshot-loader.js';

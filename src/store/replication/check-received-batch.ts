@@ -1,4 +1,4 @@
-import type { EventDefinition } from '../../features/events/event.js';
+import type { EventDefinition } from '../../codecs/definitions/event.js';
 import { toMemoirError, ValueError } from '../../codecs/bytes/value-error.js';
 import { compareKeys } from '../../codecs/keys/key.js';
 import { copyPlain, freezePlain, isPlainObject } from '../../codecs/values/plain-data.js';

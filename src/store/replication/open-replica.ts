@@ -5,7 +5,7 @@ import type { AnyBatch } from '../../log/batch.js';
 import { INSPECT, summary } from '../../engine/views/summary.js';
 import type { FullParts } from '../full-parts.js';
 import { createMemoryParts } from '../memory-parts.js';
-import type { Projection, TablesOf } from '../../features/derived-tables/definition/projection-types.js';
+import type { Projection, TablesOf } from '../../projections/definition/projection-types.js';
 import { VerifiedSnapshotFile, type VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
 import { readOnlyStore } from '../compose-store.js';
 import { SnapshotRestore } from '../restore.js';

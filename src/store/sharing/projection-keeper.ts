@@ -1,9 +1,9 @@
 import { crc32c } from '../../codecs/bytes/crc32c.js';
-import { rebuiltBy, withReaders } from '../../features/derived-tables/build/projection-versions.js';
-import type { ProjectionDefinition } from '../../features/derived-tables/definition/projection.js';
-import { canBuild } from '../../features/derived-tables/new-build.js';
-import { ProjectionRebuilder } from '../../features/derived-tables/projection-rebuilder.js';
-import type { Projector } from '../../features/derived-tables/projector.js';
+import { rebuiltBy, withReaders } from '../../projections/build/projection-versions.js';
+import type { ProjectionDefinition } from '../../projections/definition/projection.js';
+import { canBuild } from '../../projections/new-build.js';
+import { ProjectionRebuilder } from '../../projections/projection-rebuilder.js';
+import type { Projector } from '../../projections/projector.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { BlockLog } from '../../log/blocks/block-log.js';
 import type { SharedLogPlan } from '../../log/blocks/shared-log.js';

@@ -7,7 +7,7 @@ import { settlesWithin } from '../../platform/async/settles-within.js';
 import type { VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
 import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
 import type { ErasureLog } from '../../features/erasure/storage/erasure-log.js';
-import { ProjectionRebuilder } from '../../features/derived-tables/projection-rebuilder.js';
+import { ProjectionRebuilder } from '../../projections/projection-rebuilder.js';
 import type { RestoreOptions } from '../types/options.js';
 import { missingUpgrades } from '../../features/upgrades/pending-upgrades.js';
 import { runUpgrades } from '../../features/upgrades/run-upgrades.js';

@@ -1,4 +1,4 @@
-import type { PersonalFields } from '../../features/events/personal-fields.js';
+import type { PersonalFields } from '../../codecs/definitions/personal-fields.js';
 import type { Meta } from '../../log/batch.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import type { Migrate } from '../../codecs/evolution/current-schema.js';
@@ -9,7 +9,7 @@ import type { Batch } from '../../log/batch.js';
 import type { Keep } from '../../log/retention-options.js';
 import type { HistoryOptions } from '../../engine/history/retention.js';
 import type { ReadSnapshotOptions, VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
-import type { Projection } from '../../features/derived-tables/definition/projection-types.js';
+import type { Projection } from '../../projections/definition/projection-types.js';
 import type { Effects } from '../../features/effects/effect-types.js';
 import type { CoreOptions } from '../../core/store-options.js';
 import type { Upgrade } from '../../features/upgrades/upgrade.js';

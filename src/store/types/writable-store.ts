@@ -9,7 +9,7 @@ import type { StoreEffects } from '../../features/effects/control-types.js';
 import type { CoreStore, TransactMethods, WriteMethods } from '../../core/store-types.js';
 import type { ForkOptions, RestoreOptions, StoreOptions } from './options.js';
 import type { CheckableStore } from './readable-store.js';
-import type { Rebuilding } from '../../features/derived-tables/rebuild-types.js';
+import type { Rebuilding } from '../../projections/rebuild-types.js';
 import type { AddIndexOptions } from '../../features/schema-changes/schema-changes.js';
 import type {
   NewName,
@@ -24,7 +24,7 @@ import type { EraseMethod } from '../../features/erasure/erasure-types.js';
 import type { MergeMethod } from '../../features/merge/merge-types.js';
 import type { UndoMethod } from '../../features/undo/undo-types.js';
 import type { FiredTimers } from '../../features/timers/timer-types.js';
-import type { Projection, TablesOf } from '../../features/derived-tables/definition/projection-types.js';
+import type { Projection, TablesOf } from '../../projections/definition/projection-types.js';
 import type { LogPlan } from '../../log/byte-log.js';
 
 /** The methods that all writable stores share. */

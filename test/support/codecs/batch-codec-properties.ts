@@ -5,7 +5,7 @@ import { expect } from 'vitest';
 import type { ByteCodec } from '../../../src/codecs/schema/byte-codec.js';
 import { currentSchema, type CurrentSchema } from '../../../src/codecs/evolution/current-schema.js';
 import { equalPlain } from '../../../src/codecs/values/equality.js';
-import { eventDefinitionsOf } from '../../../src/features/events/event.js';
+import { eventDefinitionsOf } from '../../../src/codecs/definitions/event.js';
 import { ValueError } from '../../../src/codecs/bytes/value-error.js';
 import { migratingReaders } from '../../../src/codecs/evolution/schema-readers.js';
 import { bytes, date } from '../../../src/codecs/values/date-and-bytes.js';

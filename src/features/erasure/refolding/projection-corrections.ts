@@ -1,7 +1,7 @@
 import type { AnyBatch } from '../../../log/batch.js';
 import { MemoirError } from '../../../platform/errors.js';
-import { withReaders } from '../../derived-tables/build/projection-versions.js';
-import type { ProjectionDefinition } from '../../derived-tables/definition/projection.js';
+import { withReaders } from '../../../projections/build/projection-versions.js';
+import type { ProjectionDefinition } from '../../../projections/definition/projection.js';
 import { applyChange } from '../../../engine/tables/apply-batch.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';
 import { changeOf } from '../../../txn/writes/row-change.js';

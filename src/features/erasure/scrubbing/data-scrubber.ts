@@ -1,5 +1,5 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
-import type { EventDefinition } from '../../events/event.js';
+import type { EventDefinition } from '../../../codecs/definitions/event.js';
 import type { AnyEvent, Meta } from '../../../log/batch.js';
 import type { ErasureParts } from '../erasure-parts.js';
 import type { ErasureDoubt } from '../erasure-types.js';

@@ -12,7 +12,7 @@ import {
   type AnyEvent,
   type Meta,
 } from '../../../log/batch.js';
-import type { ProjectionDefinition } from '../../derived-tables/definition/projection.js';
+import type { ProjectionDefinition } from '../../../projections/definition/projection.js';
 import { erasesOf } from '../../../log/erasure-batch.js';
 import { byteSearch, EVERYTHING, rowSearch, type ByteSearch } from '../texts/byte-search.js';
 import type { ReplacementCheck } from '../texts/check-replacements.js';

@@ -1,7 +1,7 @@
-import type { EventDefinition } from '../../events/event.js';
+import type { EventDefinition } from '../../../codecs/definitions/event.js';
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import type { ErasureParts } from '../erasure-parts.js';
-import { checkRuleTable, type PersonalRule } from '../../events/personal-fields.js';
+import { checkRuleTable, type PersonalRule } from '../../../codecs/definitions/personal-fields.js';
 import { equalPlain } from '../../../codecs/values/equality.js';
 import { getOwn } from '../../../codecs/values/plain-data.js';
 import type { AnyEvent, Meta } from '../../../log/batch.js';

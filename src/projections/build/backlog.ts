@@ -1,0 +1,56 @@
+import type { AnyBatch } from '../../log/batch.js';
+import type { ReadOnlyLog } from '../../log/log.js';
+import type { FoldBatch } from './fold-retry.js';
+
+/** Undefined when a step of work is done; or how long to wait before its next attempt, in ms. */
+export type Step = number | undefined;
+
+/** What a build has yet to fold. */
+export interface Backlog {
+  /** The newest batch that the build no longer needs from the log. */
+  readonly head: number;
+  /** The time of that batch. */
+  readonly at: number;
+  /** The number of batches that are left. */
+  readonly left: number;
+  /** Takes what it needs of new batches, so that the log need not keep them. */
+  readLog(): void;
+  /** Folds the batches that are there at the first step. */
+  work(): Iterable<Step>;
+}
+
+export const EMPTY_BACKLOG: Backlog = { head: 0, at: -Infinity, left: 0, readLog: () => {}, work: () => [] };
+
+/** For projections that are built from the log: every batch, in order. */
+export class BatchBacklog implements Backlog {
+  readonly #fold: FoldBatch;
+  readonly #log: ReadOnlyLog;
+  head = 0;
+  at = -Infinity;
+
+  constructor(fold: FoldBatch, log: ReadOnlyLog) {
+    this.#fold = fold;
+    this.#log = log;
+  }
+
+  get left(): number {
+    return this.#log.head - this.head;
+  }
+
+  readLog(): void {
+    // Batches stay in the log until they are folded.
+  }
+
+  *fold(batch: AnyBatch): Generator<Step> {
+    const waits = this.#fold(batch);
+    if (waits !== undefined) yield* waits;
+    this.head = batch.offset;
+    this.at = batch.at;
+    yield undefined;
+  }
+
+  *work(): Generator<Step> {
+    const to = this.#log.head;
+    while (this.head < to) yield* this.fold(this.#log.at(this.head + 1));
+  }
+}

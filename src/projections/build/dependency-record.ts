@@ -1,0 +1,157 @@
+import { ByteWriter } from '../../codecs/bytes/byte-writer.js';
+import { crc32c } from '../../codecs/bytes/crc32c.js';
+import type { EventDefinition } from '../../codecs/definitions/event.js';
+import type { TableDefinition } from '../../codecs/definitions/table.js';
+import type { Releases } from '../../codecs/schema-history/releases.js';
+import type { Shape } from '../../codecs/shapes/shape.js';
+import { writeCanonical } from '../../codecs/values/canonical-bytes.js';
+import { getOwn, isPlainObject } from '../../codecs/values/plain-data.js';
+import { MemoirError } from '../../platform/errors.js';
+import { codeOf, indexText } from '../definition/fold-indexes.js';
+import type { ProjectionDefinition } from '../definition/projection.js';
+import { dependencySequence, type DependencyKind } from '../../txn/metadata/reserved-sequences.js';
+
+/** The settings of a store that the results of its projections depend on. */
+export interface DependencySources {
+  readonly definitions: ReadonlyMap<string, TableDefinition>;
+  readonly events: ReadonlyMap<string, EventDefinition>;
+  readonly migrate: unknown;
+  readonly releases?: Releases | undefined;
+}
+
+/** Returns the value of a sequence in some state. */
+export type StoredSequences = Pick<ReadonlyMap<string, number>, 'get'>;
+
+/** Why stored tables of a projection do not fit the present definitions. */
+export interface DependencyChange {
+  readonly kind: 'options' | 'migrations' | 'definitions';
+  readonly cause: string;
+  /** True if the tables must not be used as they are. Otherwise they may be, if they cannot be rebuilt. */
+  readonly forbidsUse: boolean;
+}
+
+/** A value of the sequence `definitions`: batches were written under other definitions than those of the record. */
+export const MIXED = -1;
+
+/** Another one: the tables are from a version of memoir whose measures counted nulls. */
+export const COUNTED_NULLS = -2;
+
+const CAUSES = new Map([
+  [MIXED, 'its tables were written under other definitions'],
+  [COUNTED_NULLS, 'its measures now skip nulls, which stored results have counted'],
+]);
+
+type Entry = readonly [sequence: string, value: number];
+
+/** What the tables of a projection depend on, as the sequences that record it in a state. See ADR 023. */
+export class DependencyRecord {
+  readonly entries: readonly Entry[];
+  /** A digest of the options of a ready-made fold. */
+  readonly #options: Entry;
+  /** The number of migration steps of the sources and events, which can only grow. */
+  readonly #migrations: Entry;
+  /** A digest of what may change the result: defaults, indexes, callbacks, and the names of the input. */
+  readonly #definitions: Entry;
+  /** The number of migration steps of the projection's own tables. */
+  readonly #conversions: Entry;
+
+  constructor(projection: ProjectionDefinition, store: DependencySources) {
+    const { name, tables, sources, events, parameters } = projection;
+    const eventSteps = [...events.keys()].map((type) => store.events.get(type)?.migrations.length ?? 0);
+    const entry = (kind: DependencyKind, value: number): Entry => [dependencySequence(name, kind), value];
+    this.#options = entry('options', digestOf(parameters.options));
+    this.#migrations = entry('migrations', sum([...stepsOf(sources, store), ...eventSteps]));
+    this.#definitions = entry('definitions', digestOf(describeInput(projection, store)));
+    this.#conversions = entry('conversions', sum(stepsOf(tables, store)));
+    this.entries = [this.#options, this.#migrations, this.#definitions, this.#conversions];
+  }
+
+  /** Compares with the record in a state. What the state does not record counts as equal. */
+  changeSince(stored: StoredSequences): DependencyChange | undefined {
+    if (differs(this.#migrations, stored)) return this.#certain('migrations', 'its input was migrated', stored);
+    if (differs(this.#options, stored)) return this.#certain('options', 'its options have changed', stored);
+    if (!differs(this.#definitions, stored)) return undefined;
+    const cause =
+      CAUSES.get(stored.get(this.#definitions[0])!) ?? 'a source, a default, an index or an option of it has changed';
+    return { kind: 'definitions', cause, forbidsUse: false };
+  }
+
+  /** True if `migrate` converts the stored tables of the projection itself. */
+  isConverted(stored: StoredSequences): boolean {
+    const [sequence, steps] = this.#conversions;
+    return steps > (stored.get(sequence) ?? Infinity);
+  }
+
+  #certain(kind: DependencyChange['kind'], cause: string, stored: StoredSequences): DependencyChange {
+    return { kind, cause, forbidsUse: !this.isConverted(stored) };
+  }
+
+  /**
+   * Decides about stored tables that have changed dependencies and cannot be rebuilt. If it returns, they are kept.
+   *
+   * @throws `ProjectionStale`
+   */
+  keepOrRefuse(projection: string, stored: StoredSequences, onError: (error: unknown) => void): void {
+    const change = this.changeSince(stored);
+    if (change === undefined || this.isConverted(stored)) return;
+    const problem = `${change.cause}, and it cannot be rebuilt without the first batches of the log`;
+    const message = change.forbidsUse
+      ? `the projection ${projection} is out of date: ${problem}. Convert one of its tables with a step in ` +
+        '`migrate`, which may return each row as it is, or undo the change'
+      : `the projection ${projection} may be out of date: ${problem}. It continues with its stored rows`;
+    const error = new MemoirError('ProjectionStale', message, { reason: 'DependencyChanged', projection });
+    if (change.forbidsUse) throw error;
+    onError(error);
+  }
+}
+
+function differs([sequence, value]: Entry, stored: StoredSequences): boolean {
+  return (stored.get(sequence) ?? value) !== value;
+}
+
+function stepsOf(tables: ReadonlyMap<string, unknown>, { migrate = {} }: DependencySources): readonly number[] {
+  const steps = migrate as Readonly<Record<string, unknown>>;
+  return [...tables.keys()].map((name) => Object.keys(getOwn(steps, name) ?? {}).length);
+}
+
+function sum(numbers: readonly number[]): number {
+  return numbers.reduce((a, b) => a + b, 0);
+}
+
+/** Only what changes how stored rows are read or found: a new optional field or an unrelated index does not. */
+function describeInput(projection: ProjectionDefinition, store: DependencySources): unknown {
+  const { sources, events, indexes, parameters } = projection;
+  const ofTables = [...sources].map(([name, own]) => [name, defaultsOf((store.definitions.get(name) ?? own).shape)]);
+  const ofEvents = [...events.keys()].map((type) => [type, defaultsOf(store.events.get(type)?.shape)]);
+  const ofIndexes = indexes.map(({ table, plan: own }) => {
+    const plan = store.definitions.get(table)?.indexes.find(({ name }) => name === own.name) ?? own;
+    return [`${table} ${plan.name}`, [indexText(plan), ...(plan.callbacks ?? []).map(codeOf)]];
+  });
+  // A name that is defined again after a drop has another id, and no data.
+  const inputs = [
+    ...Array.from(sources.keys(), (one) => `tables.${one}`),
+    ...Array.from(events.keys(), (one) => `events.${one}`),
+  ];
+  const ids = inputs.sort().flatMap((input): unknown => store.releases?.of().ids[input] ?? []);
+  const parts = [ofTables, ofEvents, ofIndexes].map((list): unknown => Object.fromEntries(list));
+  return [...parts, parameters.details, ...ids];
+}
+
+function defaultsOf(shape: Shape | undefined): Readonly<Record<string, unknown>> {
+  const branches = shape?.kind === 'union' ? shape.branches : [shape];
+  const fields = branches.flatMap((branch) => (branch?.kind === 'record' ? branch.fields : []));
+  return Object.fromEntries(fields.flatMap(({ name, fallback }) => (fallback === undefined ? [] : [[name, fallback]])));
+}
+
+function digestOf(value: unknown): number {
+  const to = new ByteWriter();
+  writeCanonical(withoutUndefined(value), to);
+  return crc32c(to.since(0)) >>> 0;
+}
+
+/** The canonical encoding has no `undefined`, which an initial value may contain. */
+function withoutUndefined(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withoutUndefined);
+  if (!isPlainObject(value)) return value ?? null;
+  return Object.fromEntries(Object.entries(value).map(([name, item]) => [name, withoutUndefined(item)]));
+}

@@ -1,0 +1,121 @@
+import { MemoirError } from '../../platform/errors.js';
+import { getOrInsert } from '../../platform/collections/maps.js';
+import type { ProjectionDefinition } from '../definition/projection.js';
+import { RESERVED_PREFIX } from '../../txn/metadata/reserved-sequences.js';
+import type { HistoryStamp } from '../../log/history-stamp.js';
+
+/** The offset of the newest batch that has recorded a range. */
+const NEWEST = `${RESERVED_PREFIX}incomplete`;
+
+/** The sequence `memoir.incomplete.<first offset>.<projection>` has the last offset of a range. */
+const RANGE = /^memoir\.incomplete\.(\d+)\.(.+)$/s;
+
+interface Range {
+  readonly from: number;
+  readonly to: number;
+}
+
+/** Throws if a table cannot be read at an offset. */
+type CheckTable = (table: string, offset: number) => void;
+
+export interface IncompleteStatesParts {
+  readonly log: { stamp(): HistoryStamp };
+  readonly metadata: { readonly sequences: ReadonlyMap<string, number> };
+  readonly projections: readonly ProjectionDefinition[];
+  /** Refuses tables for other reasons. */
+  readonly check: CheckTable;
+}
+
+/**
+ * The past states in which the tables of a projection lack rows, because these were made from values that are erased.
+ * The ranges are sequences, so that snapshots and replicas have them.
+ */
+export class IncompleteStates {
+  readonly #parts: IncompleteStatesParts;
+  #stamp: HistoryStamp | undefined;
+  #newest: number | undefined;
+  #ranges: ReadonlyMap<string, readonly Range[]> = new Map();
+  #check: CheckTable;
+
+  constructor(parts: IncompleteStatesParts) {
+    this.#parts = parts;
+    this.#check = parts.check;
+  }
+
+  /** The check for a view that is opened now. Later erasures do not change it: the view keeps what it shows. */
+  tableCheck(): CheckTable {
+    this.#update();
+    return this.#check;
+  }
+
+  has(projection: string, offset: number): boolean {
+    this.#update();
+    return rangeAt(this.#ranges.get(projection), offset) !== undefined;
+  }
+
+  /**
+   * The sequences by which a batch records that states before it are incomplete; undefined if none is.
+   *
+   * @param since the first incomplete state, by projection
+   */
+  sequencesFor(since: ReadonlyMap<string, number>, offset: number): Readonly<Record<string, number>> | undefined {
+    this.#update();
+    const ranges = Array.from(since, ([projection, first]) => {
+      const from = rangeAt(this.#ranges.get(projection), first)?.from ?? first;
+      return [`${NEWEST}.${from}.${projection}`, offset - 1] as const;
+    });
+    return ranges.length === 0 ? undefined : Object.fromEntries([...ranges, [NEWEST, offset]]);
+  }
+
+  #update(): void {
+    const { log, metadata, projections, check } = this.#parts;
+    if (projections.length === 0) return;
+    const newest = metadata.sequences.get(NEWEST);
+    if (newest === this.#newest && this.#stamp?.wasRestored === false) return;
+    this.#newest = newest;
+    this.#stamp = log.stamp();
+    const ranges = newest === undefined ? new Map<string, Range[]>() : rangesIn(metadata.sequences);
+    this.#ranges = ranges;
+    this.#check = (table, offset) => {
+      check(table, offset);
+      if (newest === undefined || offset >= newest) return;
+      const projection = projections.find(({ tables }) => tables.has(table))?.name;
+      const range = projection === undefined ? undefined : rangeAt(ranges.get(projection), offset);
+      if (range !== undefined) throw incompleteError(table, projection!, offset, range);
+    };
+  }
+}
+
+/** The projections that lack rows at an offset, each with the first offset at which it has them all again. */
+export function incompleteAt(sequences: ReadonlyMap<string, number>, offset: number): ReadonlyMap<string, number> {
+  const found = new Map<string, number>();
+  if (offset >= (sequences.get(NEWEST) ?? 0)) return found;
+  for (const [projection, ranges] of rangesIn(sequences)) {
+    const range = rangeAt(ranges, offset);
+    if (range !== undefined) found.set(projection, range.to + 1);
+  }
+  return found;
+}
+
+function rangesIn(sequences: ReadonlyMap<string, number>): ReadonlyMap<string, readonly Range[]> {
+  const ranges = new Map<string, Range[]>();
+  for (const [name, to] of sequences) {
+    const [, from, projection] = RANGE.exec(name) ?? [];
+    if (projection === undefined) continue;
+    getOrInsert(ranges, projection, () => []).push({ from: Number(from), to });
+  }
+  // Of those that overlap, the one that ends last is found.
+  for (const list of ranges.values()) list.sort((a, b) => b.to - a.to);
+  return ranges;
+}
+
+function rangeAt(ranges: readonly Range[] | undefined, offset: number): Range | undefined {
+  return ranges?.find(({ from, to }) => from <= offset && offset <= to);
+}
+
+function incompleteError(table: string, projection: string, offset: number, { to }: Range): MemoirError {
+  const message =
+    `table ${table} is incomplete at offset ${offset}, because rows of the projection ${projection} were made from ` +
+    `values that have been erased: read it at offset ${to + 1} or later`;
+  return new MemoirError('ProjectionStale', message, { table, projection, offset });
+}

@@ -1,0 +1,278 @@
+import type { RetainedLog } from '../../log/retained-log.js';
+import { MemoirError } from '../../platform/errors.js';
+import type { AnyBatch } from '../../log/batch.js';
+import { compactedError } from '../../log/position.js';
+import type { HistoryStamp } from '../../log/history-stamp.js';
+import type { Abort } from '../../platform/async/abort.js';
+import { inSlices, fairScheduler, TimeSlice, type Scheduler } from '../../platform/scheduling/time-slices.js';
+import type { TableState } from '../../engine/tables/table-state.js';
+import type { ViewFactory } from '../../engine/views/view-factory.js';
+import { BatchBacklog, EMPTY_BACKLOG, type Backlog, type Step } from './backlog.js';
+import { FoldRetry, type FoldBatch, type RetryPolicy } from './fold-retry.js';
+import type { Parked } from './parked-batches.js';
+import { RowBacklog } from './row-backlog.js';
+import type { StandaloneProjection } from './standalone-projection.js';
+
+/** Batches that may be left for `finish`, which blocks everything else. */
+const FINISH_MAX = 64;
+
+/**
+ * While rows are read, others get this many times the time of a slice. That leaves them half of their usual throughput
+ * over the whole build, including the catching up with what they write and the final replacement.
+ */
+const SHARE_READING = 5;
+
+/** The same while catching up, until the first round has shown how many batches arrive meanwhile. */
+const SHARE_CATCHING_UP = 1.5;
+
+/**
+ * Each round of catching up should leave this fraction of what the round before left; others get as much time as that
+ * allows. With a smaller fraction they get at most half of the time; with a larger one the build takes several times as
+ * long.
+ */
+const LEFT_PER_ROUND = 0.6;
+
+/** A round that leaves more than this fraction counts as no progress. */
+const LEFT_WITHOUT_PROGRESS = 0.75;
+
+/** Slices then get this many times longer. When they were doubled, at least three times as many batches arrived. */
+const SLICE_GROWTH = 4;
+
+/** What a projection is built from, and how. */
+export interface OnlineBuildPlan {
+  readonly log: RetainedLog;
+  readonly views: ViewFactory;
+  readonly tables: ReadonlyMap<string, TableState>;
+  /** Throws if the store is closed. */
+  readonly guard: () => void;
+  /** Runs work during which transactions are refused: folds must not write to the store. */
+  readonly forbidTransactions: <A>(work: () => A) => A;
+  /** Reads the batches that are no longer in memory, from the first on; undefined if that is not possible. */
+  readonly older: () => AsyncIterable<AnyBatch> | undefined;
+  /**
+   * If the first batches are gone: loads a state to continue from, and returns its offset; undefined if there is none.
+   */
+  readonly loadState?: () => number | undefined;
+  /** The size of the batches after an offset. */
+  readonly bytesSince: (offset: number) => number;
+  /** A view is held until about this many bytes of batches have arrived. */
+  readonly roundBytes: number;
+  readonly turns: Scheduler;
+  readonly sliceMs: number;
+  readonly signal?: Abort | undefined;
+  /** Waits between attempts to fold. */
+  readonly wait?: (ms: number) => Promise<void>;
+  /** If missing, the build ends with the first error of a fold. */
+  readonly retryPolicy?: RetryPolicy | undefined;
+}
+
+/**
+ * Builds a projection while the store is in use, in slices between other work: `begin` folds what is there, `catchUp`
+ * what was written meanwhile, and `finish` the rest, at once.
+ */
+export class OnlineBuild {
+  readonly state: StandaloneProjection;
+  readonly #plan: OnlineBuildPlan;
+  readonly #stamp: HistoryStamp;
+  readonly #retry: FoldRetry | undefined;
+  readonly #fold: FoldBatch;
+  #backlog: Backlog = EMPTY_BACKLOG;
+
+  constructor(state: StandaloneProjection, plan: OnlineBuildPlan) {
+    this.state = state;
+    this.#plan = plan;
+    this.#stamp = plan.log.memory.stamp();
+    const { retryPolicy } = plan;
+    this.#retry = retryPolicy && new FoldRetry(state, retryPolicy);
+    this.#fold = this.#retry?.fold ?? foldOnce(state);
+  }
+
+  /** The newest batch that is no longer needed. Retention must keep all later ones. */
+  get head(): number {
+    return this.#backlog.head;
+  }
+
+  /** The time of that batch. */
+  get at(): number {
+    return this.#backlog.at;
+  }
+
+  /** The batches that could not be folded and are missing from the state. */
+  get parked(): readonly Parked[] {
+    return this.#retry?.parked ?? [];
+  }
+
+  /**
+   * Folds what is there.
+   *
+   * @throws (rejects) `OffsetCompacted`, `WaitAborted`, `StoreClosed`, `ProjectionFailed`, `SourceCopyNeeded`; so do
+   *   the other methods that fold
+   */
+  async begin(): Promise<void> {
+    const { log, older } = this.#plan;
+    if (this.state.definition.from === 'rows') return this.#readRows();
+    const backlog = new BatchBacklog(this.#fold, log);
+    this.#backlog = backlog;
+    if (log.windowFloor === 1) return;
+    const batches = older();
+    if (batches === undefined) {
+      const start = this.#plan.loadState?.();
+      if (start === undefined) throw missingLogError(log, this.state.definition);
+      backlog.head = start;
+      return;
+    }
+    const { sliceMs } = this.#plan;
+    const slice = new TimeSlice(this.#shared(SHARE_CATCHING_UP), { ms: sliceMs });
+    for await (const batch of batches) {
+      this.check();
+      await this.#runAll(backlog.fold(batch));
+      // The log reads many batches at once; these arrive without a turn in between.
+      if (slice.isDue()) await slice.pause();
+    }
+  }
+
+  /** In rounds with a new view each: a view held for long pins so much history that the store refuses writes. */
+  async #readRows(): Promise<void> {
+    const { log, views, tables, bytesSince, roundBytes } = this.#plan;
+    const backlog = this.#rowBacklog();
+    this.#backlog = backlog;
+    while (!backlog.isRead) {
+      await this.catchUp();
+      const view = views.open(`the projection ${this.state.definition.name}`);
+      const at = log.lastAt;
+      const isEnough = (): boolean => bytesSince(view.offset) > roundBytes;
+      try {
+        backlog.readLog();
+        await this.#runAll(backlog.work());
+        await this.#runInSlices(backlog.read(view, tables, at, isEnough), this.#shared(SHARE_READING, isEnough));
+      } finally {
+        view.close();
+      }
+    }
+  }
+
+  /** Builds the projection from rows, synchronously. */
+  readNow(): void {
+    const { log, views, tables, forbidTransactions } = this.#plan;
+    const view = views.open(`the projection ${this.state.definition.name}`);
+    forbidTransactions(() => {
+      for (const _ of this.#rowBacklog().read(view, tables, log.lastAt, () => false));
+    });
+    view.close();
+  }
+
+  #rowBacklog(): RowBacklog {
+    return new RowBacklog(this.#fold, this.#plan.log, [...this.state.definition.sources.keys()]);
+  }
+
+  /** Folds what was written meanwhile, until little is left. */
+  async catchUp(): Promise<void> {
+    const { turns, sliceMs } = this.#plan;
+    let slice = sliceMs;
+    let share = SHARE_CATCHING_UP;
+    let before = Infinity;
+    for (let left = this.#backlog.left; left > FINISH_MAX; left = this.#backlog.left) {
+      // If writers are faster than this, longer slices are the only way to catch up. What is left shrinks by a quarter
+      // each round, or soon fits into one slice.
+      if (left > LEFT_WITHOUT_PROGRESS * before) slice *= SLICE_GROWTH;
+      // A share below 1 gives others a single turn, which does not tell what a larger share would do: try 1 first.
+      if (before < Infinity) share = Math.min((share * LEFT_PER_ROUND * before) / left, share < 1 ? 1 : SHARE_READING);
+      await this.#runInSlices(this.#backlog.work(), share < 1 ? turns : this.#shared(share), slice);
+      before = left;
+    }
+  }
+
+  /** Folds everything up to the head, so that the state is that after one batch. */
+  async settle(): Promise<void> {
+    do {
+      await this.catchUp();
+      this.#backlog.readLog();
+      await this.#runAll(this.#backlog.work());
+    } while (this.#backlog.left > 0);
+  }
+
+  /** Folds the rest synchronously. @param pending batches that are not in the log yet */
+  finish(pending: Iterable<AnyBatch> = []): void {
+    this.check();
+    this.#backlog.readLog();
+    this.#plan.forbidTransactions(() => {
+      for (const _ of this.#backlog.work());
+      for (const batch of pending) if (batch.offset > this.head) this.state.buildFold(batch);
+    });
+  }
+
+  /** @throws `WaitAborted` if the build was aborted or the store restored; `StoreClosed` */
+  check(): void {
+    const { log, signal, guard } = this.#plan;
+    guard();
+    // What was read so far may have values that are erased now.
+    if (signal?.aborted === true || !this.#stamp.isValid || log.isErasing)
+      throw buildAborted(this.state.definition.name);
+  }
+
+  #shared(times: number, enough?: () => boolean): Scheduler {
+    const { turns, log } = this.#plan;
+    return fairScheduler(turns, () => log.head, times, enough);
+  }
+
+  async #runInSlices(work: Iterable<Step>, turns: Scheduler, sliceMs = this.#plan.sliceMs): Promise<void> {
+    const pause = async (): Promise<void> => {
+      await turns.pause();
+      this.check();
+      this.#backlog.readLog();
+    };
+    this.check();
+    const steps = guardedSteps(work, this.#plan.forbidTransactions);
+    for await (const ms of inSlices(steps, sliceMs, { elapsed: turns.elapsed, pause })) await this.#wait(ms);
+    this.#backlog.readLog();
+  }
+
+  /** Runs all steps without a pause, except for waits between attempts. */
+  async #runAll(work: Iterable<Step>): Promise<void> {
+    for (const ms of guardedSteps(work, this.#plan.forbidTransactions)) if (ms !== undefined) await this.#wait(ms);
+  }
+
+  async #wait(ms: number): Promise<void> {
+    await this.#plan.wait?.(ms);
+    this.check();
+    this.#backlog.readLog();
+  }
+}
+
+/** Without a retry policy, the first error ends the build. */
+function foldOnce(state: StandaloneProjection): FoldBatch {
+  return (batch) => {
+    state.buildFold(batch);
+    return undefined;
+  };
+}
+
+export function buildAborted(projection: string): MemoirError {
+  return new MemoirError(
+    'WaitAborted',
+    `the build of ${projection} was aborted by its signal, a restore of the store or an erasure: nothing has changed`,
+    { projection },
+  );
+}
+
+/** The same steps, during each of which transactions are refused. */
+function* guardedSteps(work: Iterable<Step>, forbid: OnlineBuildPlan['forbidTransactions']): Generator<Step> {
+  const steps = work[Symbol.iterator]();
+  const next = (): IteratorResult<Step> => steps.next();
+  for (let step = forbid(next); step.done !== true; step = forbid(next)) yield step.value;
+}
+
+function missingLogError(
+  log: Parameters<typeof compactedError>[0],
+  { name: projection, pipeline }: StandaloneProjection['definition'],
+): MemoirError {
+  const error = compactedError(log, 1);
+  if (error.reason !== undefined) return error;
+  const advice =
+    pipeline === undefined
+      ? "open the log without it or with the version that it was written with, or build it `from: 'rows'`"
+      : 'pass a `snapshot` of the pipeline to `project`. After a restore, use one taken at the offset of the backup';
+  const problem = `the projection ${projection} has to be built from the whole log, but batch 1 has been removed`;
+  const message = `${problem}: ${advice}`;
+  return new MemoirError('OffsetCompacted', message, { requested: 1, floor: log.floor, head: log.head, projection });
+}

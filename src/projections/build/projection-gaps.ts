@@ -1,0 +1,218 @@
+import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
+import { canReadTable } from '../../codecs/evolution/incompatibilities.js';
+import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
+import type { StoreSchema } from '../../codecs/schema/store-schema.js';
+import type { AnyBatch } from '../../log/batch.js';
+import { getOrInsert } from '../../platform/collections/maps.js';
+import { MemoirError } from '../../platform/errors.js';
+import type { ProjectionDefinition } from '../definition/projection.js';
+import { dependencySequence, versionSequence } from '../../txn/metadata/reserved-sequences.js';
+import { derivedTablesOf } from './projection-versions.js';
+import { hasMigratedInput, type Schemas } from './stored-projections.js';
+
+interface Gap {
+  readonly from: number;
+  /** Infinity until the projection is rebuilt. */
+  to: number;
+  /** True if the states after it have not been looked at, so that it may go on. */
+  readonly mayBeLonger?: true;
+}
+
+/**
+ * The offsets at which the tables of a projection are missing or out of date, because a program without the projection
+ * wrote the batches, or because what it depends on has changed since.
+ */
+export class ProjectionGaps {
+  readonly #projections: readonly ProjectionDefinition[];
+  /** By projection, ascending. */
+  readonly #gaps = new Map<string, Gap[]>();
+  /** The projections whose tables the present schema lacks. */
+  #missing: readonly string[] = [];
+  /** By projection: the newest offset at which a schema without its tables begins. */
+  readonly #lastMissing = new Map<string, number>();
+  #isFirst = true;
+  /** By projection: the first offset whose tables fit its dependencies; Infinity until a migrated one is rebuilt. */
+  readonly #validFrom = new Map<string, number>();
+
+  constructor(projections: readonly ProjectionDefinition[]) {
+    this.#projections = projections;
+  }
+
+  /** Records the schema of the batches from an offset on, in the order of their offsets. */
+  addSchema(written: StoreSchema, today: CurrentSchema, offset: number): void {
+    this.#missing = this.#missingIn(written, today);
+    // What came before the oldest batch is unknown, so the gap may be longer.
+    for (const name of this.#missing) this.open(name, this.#isFirst ? 0 : offset);
+    for (const name of this.#missing) this.#lastMissing.set(name, offset);
+    this.#isFirst = false;
+    this.addMigrations({ written, today }, offset);
+  }
+
+  /** The same for a single batch before those that were recorded: it and all earlier states may lack tables. */
+  addOlderSchema(written: StoreSchema, today: CurrentSchema, offset: number): void {
+    for (const name of this.#missingIn(written, today)) {
+      const others = this.#gaps.get(name)?.filter(({ to }) => to > offset) ?? [];
+      if (others[0]?.from !== 0) this.#gaps.set(name, [{ from: 0, to: offset }, ...others]);
+    }
+  }
+
+  /** Records the schema of one state before those that were recorded. It says nothing about its neighbours. */
+  addOlderState(written: StoreSchema, today: CurrentSchema, offset: number): void {
+    for (const name of this.#missingIn(written, today)) {
+      const gaps = getOrInsert(this.#gaps, name, () => []);
+      const place = gaps.findLastIndex(({ from }) => from <= offset);
+      const before = gaps[place];
+      if (before === undefined || before.to < offset - 1)
+        gaps.splice(place + 1, 0, { from: offset, to: offset, mayBeLonger: true });
+      else before.to = Math.max(before.to, offset);
+    }
+  }
+
+  #missingIn(written: StoreSchema, today: CurrentSchema): readonly string[] {
+    const mapping = SchemaMapping.of(written, today);
+    return this.#projections
+      .filter((one) => !derivedTablesOf(one, this.#projections).every((table) => canReadTable(mapping, table)))
+      .map(({ name }) => name);
+  }
+
+  /** True if the present schema has the tables of a projection again, and no batch so far has rebuilt them. */
+  get awaitsRebuild(): boolean {
+    return this.#projections.some(({ name }) => this.isOpen(name) && !this.#missing.includes(name));
+  }
+
+  /** Records whether the input of the states from an offset on is migrated when it is read. */
+  addMigrations(schemas: Schemas, offset: number): void {
+    for (const projection of this.#projections) {
+      if (hasMigratedInput(projection, schemas)) this.startMigration(projection.name);
+      else this.endMigration(projection.name, offset);
+    }
+  }
+
+  /** All states so far have tables that were made from input before its migration. */
+  startMigration(projection: string): void {
+    this.#validFrom.set(projection, Infinity);
+  }
+
+  endMigration(projection: string, from: number): void {
+    if (this.isMigrating(projection)) this.#validFrom.set(projection, from);
+  }
+
+  /** True if the tables can be read at the head. */
+  isUpToDate(projection: string): boolean {
+    return !this.isOpen(projection) && !this.isMigrating(projection);
+  }
+
+  isMigrating(projection: string): boolean {
+    return this.#validFrom.get(projection) === Infinity;
+  }
+
+  /** Adds the rebuilds after changes of dependencies that a state or a batch records. */
+  addRebuilds(valueOf: (sequence: string) => number | undefined): void {
+    for (const { name } of this.#projections) {
+      const since = valueOf(dependencySequence(name, 'since'));
+      if (since !== undefined) this.#validFrom.set(name, Math.max(since, this.#validFrom.get(name) ?? 0));
+    }
+  }
+
+  /** Closes the gaps that end with a rebuild without a batch, as when a node converts its state. */
+  addConversions(sequences: ReadonlyMap<string, number>): void {
+    for (const { name, version } of this.#projections) {
+      const since = sequences.get(dependencySequence(name, 'since')) ?? -1;
+      if (sequences.get(versionSequence(name)) !== version) continue;
+      // The state has the new schema one offset before the batches have it.
+      if (since > 0 && this.#validFrom.get(name) === since + 1) this.#validFrom.set(name, since);
+      if (since >= (this.#lastMissing.get(name) ?? Infinity)) this.close(name, since);
+    }
+  }
+
+  /** A batch that has the version of a projection also has its rebuilt tables, unless the version is negative. */
+  addBatch(batch: AnyBatch): void {
+    const { offset, sequences } = batch;
+    if (sequences === undefined && this.#missing.length === 0) return;
+    this.addRebuilds((name) => sequences?.[name]);
+    for (const projection of this.#projections) {
+      const { name } = projection;
+      const version = sequences?.[versionSequence(name)];
+      const isMissing = this.#missing.includes(name);
+      if (version !== undefined) {
+        if (version < 0 || isMissing) this.open(name, offset);
+        else this.close(name, offset);
+      } else if (isMissing) {
+        if (hasInput(projection, batch)) this.open(name, offset);
+        // The schema has opened the gap, but the projection has missed nothing yet.
+        else if (this.openSince(name) === offset) this.#gaps.get(name)!.pop();
+      }
+    }
+  }
+
+  /** Records a state that the following batches continue, so that a gap among them begins where it is seen. */
+  addState(sequences: ReadonlyMap<string, number>): void {
+    this.#isFirst = false;
+    // The first batch that it has missed is unknown.
+    for (const { name } of this.#projections)
+      if ((sequences.get(versionSequence(name)) ?? 0) < 0 && !this.isOpen(name)) this.open(name, 0);
+  }
+
+  /** Opens the gaps again that were closed after an offset, because those batches were discarded. */
+  goBack(head: number): void {
+    for (const gaps of this.#gaps.values()) {
+      const first = gaps.findIndex(({ to }) => to >= head);
+      if (first < 0) continue;
+      gaps.length = first + 1;
+      gaps[first]!.to = Infinity;
+    }
+  }
+
+  /** True if the newest batch was written without the projection. */
+  isOpen(projection: string): boolean {
+    return this.#gaps.get(projection)?.at(-1)?.to === Infinity;
+  }
+
+  /** The offset since which they are; NaN if they are up to date. */
+  openSince(projection: string): number {
+    return this.isOpen(projection) ? this.#gaps.get(projection)!.at(-1)!.from : NaN;
+  }
+
+  open(projection: string, from: number): void {
+    const gaps = this.#gaps.get(projection) ?? [];
+    const last = gaps.at(-1);
+    // Without a state in between whose tables are up to date, it is the same gap.
+    if (last !== undefined && last.to >= from - 1) last.to = Infinity;
+    else this.#gaps.set(projection, [...gaps, { from, to: Infinity }]);
+  }
+
+  /** The tables are up to date from this offset on. */
+  close(projection: string, from: number): void {
+    if (this.isOpen(projection)) this.#gaps.get(projection)!.at(-1)!.to = from - 1;
+  }
+
+  /** The state has been replaced by one without gaps. */
+  reset(): void {
+    this.#gaps.clear();
+    this.#validFrom.clear();
+  }
+
+  /** @throws `ProjectionStale` if the table belongs to a projection that is out of date at this offset */
+  check(table: string, offset: number): void {
+    if (this.#gaps.size + this.#validFrom.size === 0) return;
+    const projection = this.#projections.find(({ tables }) => tables.has(table))?.name;
+    const gap = this.#gaps.get(projection!)?.find(({ from, to }) => from <= offset && offset <= to);
+    const first = Math.max((gap?.to ?? -1) + 1, this.#validFrom.get(projection!) ?? 0);
+    if (offset >= first) return;
+    const cause =
+      gap === undefined ? 'a later release has changed the input or the options of' : 'its batch was written without';
+    const where = gap?.mayBeLonger ? 'a later offset, when the projection was built' : `offset ${first} or later`;
+    const hint =
+      first === Infinity ? 'open the log for writing with this projection, which rebuilds it' : `read it at ${where}`;
+    throw new MemoirError(
+      'ProjectionStale',
+      `table ${table} is not up to date at offset ${offset}, because ${cause} the projection ` +
+        `${projection}: ${hint}`,
+      { table, projection: projection!, offset },
+    );
+  }
+}
+
+function hasInput({ sources, events }: ProjectionDefinition, batch: AnyBatch): boolean {
+  return batch.changes.some(({ table }) => sources.has(table)) || batch.events.some(({ type }) => events.has(type));
+}

@@ -1,0 +1,113 @@
+import type { AnyBatch } from '../../log/batch.js';
+import { MemoirError } from '../../platform/errors.js';
+import type { ProjectionDefinition } from '../definition/projection.js';
+import { dependencySequence, versionSequence } from '../../txn/metadata/reserved-sequences.js';
+import type { OpenTransaction } from '../../txn/transaction.js';
+
+/** What a snapshot says about projections. */
+export interface SnapshotVersions {
+  sequences: ReadonlyMap<string, number>;
+  /** The tables that it contains. */
+  readonly tables: ReadonlySet<string>;
+}
+
+/**
+ * The tables of a projection, and those of other projections that it reads. If stored rows of such a source cannot be
+ * read, its rebuild inserts all rows, and this projection would fold them a second time.
+ */
+export function derivedTablesOf(
+  { tables, sources }: ProjectionDefinition,
+  all: readonly ProjectionDefinition[],
+): readonly string[] {
+  return [...tables.keys(), ...[...sources.keys()].filter((name) => all.some((one) => one.tables.has(name)))];
+}
+
+/**
+ * The projections that pass a test, and those that read their tables, directly or not.
+ *
+ * @param all sorted so that each comes after those whose tables it reads
+ */
+export function withReaders(
+  all: readonly ProjectionDefinition[],
+  test: (one: ProjectionDefinition) => boolean,
+): readonly ProjectionDefinition[] {
+  const found: ProjectionDefinition[] = [];
+  for (const one of all) if (test(one) || found.some((source) => reads(one, source))) found.push(one);
+  return found;
+}
+
+function reads({ sources }: ProjectionDefinition, { tables }: ProjectionDefinition): boolean {
+  return [...tables.keys()].some((name) => sources.has(name));
+}
+
+/** Records that the stored tables of a projection miss the batch of a transaction. */
+export function markMissed(tx: OpenTransaction, projection: string): void {
+  const sequence = versionSequence(projection);
+  const version = tx.storedSequences.get(sequence) ?? 0;
+  if (version > 0) tx.recordSequence(sequence, -version);
+}
+
+/**
+ * The projection whose rebuilt tables a batch has; undefined for other batches.
+ *
+ * @example
+ * ```ts ignore it needs a store
+ * const projection = rebuiltBy(store.batch(store.head));
+ * ```
+ */
+export function rebuiltBy({ meta, sequences }: Pick<AnyBatch, 'meta' | 'sequences'>): string | undefined {
+  if (sequences === undefined) return undefined;
+  const name = meta['projection'];
+  return typeof name === 'string' && (sequences[versionSequence(name)] ?? 0) > 0 ? name : undefined;
+}
+
+/** Makes the versions in a loaded snapshot say which tables these projections can go on with. */
+export function settleVersions(state: SnapshotVersions, projections: readonly ProjectionDefinition[]): void {
+  adoptReplacedTables(state, projections);
+  forgetMissingTables(state, projections);
+}
+
+/**
+ * Removes the versions of projections whose tables the snapshot does not contain. That happens if it was made by a
+ * store without these projections, on a log that had them.
+ */
+function forgetMissingTables(state: SnapshotVersions, projections: readonly ProjectionDefinition[]): void {
+  const missing = projections.filter((one) =>
+    derivedTablesOf(one, projections).some((name) => !state.tables.has(name)),
+  );
+  if (missing.length === 0) return;
+  const names = new Set(missing.map(({ name }) => versionSequence(name)));
+  state.sequences = new Map([...state.sequences].filter(([name]) => !names.has(name)));
+}
+
+/**
+ * A restore to before a rebuild may know only the version that has replaced the tables. A projection with a lower one
+ * takes them as its own, if it could not be rebuilt: such a log lacks its first batches.
+ */
+function adoptReplacedTables(state: SnapshotVersions, projections: readonly ProjectionDefinition[]): void {
+  const adopted = projections
+    .filter(({ name, version }) => version < (state.sequences.get(dependencySequence(name, 'replaced')) ?? 0))
+    .filter(({ from }) => from === 'log')
+    .map(({ name, version }) => [versionSequence(name), version] as const);
+  // The marks hold only for this state, and must not reach later snapshots.
+  const others = [...state.sequences].filter(([name]) => !name.startsWith(dependencySequence('', 'replaced')));
+  if (others.length < state.sequences.size) state.sequences = new Map([...adopted, ...others]);
+}
+
+/** Refuses a state that was not made by these versions of the projections. @throws `ProjectionStale` */
+export function refuseOutdated(
+  projections: readonly ProjectionDefinition[],
+  sequences: ReadonlyMap<string, number>,
+): void {
+  for (const { name, version } of projections) {
+    const found = sequences.get(versionSequence(name));
+    if (found === version) continue;
+    const what = found === undefined ? 'does not contain' : `contains version ${found} of`;
+    throw new MemoirError(
+      'ProjectionStale',
+      `the state ${what} the projection ${name}, and version ${version} is needed: open it with the old version and ` +
+        'call `rebuild`, or open the store on its log, which rebuilds it',
+      { projection: name },
+    );
+  }
+}

@@ -1,0 +1,62 @@
+import { MemoirError } from '../../platform/errors.js';
+import type { ProjectionDefinition } from '../definition/projection.js';
+
+interface Range {
+  readonly from: number;
+  /** Infinity while it lasts. */
+  to: number;
+}
+
+interface Ranges {
+  readonly tables: ReadonlyMap<string, unknown>;
+  /** Ascending. */
+  readonly list: Range[];
+}
+
+/** The offsets at which this process must not read a projection, because processes of another release have written. */
+export class StaleRanges {
+  readonly #byProjection = new Map<string, Ranges>();
+
+  get hasOpenRange(): boolean {
+    for (const { list } of this.#byProjection.values()) if (list.at(-1)!.to === Infinity) return true;
+    return false;
+  }
+
+  /** Records whether a projection is stale from an offset on. */
+  set({ name, tables }: ProjectionDefinition, offset: number, isStale: boolean): void {
+    const list = this.#byProjection.get(name)?.list ?? [];
+    const last = list.at(-1);
+    if (!isStale) {
+      if (last?.to === Infinity) last.to = offset - 1;
+    } else if (last !== undefined && last.to >= offset - 1) {
+      last.to = Infinity;
+    } else {
+      list.push({ from: offset, to: Infinity });
+      this.#byProjection.set(name, { tables, list });
+    }
+  }
+
+  clear(): void {
+    this.#byProjection.clear();
+  }
+
+  /** @throws `ProjectionStale` if the table belongs to a projection that is stale at this offset */
+  check(table: string, offset: number): void {
+    if (this.#byProjection.size === 0) return;
+    for (const [projection, { tables, list }] of this.#byProjection) {
+      const range = tables.has(table) ? list.findLast(({ from }) => from <= offset) : undefined;
+      if (range !== undefined && offset <= range.to) throw staleError(table, projection, offset, range);
+    }
+  }
+}
+
+function staleError(table: string, projection: string, offset: number, { to }: Range): MemoirError {
+  const hint =
+    to === Infinity
+      ? 'try again when a process of this release has rebuilt it'
+      : `read it at offset ${to + 1} or later`;
+  const message =
+    `table ${table} is not up to date at offset ${offset}, because another release has written to the log with ` +
+    `another version of the projection ${projection} or of its input, or without it: ${hint}`;
+  return new MemoirError('ProjectionStale', message, { table, projection, offset });
+}

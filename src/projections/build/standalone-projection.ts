@@ -1,0 +1,221 @@
+import type { Row } from '../../codecs/definitions/index-definition.js';
+import type { AnyBatch, AnyChange } from '../../log/batch.js';
+import { NO_EVENTS } from '../../log/format/batch-coder.js';
+import { definitionsOf, type EngineDefinitions } from '../../engine/tables/engine-definitions.js';
+import type { Engine } from '../../engine/tables/engine.js';
+import { applyChange } from '../../engine/tables/apply-batch.js';
+import type { ProjectionDefinition } from '../definition/projection.js';
+import type { TableState } from '../../engine/tables/table-state.js';
+import { changeOf } from '../../txn/writes/row-change.js';
+import { Projector, type ProjectorSettings } from '../projector.js';
+import { OpenTransaction } from '../../txn/transaction.js';
+import type { WriteSettings } from '../../txn/writes/write-context.js';
+
+export interface StandaloneProjectionParts {
+  /** Has the projection's tables and, if its folds read them, its sources. */
+  readonly engine: Engine;
+  readonly definition: ProjectionDefinition;
+  readonly settings: WriteSettings & ProjectorSettings;
+}
+
+/** Receives the changes of a batch while it can still be rolled back. If this throws, it is. */
+type Prepare = (changes: readonly AnyChange[]) => void;
+
+/** Other changes of the tables, in the transaction that folds a batch. */
+export interface Revision {
+  /** Returns the batch to fold. */
+  before(tx: OpenTransaction, batch: AnyBatch): AnyBatch;
+  /** Returns all changes of the transaction. */
+  after(tx: OpenTransaction): readonly AnyChange[];
+}
+
+const NO_SEQUENCES: ReadonlyMap<string, number> = new Map();
+
+/** Rows per batch when a projection is built from rows. */
+const ROWS_PER_BATCH = 32;
+
+/** A fold reads a source that the engine does not have: start over with copies of the sources. */
+export class SourceCopyNeeded extends Error {}
+
+/**
+ * One projection with an engine of its own, outside the store: its tables, and copies of the tables that it reads. Many
+ * folds read none; building without copies takes half the time.
+ */
+export class StandaloneProjection {
+  /** Replaced when another engine adopts the tables. */
+  engine: Engine;
+  readonly definition: ProjectionDefinition;
+  readonly #settings: StandaloneProjectionParts['settings'];
+  readonly #projector: Projector;
+  readonly #hasSources: boolean;
+  #needsCopy = false;
+
+  constructor({ engine, definition, settings }: StandaloneProjectionParts) {
+    this.#settings = settings;
+    this.engine = engine;
+    this.definition = definition;
+    this.#hasSources = [...definition.sources.keys()].every((name) => engine.tables.has(name));
+    this.#projector = new Projector([definition], settings, () => this.#onRead());
+  }
+
+  /**
+   * Applies a batch to the copies of the sources, and folds it. @throws `ProjectionFailed`; nothing has changed then
+   */
+  fold(batch: AnyBatch, prepare: Prepare = () => {}, revision?: Revision): void {
+    // A revision changes the tables before and after the fold, which makes the state of a pipeline's operators stale.
+    if (revision !== undefined) this.unsubscribe();
+    this.engine.begin();
+    this.#transact(batch, (tx) => {
+      const changes = this.#projector.fold(
+        tx,
+        this.#applyToSources(revision?.before(tx, batch) ?? batch),
+        batch.events,
+      );
+      prepare(revision?.after(tx) ?? changes);
+    });
+    if (revision !== undefined) this.unsubscribe();
+  }
+
+  /**
+   * Subscribes a pipeline without waiting for its next batch, unless it is subscribed. Does nothing for folds.
+   *
+   * @param offset the last batch that was folded
+   * @param onFailure called when the pipeline fails between batches
+   * @throws `ProjectionFailed` or `ImpureFold` if the pipeline cannot start, or has failed
+   */
+  subscribe(offset: number, onFailure: () => void): void {
+    const { pipeline } = this.#projector;
+    if (pipeline === undefined) return;
+    pipeline.onFailure = onFailure;
+    if (!pipeline.isSubscribed) this.fold({ offset, at: 0, id: undefined, meta: {}, changes: [], events: NO_EVENTS });
+  }
+
+  /** Ends the subscription of a pipeline. Another batch would start a new one. */
+  unsubscribe(): void {
+    this.#projector.pipeline?.unsubscribe();
+  }
+
+  /** Applies a batch to the copies of the sources, but does not fold it. */
+  skip(batch: AnyBatch, prepare: Prepare, revision?: Revision): void {
+    this.engine.begin();
+    this.#transact(batch, (tx) => {
+      const changes = this.#applyToSources(revision?.before(tx, batch) ?? batch);
+      prepare(revision?.after(tx) ?? changes);
+    });
+  }
+
+  /** Like `fold`, but keeps no history: for building, when nobody reads the tables yet. @throws `SourceCopyNeeded` */
+  buildFold(batch: AnyBatch): void {
+    const { engine } = this;
+    engine.beginAtSameVersion();
+    try {
+      this.#transact(batch, (tx) => this.#projector.fold(tx, this.#applyToSources(batch), batch.events));
+    } catch (error) {
+      if (!this.#needsCopy) throw error;
+    }
+    // Thrown here, because the fold may have caught it.
+    if (this.#needsCopy) throw new SourceCopyNeeded();
+    // Drops the row versions that scans within the folds have caused.
+    engine.trim(engine.version, Infinity);
+  }
+
+  /** Like `skip`, but keeps no history. */
+  buildSkip(batch: AnyBatch): void {
+    this.engine.beginAtSameVersion();
+    this.#transact(batch, () => this.#applyToSources(batch));
+  }
+
+  /** Returns the changes of the sources. */
+  #applyToSources({ offset, changes }: AnyBatch): readonly AnyChange[] {
+    const own = changes.filter(({ table }) => this.definition.sources.has(table));
+    if (this.#hasSources) for (const change of own) applyChange(this.engine, offset, change);
+    return own;
+  }
+
+  #onRead(): void {
+    if (this.#hasSources) return;
+    this.#needsCopy = true;
+    throw new SourceCopyNeeded();
+  }
+
+  #transact(batch: AnyBatch, work: (tx: OpenTransaction) => void): void {
+    const { engine } = this;
+    const tx = transactionFor(batch, engine, this.#settings);
+    try {
+      work(tx);
+    } catch (error) {
+      engine.rollback(0);
+      throw error;
+    } finally {
+      tx.end();
+      engine.endTransaction();
+    }
+  }
+}
+
+/** The transaction in which a batch is folded outside the store. */
+export function transactionFor(
+  { offset, at, id, meta }: AnyBatch,
+  engine: Engine,
+  settings: StandaloneProjectionParts['settings'],
+): OpenTransaction {
+  // No spread: one of several objects takes longer than a fold (measured on Node 20).
+  return new OpenTransaction({
+    engine,
+    settings,
+    sequences: NO_SEQUENCES,
+    hooks: undefined,
+    development: settings.development,
+    lineage: '',
+    offset,
+    at,
+    id,
+    meta,
+  });
+}
+
+/**
+ * The definitions of the tables that a rebuild needs, with the indexes that the store has now.
+ *
+ * @param withSources false if no fold reads a source
+ */
+export function tablesForRebuild(
+  { tables, sources }: ProjectionDefinition,
+  engine: Engine,
+  withSources = true,
+): EngineDefinitions {
+  const present = definitionsOf(engine);
+  const names = [...(withSources ? sources.keys() : []), ...tables.keys()];
+  return new Map(names.map((name) => [name, present.get(name) ?? tables.get(name)!]));
+}
+
+/**
+ * The same for a projection that is not part of the store, whose tables may have the names of others in the store. Its
+ * copies of the sources have the indexes that it defines, even if the store has dropped or changed them.
+ */
+export function tablesForFollower({ tables, sources }: ProjectionDefinition, engine: Engine): EngineDefinitions {
+  const definitions = definitionsOf(engine);
+  const copies = [...sources].map(([name, own]) => {
+    const present = definitions.get(name)!;
+    const others = present.indexes.filter((plan) => !own.indexes.some((one) => one.name === plan.name));
+    return [name, { ...present, indexes: [...own.indexes, ...others] }] as const;
+  });
+  return new Map([...copies, ...tables]);
+}
+
+/** Batches that insert the rows of a source. */
+export function* insertBatches(
+  source: TableState,
+  all: Iterable<Row>,
+  { offset, at }: Pick<AnyBatch, 'offset' | 'at'>,
+): Generator<AnyBatch> {
+  let changes: AnyChange[] = [];
+  const batch = (): AnyBatch => ({ offset, at, id: undefined, meta: {}, changes, events: NO_EVENTS });
+  for (const row of all) {
+    changes.push(changeOf(source, undefined, row));
+    if (changes.length < ROWS_PER_BATCH) continue;
+    yield batch();
+    changes = [];
+  }
+  if (changes.length > 0) yield batch();
+}

@@ -1,0 +1,65 @@
+import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
+import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
+import type { RowSchema, StoreSchema } from '../../codecs/schema/store-schema.js';
+import type { ProjectionDefinition } from '../definition/projection.js';
+import { dependencySequence, versionSequence } from '../../txn/metadata/reserved-sequences.js';
+import { COUNTED_NULLS, DependencyRecord, MIXED, type DependencySources } from './dependency-record.js';
+import { settleVersions, type SnapshotVersions } from './projection-versions.js';
+
+/** The schema that data were written with, and the one that they are read with. */
+export interface Schemas {
+  readonly written: StoreSchema;
+  readonly today: CurrentSchema;
+}
+
+/** True if `migrate` converts stored input of a projection, but none of its own tables. */
+export function hasMigratedInput(
+  { tables, sources, events }: ProjectionDefinition,
+  { written, today }: Schemas,
+): boolean {
+  const mapping = SchemaMapping.of(written, today);
+  const migratedTables = migrated(written.tables, (name) => mapping.tableOf(name));
+  if (migratedTables.some((name) => tables.has(name))) return false;
+  const migratedEvents = migrated(written.events ?? [], (name) => mapping.eventOf(name));
+  return migratedTables.some((name) => sources.has(name)) || migratedEvents.some((name) => events.has(name));
+}
+
+/** The present names of stored tables or event types that `migrate` converts. */
+function migrated(written: readonly RowSchema[], find: (stored: string) => RowSchema | undefined): readonly string[] {
+  return written.flatMap(({ name, version }) => {
+    const now = find(name);
+    return now !== undefined && now.version > version ? [now.name] : [];
+  });
+}
+
+/**
+ * Data without a record of dependencies adopt the present ones, unless something else shows that they differ.
+ *
+ * @returns the sequences that mark the projections for which that is so
+ */
+export function knownChanges(
+  projections: readonly ProjectionDefinition[],
+  sequences: ReadonlyMap<string, number>,
+  schemas: Schemas,
+): readonly (readonly [string, number])[] {
+  return projections.flatMap((projection): [string, number][] => {
+    const sequence = dependencySequence(projection.name, 'definitions');
+    if (sequences.has(sequence) || !sequences.has(versionSequence(projection.name))) return [];
+    if (hasMigratedInput(projection, schemas)) return [[sequence, MIXED]];
+    return projection.parameters.skipsNull === true ? [[sequence, COUNTED_NULLS]] : [];
+  });
+}
+
+/** Completes what a loaded snapshot says about projections, while the schema that it was written with is known. */
+export function adoptProjections(
+  state: SnapshotVersions,
+  settings: DependencySources & { readonly projections: readonly ProjectionDefinition[] },
+  schemas: Schemas,
+): void {
+  const { projections } = settings;
+  settleVersions(state, projections);
+  const { sequences } = state;
+  const stored = projections.filter(({ name }) => sequences.has(versionSequence(name)));
+  const adopted = stored.flatMap((projection) => new DependencyRecord(projection, settings).entries);
+  state.sequences = new Map([...adopted, ...sequences, ...knownChanges(stored, sequences, schemas)]);
+}

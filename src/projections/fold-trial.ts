@@ -1,0 +1,118 @@
+import type { Row } from '../codecs/definitions/index-definition.js';
+import { cloneData } from '../codecs/values/plain-data.js';
+import type { AnyBatch, AnyChange } from '../log/batch.js';
+import { applyChange } from '../engine/tables/apply-batch.js';
+import { invertChange } from '../engine/tables/diff.js';
+import { changeOf } from '../txn/writes/row-change.js';
+import { transactionFor } from './build/standalone-projection.js';
+import { isClose } from './check-projection.js';
+import type { ProjectionDefinition } from './definition/projection.js';
+import { probing } from './fold-probe.js';
+import type { ProjectionParts } from './projections-feature.js';
+import { foldGuarded, foldOne, runnable, type Runnable } from './run-folds.js';
+
+/** Where the folds give another row than the stored one. */
+export interface Mismatch {
+  readonly table: string;
+  readonly offset: number;
+}
+
+interface FoldedRow {
+  /** Says which row it is. */
+  readonly change: AnyChange;
+  readonly row: Row | undefined;
+}
+
+/**
+ * Folds stored batches again, from the newest to the oldest. It takes the store's own tables back in a transaction that
+ * is always rolled back, since copying them would take as long as they are large.
+ */
+export class FoldTrial {
+  readonly #parts: ProjectionParts;
+  readonly #projection: Runnable;
+
+  private constructor(parts: ProjectionParts, definition: ProjectionDefinition) {
+    this.#parts = parts;
+    this.#projection = runnable(definition, parts.settings, () => {});
+  }
+
+  /** @returns undefined if `work` throws, as it does if an old row does not fit a new index */
+  static run<A>(
+    parts: ProjectionParts,
+    definition: ProjectionDefinition,
+    work: (trial: FoldTrial) => A,
+  ): A | undefined {
+    const { engine, transactions } = parts;
+    engine.begin();
+    try {
+      return transactions.forbidDuring(() => work(new FoldTrial(parts, definition)));
+    } catch {
+      return undefined;
+    } finally {
+      engine.rollback(0);
+      engine.endTransaction();
+    }
+  }
+
+  /** Goes from the state after a batch to the one before it. */
+  revert({ offset, changes }: AnyBatch): void {
+    const { tables, sources } = this.#projection.definition;
+    this.#revert(offset, [...changesOf(sources, changes), ...changesOf(tables, changes)]);
+  }
+
+  /** Folds a batch again. The tables must be in the state after it, and stay so. */
+  compare(batch: AnyBatch, hasOtherFields: boolean): Mismatch | undefined {
+    const folded = this.#fold(batch, foldOne, this.#projection);
+    const differing = folded.find(({ change, row }) => !isClose(row, this.#rowOf(change)));
+    if (differing === undefined) return undefined;
+    // A fold differs without a change if it is impure, or depends on what the log does not keep. The guard replaces
+    // globals, so it runs only when it is needed.
+    const probe = runnable(probing(this.#projection.definition, hasOtherFields), this.#parts.settings, () => {});
+    const again = this.#fold(batch, foldGuarded, probe);
+    if (
+      !isClose(
+        folded.map(({ row }) => row),
+        again.map(({ row }) => row),
+      )
+    )
+      return undefined;
+    return { table: differing.change.table, offset: batch.offset };
+  }
+
+  /** The rows that the batch or the folds have written, as the folds leave them. None if a fold throws. */
+  #fold(batch: AnyBatch, fold: typeof foldOne, projection: Runnable): readonly FoldedRow[] {
+    const { engine, settings } = this.#parts;
+    const { tables, sources } = projection.definition;
+    // Copies, because the store shares these rows and production mode does not protect them.
+    const input = cloneData(changesOf(sources, batch.changes));
+    const output = cloneData(changesOf(tables, batch.changes));
+    const { savepoint } = engine;
+    const tx = transactionFor(batch, engine, settings);
+    try {
+      this.#revert(batch.offset, output);
+      fold(projection, tx, input, cloneData(batch.events));
+      return [...output, ...engine.changes(changeOf, savepoint)].map((change) => ({
+        change,
+        row: this.#rowOf(change),
+      }));
+    } catch {
+      return [];
+    } finally {
+      tx.end();
+      engine.rollback(savepoint);
+    }
+  }
+
+  #revert(offset: number, changes: readonly AnyChange[]): void {
+    for (const change of changes.toReversed()) applyChange(this.#parts.engine, offset, invertChange(change));
+  }
+
+  #rowOf({ table: name, key }: AnyChange): Row | undefined {
+    const table = this.#parts.engine.tables.get(name)!;
+    return table.rowByKey(table.toPrimaryKey(key));
+  }
+}
+
+function changesOf(tables: ReadonlyMap<string, unknown>, changes: readonly AnyChange[]): readonly AnyChange[] {
+  return changes.filter(({ table }) => tables.has(table));
+}

@@ -1,0 +1,63 @@
+import { invalidDefinition as invalid, show } from '../../platform/errors.js';
+import { definitionOf, type TableDefinition } from '../../codecs/definitions/table.js';
+import type { IndexSpec, PrimaryField, Table, Tables } from '../../codecs/definitions/table-types.js';
+import type { DerivedTables } from '../definition/projection-types.js';
+
+/** An untyped row, or the data of an event. */
+export type Row = Readonly<Record<string, unknown>>;
+
+/** A primary key, or the fields to group by. */
+export type KeyFields<R> = PrimaryField<R> | readonly [PrimaryField<R>, ...PrimaryField<R>[]];
+
+export type IndexesFor<R> = Readonly<Record<string, IndexSpec<R>>>;
+
+/** The table of a predefined projection, which has the projection's name. */
+export type FoldedTable<N extends string, R, K, I = Readonly<Record<never, never>>> = DerivedTables<{
+  readonly [_ in N]: Table<R, K, I>;
+}>;
+
+/** An untyped table. The options of the predefined projections are type-checked instead. */
+export interface FoldTable {
+  get(key: unknown): Row | undefined;
+  put(row: Row): Row;
+  delete(key: unknown): boolean;
+  deleteRange(range: object): number;
+  scan(index: string, range?: object): Iterable<Row>;
+  scan(range?: object): Iterable<Row>;
+  first(range: object): Row | undefined;
+  last(range: object): Row | undefined;
+}
+
+/** The tables that a predefined fold receives, by name. */
+export type FoldTables = Readonly<Record<string, FoldTable>>;
+
+export interface FoldedChange {
+  readonly before: Row | undefined;
+  readonly after: Row | undefined;
+}
+
+/** Numbers fields as `left0`, `left1` and so on, so that their names cannot clash with other columns. */
+export function columns<A>(prefix: string, fields: readonly string[], valueOf: (field: string, i: number) => A) {
+  return Object.fromEntries(fields.map((field, i) => [`${prefix}${i}`, valueOf(field, i)]));
+}
+
+/** A count or a sum in a row of state. It is 0 if the row or the column is absent. */
+export function numberIn(state: Row | undefined, column: string): number {
+  return (state?.[column] ?? 0) as number;
+}
+
+export function valuesOf(row: Row, fields: readonly string[]): readonly unknown[] {
+  return fields.map((field) => row[field]);
+}
+
+/** The only entry of an object. @throws `DefinitionInvalid` if there is not exactly one */
+export function onlyEntry<A>(path: string, object: Readonly<Record<string, A>>, expected: string): [string, A] {
+  const [entry, another] = Object.entries(object);
+  if (entry !== undefined && another === undefined) return entry;
+  throw invalid(path, `must be one ${expected}, got ${show(Object.keys(object))}`);
+}
+
+export function onlyTable(of: Tables, path = 'of'): readonly [name: string, definition: TableDefinition] {
+  const [name, only] = onlyEntry(path, of, 'table by its name in the store, as in { orders }');
+  return [name, definitionOf(name, only, `${path}.${name}`)];
+}

@@ -1,0 +1,27 @@
+import { versionSequence } from '../txn/metadata/reserved-sequences.js';
+import type { StandaloneProjection } from './build/standalone-projection.js';
+import type { ProjectionParts } from './projections-feature.js';
+import { copyRows } from '../engine/tables/copy-rows.js';
+
+/**
+ * Loads the last state in which a projection was up to date, so that only the batches after it need to be folded. That
+ * is how a projection continues if the log no longer has its first batches.
+ *
+ * @returns the offset of that state; undefined if there is none
+ */
+export function loadLastFolded(
+  parts: ProjectionParts,
+  { definition, engine }: StandaloneProjection,
+): number | undefined {
+  const { gaps, retention, reconstruction, allMetadata } = parts;
+  const { name, version } = definition;
+  const offset = gaps.openSince(name) - 1;
+  const found = allMetadata.at(-1)!.sequences.get(versionSequence(name)) ?? 0;
+  if (Math.abs(found) !== version || !(offset > 0) || offset < parts.retained.floor - 1) return undefined;
+  const past =
+    offset >= retention.oldestInMemory
+      ? { tables: parts.engine.tables, version: retention.versions.at(offset) }
+      : reconstruction.stateAt(offset);
+  copyRows(past.tables, past.version, engine);
+  return offset;
+}

@@ -1,0 +1,62 @@
+import { platform } from '../platform/platform.js';
+import type { EngineDefinitions } from '../engine/tables/engine-definitions.js';
+import type { ProjectionDefinition } from './definition/projection.js';
+import { Engine } from '../engine/tables/engine.js';
+import { StandaloneProjection } from './build/standalone-projection.js';
+import { OnlineBuild, type OnlineBuildPlan } from './build/online-build.js';
+import { loadLastFolded } from './last-folded.js';
+import type { StoreWriter } from '../core/store-writer.js';
+import type { ProjectionParts } from './projections-feature.js';
+
+/**
+ * Bytes of batches that may arrive while building holds a view of the store. With 16 times as many, writers were a
+ * third slower: their removed index entries had to be kept in the history for that view.
+ */
+const ROUND_BYTES = 2 * 2 ** 20;
+
+export type Pace = Pick<OnlineBuildPlan, 'sliceMs' | 'signal' | 'wait' | 'retryPolicy'>;
+
+/** The state of a projection before it has folded anything. */
+export function emptyState(
+  { settings }: ProjectionParts,
+  definition: ProjectionDefinition,
+  definitions: EngineDefinitions,
+): StandaloneProjection {
+  return new StandaloneProjection({ engine: new Engine(definitions, settings.filterRows), definition, settings });
+}
+
+/** True if a projection can be built from what the store still has. */
+export function canBuild(
+  { retained: log }: ProjectionParts,
+  writer: Pick<StoreWriter, 'readOlder'> | undefined,
+  { from }: ProjectionDefinition,
+): boolean {
+  return from === 'rows' || hasWholeLog(log, writer);
+}
+
+function hasWholeLog(log: ProjectionParts['retained'], writer: Pick<StoreWriter, 'readOlder'> | undefined): boolean {
+  return log.floor === 1 || writer?.readOlder(log.head) !== undefined;
+}
+
+/** Prepares to build a projection of a store from its rows or its log, while the store is written to. */
+export function newBuild(
+  parts: ProjectionParts,
+  writer: Pick<StoreWriter, 'readOlder'> | undefined,
+  state: StandaloneProjection,
+  pace: Pace,
+): OnlineBuild {
+  const { engine, retained: log, views, streams, retention, settings, transactions } = parts;
+  return new OnlineBuild(state, {
+    log,
+    views,
+    tables: engine.tables,
+    turns: platform,
+    ...pace,
+    guard: () => streams.checkOpen(),
+    forbidTransactions: (work) => transactions.forbidDuring(work),
+    older: () => writer?.readOlder(log.head),
+    loadState: () => loadLastFolded(parts, state),
+    bytesSince: (offset) => retention.versions.bytesBetween(offset, log.head),
+    roundBytes: Math.min(ROUND_BYTES, settings.pinnedBytesMax / 8),
+  });
+}

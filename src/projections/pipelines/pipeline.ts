@@ -1,0 +1,76 @@
+import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
+import type { Tables } from '../../codecs/definitions/table-types.js';
+import { isObject } from '../../codecs/values/codec.js';
+import type { AnyChange, AnyEvent } from '../../log/batch.js';
+import { invalidDefinition as invalid, refuseUnknownOptions, show } from '../../platform/errors.js';
+import type { DerivedTables, FoldedBatch, Projection } from '../definition/projection-types.js';
+import { pipelineProjection, type AnyFold } from '../definition/projection.js';
+import { compareRuns } from './hidden-state.js';
+import type { PipelineOptions } from './pipeline-types.js';
+import { SubscribedRun } from './subscribed-run.js';
+
+const OPTIONS = ['name', 'version', 'sources', 'events', 'from', 'tables', 'pipe'];
+
+/**
+ * Defines a projection as an RxJS pipeline, for `store.project`. The writes that one batch causes become visible
+ * together, at the offset of that batch.
+ *
+ * The operators must be synchronous and pure. Their state must come from `saved`, because memoir subscribes again when
+ * it resumes from a snapshot, or replaces or corrects the tables. An error, a completion, or an emission outside a
+ * batch stops the projection: nothing is retried or parked.
+ *
+ * `check()` of the projection finds other state. It subscribes once for each batch, so it is slow if `pipe` itself
+ * reads whole tables.
+ *
+ * @param options the name and version, the input, the tables and the operators; see {@link PipelineOptions}
+ * @throws `DefinitionInvalid` with the path of the invalid option
+ *
+ * @example
+ * ```ts
+ * import * as t from 'io-ts';
+ * import { createStore, table } from 'memoir';
+ * import { pipeline, put } from 'memoir/folds';
+ * import { filter, map } from 'rxjs';
+ *
+ * const orders = table(t.strict({ id: t.string }), { primaryKey: 'id' });
+ * const deletions = pipeline({
+ *   name: 'deletions',
+ *   sources: { orders },
+ *   tables: { deleted: table(t.strict({ id: t.string, offset: t.number }), { primaryKey: 'id' }) },
+ *   pipe: ({ changes, saved }) =>
+ *     changes.pipe(
+ *       filter(({ kind }) => kind === 'delete'),
+ *       map(({ key, offset }) => put(saved.deleted, { id: key, offset })),
+ *     ),
+ * });
+ * const store = createStore({ tables: { orders } });
+ * store.transact((tx) => tx.orders.insert({ id: 'o1' }));
+ * store.transact((tx) => tx.orders.delete('o1'));
+ * console.log((await store.project(deletions)).now().deleted.get('o1')); // { id: 'o1', offset: 2 }
+ * ```
+ */
+export function pipeline<
+  const O extends Tables,
+  S extends Tables = Readonly<Record<never, never>>,
+  E extends Events = NoEvents,
+>(options: PipelineOptions<O, S, E>): Projection<DerivedTables<O>, S> {
+  if (!isObject(options)) throw invalid('options', 'pipeline() needs { name, events, tables, pipe }');
+  refuseUnknownOptions('', options, OPTIONS, `is not an option of pipeline, which has ${OPTIONS.join(', ')}`);
+  const { pipe, ...shared } = options;
+  if (typeof pipe !== 'function') throw invalid('pipe', `must be a function, got ${show(pipe)}`);
+  const events = foldsFor(options.events, pushEvent);
+  const changes = foldsFor(options.sources, pushChange);
+  if (Object.keys({ ...events, ...changes }).length === 0)
+    throw invalid('events', 'a pipeline needs input: pass `events`, `sources` or both');
+  return pipelineProjection({ ...shared, indexes: {}, on: { ...events, changes } }, (definition) => ({
+    newRun: (onError) => new SubscribedRun(definition, pipe, onError),
+    compareRuns: (continuous, resuming, batches) => compareRuns(definition.name, continuous, resuming, batches),
+  }));
+}
+
+const pushEvent = (run: SubscribedRun, event: AnyEvent, batch: FoldedBatch): void => run.pushEvent(event, batch);
+const pushChange = (run: SubscribedRun, change: AnyChange, batch: FoldedBatch): void => run.pushChange(change, batch);
+
+function foldsFor(inputs: object | undefined, fold: AnyFold): Readonly<Record<string, AnyFold>> {
+  return Object.fromEntries(Object.keys(inputs ?? {}).map((name) => [name, fold]));
+}

@@ -1,0 +1,181 @@
+import { defer, isObservable, Subject, type Observable, type Subscription } from 'rxjs';
+
+import type { AnyChange, AnyEvent } from '../../log/batch.js';
+import { messageOf } from '../../platform/error-message.js';
+import { MemoirError, show } from '../../platform/errors.js';
+import type { UntypedTableWriter } from '../../txn/writes/table-writer.js';
+import type { PipelineRun } from '../definition/pipeline-contract.js';
+import type { FoldedBatch } from '../definition/projection-types.js';
+import type { ProjectionDefinition } from '../definition/projection.js';
+import { forwardingReader, PipelineWrite, savedTable } from './saved-table.js';
+
+type Writers = Readonly<Record<string, UntypedTableWriter>>;
+type Pipe = (input: never) => unknown;
+
+/** Feeds batches to a subscription of a pipeline, and applies what it emits to the transaction of the batch. */
+export class SubscribedRun implements PipelineRun {
+  onFailure: (() => void) | undefined;
+  readonly #name: string;
+  readonly #pipe: Pipe;
+  readonly #onError: (error: MemoirError) => void;
+  readonly #tables: { readonly saved: object; readonly sources: object };
+  #events = new Subject<unknown>();
+  #changes = new Subject<unknown>();
+  #subscription: Subscription | undefined;
+  /** Set between `enter` and `leave`. */
+  #tx: Writers | undefined;
+  #isSubscribing = false;
+  /** The offset of the latest batch. */
+  #offset = 0;
+  #inputId = 0;
+  /** The results of `put` and `remove` in the current batch. */
+  #writes: PipelineWrite[] = [];
+  #failure: { readonly cause: unknown } | undefined;
+
+  constructor({ name, tables, sources }: ProjectionDefinition, pipe: Pipe, onError: (error: MemoirError) => void) {
+    this.#name = name;
+    this.#pipe = pipe;
+    this.#onError = onError;
+    const track = (write: PipelineWrite): PipelineWrite => this.#track(write);
+    const inputId = (): number => this.#inputId;
+    const saved = [...tables].map(([table, definition]) => {
+      const writer = (): UntypedTableWriter => this.#inBatch('emitted a value')[table]!;
+      const reader = (): UntypedTableWriter => (this.#tx ?? this.#inBatch('read `saved`'))[table]!;
+      return [table, savedTable({ name: table, definition, writer, track, inputId }, reader)] as const;
+    });
+    const readers = [...sources.keys()].map(
+      (table) => [table, forwardingReader(() => this.#inBatch('read `sources`')[table]!)] as const,
+    );
+    this.#tables = { saved: Object.fromEntries(saved), sources: Object.fromEntries(readers) };
+  }
+
+  get isSubscribed(): boolean {
+    return this.#subscription !== undefined && this.#failure === undefined;
+  }
+
+  enter(tx: object, offset: number): void {
+    if (this.#failure !== undefined) throw this.#error(`stopped after batch ${this.#offset}`, this.#failure.cause);
+    this.#tx = tx as Writers;
+    this.#offset = offset;
+    if (this.#subscription === undefined) this.#subscribe();
+  }
+
+  checkWrites(): void {
+    const lost = this.#writes.find(({ isEmitted }) => !isEmitted);
+    if (lost === undefined) return;
+    const cause = misuse(
+      `it called ${lost.kind} for ${lost.target.name} without emitting the result. Use map instead of tap, ` +
+        'filter before creating a write, and do not emit it outside a batch',
+    );
+    this.#fail(cause);
+    throw this.#error(`lost a write in batch ${this.#offset}`, cause);
+  }
+
+  leave(): void {
+    if (this.#writes.length > 0) this.#writes = [];
+    this.#tx = undefined;
+  }
+
+  // These two list the fields, because a spread takes longer than most pipelines (Node 20).
+  pushEvent({ type, data, stream, position }: AnyEvent, { offset, at, meta }: FoldedBatch): void {
+    this.#inputId++;
+    this.#events.next({ type, data, stream, position, offset, at, meta });
+    if (this.#failure !== undefined) throw this.#failure.cause;
+  }
+
+  pushChange({ table, key, kind, before, after }: AnyChange, { offset, at, meta }: FoldedBatch): void {
+    this.#inputId++;
+    this.#changes.next({ table, key, kind, before, after, offset, at, meta });
+    if (this.#failure !== undefined) throw this.#failure.cause;
+  }
+
+  unsubscribe(): void {
+    const subscription = this.#subscription;
+    if (subscription === undefined) return;
+    this.#subscription = undefined;
+    // Operators such as `shareReplay` stay subscribed to their input, and must not get the next subscription's batches.
+    this.#events = new Subject();
+    this.#changes = new Subject();
+    try {
+      subscription.unsubscribe();
+    } catch (cause) {
+      this.#onError(this.#error('failed in its teardown', cause));
+    }
+  }
+
+  #subscribe(): void {
+    const input = { ...this.#tables, events: this.#inputOf(this.#events), changes: this.#inputOf(this.#changes) };
+    this.#isSubscribing = true;
+    try {
+      const output = this.#pipe(input as never);
+      if (!isObservable(output)) throw misuse(`pipe must return an Observable, got ${show(output)}`);
+      this.#subscription = output.subscribe({
+        next: (write) => this.#apply(write),
+        error: (cause) => this.#fail(cause),
+        complete: () => this.#fail(misuse('the pipeline completed. Remove operators that end it, such as take')),
+      });
+    } catch (cause) {
+      this.#fail(cause);
+    }
+    this.#isSubscribing = false;
+    if (this.#failure !== undefined) throw this.#error('cannot start', this.#failure.cause);
+  }
+
+  /** A subscription that starts between batches may have missed some. */
+  #inputOf(subject: Subject<unknown>): Observable<unknown> {
+    return defer(() => {
+      if (this.#tx === undefined) this.#failOutside('subscribed to its input');
+      return subject;
+    });
+  }
+
+  /** Never throws, because the caller may be a promise callback that nobody awaits. */
+  #track(write: PipelineWrite): PipelineWrite {
+    if (this.#tx === undefined || this.#isSubscribing) this.#failOutside(`called ${write.kind}`);
+    else this.#writes.push(write);
+    return write;
+  }
+
+  /** Never throws, because RxJS would report an observer's error as an uncaught exception. */
+  #apply(write: unknown): void {
+    try {
+      this.#inBatch('emitted a value');
+      if (!(write instanceof PipelineWrite))
+        throw misuse(`a pipeline must emit the results of put, remove or scanBy, got ${show(write)}`);
+      write.isEmitted = true;
+      if (write.kind === 'put') write.target.writer().put(write.row);
+      else if (write.kind === 'remove') write.target.writer().delete(write.key);
+    } catch (cause) {
+      this.#fail(cause);
+    }
+  }
+
+  /** Returns the tables of the current batch. Without one, the run fails, even if the pipeline catches the error. */
+  #inBatch(action: string): Writers {
+    if (this.#tx !== undefined && !this.#isSubscribing) return this.#tx;
+    throw this.#failOutside(action);
+  }
+
+  #failOutside(action: string): MemoirError {
+    const advice = this.#isSubscribing
+      ? 'Do that only in response to an event or a change, since every resume subscribes again'
+      : 'Use only synchronous operators, and no input other than `events` and `changes`';
+    const error = misuse(`it ${action} outside a batch. ${advice}`);
+    this.#fail(error);
+    return error;
+  }
+
+  #fail(cause: unknown): void {
+    this.#failure ??= { cause };
+    if (this.#tx === undefined) this.onFailure?.();
+  }
+
+  #error(what: string, cause: unknown): MemoirError {
+    const fields = { projection: this.#name, offset: this.#offset, cause };
+    return new MemoirError('ProjectionFailed', `the pipeline ${this.#name} ${what}: ${messageOf(cause)}`, fields);
+  }
+}
+
+function misuse(message: string): MemoirError {
+  return new MemoirError('DefinitionInvalid', message, { path: 'pipe' });
+}

@@ -1,0 +1,155 @@
+import type { AnyBatch } from '../log/batch.js';
+import type { Feed } from '../log/memory/feed.js';
+import { dependencySequence, projectionsIn, versionSequence } from '../txn/metadata/reserved-sequences.js';
+import type { TransactionHooks } from '../txn/transaction-hooks.js';
+import type { OpenTransaction } from '../txn/transaction.js';
+import type { ProjectionGaps } from './build/projection-gaps.js';
+import { rebuiltBy, withReaders } from './build/projection-versions.js';
+import { StaleRanges } from './build/stale-ranges.js';
+import type { ProjectionDefinition } from './definition/projection.js';
+import type { Projector } from './projector.js';
+
+type Sequences = ReadonlyMap<string, number>;
+
+export interface ProjectionGuardParts {
+  readonly log: { readonly head: number };
+  /** The metadata with pending batches. */
+  readonly pending: { readonly sequences: Sequences };
+  readonly feed: Feed;
+  readonly hooks: TransactionHooks<OpenTransaction>;
+  readonly projector: Projector | undefined;
+  readonly gaps: ProjectionGaps;
+}
+
+/**
+ * Keeps a process on a shared log from reading or folding the rows of a projection that another version has made, or
+ * that have missed batches. The batches of this process then make the stored version negative, so that all processes
+ * know that the rows have missed them.
+ */
+export class ProjectionGuard {
+  readonly #parts: ProjectionGuardParts;
+  readonly #ranges = new StaleRanges();
+  #isActive = false;
+  readonly #unknown = new Set<string>();
+  /**
+   * Other defaults, indexes or callbacks rarely change a result, so both releases go on folding. For these projections,
+   * a rebuild by the other release has changed rows.
+   */
+  readonly #diverged = new Set<string>();
+
+  constructor(parts: ProjectionGuardParts) {
+    this.#parts = parts;
+  }
+
+  /** The projections that this process lacks, and that others have built while it was running. */
+  get unknown(): ReadonlySet<string> {
+    return this.#unknown;
+  }
+
+  /** Call once if other processes write to the log. */
+  activate(): void {
+    const { projector, feed, hooks } = this.#parts;
+    this.#isActive = true;
+    if (projector === undefined) return;
+    projector.findStale = (tx, rebuilt) => this.#staleIn(tx, rebuilt);
+    hooks.checkTable = (tx, table) => this.#checkRead(tx, table);
+    feed.add({ deliver: (batch) => this.#addOwnBatch(batch), reset() {}, end() {} });
+    this.reset();
+  }
+
+  /** Judges the present state, and forgets earlier ones: those of an older version stay readable. */
+  reset(): void {
+    if (!this.#isActive) return;
+    const { log, pending, gaps } = this.#parts;
+    gaps.addState(pending.sequences);
+    this.#ranges.clear();
+    this.update(log.head);
+  }
+
+  /** Must be called for each batch of another process, after `ProjectionGaps.addBatch` and before it is delivered. */
+  addBatch(batch: AnyBatch): void {
+    if (!this.#isActive) return;
+    const { offset, sequences } = batch;
+    for (const name of projectionsIn(Object.keys(sequences ?? {})))
+      if (this.#parts.projector?.has(name) !== true) this.#unknown.add(name);
+    for (const { name } of this.#definitions) this.#addVersion(name, batch);
+    this.update(offset);
+  }
+
+  /** Records which projections can be read from an offset on. The pending metadata must be that of this offset. */
+  update(offset: number): void {
+    if (!this.#isActive) return;
+    const stale = withReaders(this.#definitions, (one) => offset > 0 && this.isStale(one));
+    for (const one of this.#definitions) this.#ranges.set(one, offset, stale.includes(one));
+  }
+
+  /** True if the rows need a rebuild, whatever is the case with the projections that they are made from. */
+  isStale({ name, version }: ProjectionDefinition): boolean {
+    const { pending, projector, gaps } = this.#parts;
+    if (pending.sequences.get(versionSequence(name)) !== version || gaps.isOpen(name)) return true;
+    const change = projector!.changeOf(name, pending.sequences);
+    return change !== undefined && (change.forbidsUse || this.#diverged.has(name));
+  }
+
+  /** @throws `ProjectionStale` */
+  check(table: string, offset: number): void {
+    this.#ranges.check(table, offset);
+  }
+
+  #checkRead(tx: OpenTransaction, table: string): void {
+    if (!this.#ranges.hasOpenRange) return;
+    const owner = this.#staleIn(tx, this.#rebuiltIn(tx)).find(({ tables }) => tables.has(table));
+    if (owner !== undefined) this.#ranges.check(table, tx.offset - 1);
+  }
+
+  /**
+   * True if a transaction only rebuilds rows that have missed batches. It need not mark other projections: those that
+   * read these rows were marked together with them. If it did, two releases would rebuild in turn without end.
+   */
+  isCatchingUp(tx: OpenTransaction): boolean {
+    const name = this.#isActive ? this.#rebuiltIn(tx) : undefined;
+    return name !== undefined && (tx.storedSequences.get(versionSequence(name)) ?? 0) < 0;
+  }
+
+  /** Also gets the batches of other processes, for which it changes nothing more. */
+  #addOwnBatch(batch: AnyBatch): void {
+    if (batch.sequences === undefined) return;
+    const { pending, projector, gaps } = this.#parts;
+    for (const { name } of this.#definitions) {
+      const sequence = versionSequence(name);
+      if (batch.sequences[sequence] === undefined) continue;
+      if (batch.sequences[sequence] < 0 && pending.sequences.get(sequence)! < 0) gaps.open(name, batch.offset);
+      if (rebuiltBy(batch) === name && projector!.changeOf(name, pending.sequences) === undefined)
+        this.#diverged.delete(name);
+    }
+  }
+
+  get #definitions(): readonly ProjectionDefinition[] {
+    return this.#parts.projector?.definitions ?? [];
+  }
+
+  #addVersion(name: string, batch: AnyBatch): void {
+    const { pending, projector, gaps } = this.#parts;
+    const { offset, sequences = {} } = batch;
+    if ((sequences[versionSequence(name)] ?? 0) <= 0 || offset === 1) return;
+    // Older versions of memoir fold into any rows, and then record their own version.
+    if (rebuiltBy(batch) !== name) return gaps.open(name, offset);
+    // A rebuild that this process had begun may have failed.
+    projector!.resume(name);
+    const hasChangedRows = sequences[dependencySequence(name, 'since')] !== undefined;
+    if (hasChangedRows && projector!.changeOf(name, pending.sequences) !== undefined) this.#diverged.add(name);
+  }
+
+  #rebuiltIn({ meta, changedSequences }: OpenTransaction): string | undefined {
+    return changedSequences && rebuiltBy({ meta, sequences: Object.fromEntries(changedSequences) });
+  }
+
+  /** Those that are suspended are rebuilt before this process accepts transactions. */
+  #staleIn(tx: OpenTransaction, rebuilt: string | undefined): readonly ProjectionDefinition[] {
+    const { projector } = this.#parts;
+    if (tx.offset === 1) return [];
+    const isStale = (one: ProjectionDefinition): boolean =>
+      one.name !== rebuilt && !projector!.isSuspended(one.name) && this.isStale(one);
+    return withReaders(this.#definitions, isStale);
+  }
+}

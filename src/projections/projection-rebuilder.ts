@@ -1,0 +1,238 @@
+import type { Tables } from '../codecs/definitions/table-types.js';
+import type { Abort } from '../platform/async/abort.js';
+import { checkOptions, MemoirError, show } from '../platform/errors.js';
+import { ignoreRejection, isThenable } from '../platform/async/promises.js';
+import type { AnyBatch, AnyChange } from '../log/batch.js';
+import { handOutChanges } from '../log/hand-out.js';
+import { SLICE_MS } from '../platform/scheduling/time-slices.js';
+import { definitionsOf } from '../engine/tables/engine-definitions.js';
+import {
+  checkIndexes,
+  checkSources,
+  sortByDependency,
+  checkReplacement,
+} from './definition/projection-dependencies.js';
+import { projectionOf, type ProjectionDefinition } from './definition/projection.js';
+import { dependencySequence, versionSequence } from '../txn/metadata/reserved-sequences.js';
+import { tablesForRebuild, SourceCopyNeeded, type StandaloneProjection } from './build/standalone-projection.js';
+import { withReplaced, replaceTables } from './build/table-replacement.js';
+import { DependencyRecord, type DependencyChange } from './build/dependency-record.js';
+import { refuseOutdated } from './build/projection-versions.js';
+import type { OpenTransaction } from '../txn/transaction.js';
+import type { StoreWriter } from '../core/store-writer.js';
+import type { ProjectionParts } from './projections-feature.js';
+import type { RebuildOptions, Rebuilt } from './rebuild-types.js';
+import { canBuild, emptyState, newBuild, type Pace } from './new-build.js';
+
+/** Decides, given the rows that differ, whether a rebuilt projection replaces the present one. */
+type Accept = (changes: readonly AnyChange[]) => unknown;
+
+interface RebuildWriter extends Pick<StoreWriter, 'commit' | 'readOlder'> {
+  /** On a shared log: as `commit`, while no other batch is pending. A build cannot undo a reverted batch. */
+  commitAlone?<A>(append: () => A): Promise<A>;
+}
+
+/** Rebuilds the projections that a store folds within its transactions, beside their present tables. */
+export class ProjectionRebuilder {
+  readonly #parts: ProjectionParts;
+  readonly #writer: RebuildWriter;
+  /** By projection: the change of its dependencies that it is rebuilt for, if its version has stayed the same. */
+  readonly #changes = new Map<string, DependencyChange>();
+
+  constructor(parts: ProjectionParts, writer: RebuildWriter) {
+    this.#parts = parts;
+    this.#writer = writer;
+  }
+
+  async rebuild<O extends Tables>(given: unknown, options: RebuildOptions<O>): Promise<Rebuilt<O>> {
+    checkOptions('rebuild', options, ['sliceMs', 'signal', 'accept']);
+    const { sliceMs = SLICE_MS, signal, accept } = options;
+    if (accept !== undefined && typeof accept !== 'function')
+      throw new MemoirError('OptionInvalid', `accept must be a function, got ${show(accept)}`);
+    if (typeof sliceMs !== 'number' || !(sliceMs > 0))
+      throw new MemoirError('OptionInvalid', `sliceMs must be a number of milliseconds above 0, got ${show(sliceMs)}`);
+    this.#parts.streams.checkOpen();
+    const { projector } = this.#parts;
+    const { name } = projectionOf('projection', given);
+    const present = projector?.definitions.find((one) => one.name === name);
+    if (present === undefined)
+      throw new MemoirError(
+        'OptionInvalid',
+        `the store has no projection ${show(name)}: open it with that projection`,
+        {
+          projection: name,
+        },
+      );
+    const next = checkReplacement(present, given);
+    return this.#rebuild(next, { sliceMs, signal }, accept as Accept | undefined) as Promise<Rebuilt<O>>;
+  }
+
+  /** Rebuilds, one by one, the projections whose tables are missing or were made with other folds or dependencies. */
+  async rebuildStale(): Promise<void> {
+    for (const definition of this.suspendStale()) await this.#rebuild(definition, { sliceMs: SLICE_MS });
+  }
+
+  /** Rebuilds a projection that other processes have made stale, while the store is in use. */
+  async repair(definition: ProjectionDefinition, signal: Abort): Promise<void> {
+    this.#needsRebuildForDependencies(definition);
+    await this.#rebuild(definition, { sliceMs: SLICE_MS, signal });
+  }
+
+  /** As `rebuildStale`, synchronously, for a store that has rows but no log. @throws `ProjectionStale` */
+  rebuildStaleNow(): void {
+    for (const definition of this.suspendStale()) {
+      if (definition.from === 'log') refuseOutdated([definition], this.#sequences);
+      const state = emptyState(this.#parts, definition, tablesForRebuild(definition, this.#parts.engine));
+      newBuild(this.#parts, this.#writer, state, { sliceMs: SLICE_MS }).readNow();
+      this.#swap(state, undefined);
+    }
+  }
+
+  get #sequences(): ReadonlyMap<string, number> {
+    return this.#parts.allMetadata.at(-1)!.sequences;
+  }
+
+  /**
+   * Finds the stale projections and stops folding them until they are rebuilt.
+   *
+   * @throws `ProjectionStale` if one has become wrong by a change of its dependencies, and cannot be rebuilt
+   */
+  suspendStale(): readonly ProjectionDefinition[] {
+    const { projector, log, gaps } = this.#parts;
+    if (projector === undefined || log.head === 0) return [];
+    const sequences = this.#sequences;
+    const changed = projector.definitions.filter((one) => this.#needsRebuildForDependencies(one));
+    const isStale = (one: ProjectionDefinition): boolean =>
+      sequences.get(versionSequence(one.name)) !== one.version || gaps.isOpen(one.name) || changed.includes(one);
+    const stale = projector.definitions.filter(isStale);
+    gaps.addState(sequences);
+    for (const { name } of stale) {
+      if (!sequences.has(versionSequence(name))) gaps.open(name, log.head);
+      projector.suspend(name);
+    }
+    return stale;
+  }
+
+  /** If the dependencies have changed and no rebuild is possible, the stored tables are kept or refused here. */
+  #needsRebuildForDependencies(definition: ProjectionDefinition): boolean {
+    const { projector, settings, gaps, log } = this.#parts;
+    const { name, version } = definition;
+    const sequences = this.#sequences;
+    const record = new DependencyRecord(definition, settings);
+    const change = record.changeSince(sequences);
+    if (change === undefined) return false;
+    if (canBuild(this.#parts, this.#writer, definition)) {
+      if (change.kind === 'migrations' && change.forbidsUse) gaps.startMigration(name);
+      if (sequences.get(versionSequence(name)) === version) this.#changes.set(name, change);
+      return true;
+    }
+    if (projector!.isHandled(name) || Math.abs(sequences.get(versionSequence(name)) ?? 0) !== version) return false;
+    record.keepOrRefuse(name, sequences, settings.onError);
+    projector!.adopt(name);
+    gaps.endMigration(name, log.head);
+    return false;
+  }
+
+  async #rebuild(next: ProjectionDefinition, pace: Pace, accept?: Accept): Promise<unknown> {
+    const { projector, settings, engine } = this.#parts;
+    checkSources('projection', next, definitionsOf(engine), new Set(settings.events.keys()));
+    checkIndexes('projection', next, definitionsOf(engine));
+    // The swap at the end would refuse a circle of projections; refuse it before the work.
+    sortByDependency(withReplaced(projector!.definitions, next));
+    try {
+      return await this.#rebuildWith(next, pace, false, accept);
+    } catch (error) {
+      if (!(error instanceof SourceCopyNeeded)) throw error;
+      return this.#rebuildWith(next, pace, true, accept);
+    }
+  }
+
+  /** @param copies true to give the folds a copy of the tables they read; `SourceCopyNeeded` says that they need it */
+  async #rebuildWith(next: ProjectionDefinition, pace: Pace, copies: boolean, accept?: Accept): Promise<unknown> {
+    const { retention, committer, engine } = this.#parts;
+    const state = emptyState(this.#parts, next, tablesForRebuild(next, engine, copies));
+    const build = newBuild(this.#parts, this.#writer, state, pace);
+    const release = retention.pinBatches(`the rebuild of ${next.name}`, () => build.head + 1);
+    try {
+      await build.begin();
+      await build.catchUp();
+      const from = this.#sequences.get(versionSequence(next.name));
+      const append = (): AnyBatch => {
+        build.finish(committer.pendingBatches);
+        return this.#swap(build.state, accept);
+      };
+      const batch = await (this.#writer.commitAlone?.(append) ?? this.#writer.commit(append));
+      const changes = this.#changesOf(next, batch.changes);
+      return { projection: next.name, from, to: next.version, offset: batch.offset, changes };
+    } finally {
+      release();
+    }
+  }
+
+  /** Replaces the tables of a projection by the rebuilt ones, in one batch. What is thrown has changed nothing. */
+  #swap(state: StandaloneProjection, accept?: Accept): AnyBatch {
+    const { projector, transactions, committer, log, gaps, projectionGuard } = this.#parts;
+    const { definition } = state;
+    const { name, version } = definition;
+    // An index may have been dropped during the build.
+    checkIndexes('projection', definition, definitionsOf(this.#parts.engine));
+    // Read the definitions again: another projection may have been rebuilt in the meantime.
+    const ordered = sortByDependency(withReplaced(projector!.definitions, definition));
+    const restore = projector!.replace(ordered, committer.head + 1, log.head);
+    const swap = (tx: OpenTransaction): readonly AnyChange[] => {
+      const changes = replaceTables(tx, state, projector!);
+      if (this.#outdatesPast(name, changes)) tx.setSequence(dependencySequence(name, 'since'), tx.offset);
+      if (accept !== undefined) checkAccepted(name, accept(this.#changesOf(definition, changes)));
+      return changes;
+    };
+    try {
+      const batch = transactions.append(swap, { projection: name, version });
+      projector!.resume(name);
+      gaps.close(name, batch.offset);
+      gaps.endMigration(name, batch.offset);
+      gaps.addRebuilds((sequence) => batch.sequences?.[sequence]);
+      projectionGuard.update(batch.offset);
+      return batch;
+    } catch (error) {
+      restore();
+      throw explainTooLarge(error, name);
+    }
+  }
+
+  /**
+   * True if the states before a rebuild must no longer be read. Those of an older version stay readable, and so do
+   * those before a change that has turned out to make no difference.
+   */
+  #outdatesPast(name: string, changes: readonly AnyChange[]): boolean {
+    if (this.#parts.gaps.isMigrating(name)) return true;
+    const change = this.#changes.get(name);
+    return change !== undefined && (change.forbidsUse || changes.length > 0);
+  }
+
+  #changesOf({ tables }: ProjectionDefinition, changes: readonly AnyChange[]): readonly AnyChange[] {
+    const own = changes.filter(({ table }) => tables.has(table));
+    return handOutChanges(own, this.#parts.settings.development);
+  }
+}
+
+/** Says what to do where the log refuses the batch of a swap as too large: unlike a transaction, it cannot be split. */
+function explainTooLarge(error: unknown, projection: string): unknown {
+  if (!(error instanceof MemoirError) || error.code !== 'BatchTooLarge') return error;
+  const { limit, actual } = error;
+  return new MemoirError(
+    'BatchTooLarge',
+    `the changed rows of ${projection} take ${actual} bytes in one batch, and the log takes ${limit}: follow the ` +
+      'store with store.project, which writes no batch, or split the projection',
+    { projection, cause: error, ...(limit !== undefined && { limit }), ...(actual !== undefined && { actual }) },
+  );
+}
+
+function checkAccepted(projection: string, answer: unknown): void {
+  if (answer === true) return;
+  if (isThenable(answer)) ignoreRejection(answer);
+  if (answer !== false)
+    throw new MemoirError('OptionInvalid', `accept must return true or false, got ${show(answer)}`, { projection });
+  throw new MemoirError('WaitAborted', `the rebuild of ${projection} was not accepted: nothing has changed`, {
+    projection,
+  });
+}

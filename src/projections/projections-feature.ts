@@ -1,0 +1,76 @@
+import { invalidDefinition as invalid, show } from '../platform/errors.js';
+import { isCount } from '../core/store-settings.js';
+import { IncompleteStates } from './build/incomplete-states.js';
+import { ProjectionGaps } from './build/projection-gaps.js';
+import { markMissed } from './build/projection-versions.js';
+import type { ProjectionDefinition } from './definition/projection.js';
+import { reportPendingFolds } from './pending-folds.js';
+import { ProjectionGuard } from './projection-guard.js';
+import { Projector, type ProjectorSettings } from './projector.js';
+import type { StoreParts } from '../core/store-parts.js';
+import type { PinnedState } from '../engine/views/view.js';
+
+export interface ProjectionSettings {
+  /** Each projection comes after those whose tables it reads. Their tables are among the definitions. */
+  readonly projections: readonly ProjectionDefinition[];
+  /** Folds run twice on every n-th batch; 0 for never. */
+  readonly purityCheckEvery: number;
+  /** True for the store of a projection that follows another store. */
+  readonly isFollower?: true;
+}
+
+interface Projections {
+  /** Undefined if the store has no projections. */
+  readonly projector: Projector | undefined;
+  readonly gaps: ProjectionGaps;
+  readonly incomplete: IncompleteStates;
+  readonly projectionGuard: ProjectionGuard;
+}
+
+/** What projections need of a store. */
+type Needed = StoreParts & {
+  readonly settings: ProjectionSettings & ProjectorSettings;
+  readonly pending: { readonly storedProjections: readonly (readonly [name: string, version: number])[] };
+  /** Rebuilds states that have left the memory. */
+  readonly reconstruction: { stateAt(offset: number): PinnedState };
+};
+export type ProjectionParts = Needed & Projections;
+
+/** Folds projections in each transaction. @param known the gaps that recovery has found */
+export function addProjections(parts: Omit<Needed, 'reconstruction'>, known: ProjectionGaps | undefined): Projections {
+  const { settings, log, metadata, pending, views } = parts;
+  const { projections } = settings;
+  const projector = projections.length === 0 ? undefined : new Projector(projections, settings);
+  const gaps = known ?? new ProjectionGaps(projections);
+  const { hooks } = parts.transactions;
+  const guard = new ProjectionGuard({ log, pending, feed: parts.feed, hooks, projector, gaps });
+  const check = (table: string, offset: number): void => {
+    guard.check(table, offset);
+    gaps.check(table, offset);
+  };
+  const incomplete = new IncompleteStates({ log, metadata, projections, check });
+  if (projector !== undefined) {
+    hooks.derive = (tx, changes) => {
+      projector.recordVersions(tx);
+      return projector.fold(tx, changes, tx.events ?? []);
+    };
+    if (settings.development)
+      hooks.onDerivedTable = (table, writes) => reportPendingFolds(settings.warn, projector.definitions, table, writes);
+  }
+  // Marks the projections as outdated that the state has and this store does not define, even if it defines none.
+  hooks.add('stamp', (tx) => {
+    if (guard.isCatchingUp(tx)) return;
+    for (const [name] of pending.storedProjections) if (projector?.has(name) !== true) markMissed(tx, name);
+    if (guard.unknown.size > 0) for (const name of guard.unknown) markMissed(tx, name);
+  });
+  views.tableCheck = () => incomplete.tableCheck();
+  return { projector, gaps, incomplete, projectionGuard: guard };
+}
+
+/** Checks the option `checkPurity`. @throws `DefinitionInvalid` */
+export function purityCheckInterval(given: unknown): number {
+  if (given === undefined) return 0;
+  const every = typeof given === 'object' ? given && Reflect.get(given, 'every') : undefined;
+  if (isCount(every) && every > 0 && Object.keys(given as object).length === 1) return every;
+  throw invalid('checkPurity', `must be such as { every: 100 }, got ${show(given)}`);
+}

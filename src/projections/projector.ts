@@ -1,0 +1,258 @@
+import type { IndexDefinition } from '../codecs/definitions/index-definition.js';
+import { equalPlain } from '../codecs/values/equality.js';
+import type { AnyChange, AnyEvent } from '../log/batch.js';
+import { MemoirError, show } from '../platform/errors.js';
+import { withoutIntervals } from '../platform/runtime/purity-guard.js';
+import { dependencySequence } from '../txn/metadata/reserved-sequences.js';
+import type { OpenTransaction } from '../txn/transaction.js';
+import { changeOf } from '../txn/writes/row-change.js';
+import { MIXED, type DependencyChange, type DependencySources } from './build/dependency-record.js';
+import { markMissed, withReaders } from './build/projection-versions.js';
+import type { PipelineRun } from './definition/pipeline-contract.js';
+import type { ProjectionDefinition } from './definition/projection.js';
+import { foldGuarded, foldOne, runnable, type Runnable } from './run-folds.js';
+
+export interface ProjectorSettings extends DependencySources {
+  /** Runs folds with impure globals such as `Date.now` disabled. */
+  readonly development: boolean;
+  /** Folds every n-th batch twice and compares the results; 0 for never. */
+  readonly purityCheckEvery: number;
+  readonly onError: (error: MemoirError) => void;
+}
+
+/** Marks the batch that replaced a projection, until that batch is in the log. */
+interface Replacement {
+  readonly offset: number;
+  readonly before: readonly Runnable[];
+}
+
+/** Updates the tables of projections within each transaction. */
+export class Projector {
+  readonly #settings: ProjectorSettings;
+  readonly #onRead: () => void;
+  #all: readonly Runnable[];
+  readonly #suspended = new Set<string>();
+  /** The projections whose stored tables are kept although their record differs, until a batch has the new one. */
+  readonly #adopted = new Set<string>();
+  /** Ascending by offset. */
+  #replacements: readonly Replacement[] = [];
+  /** The result of `findStale` for the present transaction. */
+  #stale: readonly ProjectionDefinition[] = [];
+  /** Set on a shared log: the projections that a transaction must not fold, because of what others have written. */
+  findStale: ((tx: OpenTransaction, rebuilt: string | undefined) => readonly ProjectionDefinition[]) | undefined;
+
+  /**
+   * @param projections sorted so that each comes after those whose tables it reads
+   * @param onRead called before a fold reads a source
+   */
+  constructor(
+    projections: readonly ProjectionDefinition[],
+    settings: ProjectorSettings,
+    onRead: () => void = () => {},
+  ) {
+    this.#settings = settings;
+    this.#onRead = onRead;
+    this.#all = projections.map((one) => runnable(one, settings, onRead));
+  }
+
+  get definitions(): readonly ProjectionDefinition[] {
+    return this.#all.map(({ definition }) => definition);
+  }
+
+  /** The run of the pipeline, if this folds one. A pipeline is always the only projection of its projector. */
+  get pipeline(): PipelineRun | undefined {
+    return this.#all[0]?.pipeline;
+  }
+
+  has(projection: string): boolean {
+    return this.#all.some(({ definition }) => definition.name === projection);
+  }
+
+  /**
+   * Replaces all projections from a batch on.
+   *
+   * @param offset the batch that contains the rows of the new ones
+   * @param head the newest batch in the log; replacements up to it are final
+   * @returns a function that undoes this, if the batch is not made
+   */
+  replace(projections: readonly ProjectionDefinition[], offset: number, head: number): () => void {
+    const before = this.#all;
+    const pending = this.#replacements.filter((one) => one.offset > head);
+    this.#replacements = [...pending, { offset, before }];
+    this.#all = projections.map(
+      (one) => before.find(({ definition }) => definition === one) ?? runnable(one, this.#settings, this.#onRead),
+    );
+    return () => {
+      this.#all = before;
+      this.#replacements = pending;
+    };
+  }
+
+  /** The projections at an offset, without later replacements. */
+  definitionsAt(head: number): readonly ProjectionDefinition[] {
+    return this.#allAt(head).map(({ definition }) => definition);
+  }
+
+  /** Undoes the replacements after an offset, because their batches were discarded. */
+  goBack(head: number): void {
+    this.#all = this.#allAt(head);
+    this.#replacements = [];
+  }
+
+  #allAt(head: number): readonly Runnable[] {
+    return this.#replacements.find(({ offset }) => offset > head)?.before ?? this.#all;
+  }
+
+  /** Stops folding for a projection whose tables are stale, until `resume`. */
+  suspend(name: string): void {
+    this.#suspended.add(name);
+  }
+
+  resume(name: string): void {
+    this.#suspended.delete(name);
+  }
+
+  isSuspended(name: string): boolean {
+    return this.#suspended.has(name);
+  }
+
+  /** How the dependencies of a projection differ from those that a state records. */
+  changeOf(name: string, sequences: ReadonlyMap<string, number>): DependencyChange | undefined {
+    return this.#named(name).record.changeSince(sequences);
+  }
+
+  #named(name: string): Runnable {
+    return this.#all.find(({ definition }) => definition.name === name)!;
+  }
+
+  /** Keeps the stored tables of a projection although its dependencies have changed. The next batch records that. */
+  adopt(name: string): void {
+    this.#adopted.add(name);
+  }
+
+  /** True if a projection was suspended or adopted, and no batch has recorded its dependencies since. */
+  isHandled(name: string): boolean {
+    return this.#suspended.has(name) || this.#adopted.has(name);
+  }
+
+  /** The name of a projection that reads an index. */
+  readerOf(table: string, index: IndexDefinition): string | undefined {
+    const reads = ({ definition, indexesRead }: Runnable): boolean =>
+      indexesRead.has(index) || definition.indexes.some((one) => one.table === table && one.plan.name === index.name);
+    return this.#all.find(reads)?.definition.name;
+  }
+
+  /**
+   * Folds changes and events of a transaction.
+   *
+   * @returns the given changes, followed by those of projections
+   * @throws `ProjectionFailed`, `ImpureFold`
+   */
+  fold(tx: OpenTransaction, own: readonly AnyChange[], events: readonly AnyEvent[]): readonly AnyChange[] {
+    const { engine, offset } = tx;
+    const { purityCheckEvery } = this.#settings;
+    const { savepoint } = engine;
+    const { bytes, changes: count } = tx;
+    const changes = this.#fold(tx, own, events);
+    if (purityCheckEvery === 0 || offset % purityCheckEvery !== 0 || this.pipeline !== undefined) return changes;
+    engine.rollback(savepoint);
+    tx.bytes = bytes;
+    tx.changes = count;
+    const again = this.#fold(tx, own, events);
+    if (!equalPlain(changes, again)) throw notRepeatable(offset, changes, again);
+    return again;
+  }
+
+  /** Folds changes into one projection, and not into those that read its tables. */
+  foldInto(name: string, tx: OpenTransaction, changes: readonly AnyChange[]): void {
+    const one = this.#named(name);
+    if (this.#folds(one)) foldOne(one, tx, changes, []);
+  }
+
+  #folds({ definition }: Runnable): boolean {
+    return !this.#suspended.has(definition.name) && !this.#stale.includes(definition);
+  }
+
+  #fold(tx: OpenTransaction, own: readonly AnyChange[], events: readonly AnyEvent[]): readonly AnyChange[] {
+    const { engine } = tx;
+    let changes = own;
+    for (const one of this.#all) {
+      if (!this.#folds(one)) continue;
+      const { savepoint } = engine;
+      tx.indexesRead = one.indexesRead;
+      if (this.#settings.development) foldGuarded(one, tx, changes, events);
+      else if (one.pipeline !== undefined) foldGuarded(one, tx, changes, events, withoutIntervals);
+      else foldOne(one, tx, changes, events);
+      tx.indexesRead = undefined;
+      if (engine.savepoint > savepoint) changes = changes.concat(engine.changes(changeOf, savepoint));
+    }
+    return changes;
+  }
+
+  /**
+   * Records the versions and dependencies of the projections in the state, if they differ from what it has. Must be
+   * called before `fold` and `foldInto` on a shared log.
+   *
+   * @param rebuilt the projection whose rebuilt tables the transaction writes
+   */
+  recordVersions(tx: OpenTransaction, rebuilt?: string): void {
+    if (this.findStale !== undefined) this.#stale = this.findStale(tx, rebuilt);
+    // A mark on a projection that the batch does not affect would make another process rebuild it, and mark this one.
+    const isLimited = this.findStale !== undefined && rebuilt !== undefined;
+    const affected = isLimited ? withReaders(this.definitions, ({ name }) => name === rebuilt) : undefined;
+    for (const one of this.#all) {
+      const { definition } = one;
+      if (affected?.includes(definition) === false) continue;
+      if (definition.name === rebuilt) recordRebuild(one, tx);
+      else if (this.#stale.includes(definition)) markMissed(tx, definition.name);
+      else this.#recordVersion(one, tx);
+    }
+  }
+
+  #recordVersion(one: Runnable, tx: OpenTransaction): void {
+    const { name, version } = one.definition;
+    const isSuspended = this.#suspended.has(name);
+    if (!isSuspended) tx.setSequence(one.versionSequence, version);
+    if (!isSuspended && this.#fitsState(one, tx.storedSequences)) recordDependencies(one, tx);
+    else tx.setSequence(dependencySequence(name, 'definitions'), MIXED);
+  }
+
+  /** False if another process on the same log has folded with other definitions. */
+  #fitsState(
+    { definition, record, versionSequence: sequence }: Runnable,
+    stored: ReadonlyMap<string, number>,
+  ): boolean {
+    const { name, version } = definition;
+    if (record.changeSince(stored) !== undefined) return this.#adopted.has(name);
+    if (this.#adopted.size > 0) this.#adopted.delete(name);
+    return (stored.get(sequence) ?? version) === version;
+  }
+
+  /** The projections whose tables are missing from a state, or were made with other folds or dependencies. */
+  stale(sequences: ReadonlyMap<string, number>): readonly ProjectionDefinition[] {
+    const isStale = ({ definition, record, versionSequence: sequence }: Runnable): boolean =>
+      sequences.get(sequence) !== definition.version || record.changeSince(sequences) !== undefined;
+    return this.#all.filter(isStale).map(({ definition }) => definition);
+  }
+}
+
+function recordRebuild(one: Runnable, tx: OpenTransaction): void {
+  // Recorded even if it is the same: it says that this batch has the rebuilt tables.
+  tx.recordSequence(one.versionSequence, one.definition.version);
+  recordDependencies(one, tx);
+}
+
+function recordDependencies({ record }: Runnable, tx: OpenTransaction): void {
+  for (const [sequence, value] of record.entries) tx.setSequence(sequence, value);
+}
+
+function notRepeatable(offset: number, first: readonly AnyChange[], second: readonly AnyChange[]): MemoirError {
+  const at = first.findIndex((change, i) => !equalPlain(change, second[i]));
+  const { table, key } = first[at] ?? second[first.length]!;
+  return new MemoirError(
+    'ImpureFold',
+    `folding batch ${offset} twice gave different rows, for example ${table} ${show(key)}: a fold must not keep ` +
+      'state of its own or depend on an undefined order',
+    { table, offset },
+  );
+}

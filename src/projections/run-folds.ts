@@ -1,0 +1,214 @@
+import type { IndexDefinition } from '../codecs/definitions/index-definition.js';
+import { cloneData } from '../codecs/values/plain-data.js';
+import { protect, protectWatched } from '../codecs/values/protect.js';
+import { tupleOf, type AnyBatch, type AnyChange, type AnyEvent } from '../log/batch.js';
+import { messageOf } from '../platform/error-message.js';
+import { MemoirError, show } from '../platform/errors.js';
+import { ignoreRejection, isThenable } from '../platform/async/promises.js';
+import { purely } from '../platform/runtime/purity-guard.js';
+import { withProtectedTables } from '../engine/views/protected-table.js';
+import type { UntypedTableReader } from '../engine/views/table-reader.js';
+import { versionSequence } from '../txn/metadata/reserved-sequences.js';
+import { seededRandom } from '../txn/seeded-random.js';
+import type { OpenTransaction } from '../txn/transaction.js';
+import type { UntypedTableWriter } from '../txn/writes/table-writer.js';
+import { DependencyRecord, type DependencySources } from './build/dependency-record.js';
+import type { PipelineRun } from './definition/pipeline-contract.js';
+import type { FoldedBatch } from './definition/projection-types.js';
+import type { AnyFold, ProjectionDefinition } from './definition/projection.js';
+import { withoutRecording } from '../log/command-record.js';
+
+/** The `tx` that a fold gets: a getter per table, and what else is the same whenever the batch is folded. */
+class FoldContext {
+  readonly #tx: OpenTransaction;
+  readonly #projection: string;
+  #random: (() => number) | undefined;
+
+  constructor(tx: OpenTransaction, projection: string) {
+    this.#tx = tx;
+    this.#projection = projection;
+  }
+
+  get at(): number {
+    return this.#tx.at;
+  }
+
+  random(): number {
+    this.#tx.assertOpen();
+    const { offset, at, id } = this.#tx;
+    this.#random ??= seededRandom(`${offset}:${at}:${id ?? ''}:${this.#projection}`);
+    return this.#random();
+  }
+
+  /** A subclass with the projection's own tables, to write, and its sources, to read. */
+  static of({ tables, sources }: ProjectionDefinition, onRead: () => void): typeof FoldContext {
+    class ProjectionFold extends FoldContext {}
+    for (const name of tables.keys()) {
+      Object.defineProperty(ProjectionFold.prototype, name, {
+        get(this: FoldContext): UntypedTableWriter {
+          return this.#tx.writer(name);
+        },
+      });
+    }
+    for (const name of sources.keys()) {
+      Object.defineProperty(ProjectionFold.prototype, name, {
+        get(this: FoldContext): UntypedTableReader {
+          onRead();
+          return this.#tx.reader(name);
+        },
+      });
+    }
+    return ProjectionFold;
+  }
+}
+
+/** A projection that is prepared for folding. */
+export interface Runnable {
+  readonly definition: ProjectionDefinition;
+  readonly Context: typeof FoldContext;
+  /** What errors call a fold of it. */
+  readonly label: string;
+  readonly versionSequence: string;
+  readonly record: DependencyRecord;
+  /** The indexes that its folds have read so far. */
+  readonly indexesRead: Set<IndexDefinition>;
+  readonly pipeline: PipelineRun | undefined;
+}
+
+export function runnable(
+  definition: ProjectionDefinition,
+  settings: DependencySources & { readonly development: boolean; readonly onError: (error: MemoirError) => void },
+  onRead: () => void,
+): Runnable {
+  const Context = FoldContext.of(definition, onRead);
+  const names = [...definition.tables.keys(), ...definition.sources.keys()];
+  // A node gets the history of its schema with each snapshot, and the record depends on it.
+  const history = settings.releases?.own.nodeRelease === undefined ? undefined : settings.releases;
+  const newRecord = () => ({ record: new DependencyRecord(definition, settings), version: history?.version });
+  let known = newRecord();
+  return {
+    definition,
+    Context: settings.development ? withProtectedTables(Context, names) : Context,
+    label: `${definition.pipeline === undefined ? 'a fold of' : 'the pipeline'} ${definition.name}`,
+    versionSequence: versionSequence(definition.name),
+    get record() {
+      if (known.version !== history?.version) known = newRecord();
+      return known.record;
+    },
+    indexesRead: new Set(),
+    pipeline: definition.pipeline?.newRun(settings.onError),
+  };
+}
+
+/** As `foldOne`, with impure globals disabled. */
+export function foldGuarded(
+  one: Runnable,
+  tx: OpenTransaction,
+  changes: readonly AnyChange[],
+  events: readonly AnyEvent[],
+  guard = purely,
+): void {
+  try {
+    guard(one.label, () => foldOne(one, tx, changes, events));
+  } catch (cause) {
+    if (!isImpure(cause) || cause.projection !== undefined) throw cause;
+    throw impure(`${cause.message}, in batch ${tx.offset}`, one.definition.name, tx.offset);
+  }
+}
+
+export function foldOne(
+  one: Runnable,
+  tx: OpenTransaction,
+  changes: readonly AnyChange[],
+  events: readonly AnyEvent[],
+): void {
+  const { pipeline } = one;
+  if (pipeline === undefined) return foldItems(one, tx, changes, events);
+  try {
+    pipeline.enter(new one.Context(tx, one.definition.name), tx.offset);
+    foldItems(one, tx, changes, events);
+    pipeline.checkWrites();
+  } finally {
+    pipeline.leave();
+  }
+}
+
+function foldItems(
+  { definition, Context, pipeline }: Runnable,
+  tx: OpenTransaction,
+  changes: readonly AnyChange[],
+  events: readonly AnyEvent[],
+): void {
+  let context: FoldContext | PipelineRun | undefined = pipeline;
+  const { offset, at, id, development } = tx;
+  const meta = withoutRecording(tx.meta);
+  const batch = { offset, at, id, meta: development ? watchedCopy(meta, tx, definition) : meta };
+  for (const change of changes) {
+    const fold = definition.changes.get(change.table);
+    if (fold === undefined) continue;
+    context ??= new Context(tx, definition.name);
+    run(definition, fold, context, development ? protect(change) : change, batch);
+  }
+  for (const event of events) {
+    const fold = definition.events.get(event.type);
+    if (fold === undefined) continue;
+    context ??= new Context(tx, definition.name);
+    run(definition, fold, context, development ? watchedCopy(event, tx, definition) : event, batch);
+  }
+}
+
+/** In production, only folds get the stored `meta` and events. So their copies are not those that other callers get. */
+function watchedCopy<A extends object>(value: A, { warn }: OpenTransaction, { name }: ProjectionDefinition): A {
+  return protectWatched(cloneData(value), { warn, projection: name });
+}
+
+function run(
+  { name }: ProjectionDefinition,
+  fold: AnyFold,
+  context: FoldContext | PipelineRun,
+  item: AnyChange | AnyEvent,
+  batch: FoldedBatch,
+): void {
+  try {
+    const returned = fold(context as never, item as never, batch);
+    if (isThenable(returned)) throw asyncFold(name, returned, batch);
+  } catch (cause) {
+    throw isImpure(cause) ? cause : failed(name, item, batch, cause);
+  }
+}
+
+function failed(
+  projection: string,
+  item: AnyChange | AnyEvent,
+  { offset }: Pick<AnyBatch, 'offset'>,
+  cause: unknown,
+): MemoirError {
+  const isChange = 'table' in item;
+  const what = isChange ? `the ${item.kind} of ${item.table} ${show(item.key)}` : `the event ${item.type}`;
+  const because = messageOf(cause);
+  return new MemoirError('ProjectionFailed', `${projection} cannot fold ${what} in batch ${offset}: ${because}`, {
+    projection,
+    offset,
+    ...(isChange ? { table: item.table, key: tupleOf(item.key) } : { event: item.type }),
+    cause,
+  });
+}
+
+function asyncFold(
+  projection: string,
+  returned: PromiseLike<unknown>,
+  { offset }: Pick<AnyBatch, 'offset'>,
+): MemoirError {
+  // The rest of the fold will reject, because `tx` has ended by then.
+  ignoreRejection(returned);
+  const message = `a fold of ${projection} must be synchronous, but returned a promise, in batch ${offset}`;
+  return impure(message, projection, offset);
+}
+
+function isImpure(error: unknown): error is MemoirError {
+  return error instanceof MemoirError && error.code === 'ImpureFold';
+}
+
+function impure(message: string, projection: string, offset: number): MemoirError {
+  return new MemoirError('ImpureFold', message, { projection, offset });
+}

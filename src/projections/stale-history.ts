@@ -1,0 +1,91 @@
+import { MemoirError, show } from '../platform/errors.js';
+import type { ProjectionParts } from './projections-feature.js';
+import type { OffsetRange } from '../log/archive.js';
+import type { Steps } from '../platform/async/steps.js';
+import type { Pacer } from '../platform/scheduling/pacer.js';
+import type { AnyRowChange } from '../engine/history/row-history.js';
+
+/**
+ * Checks the history of a projection's row against the states that views refuse. If a rebuild had to correct the row,
+ * its earlier changes are missing or wrong. Otherwise they may be right, so they stay, with a warning.
+ *
+ * @returns the changes without the wrong ones
+ * @throws `ProjectionStale` instead of leaving out a part of an explicit range
+ */
+export function* withoutStaleChanges(
+  parts: ProjectionParts,
+  table: string,
+  { from, to, isExplicit }: OffsetRange & { readonly isExplicit: boolean },
+  changes: readonly AnyRowChange[],
+  pacer: Pacer,
+): Steps<readonly AnyRowChange[]> {
+  const projection = parts.projector?.definitions.find(({ tables }) => tables.has(table));
+  if (projection === undefined || from > to) return changes;
+  const states = new StaleStates(parts, projection.name, table, pacer);
+  const atEnd = yield* states.inspect(to);
+  // The head is stale only until the rebuild.
+  if (atEnd !== undefined && isExplicit && to < parts.log.head) throw atEnd;
+  let corrected: MemoirError | undefined;
+  for (let i = changes.length - 1; i >= 0 && corrected === undefined; i--) {
+    const { offset } = changes[i]!;
+    const mayBeRebuild = (i === 0 || states.known(offset - 1) !== undefined) && states.known(offset) === undefined;
+    if (mayBeRebuild && offset > from) corrected = yield* states.inspect(offset - 1);
+    if (pacer.isDue()) yield pacer.pause();
+  }
+  if (corrected !== undefined && isExplicit) throw corrected;
+  const atFirst = changes.length === 0 ? undefined : states.known(changes[0]!.offset);
+  const stale = corrected ?? atEnd ?? atFirst ?? (yield* states.inspect(from));
+  if (stale !== undefined) states.warn('history', stale);
+  return corrected === undefined ? changes : changes.filter(({ offset }) => states.known(offset) === undefined);
+}
+
+/** A diff is right for the other tables, so a projection that is stale at one of its ends does not make it fail. */
+export function* warnOfStaleDiff(parts: ProjectionParts, from: number, to: number, pacer: Pacer): Steps<void> {
+  if (from === to) return;
+  for (const { name, tables } of parts.settings.projections) {
+    for (const table of tables.keys()) {
+      const states = new StaleStates(parts, name, table, pacer);
+      const stale = (yield* states.inspect(from)) ?? (yield* states.inspect(to));
+      if (stale === undefined) continue;
+      states.warn('diff', stale);
+      break;
+    }
+  }
+}
+
+/** The states in which a release has left a projection's table out of date, each with the error that a view throws. */
+class StaleStates {
+  constructor(
+    readonly parts: ProjectionParts,
+    readonly projection: string,
+    readonly table: string,
+    readonly pacer: Pacer,
+  ) {}
+
+  /** Answers without reading the log. What an erasure has removed is meant to be missing. */
+  known(offset: number): MemoirError | undefined {
+    const { views, incomplete } = this.parts;
+    try {
+      if (offset > 0 && !incomplete.has(this.projection, offset)) views.tableCheck!()(this.table, offset);
+      return undefined;
+    } catch (error) {
+      if (error instanceof MemoirError && error.code === 'ProjectionStale') return error;
+      throw error;
+    }
+  }
+
+  /** Also reads the schema of the state. A table that did not exist yet has no changes that could be missing. */
+  *inspect(offset: number): Steps<MemoirError | undefined> {
+    const { archive } = this.parts.retained;
+    if (archive === undefined) return this.known(offset);
+    yield* archive.inspectState(offset, this.pacer);
+    const error = this.known(offset);
+    return error && (yield* archive.storedForm(this.table, offset, this.pacer)) !== 'absent' ? error : undefined;
+  }
+
+  warn(method: 'history' | 'diff', { message }: MemoirError): void {
+    const { table, projection } = this;
+    const text = `\`${method}\` may lack changes of ${show(table)}, or show outdated rows: ${message}`;
+    this.parts.settings.warn('HistoryIncomplete', { path: method, table, projection }, () => text);
+  }
+}
