@@ -62,5 +62,5 @@ export { checkStoreName } from '../tenants/store-names.js';
 export { readStatus, type StoreStatus } from '../tenants/store-status.js';
 export { storedConsumers } from '../features/subscriptions/stored-consumers.js';
 export { decodePositions } from '../log/format/consumer-positions.js';
-export { recoveryEntry } from '../fsm/host/recovery.js';
+export { recoveryEntry } from '../fsm/host/applying/recovery.js';
 export { recoverRaft } from '../fsm/raft/recover.js';

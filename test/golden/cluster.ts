@@ -9,7 +9,7 @@ import { commandOn } from '../../src/entries/commands.js';
 import { openNode } from '../../src/entries/fsm.js';
 import { table } from '../../src/entries/index.js';
 import { fileLog } from '../../src/entries/log-file.js';
-import { recoveryEntry } from '../../src/fsm/host/recovery.js';
+import { recoveryEntry } from '../../src/fsm/host/applying/recovery.js';
 import { recordingCluster } from './node.js';
 
 const tables = { jobs: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };

@@ -10,12 +10,12 @@ import {
 } from '../../core/facade.js';
 import { STORE_OPTIONS, type Projection, type TablesOf } from '../../store/facade.js';
 import { isRefusedOption } from '../plan-machine.js';
+import { Node } from './api/node.js';
+import { parseRejectedEntries } from './applying/rejections.js';
 import type { Consensus } from './consensus.js';
 import { Host, type HostSettings } from './host.js';
-import { Node } from './node.js';
 import { LOCAL_OPTIONS, type AnyRelease, type ClusterNode, type NodeOptions, type Release } from './node-types.js';
-import { parseRejectedEntries } from './rejections.js';
-import type { ReleaseOptions } from './releases.js';
+import type { ReleaseOptions } from './releases/releases.js';
 import { REAL_RUNTIME, RUNTIME, type Runtime } from './runtime.js';
 
 /**

@@ -5,8 +5,8 @@ import { commandOn } from '../../../src/entries/commands.js';
 import { table, type CheckableStore } from '../../../src/entries/index.js';
 import { buildFsm } from '../../../src/fsm/create-fsm.js';
 import type { AnyFsmOptions } from '../../../src/fsm/fsm-options.js';
-import type { NodeMachine } from '../../../src/fsm/host/node-machines.js';
-import { nodeStore } from '../../../src/fsm/host/node-store.js';
+import type { NodeMachine } from '../../../src/fsm/host/state/node-machines.js';
+import { nodeStore } from '../../../src/fsm/host/state/node-store.js';
 import type { ReplicatedFsm } from '../../../src/fsm/replicated-fsm.js';
 
 const notes = table(t.strict({ id: t.string }), { primaryKey: 'id' });

@@ -1,7 +1,7 @@
 import { MemoirError, show, type Abort } from '../../../core/facade.js';
 import { toJson } from '../envelope.js';
 import type { Host } from '../host.js';
-import { lastOffsetUpTo } from '../node-machines.js';
+import { lastOffsetUpTo } from '../state/node-machines.js';
 
 /** Implements `node.deleteHistory`. */
 export async function deleteHistory(host: Host, before: number, waitForSubscribers: boolean, deadline: Abort) {

@@ -1,9 +1,9 @@
 import { MemoirError, messageOf } from '../../../core/facade.js';
 import { copyHistory, summarizeSnapshot, type SnapshotSummary, type StagedHistory } from '../../../store/facade.js';
 import type { ReplicatedFsm } from '../../replicated-fsm.js';
-import type { NodeMachines } from '../node-machines.js';
-import type { Proposals } from '../proposals.js';
-import type { Releases } from '../releases.js';
+import type { Releases } from '../releases/releases.js';
+import type { Proposals } from '../requests/proposals.js';
+import type { NodeMachines } from '../state/node-machines.js';
 import { LeaderHistory, type LeaderHistoryParts } from './leader-history.js';
 import { isRestoredBackup } from './restored-lineage.js';
 

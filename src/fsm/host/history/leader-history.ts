@@ -1,11 +1,11 @@
 import { MemoirError } from '../../../core/facade.js';
 import type { HistoryListing, HistoryPart, HistorySource } from '../../../store/facade.js';
-import type { ApplyQueue } from '../apply-queue.js';
+import type { ApplyQueue } from '../applying/apply-queue.js';
 import type { Consensus } from '../consensus.js';
-import type { NodeState } from '../node-state.js';
-import { refused } from '../proposals.js';
-import { NO_ANSWER, NO_LEADER, RETRY_MS, type LeaderClient } from '../requests.js';
+import { refused } from '../requests/proposals.js';
+import { NO_ANSWER, NO_LEADER, RETRY_MS, type LeaderClient } from '../requests/requests.js';
 import { Deadline, sleep, type Runtime } from '../runtime.js';
+import type { NodeState } from '../state/node-state.js';
 import type { HistoryEnd, ListHistory, ReadHistory } from './serve-history.js';
 
 export interface Connection {

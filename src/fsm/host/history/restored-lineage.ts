@@ -2,7 +2,7 @@
 // checksum that includes the backup's offset. It distinguishes the backup from later snapshots, even after a restart.
 
 import { lineageOfCopy } from '../../../core/facade.js';
-import { hashOf } from '../outcome-digests.js';
+import { hashOf } from '../applying/outcome-digests.js';
 import type { HistoryEnd } from './serve-history.js';
 
 const CHECKSUM_DIGITS = 8;

@@ -1,7 +1,7 @@
 import { MemoirError } from '../../../core/facade.js';
 import type { HistoryPart, HistorySource } from '../../../store/facade.js';
 import type { LeaderParts } from '../leader/leader-parts.js';
-import { refused } from '../proposals.js';
+import { refused } from '../requests/proposals.js';
 
 /** The snapshot that a member has to install. */
 export interface HistoryEnd {

@@ -1,7 +1,7 @@
 import { MemoirError, messageOf } from '../../../core/facade.js';
-import { convertState } from '../activation.js';
-import { refused } from '../proposals.js';
-import type { NodeRelease } from '../releases.js';
+import { convertState } from '../releases/activation.js';
+import type { NodeRelease } from '../releases/releases.js';
+import { refused } from '../requests/proposals.js';
 import { Deadline } from '../runtime.js';
 import type { TaskParts } from './leader-parts.js';
 import { REPORT_MS } from './members.js';

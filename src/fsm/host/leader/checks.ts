@@ -1,4 +1,4 @@
-import type { NodeMachine } from '../node-machines.js';
+import type { NodeMachine } from '../state/node-machines.js';
 import type { TaskParts } from './leader-parts.js';
 
 /** Time between two entries with digests, in ms. */

@@ -1,4 +1,4 @@
-import type { NodeMachine } from '../node-machines.js';
+import type { NodeMachine } from '../state/node-machines.js';
 import type { TaskParts } from './leader-parts.js';
 
 /** Time between two entries for an expired row that cannot be deleted, in ms. */

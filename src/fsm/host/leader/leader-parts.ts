@@ -1,10 +1,10 @@
 import type { LocalConsensus } from '../consensus.js';
 import type { Control } from '../envelope.js';
-import type { NodeMachine, NodeMachines } from '../node-machines.js';
-import type { NodeState } from '../node-state.js';
-import type { Applied, Proposals } from '../proposals.js';
-import type { Releases } from '../releases.js';
+import type { Releases } from '../releases/releases.js';
+import type { Applied, Proposals } from '../requests/proposals.js';
 import type { Runtime } from '../runtime.js';
+import type { NodeMachine, NodeMachines } from '../state/node-machines.js';
+import type { NodeState } from '../state/node-state.js';
 import type { Members } from './members.js';
 
 export interface LeaderSettings {

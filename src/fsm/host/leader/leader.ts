@@ -1,11 +1,11 @@
 import { Cancellation, equalPlain, MemoirError, messageOf, SerialQueue } from '../../../core/facade.js';
+import { divergedError } from '../applying/outcome-digests.js';
 import { ANNOUNCEMENTS } from '../consensus.js';
 import { decodeEnvelope, encodeUnbound, stamp, toJson, type Control } from '../envelope.js';
 import { serveHistory, type ListHistory, type ReadHistory } from '../history/serve-history.js';
-import type { NodeMachine } from '../node-machines.js';
-import { divergedError } from '../outcome-digests.js';
-import { isRefusal, refused, type Applied } from '../proposals.js';
+import { isRefusal, refused, type Applied } from '../requests/proposals.js';
 import { sleep } from '../runtime.js';
+import type { NodeMachine } from '../state/node-machines.js';
 import { Activator } from './activator.js';
 import { CHECK_MS, Checks } from './checks.js';
 import { DueEntries } from './due-entries.js';

@@ -1,7 +1,7 @@
 import type { Member } from '../consensus.js';
 import type { Verdict } from '../envelope.js';
 import type { MemberStatus } from '../node-types.js';
-import type { NodeRelease } from '../releases.js';
+import type { NodeRelease } from '../releases/releases.js';
 import type { Runtime } from '../runtime.js';
 
 /** Time between two reports of a member, in ms. */

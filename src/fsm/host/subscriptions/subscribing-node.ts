@@ -1,7 +1,7 @@
 import type { Abort } from '../../../core/facade.js';
 import type { LeaderParts } from '../leader/leader-parts.js';
 import type { GivenRelease } from '../node-internals.js';
-import type { Reads } from '../reads.js';
+import type { Reads } from '../requests/reads.js';
 
 /** What the cluster's subscriptions use of the `Host`. */
 export interface SubscribingNode extends Pick<

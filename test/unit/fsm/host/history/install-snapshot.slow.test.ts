@@ -7,7 +7,7 @@ import type { ConsensusListener, ConsensusPlan } from '../../../../../src/entrie
 import { readAt } from '../../../../../src/entries/index.js';
 import { fileLog } from '../../../../../src/entries/log-file.js';
 import { fromJson, isJson, toJson } from '../../../../../src/fsm/host/envelope.js';
-import { recoveryEntry } from '../../../../../src/fsm/host/recovery.js';
+import { recoveryEntry } from '../../../../../src/fsm/host/applying/recovery.js';
 import { hashesOf, idsOf, testCluster, v1, v2, type TestNode } from '../../../../support/state-machines/nodes.js';
 
 const add = (node: TestNode, id: string, name = id) => node.run('add', { id, name });

@@ -5,7 +5,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { changeConsumer, listConsumers } from '../../../../../src/entries/control.js';
 import { Host } from '../../../../../src/fsm/host/host.js';
-import { recoveryEntry } from '../../../../../src/fsm/host/recovery.js';
+import { recoveryEntry } from '../../../../../src/fsm/host/applying/recovery.js';
 import { hashesOf, testCluster, v1, type TestNode } from '../../../../support/state-machines/nodes.js';
 
 const shared = { ...v1, subscriptions: ['broker', 'search'] };

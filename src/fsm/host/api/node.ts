@@ -1,0 +1,237 @@
+import { Rejection } from '../../../commands/rejection.js';
+import {
+  checkFlag,
+  checkOptions,
+  COMMAND_IDS,
+  MemoirError,
+  type Abort,
+  type LogPlan,
+  type Tables,
+} from '../../../core/facade.js';
+import type { ReadableStore, StoreEffects } from '../../../store/facade.js';
+import { checkIndex } from '../../entry-indexes.js';
+import type { Answer, WaitOptions, Watched, WatchOptions } from '../../types.js';
+import type { View } from '../../watch.js';
+import type { Consensus } from '../consensus.js';
+import { toJson } from '../envelope.js';
+import { deleteHistory } from '../history/delete-history.js';
+import type { Host } from '../host.js';
+import { NODE, type NodeInternals } from '../node-internals.js';
+import type { Committed, DeleteHistoryOptions, NodeStatus, RequestOptions, NodeRunOptions } from '../node-types.js';
+import type { NodeRelease } from '../releases/releases.js';
+import { Deadline, Deadlines } from '../runtime.js';
+import { restoreBackup } from './backup.js';
+import { checkSessionTables, encodeWithId } from './call-with-id.js';
+import { nodeEffects } from './node-effects.js';
+
+/** Implements `ClusterNode`, without its type parameters. */
+export class Node {
+  readonly store: ReadableStore<Tables>;
+  readonly effects: StoreEffects;
+  readonly [NODE]: NodeInternals;
+  readonly #host: Host;
+  readonly #deadlines: Deadlines;
+  readonly #previous: object | undefined;
+
+  constructor(host: Host) {
+    const { machines, releases } = host;
+    const { newest, previous } = releases;
+    this.#host = host;
+    this.#deadlines = new Deadlines(host.runtime);
+    this.store = host.store;
+    this.effects = nodeEffects(host);
+    this.#previous = previous && {
+      store: this.store,
+      run: this.#run.bind(this, previous),
+      read: this.read.bind(this),
+    };
+    this[NODE] = {
+      machines,
+      newest,
+      previous,
+      status: () => host.status(),
+      whenStarted: () =>
+        this.#request(
+          {},
+          async (deadline) => void (await host.state.until(() => host.state.freshness.hasStarted, deadline)),
+        ),
+      propose: ({ release }, data) => this.#request({}, (deadline) => host.propose(data, deadline, () => release)),
+    };
+  }
+
+  get consensus(): Consensus {
+    return this.#host.consensus;
+  }
+
+  get previous(): object | undefined {
+    const { machines, releases } = this.#host;
+    return machines.current.release === releases.previous ? this.#previous : undefined;
+  }
+
+  get appliedIndex(): number {
+    return this.#fsm.appliedIndex;
+  }
+
+  get #fsm() {
+    return this.#host.machines.current.fsm;
+  }
+
+  status(): NodeStatus {
+    return this.#host.status();
+  }
+
+  offsetOf(index: number): number {
+    return this.#fsm.offsetOf(index);
+  }
+
+  indexOf(offset: number): number {
+    return this.#fsm.indexOf(offset);
+  }
+
+  stateHash(index?: number): string {
+    return this.#fsm.stateHash(index);
+  }
+
+  run(name: string, input: unknown, options?: NodeRunOptions): Promise<Committed<unknown>> {
+    return this.#run(this.#host.releases.newest, name, input, options);
+  }
+
+  async #run(release: NodeRelease, name: string, input: unknown, options: NodeRunOptions = {}) {
+    if (!Object.hasOwn(release.commands, name)) {
+      const known = Object.keys(release.commands).join(', ');
+      throw new MemoirError('OptionInvalid', `unknown command ${JSON.stringify(name)}: the commands are ${known}`);
+    }
+    checkOptions('the call', options, ['timeoutMs', 'signal', 'id']);
+    const { id } = options;
+    const data = id === undefined ? release.encoder.encode(name, input) : encodeWithId(release, name, input, id);
+    if (id !== undefined) checkSessionTables(release);
+    const { machines, state } = this.#host;
+    // The encoded command can also run under the active release, if both releases define the same input for it.
+    const suited = (): NodeRelease => {
+      const active = machines.current.release;
+      const isSame = (definition: string): boolean => active.digests[definition] === release.digests[definition];
+      return isSame(`command.${name}`) && (id === undefined || isSame(`table.${COMMAND_IDS}`)) ? active : release;
+    };
+    using deadline = this.#deadlines.start(options);
+    const isDecided = (): boolean => suited() === machines.current.release || !this.#host.expects(release);
+    await state.until(() => state.waiting === undefined && isDecided(), deadline);
+    return committed(await this.#host.propose(data, deadline, suited));
+  }
+
+  async read<A>(query: (view: View) => A, options: RequestOptions = {}): Promise<A> {
+    using deadline = this.#deadline(options);
+    await this.#host.reads.catchUp(deadline);
+    return this.#fsm.store.read(query);
+  }
+
+  async waitFor(index: number, options: WaitOptions = {}): Promise<void> {
+    checkOptions('waitFor', options, ['signal']);
+    const { signal } = options;
+    checkIndex(index);
+    if (await this.#host.state.until(() => this.appliedIndex >= index, signal)) return;
+    throw new MemoirError('WaitAborted', `the wait for index ${index} was aborted`);
+  }
+
+  async waitForRelease(options: WaitOptions = {}): Promise<void> {
+    checkOptions('waitForRelease', options, ['signal']);
+    const { signal } = options;
+    const { state, releases } = this.#host;
+    const { number } = releases.newest;
+    if (await state.until(() => state.isFollowing && this.#fsm.setup.hosted.release.number === number, signal)) return;
+    throw new MemoirError('WaitAborted', `the wait for release ${number} was aborted`);
+  }
+
+  async watch<A>(query: (view: View) => A, options: WatchOptions): Promise<Watched<A>> {
+    checkOptions('watch', options, ['since', 'timeoutMs', 'signal']);
+    const { state, machines, runtime } = this.#host;
+    const { since, signal } = options;
+    checkIndex(since);
+    const start = runtime.elapsed();
+    const isGone = await this.#isUnknownIndex(options);
+    for (;;) {
+      await state.until(() => true, signal);
+      const { fsm, retired } = machines.current;
+      // A watch from before an activation returns immediately, because the old release's result cannot be recomputed.
+      const isOver = isGone || since < fsm.setup.hosted.release.since;
+      const leftMs = options.timeoutMs > 0 ? Math.max(0, options.timeoutMs - (runtime.elapsed() - start)) : undefined;
+      const wait = isOver ? { since: fsm.appliedIndex, timeoutMs: 0 } : { timeoutMs: leftMs ?? options.timeoutMs };
+      try {
+        const watched = await fsm.watch(query, { ...options, ...wait });
+        // A halted node must throw, because its frozen state would look like an unchanged result.
+        state.checkRunning();
+        return watched;
+      } catch (error) {
+        if (!retired.aborted || signal?.aborted === true) throw error;
+      }
+    }
+  }
+
+  /** True for an index that not even the leader has, such as one that a restore has discarded. */
+  async #isUnknownIndex({ since, ...options }: WatchOptions): Promise<boolean> {
+    if (!(since > this.appliedIndex && options.timeoutMs > 0)) return false;
+    using deadline = new Deadline(this.#host.runtime, options);
+    // Without a leader, the node waits for the index.
+    const [caughtUp] = await Promise.allSettled([this.#host.reads.catchUp(deadline)]);
+    return caughtUp.status === 'fulfilled' && since > this.appliedIndex;
+  }
+
+  activate(options: RequestOptions = {}): Promise<void> {
+    const { client, releases, state } = this.#host;
+    const { number } = releases.newest;
+    return this.#request({ timeoutMs: SLOW_MS, ...options }, async (deadline) => {
+      await client.activate(number, deadline, options.timeoutMs ?? MEMBERS_MS);
+      if (await state.until(() => state.isSettled && this.#fsm.setup.hosted.release.number >= number, deadline)) return;
+      throw new MemoirError('WaitAborted', `release ${number} is active, but this node has yet to convert its state`);
+    });
+  }
+
+  async deleteHistory(before: number, options: DeleteHistoryOptions = {}): Promise<void> {
+    checkOptions('the call', options, ['timeoutMs', 'signal', 'waitForSubscribers']);
+    const waits = checkFlag('waitForSubscribers', options.waitForSubscribers);
+    using deadline = this.#deadlines.start({ timeoutMs: SLOW_MS, ...options });
+    await deleteHistory(this.#host, before, waits, deadline);
+  }
+
+  restore(backup: Uint8Array | AsyncIterable<Uint8Array> | LogPlan, options: RequestOptions = {}): Promise<void> {
+    return this.#request({ timeoutMs: SLOW_MS, ...options }, (deadline) => restoreBackup(this.#host, backup, deadline));
+  }
+
+  confirmEnvironment(options: RequestOptions = {}): Promise<void> {
+    const { machines, releases } = this.#host;
+    const control = { kind: 'environment', name: releases.environment ?? null } as const;
+    return this.#request(options, async (deadline) => {
+      await this.#host.propose(toJson(control), deadline, () => machines.current.release);
+    });
+  }
+
+  close(): Promise<void> {
+    return this.#host.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #request<A>(options: RequestOptions, work: (deadline: Abort) => Promise<A>): Promise<A> {
+    using deadline = this.#deadline(options);
+    return await work(deadline);
+  }
+
+  #deadline(options: RequestOptions): Deadline {
+    checkOptions('the call', options, ['timeoutMs', 'signal']);
+    return this.#deadlines.start(options);
+  }
+}
+
+/** The default time limit of calls that read or write the whole state, in ms. */
+const SLOW_MS = 60_000;
+
+/** How long `activate` waits by default for members that are starting, in ms. */
+const MEMBERS_MS = 5000;
+
+function committed(answer: Answer<unknown>): Committed<unknown> {
+  if (answer.status === 'accepted') return { value: answer.value, index: answer.index, offset: answer.offset };
+  if (answer.status !== 'rejected')
+    throw new MemoirError('RowInvalid', 'message' in answer ? answer.message : answer.status);
+  throw new Rejection(answer.code, answer.message, answer.data, { userMessage: answer.userMessage });
+}

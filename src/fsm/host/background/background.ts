@@ -1,0 +1,159 @@
+import { Cancellation, MemoirError, SerialQueue } from '../../../core/facade.js';
+import type { Consensus } from '../consensus.js';
+import { REPORT_MS, type Report } from '../leader/members.js';
+import type { NodeStatus } from '../node-types.js';
+import type { Releases } from '../releases/releases.js';
+import { isRefusal } from '../requests/proposals.js';
+import type { LeaderClient } from '../requests/requests.js';
+import { sleep, type Runtime } from '../runtime.js';
+import { deleteRecordedHistory, type NodeMachines } from '../state/node-machines.js';
+import { REPLACE, type NodeState } from '../state/node-state.js';
+import type { ClockWarnings } from './clock-warnings.js';
+
+export interface BackgroundParts {
+  readonly consensus: Consensus;
+  readonly client: LeaderClient;
+  readonly machines: NodeMachines;
+  readonly releases: Releases;
+  readonly state: NodeState;
+  readonly runtime: Runtime;
+  readonly status: () => NodeStatus;
+  readonly localOffsets: () => Readonly<Record<string, number>>;
+  readonly clocks: ClockWarnings;
+  readonly staleAfterMs: number;
+}
+
+/** The pause after a failed compaction, in ms. */
+const RETRY_MS = 5000;
+
+/** What every node does in the background: it reports to the leader, and compacts its log and history. */
+export class Background {
+  readonly #parts: BackgroundParts;
+  readonly #stopped = new Cancellation();
+  readonly #compactions = new SerialQueue();
+  readonly #compacting: Promise<void>;
+  /** The index up to which the consensus library has deleted its entries. */
+  #compacted = 0;
+  #staleReportAt: number | undefined;
+  /** When this node first saw that the leader's lineage differs from its own, in monotonic time. */
+  #foreignSince = Infinity;
+
+  constructor(parts: BackgroundParts) {
+    this.#parts = parts;
+    void this.#keepReporting();
+    this.#compacting = this.#keepCompacting();
+  }
+
+  /** Takes the snapshot that an activation has asked for, if it is still pending. */
+  async finishSnapshot(): Promise<void> {
+    const { state } = this.#parts;
+    if (!state.wantsSnapshot || state.halted !== undefined || state.waiting !== undefined) return;
+    await this.#compactions.run(() => this.#compact()).catch((error: unknown) => state.report(error));
+  }
+
+  /** Resolves when no work is running. */
+  stop(): Promise<void> {
+    this.#stopped.abort();
+    return this.#compacting;
+  }
+
+  async #keepReporting(): Promise<void> {
+    const { state } = this.#parts;
+    while (!this.#stopped.aborted) {
+      // A report that fails or hangs needs no handling, because the next one replaces it.
+      this.#report().catch(() => undefined);
+      this.#reportIfStale();
+      // The first report is retried quickly, because a new leader may not be ready to answer yet.
+      await state.askAgain.next(this.#stopped, state.hasReported ? REPORT_MS : REPORT_MS / 10);
+    }
+  }
+
+  async #report(): Promise<void> {
+    const { consensus, client, machines, releases, state, runtime, status, localOffsets, clocks } = this.#parts;
+    const { leader, members: _, ...own } = status();
+    const report: Report = {
+      ...own,
+      kind: 'report',
+      clock: runtime.clock(),
+      releases: releases.all.map(({ number }) => number),
+      digests: releases.all.map(({ digest }) => digest),
+      deletedBefore: state.deletedBefore,
+      consumers: localOffsets(),
+      rejecting: state.rejecting,
+    };
+    const sentAt = runtime.elapsed();
+    const { members, lineage, index, notReady, servesHistory = false } = await client.ask(report);
+    if (state.leader === leader) state.leaderServesHistory = servesHistory;
+    if (members.length === 0) return;
+    const { freshness } = state;
+    const counts = freshness.hasStarted || notReady === undefined;
+    state.members = members;
+    state.leaderNotReady = notReady;
+    state.hasReported = counts;
+    clocks.check(consensus.id);
+    // A leader that is not ready may have yet to apply the entry that gives the cluster its lineage.
+    const isForeign =
+      machines.current.isActive && notReady === undefined && lineage !== machines.current.fsm.store.lineage;
+    this.#foreignSince = isForeign ? Math.min(this.#foreignSince, sentAt) : Infinity;
+    if (counts && !isForeign && members.some(({ id }) => id === consensus.id)) freshness.onLeaderIndex(index, sentAt);
+    if (machines.current.isActive) freshness.onApplied(machines.current.fsm.appliedIndex);
+    this.#reportIfStale();
+    state.changed.notify();
+  }
+
+  /** Reports each outage once, after a delay, because a process that was paused is stale only until its next report. */
+  #reportIfStale(): void {
+    const { state, runtime, status, staleAfterMs } = this.#parts;
+    const now = runtime.elapsed();
+    const isForeign = now - this.#foreignSince > staleAfterMs;
+    if (status().state !== 'stale' && !isForeign) this.#staleReportAt = undefined;
+    else this.#staleReportAt ??= now + 2 * REPORT_MS;
+    if (now < (this.#staleReportAt ?? Infinity)) return;
+    this.#staleReportAt = Infinity;
+    const why = whyStale(state, this.#foreignSince < now);
+    const message = `the state of this node is out of date, because ${why}`;
+    state.report(new MemoirError('LogRefused', message, { reason: 'NodeStale' }));
+  }
+
+  async #keepCompacting(): Promise<void> {
+    const { state, runtime } = this.#parts;
+    while (!this.#stopped.aborted) {
+      const machine = this.#parts.machines.current;
+      try {
+        if (state.isSettled) await this.#compactions.run(() => this.#compact());
+        await sleep(runtime, REPORT_MS / 2, this.#stopped);
+      } catch (error) {
+        // After a start, the folder can be ahead of what the consensus library has delivered.
+        const isEarly = isRefusal(error) || state.waiting !== undefined;
+        if (!isEarly && !machine.retired.aborted && !state.isClosed) state.report(error);
+        await sleep(runtime, isEarly ? REPORT_MS : RETRY_MS, this.#stopped);
+      }
+    }
+  }
+
+  async #compact(): Promise<void> {
+    const { consensus, machines, state } = this.#parts;
+    const machine = machines.current;
+    const { deletedBefore } = machine.fsm.setup.hosted;
+    const isDeleting = deletedBefore > state.deletedBefore;
+    if (isDeleting) await deleteRecordedHistory(machine);
+    // The snapshot at `deletedBefore` is deleted too, because it contains the old rows of its last batch.
+    const upTo = Math.max(state.obsolete, deletedBefore > 0 ? deletedBefore + 1 : 0);
+    const { wantsSnapshot } = state;
+    if (!isDeleting && !wantsSnapshot && upTo <= this.#compacted) return;
+    await consensus.compact(upTo);
+    this.#compacted = upTo;
+    if (wantsSnapshot) state.wantsSnapshot = false;
+    if (!isDeleting || machine !== machines.current) return;
+    state.deletedBefore = deletedBefore;
+    state.askAgain.notify();
+  }
+}
+
+function whyStale({ leader, waiting }: NodeState, hasOtherLineage: boolean): string {
+  if (leader === undefined) return 'it knows of no leader. It may be cut off, or was removed';
+  if (waiting !== undefined) return `it waits for ${waiting.what}`;
+  if (!hasOtherLineage) return `it does not keep up with ${leader}. It may be cut off, or was removed`;
+  const causes = 'Unless a snapshot is on its way, a restore was interrupted, or the folder is of another cluster';
+  return `${leader} has another lineage. ${causes}. ${REPLACE}`;
+}

@@ -1,0 +1,111 @@
+import { MemoirError, messageOf, type Abort } from '../../../core/facade.js';
+import { OutcomeDigests } from '../applying/outcome-digests.js';
+import type { MemberStatus } from '../node-types.js';
+import { Wakeup, type Runtime } from '../runtime.js';
+import { Freshness } from './freshness.js';
+
+/** The advice for a node whose state cannot be repaired. */
+export const REPLACE = 'Move the folders of the node and of its consensus library away, and let it join again';
+
+/** The mutable state that the parts of a node share. */
+export class NodeState {
+  /** Notified when entries were applied, and when anything else here has changed. */
+  readonly changed: Wakeup;
+  /** Notified when the leader may answer differently, so that reports and refused requests are repeated early. */
+  readonly askAgain: Wakeup;
+  readonly freshness: Freshness;
+  readonly digests = new OutcomeDigests();
+  readonly #onError: (error: unknown) => void;
+  /** The id of the leader; undefined if none is known. */
+  leader: string | undefined;
+  /** The highest term of the entries that were delivered. */
+  term = 0;
+  /** The members, from the leader's latest acknowledgement; empty before the first one. */
+  members: readonly MemberStatus[] = [];
+  /** Whether the current leader has answered a report. */
+  hasReported = false;
+  /** Why the leader refuses commands, from its latest acknowledgement. */
+  leaderNotReady: string | undefined;
+  /** False if the leader runs memoir 0.5, which cannot send history; undefined until it has answered a report. */
+  leaderServesHistory: boolean | undefined;
+  /** Set while delivered entries are queued behind a wait for the cluster. A read barrier does not cover those. */
+  waiting: { readonly what: string } | undefined;
+  /** The index of the entry that this node wants to reject, while it waits for the leader's verdict. */
+  rejecting: number | undefined;
+  /** True after an activation, until the consensus library has taken a snapshot. */
+  wantsSnapshot = false;
+  /** True while the state is converted or replaced. The applied index is unreliable during that time. */
+  isReplacing = false;
+  /** True while this node, as the leader, restores a backup. */
+  isRestoring = false;
+  /** The index up to which the log is to be compacted, because a later program may be unable to apply it. */
+  obsolete = 0;
+  /** The index before which this node has deleted its history. */
+  deletedBefore = 0;
+  halted: MemoirError | undefined;
+  /** True once the consensus library has failed. Unlike other halts, this one is not cleared by a snapshot. */
+  hasLostConsensus = false;
+  isClosed = false;
+
+  constructor(runtime: Runtime, onError: (error: unknown) => void) {
+    this.changed = new Wakeup(runtime);
+    this.askAgain = new Wakeup(runtime);
+    this.freshness = new Freshness(runtime, () => this.askAgain.notify());
+    this.#onError = onError;
+  }
+
+  /** True while the machine is open, and applies entries as they are delivered. */
+  get isSettled(): boolean {
+    return !this.isReplacing && this.waiting === undefined && this.halted === undefined && !this.isClosed;
+  }
+
+  /** True if the node has caught up once, and does not wait for the cluster now. */
+  get isFollowing(): boolean {
+    return this.freshness.hasStarted && this.waiting === undefined;
+  }
+
+  report(error: unknown): void {
+    try {
+      this.#onError(error);
+    } catch {
+      // There is nowhere to report an error that `onError` itself throws.
+    }
+  }
+
+  /** Runs work that converts or replaces the state. After a failure, the state stays marked as being replaced. */
+  async replacing<A>(work: () => Promise<A>): Promise<A> {
+    this.isReplacing = true;
+    const result = await this.freshness.pause(work);
+    this.isReplacing = false;
+    return result;
+  }
+
+  halt(cause: unknown, advice?: string): void {
+    if (this.halted !== undefined) return;
+    const message = `this node has halted: ${messageOf(cause)}${advice === undefined ? '' : `. ${advice}`}`;
+    this.halted = new MemoirError('LogRefused', message, { reason: 'NodeHalted', cause });
+    this.changed.notify();
+    this.report(this.halted);
+  }
+
+  /** Ends a halt that a snapshot can repair. */
+  resume(): void {
+    if (!this.hasLostConsensus) this.halted = undefined;
+  }
+
+  /** @throws `StoreClosed`; `LogRefused` if the node has halted */
+  checkRunning(): void {
+    if (this.isClosed) throw new MemoirError('StoreClosed', 'the node is closed');
+    if (this.halted !== undefined) throw this.halted;
+  }
+
+  /** Waits until a condition holds for a settled state. Resolves with false if the signal aborts first. */
+  async until(condition: () => boolean, signal: Abort | undefined): Promise<boolean> {
+    for (;;) {
+      this.checkRunning();
+      if (!this.isReplacing && condition()) return true;
+      if (signal?.aborted === true) return false;
+      await this.changed.next(signal);
+    }
+  }
+}

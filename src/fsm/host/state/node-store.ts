@@ -1,0 +1,67 @@
+import { MemoirError, show, type Tables } from '../../../core/facade.js';
+import {
+  CONSUMER_ADMIN,
+  REGISTRY,
+  type OpenFolder,
+  type Projection,
+  type ReadableStore,
+} from '../../../store/facade.js';
+import { resumingProjection } from '../resuming/projection.js';
+import { resumingStore } from '../resuming/resuming-store.js';
+import { StoreSwitch, type Generation } from '../resuming/store-switch.js';
+import type { ClusterSubscriptions } from '../subscriptions/cluster-subscriptions.js';
+import type { NodeMachine, NodeMachines } from './node-machines.js';
+
+type Subscriptions = Pick<ClusterSubscriptions, 'has' | 'claim' | 'edit'>;
+type Named = { readonly name?: unknown } | undefined;
+
+/**
+ * The store of a node: it reads the store of the current machine, and its streams continue when another machine
+ * replaces that one. Call it while the current machine is open.
+ */
+export function nodeStore(
+  machines: Pick<NodeMachines, 'current' | 'replacements'>,
+  shared: Subscriptions,
+): ReadableStore<Tables> {
+  const stores = new StoreSwitch(generationOf(machines.current));
+  machines.replacements.subscribe({
+    next: (machine) => stores.replace(generationOf(machine)),
+    complete: () => stores.end(),
+  });
+  const store = resumingStore(stores, {
+    consumers: () => (stores.current.store as { consumers?(): unknown }).consumers?.() ?? [],
+    async removeConsumer(name: string): Promise<void> {
+      await stores.settled();
+      await (shared.has(name) ? shared.edit(name, () => 'remove') : folderOf(machines.current).consumers.remove(name));
+    },
+    [CONSUMER_ADMIN]: () => adminOf(folderOf(machines.current), shared),
+    project: (projection: Projection, options?: object) => resumingProjection(stores, projection, options),
+  });
+  const { changes, follow } = store as unknown as Record<'changes' | 'follow', (options?: object) => unknown>;
+  return Object.assign(store, {
+    changes: (options: Named) => changes(shared.has(options?.name) ? { ...options, [REGISTRY]: shared } : options),
+    follow(options: Named) {
+      if (!shared.has(options?.name)) return follow(options);
+      const message = `${show(options?.name)} is in the cluster's \`subscriptions\`: read it with changes({ name })`;
+      throw new MemoirError('OptionInvalid', message);
+    },
+  });
+}
+
+function adminOf(folder: OpenFolder, shared: Subscriptions) {
+  const { consumers } = folder;
+  return folder.adminOf({
+    read: () => consumers.read(),
+    checkEditable: (name) => consumers.checkEditable(name),
+    edit: (name, edit) => (shared.has(name) ? shared : consumers).edit(name, edit),
+  });
+}
+
+function folderOf({ folder }: NodeMachine): OpenFolder {
+  if (folder === undefined) throw new MemoirError('OptionInvalid', 'only a node with `log` has consumers');
+  return folder;
+}
+
+function generationOf({ fsm, closing }: NodeMachine): Generation {
+  return { store: fsm.store, retired: closing };
+}

@@ -1,0 +1,269 @@
+import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { firstValueFrom } from 'rxjs';
+import { describe, expect, it } from 'vitest';
+
+import { commandOn } from '../../../../../src/entries/commands.js';
+import type { ConsensusPlan } from '../../../../../src/entries/fsm.js';
+import { fileLog } from '../../../../../src/log/file/file-log.js';
+import { localCluster } from '../../../../../src/tools/testing/local-cluster.js';
+import { hashesOf, idsOf, Job, testCluster, v1, v2 } from '../../../../support/state-machines/nodes.js';
+
+const job = (id: string) => ({ id, name: `name of ${id}` });
+
+describe('a node with a folder', () => {
+  it('restarts without running commands again, ignores a snapshot that it covers, and keeps its history', async () => {
+    const { openThree, open, errors } = testCluster({ hasFolders: true });
+    const [n1, n2] = await openThree();
+    const first = await n2.run('add', job('a'));
+    await n2.run('add', job('b'));
+    await n2.consensus.compact(first.index);
+    await n2.close();
+    const add = commandOn(v1.tables)(Job, () => expect.unreachable());
+    const again = await open('n2', { ...v1, commands: { ...v1.commands, add } });
+    expect(await idsOf(again)).toEqual(['a', 'b']);
+    expect(again.store.asOf(again.offsetOf(first.index)).jobs.size).toBe(1);
+    const from = { lineage: n1.store.lineage, offset: first.offset + 1 };
+    expect(await firstValueFrom(again.store.changes({ from }))).toMatchObject({ changes: [{ key: 'b' }] });
+    expect(errors).toEqual([]);
+  });
+
+  it('starts again from a snapshot if the folder is lost, and gets the history from the leader', async () => {
+    const { openThree, open, errors, root } = testCluster({ hasFolders: true });
+    const [, n2] = await openThree();
+    const { index } = await n2.run('add', job('a'));
+    await n2.consensus.compact(index);
+    await n2.close();
+    rmSync(join(root, 'n2'), { recursive: true });
+    const restarted = await open('n2');
+    expect([await idsOf(restarted), restarted.store.retainedFrom]).toEqual([['a'], 1]);
+    expect(errors).toEqual([]);
+  });
+
+  it.each(['leads', 'follows'])('halts if it %s a cluster that its folder is not from', async (role) => {
+    const { open } = testCluster({ hasFolders: true });
+    const before = await open('n1');
+    for (let i = 0; i < 20; i++) await before.run('count', null);
+    await before.close();
+    const other = localCluster();
+    if (role === 'follows') await open('n2', v1, other.member('n2'));
+    const node = await open('n1', v1, other.member('n1'));
+    await expect.poll(() => node.status().halted).toContain('is of another cluster');
+  });
+
+  it('deletes its history when any node says so, also if it is down at that time', async () => {
+    const { openThree, open, root } = testCluster({ hasFolders: true });
+    const [, n2, n3] = await openThree();
+    await n2.run('add', job('secret'));
+    await n2.run('add', job('kept'));
+    const { index, offset } = await n3.run('remove', 'secret');
+    await n3.run('count', null);
+    await n3.close();
+    const holders = () =>
+      ['n1', 'n2', 'n3'].filter((id) =>
+        readdirSync(join(root, id), { recursive: true, withFileTypes: true }).some(
+          (file) => file.isFile() && readFileSync(join(file.parentPath, file.name)).includes('secret'),
+        ),
+      );
+    await expect(n2.deleteHistory(index, { timeoutMs: 3000 })).rejects.toThrow('not yet deleted on n3,');
+    expect(holders()).toEqual(['n3']);
+    const again = await open('n3');
+    await n2.deleteHistory(index);
+    expect(holders()).toEqual([]);
+    expect([n2.offsetOf(index), again.store.asOf(offset).jobs.size]).toEqual([offset, 1]);
+    expect(() => again.offsetOf(index - 1)).toThrow('compacted');
+    await expect(n2.deleteHistory(1e6)).rejects.toMatchObject({ code: 'OffsetInvalid' });
+  });
+});
+
+it('does not say that the history is deleted before it knows the members', async () => {
+  const { cluster, open } = testCluster();
+  await open('n1');
+  const down = await open('n2');
+  const { index } = await down.run('add', job('secret'));
+  await down.close();
+  const unheard: ConsensusPlan = {
+    async start(listener) {
+      const consensus = await cluster.member('n3').start(listener);
+      const requestLeader = (request: Uint8Array) =>
+        Buffer.from(request).includes('"report"')
+          ? Promise.reject(new Error('lost'))
+          : consensus.requestLeader(request);
+      return { ...consensus, requestLeader };
+    },
+  };
+  const n3 = await open('n3', v1, unheard);
+  await expect(n3.deleteHistory(index, { timeoutMs: 1500 })).rejects.toThrow('not yet deleted');
+});
+
+it('knows the index of the oldest state after a deletion and a restart, also before a gap', async () => {
+  const { open, cluster } = testCluster({ hasFolders: true });
+  const node = await open('n1');
+  const { index, offset } = await node.run('add', job('a'));
+  cluster.elect('n1');
+  await node.deleteHistory(index);
+  await node.close();
+  const again = await open('n1');
+  expect([again.offsetOf(index), again.indexOf(offset)]).toEqual([offset, index]);
+});
+
+describe.each([false, true])('restore (folders: %s)', (hasFolders) => {
+  it('gives all nodes a new lineage, so that positions in the lost history are refused', async () => {
+    const { openThree, open } = testCluster({ hasFolders });
+    const [n1, n2, n3] = await openThree();
+    await n1.run('add', job('a'));
+    const backup = await n1.store.snapshot().toBytes();
+    const { offset, index: since } = await n3.run('add', job('lost'));
+    const from = { lineage: n1.store.lineage, offset: offset + 1 };
+    await n3.close();
+    await expect(n2.restore(backup)).rejects.toThrow('only on the leader, which is n1');
+    await n1.restore(backup);
+    const watchLost = () => n2.watch((db) => db.jobs.has('lost'), { since, timeoutMs: Infinity });
+    expect((await n2.read(() => {}).then(watchLost)).value).toBe(false);
+    for (const id of ['b', 'c']) await n2.run('add', job(id));
+    expect((await watchLost()).value).toBe(false);
+    expect(() => n2.offsetOf(since)).toThrow('compacted');
+    for (const node of [n1, n2, await open('n3')]) {
+      expect(await idsOf(node)).toEqual(['a', 'b', 'c']);
+      expect(() => node.store.changes({ from })).toThrow(expect.objectContaining({ code: 'LineageChanged' }));
+    }
+  });
+
+  it('is not said to be refused if the leader changes after it', async () => {
+    const { cluster, openThree } = testCluster({ hasFolders });
+    const [n1, n2] = await openThree();
+    await n1.run('add', job('a'));
+    const backup = await n1.store.snapshot().toBytes();
+    await n1.run('add', job('lost'));
+    const restore = n1.consensus.restore.bind(n1.consensus);
+    n1.consensus.restore = (bytes, index) => restore(bytes, index).then(() => cluster.elect('n2'));
+    await expect(n1.restore(backup)).rejects.toMatchObject({ code: 'OutcomeUnknown' });
+    expect(await idsOf(n2)).toEqual(['a']);
+  });
+
+  it('starts a new cluster from the backup of a folder, and activates the next release', async () => {
+    const production = testCluster({ hasFolders: true });
+    const source = await production.open('n1');
+    for (let i = 0; i < 30; i++) await source.run('count', null);
+    await source.run('add', job('a'));
+    await source.close();
+    const dir = join(production.root, 'backup');
+    await fileLog({ dir: join(production.root, 'n1') }).updateBackup(dir);
+    cpSync(dir, `${dir}-copy`, { recursive: true });
+
+    const { open, openThree } = testCluster({ hasFolders });
+    const lacking = await open('other', v2, localCluster().member('other'));
+    await expect(lacking.restore(fileLog({ dir }))).rejects.toThrow('the backup has release 1');
+    const nodes = await openThree({ ...v2, previous: v1 });
+    await nodes[0].restore(fileLog({ dir: `${dir}-copy` }));
+    await nodes[1].activate();
+    expect((await nodes[1].run('count', null)).value).toBe(31n);
+    expect(await idsOf(nodes[2])).toEqual(['a']);
+    expect((await hashesOf(...nodes)).size).toBe(1);
+  });
+});
+
+it('restores a moment of a backup after an upgrade, with the release of that moment', async () => {
+  const { open, root } = testCluster({ hasFolders: true });
+  const first = await open('n1');
+  const before = await first.run('add', job('a'));
+  await first.close();
+  const node = await open('n1', { ...v2, previous: v1 });
+  await node.waitForRelease();
+  const after = await node.run('grant', 'kept');
+  await node.run('grant', 'lost');
+  await node.close();
+  await fileLog({ dir: join(root, 'n1') }).updateBackup(join(root, 'backup'));
+  for (const [{ offset }, tokens] of [
+    [before, []],
+    [after, [{ id: 'kept' }]],
+  ] as const) {
+    const moment = fileLog({ dir: join(root, `at-${offset}`) });
+    await moment.restore(join(root, 'backup'), { at: offset });
+    const restored = await open(`new-${offset}`, { ...v2, previous: v1 }, localCluster().member('n1'));
+    await restored.restore(moment);
+    await restored.waitForRelease();
+    expect([await idsOf(restored), [...restored.store.now().tokens.scan()]]).toEqual([['a'], tokens]);
+  }
+});
+
+it('refuses a moment of an earlier release whose snapshots are deleted', async () => {
+  const { open, root } = testCluster({ hasFolders: true });
+  const first = await open('n1');
+  const early = await first.run('add', job('a'));
+  const { offset } = await first.run('add', job('b'));
+  await first.run('add', job('c'));
+  const node = await first.close().then(() => open('n1', { ...v1, release: 2, previous: v1 }));
+  await node.waitForRelease();
+  await node.deleteHistory(early.index);
+  await node.close();
+  await fileLog({ dir: join(root, 'n1') }).updateBackup(join(root, 'backup'));
+  const restored = fileLog({ dir: join(root, 'moment') }).restore(join(root, 'backup'), { at: offset });
+  await expect(restored).rejects.toThrow('a release was activated in between');
+});
+
+it('warns that it activates the newest release again after the restore of an older backup', async () => {
+  const { open, errors } = testCluster();
+  const first = await open('n1');
+  await first.run('add', job('a'));
+  const backup = await first.store.snapshot().toBytes();
+  const node = await first.close().then(() => open('n1', { ...v2, previous: v1 }));
+  await node.waitForRelease();
+  await node.restore(backup);
+  expect(errors.map(({ message }) => message)).toEqual([expect.stringContaining('activates release 2 again')]);
+});
+
+it('keeps a named follower from the first start on, and removes it after a restore', async () => {
+  const { open, cluster } = testCluster({ hasFolders: true });
+  cluster.elect(undefined);
+  const node = await open('n1');
+  const follow = () => node.store.follow({ name: 'mailer', hold: true, from: 1, tables: ['jobs'] } as never);
+  const follower = follow();
+  const first = follower.next();
+  cluster.elect('n1');
+  const { offset } = await node.run('add', job('a'));
+  expect((await first).value).toMatchObject({ offset });
+  await follower.return!();
+  await node.restore(await node.store.snapshot().toBytes());
+  expect(follow).toThrow('removeConsumer');
+  await node.store.removeConsumer('mailer');
+  expect(node.store.consumers()).toEqual([]);
+});
+
+it('says so if a restore has reached only this node', async () => {
+  const { cluster, open, errors } = testCluster();
+  const other = await open('other', v1, localCluster().member('other'));
+  for (const id of ['a', 'b', 'c']) await other.run('add', job(id));
+  const leader = await open('n1');
+  await leader.run('count', null);
+  const start: ConsensusPlan['start'] = async (listener) => {
+    await listener.restore(await other.store.snapshot().toBytes());
+    // Raft refuses the entries that do not follow its snapshot.
+    return cluster.member('n2').start({ ...listener, apply: () => Promise.resolve() });
+  };
+  const node = await open('n2', { ...v1, staleAfterMs: 100 }, { start });
+  await expect.poll(() => errors[0]?.message, { timeout: 5000 }).toContain('n1 has another lineage');
+  expect(node.status().state).toBe('starting');
+});
+
+it.each(['lacks', 'has'])('a deletion replaces a backup that %s the last deleted batch', async (kind) => {
+  const { open, root } = testCluster({ hasFolders: true });
+  const update = () => fileLog({ dir: join(root, 'n1') }).updateBackup(join(root, 'backup'));
+  let node = await open('n1');
+  const restart = async () => {
+    await node.close();
+    const result = await update();
+    node = await open('n1');
+    return result;
+  };
+  await node.run('add', job('secret'));
+  await restart();
+  const { index, offset } = await node.run('remove', 'secret');
+  if (kind === 'has') await restart();
+  await node.deleteHistory(index);
+  expect(await update()).toMatchObject({ isReplaced: true, floor: offset + 1 });
+  await restart();
+  await node.deleteHistory(index);
+  expect(await restart()).toMatchObject({ isReplaced: false });
+});

@@ -1,0 +1,272 @@
+import { cpSync, readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { firstValueFrom, takeWhile, toArray } from 'rxjs';
+import { describe, expect, it } from 'vitest';
+import { z } from 'zod';
+
+import { commandOn } from '../../../../../src/entries/commands.js';
+import { createFsm } from '../../../../../src/entries/fsm.js';
+import { openStore, table, type ReadableStore, type Tables } from '../../../../../src/entries/index.js';
+import { fileLog } from '../../../../../src/log/file/file-log.js';
+import { localCluster } from '../../../../../src/tools/testing/local-cluster.js';
+import { hashesOf, testCluster, type TestNode } from '../../../../support/state-machines/nodes.js';
+
+/** The fields of the table `items` in a release, and the row that the release writes. */
+interface Step {
+  readonly fields: z.ZodRawShape;
+  readonly row: object;
+  readonly name?: string;
+  readonly aliases?: readonly string[];
+  /** The former name of each field that has one. */
+  readonly was?: Readonly<Record<string, string>>;
+  readonly defaults?: Readonly<Record<string, string>>;
+  readonly options?: object;
+}
+
+const text = z.string();
+const plain = (name: string, more?: Partial<Step>): Step => ({
+  fields: { [name]: text },
+  row: { [name]: name },
+  ...more,
+});
+const swapped: Step = { fields: { a: text, b: text }, was: { a: 'b', b: 'a' }, row: { a: 'x', b: 'y' } };
+const drop = (...names: string[]) => ({ options: { drop: names } });
+
+const LIVES: Readonly<Record<string, readonly Step[]>> = {
+  'a dropped field returns with another type': [
+    plain('v'),
+    { fields: {}, row: {}, ...drop('items.v') },
+    { fields: { v: z.number().optional() }, row: { v: 3 } },
+  ],
+  'tables are dropped and return, with the same definitions': [
+    plain('v', drop('other')),
+    plain('v', { name: 'other', ...drop('items') }),
+    plain('v', drop('other')),
+  ],
+  'two renames lose their aliases': [
+    plain('a'),
+    plain('b', { was: { b: 'a' }, name: 'other', aliases: ['items'] }),
+    plain('c', { was: { c: 'b' }, name: 'other' }),
+    plain('c', { name: 'other' }),
+  ],
+  'a default is removed': [
+    plain('v'),
+    { fields: { v: text, w: text }, defaults: { w: 'first' }, row: { v: 'v', w: 'w' } },
+    { fields: { v: text, w: text }, row: { v: 'v', w: 'w' } },
+  ],
+  'names are swapped, and then only handlers change': [
+    { fields: { a: text, b: text }, row: { a: 'a', b: 'b' } },
+    swapped,
+    swapped,
+  ],
+};
+
+function definitionsOf({ fields, name = 'items', aliases = [], was = {}, defaults = {}, options }: Step) {
+  const notes = Object.fromEntries<object>([
+    ...Object.entries(was).map(([field, alias]) => [field, { aliases: [alias] }] as const),
+    ...Object.entries(defaults).map(([field, value]) => [field, { default: value }] as const),
+  ]);
+  const Row = z.object({ id: z.number(), ...fields });
+  const tables: Tables = { [name]: table(Row, { primaryKey: 'id', aliases, fields: notes }) };
+  return { tables, ...options };
+}
+
+function releaseOf(steps: readonly Step[], release: number) {
+  const step = steps[release - 1]!;
+  const definitions = definitionsOf(step);
+  const put = commandOn(definitions.tables)(z.number(), (tx, id) => {
+    tx[step.name ?? 'items']!.put({ id, ...step.row });
+  });
+  return { ...definitions, release, commands: { put } };
+}
+
+const upgradeTo = (steps: readonly Step[], release: number) => ({
+  ...releaseOf(steps, release),
+  ...(release > 1 && { previous: releaseOf(steps, release - 1) }),
+});
+
+async function statesOf(store: unknown, { name = 'items' }: Step, offsets: readonly number[]) {
+  const states = [];
+  for (const offset of offsets) {
+    using view = await (store as ReadableStore<Tables>).asOfAsync(offset);
+    states.push([...view[name]!.scan()]);
+  }
+  return states;
+}
+
+/** The rows that the batches of a store have written. The newest batch must have one. */
+async function writesOf(store: unknown) {
+  const readable = store as ReadableStore<Tables>;
+  const all = readable.changes({ from: 1 }).pipe(
+    takeWhile(({ offset }) => offset < readable.head, true),
+    toArray(),
+  );
+  return (await firstValueFrom(all)).flatMap(({ changes }) => changes.map(({ after }) => after));
+}
+
+/** The state after each release's write, as the last release of an ordinary store shows it. */
+async function statesOfStore(dir: string, steps: readonly Step[]) {
+  for (const [id, step] of steps.entries()) {
+    // A store takes equal definitions for going back, so a marker makes each of them a new release.
+    const { tables, ...options } = definitionsOf(step);
+    const marks = Object.fromEntries(steps.slice(0, id + 1).map((_, i) => [`m${i}`, text.optional()]));
+    const marker = table(z.object({ id: text, ...marks }), { primaryKey: 'id' });
+    await using store = await openStore<Tables>({
+      ...options,
+      tables: { ...tables, marker },
+      log: fileLog({ dir }),
+    });
+    await store.transact((tx) => void tx[step.name ?? 'items']!.put({ id, ...step.row }));
+    if (id === steps.length - 1)
+      return await statesOf(
+        store,
+        step,
+        steps.map((_, i) => i + 1),
+      );
+  }
+  throw new Error('no steps');
+}
+
+/** Takes a node with a folder and one in memory through the releases, with one write in each. */
+async function liveThrough(steps: readonly Step[]) {
+  const setup = testCluster({ hasFolders: true });
+  const offsets: number[] = [];
+  let nodes: TestNode[] = [];
+  for (const id of steps.keys()) {
+    await nodes[0]?.consensus.compact(nodes[0].status().appliedIndex);
+    for (const node of nodes) await node.close();
+    const options = upgradeTo(steps, id + 1);
+    nodes = [await setup.open('n1', options), await setup.open('n2', { ...options, log: undefined })];
+    for (const node of nodes) await node.waitForRelease();
+    offsets.push((await nodes[0]!.run('put', id)).offset);
+    expect((await hashesOf(...nodes)).size).toBe(1);
+    await nodes[1]!.consensus.compact(nodes[1]!.status().appliedIndex);
+  }
+  return { ...setup, offsets, nodes: nodes as [TestNode, TestNode], dir: join(setup.root, 'n1') };
+}
+
+describe.each(Object.entries(LIVES))('if %s', (_, steps) => {
+  const last = steps.at(-1)!;
+
+  it('a node, its readers and its backups answer as a store does', async () => {
+    const { nodes, offsets, root, dir, open, errors } = await liveThrough(steps);
+    const expected = await statesOfStore(join(root, 'store'), steps);
+    expect(await statesOf(nodes[0].store, last, offsets)).toEqual(expected);
+    // Each release has written a row of its own, so the present has all that were not dropped.
+    expect(await writesOf(nodes[0].store)).toEqual(expected.at(-1));
+    await nodes[0].close();
+    const alone = { ...releaseOf(steps, steps.length), drop: 'all' };
+    const again = await open('n1', alone);
+    expect(await statesOf(again.store, last, offsets)).toEqual(expected);
+    expect((await hashesOf(again, nodes[1], await open('n3', alone))).size).toBe(1);
+    expect(again.store.head).toBe(offsets.at(-1));
+
+    await using reader = await openStore({ tables: definitionsOf(last).tables, log: fileLog({ dir }), readOnly: true });
+    expect(await statesOf(reader, last, offsets)).toEqual(expected);
+    await fileLog({ dir }).updateBackup(join(root, 'backup'));
+    const restored = await open('new', alone, localCluster().member('n1'));
+    await restored.restore(fileLog({ dir: join(root, 'backup') }));
+    expect(await statesOf(restored.store, last, [restored.store.head])).toEqual(expected.slice(-1));
+    expect(errors.filter(({ reason }) => reason !== 'HistoryIncomplete')).toEqual([]);
+  });
+
+  it('a restored moment has the state of its release, and is upgraded again', async () => {
+    const { offsets, root, dir, open } = await liveThrough(steps);
+    const moment = fileLog({ dir: join(root, 'moment') });
+    await moment.restore(dir, { at: offsets.at(-2)! });
+    const options = { ...upgradeTo(steps, steps.length), activation: 'manual' };
+    const node = await open('new', options, localCluster().member('n1'));
+    await node.restore(moment);
+    const then = await statesOfStore(join(root, 'then'), steps.slice(0, -1));
+    expect(await statesOf(node.store, steps.at(-2)!, [node.store.head])).toEqual(then.slice(-1));
+    await node.activate();
+    const now = await statesOfStore(join(root, 'now'), steps);
+    expect(await statesOf(node.store, last, [node.store.head])).toEqual(now.slice(-2, -1));
+  });
+});
+
+const [dropping] = Object.values(LIVES) as [readonly Step[]];
+
+it('refuses a moment that has kept later releases', async () => {
+  const steps = dropping.slice(0, 2);
+  const { offsets, root, dir, nodes } = await liveThrough(steps);
+  const moment = fileLog({ dir: join(root, 'moment') });
+  await moment.restore(dir, { at: offsets[0]!, laterReleases: 'keep' });
+  const leader = nodes.find(({ consensus }) => consensus.id === nodes[0].status().leader)!;
+  await expect(leader.restore(moment)).rejects.toThrow('the data know release 2');
+});
+
+it('converts again with the same history if the converted snapshot is missing', async () => {
+  const { nodes, offsets, root, dir, open } = await liveThrough(dropping.slice(0, 1));
+  await nodes[0].consensus.compact(nodes[0].status().appliedIndex);
+  for (const node of nodes) await node.close();
+  cpSync(dir, join(root, 'before'), { recursive: true });
+  const upgrade = async (release: number) => {
+    const both = [await open('n1', upgradeTo(dropping, release)), await open('n2', upgradeTo(dropping, release))];
+    for (const node of both) await node.waitForRelease();
+    expect((await hashesOf(...both)).size).toBe(1);
+    return both;
+  };
+  for (const node of await upgrade(2)) await node.close();
+  const snapshotsIn = (folder: string) => readdirSync(folder).filter((name) => name.startsWith('snapshot'));
+  for (const name of snapshotsIn(dir)) rmSync(join(dir, name));
+  for (const name of snapshotsIn(join(root, 'before'))) cpSync(join(root, 'before', name), join(dir, name));
+  for (const node of await upgrade(2)) await node.close();
+  const [node] = await upgrade(3);
+  expect(await statesOf(node!.store, dropping[2]!, offsets)).toEqual([[{ id: 0 }]]);
+});
+
+it('records nothing of a release that is rejected, and then taken back', async () => {
+  const { open, errors } = testCluster({ hasFolders: true });
+  const migrate = { items: { 2: () => expect.unreachable() } };
+  const steps = [plain('v'), { fields: {}, row: {}, options: { drop: ['items.v'], migrate } }];
+  const first = await open('n1', upgradeTo(steps, 1));
+  const { offset } = await first.run('put', 0);
+  await first.close();
+  const rejected = await open('n1', upgradeTo(steps, 2));
+  await expect.poll(() => errors.length).toBe(1);
+  await rejected.close();
+  const node = await open('n1', upgradeTo([plain('v'), plain('v')], 2));
+  await node.waitForRelease();
+  expect(await statesOf(node.store, plain('v'), [offset])).toEqual([[{ id: 0, v: 'v' }]]);
+});
+
+it('does not swap the fields of a bare machine whose definitions have the aliases already', async () => {
+  const steps = [swapped, swapped];
+  const { release: _, ...bare } = releaseOf(steps, 1);
+  using machine = createFsm(bare);
+  machine.apply({ index: 1, term: 1, data: machine.encode('put', 0) });
+  const { open } = testCluster({ hasFolders: true });
+  const node = await open('n1', upgradeTo(steps, 2));
+  await node.restore(machine.snapshot().persist());
+  await node.waitForRelease();
+  expect(await statesOf(node.store, swapped, [node.store.head])).toEqual([[{ id: 0, ...swapped.row }]]);
+});
+
+it('opens, indexes and saves a folder whose past has a row for which a migration step throws', async () => {
+  const { open, errors, root } = testCluster({ hasFolders: true });
+  const step = (row: { v: string }) => (row.v === 'bad' ? expect.unreachable() : row);
+  const { tables } = definitionsOf(plain('v'));
+  const set = commandOn(tables)(text, (tx, v) => void tx['items']!.put({ id: 0, v }));
+  const v1 = { tables, commands: { set } };
+  const v2 = { ...v1, release: 2, migrate: { items: { 2: step } } };
+  const first = await open('n1', v1);
+  const bad = await first.run('set', 'bad');
+  for (const v of ['good', 'better']) await first.run('set', v);
+  await first.close();
+  for (const options of [{ ...v2, previous: v1 }, v2, v2]) {
+    const node = await open('n1', {
+      ...options,
+      log: fileLog({ dir: join(root, 'n1'), snapshotEvery: { batches: 2 } }),
+    });
+    await node.waitForRelease();
+    const offsets = [];
+    for (const v of ['a', 'b', 'c']) offsets.push((await node.run('set', v)).offset);
+    await node.consensus.compact(node.status().appliedIndex);
+    await expect(statesOf(node.store, plain('v'), [bad.offset])).rejects.toMatchObject({ code: 'SchemaIncompatible' });
+    expect(await statesOf(node.store, plain('v'), offsets.slice(0, 1))).toEqual([[{ id: 0, v: 'a' }]]);
+    await node.close();
+  }
+  expect(errors).toEqual([]);
+});
