@@ -15,7 +15,7 @@ const DELIVERIES_MS = 10_000;
  */
 export class Activator {
   /** Why no release is active yet. */
-  obstacles: readonly string[] = [];
+  blockers: readonly string[] = [];
   /** True from the dry run until the activation is applied. The leader must append nothing else meanwhile. */
   isRunning = false;
   readonly #parts: TaskParts;
@@ -39,11 +39,11 @@ export class Activator {
     const release = isActive || isEmpty ? releases.newest : running;
     if (this.#hasFailed || (isActive && (release === running || settings.activation === 'manual'))) return false;
     if (!isEmpty) {
-      const known = members.obstacles(release);
+      const known = members.blockers(release);
       if (known.length === 0 && this.#waitsForDeliveries(release)) return false;
-      const obstacles = known.length > 0 ? known : await this.#obstaclesTo(release);
-      this.obstacles = isActive ? [] : obstacles;
-      if (obstacles.length > 0) return false;
+      const blockers = known.length > 0 ? known : await this.#blockersOf(release);
+      this.blockers = isActive ? [] : blockers;
+      if (blockers.length > 0) return false;
     }
     if (members.compareClocks(settings.clockSkewMax) !== 'agreed') return false;
     await this.#run(release);
@@ -56,12 +56,12 @@ export class Activator {
     if (machines.current.release.number >= number) return;
     const release = releases.all.find((one) => one.number === number);
     if (release === undefined) throw refused(`the leader lacks release ${number}`);
-    this.#refuseIfAny(release, await this.#obstaclesTo(release));
+    this.#refuseIfAny(release, await this.#blockersOf(release));
     await this.#run(release);
   }
 
-  #refuseIfAny(release: NodeRelease, obstacles: readonly string[]): void {
-    const all = [...obstacles, this.#lostDeliveries(release) ?? []].flat();
+  #refuseIfAny(release: NodeRelease, blockers: readonly string[]): void {
+    const all = [...blockers, this.#lostDeliveries(release) ?? []].flat();
     if (all.length > 0) throw refused(all.join(', and '));
   }
 
@@ -83,13 +83,13 @@ export class Activator {
   }
 
   /** Waits for fresh reports, because a member may have joined or been stopped for a rollback. */
-  async #obstaclesTo(release: NodeRelease): Promise<readonly string[]> {
+  async #blockersOf(release: NodeRelease): Promise<readonly string[]> {
     const { members, consensus, runtime, state } = this.#parts;
     const since = runtime.elapsed();
     members.list = await consensus.members();
     using deadline = new Deadline(runtime, { timeoutMs: 3 * REPORT_MS });
     await state.until(() => members.haveReported(since), deadline);
-    return members.obstacles(release, since);
+    return members.blockers(release, since);
   }
 
   async #run(release: NodeRelease): Promise<void> {
@@ -106,7 +106,7 @@ export class Activator {
       if (offset > 0) {
         this.#refuseIfAny(release, []);
         if (!machines.canContinueAs(release)) await this.#convertOnTrial(release);
-        this.#refuseIfAny(release, members.obstacles(release));
+        this.#refuseIfAny(release, members.blockers(release));
       }
       // A new cluster must not have the lineage of an earlier one, whose positions would then seem valid.
       const lineage = machine.isActive || (settings.hasLineage && offset > 0) ? own : runtime.randomId();

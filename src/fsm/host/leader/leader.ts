@@ -106,9 +106,9 @@ export class Leader {
   #whyNotReady(): string {
     const { waiting } = this.#parts.state;
     if (waiting !== undefined) return `the leader waits for ${waiting.what}`;
-    if (this.#activator.obstacles.length === 0) return 'the leader is not ready yet';
+    if (this.#activator.blockers.length === 0) return 'the leader is not ready yet';
     const advice = 'Run openNode on all members, or remove those that are gone';
-    return `no release is active yet, because ${this.#activator.obstacles.join(', and ')}. ${advice}`;
+    return `no release is active yet, because ${this.#activator.blockers.join(', and ')}. ${advice}`;
   }
 
   /** Resolves with the position that a node must reach before it serves a linearizable read. */

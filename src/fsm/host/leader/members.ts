@@ -110,7 +110,7 @@ export class Members {
    *
    * @param since older reports do not count
    */
-  obstacles({ number: release, digest }: NodeRelease, since = -Infinity): readonly string[] {
+  blockers({ number: release, digest }: NodeRelease, since = -Infinity): readonly string[] {
     return this.statuses().flatMap(({ id, isReachable, halted, releases = [] }) => {
       if (!isReachable || !this.#hasReported(id, since)) return `${id} has not reported to the leader`;
       if (halted !== undefined) return `${id} has halted`;

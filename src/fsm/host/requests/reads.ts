@@ -24,17 +24,17 @@ const LINEAGE_MS = 200;
 /** Reads that share their requests. Each keeps its own deadline. */
 class Group {
   /** Aborts when the group has ended, or when all its reads have given up. */
-  readonly over = new Cancellation();
+  readonly finished = new Cancellation();
   /** Why the leader has not returned a read index yet; undefined once it has. */
-  obstacle: unknown = NO_ANSWER;
+  waitReason: unknown = NO_ANSWER;
   readonly #reads = new Set<{ resolve(): void; reject(error: unknown): void; stopListening(): void }>();
 
   join(deadline: Abort, what: string): Promise<void> {
     return new Promise((resolve, reject) => {
       const stopListening = onAbort(deadline, () => {
         this.#reads.delete(read);
-        if (this.#reads.size === 0) this.over.abort();
-        reject(noLeader(what, this.obstacle));
+        if (this.#reads.size === 0) this.finished.abort();
+        reject(noLeader(what, this.waitReason));
       });
       const read = { resolve, reject, stopListening };
       this.#reads.add(read);
@@ -48,7 +48,7 @@ class Group {
       else read.reject(error);
     }
     this.#reads.clear();
-    this.over.abort();
+    this.finished.abort();
   }
 }
 
@@ -68,7 +68,7 @@ export class Reads {
    */
   catchUp(deadline: Abort, what = 'the read has failed'): Promise<void> {
     if (deadline.aborted) return Promise.reject(noLeader(what, undefined));
-    if (this.#unsent === undefined || this.#unsent.over.aborted) {
+    if (this.#unsent === undefined || this.#unsent.finished.aborted) {
       const group = new Group();
       this.#unsent = group;
       void detached(() => this.#serve(group));
@@ -78,13 +78,13 @@ export class Reads {
 
   async #serve(group: Group): Promise<void> {
     // This `await` yields even if there is no earlier request, so that reads of the same tick join the group.
-    await (this.#lastSent && sleep(this.#parts.runtime, GATHER_MS_MAX, this.#lastSent.over));
+    await (this.#lastSent && sleep(this.#parts.runtime, GATHER_MS_MAX, this.#lastSent.finished));
     if (this.#unsent === group) this.#unsent = undefined;
     this.#lastSent = group;
     try {
-      while (!group.over.aborted) {
+      while (!group.finished.aborted) {
         const position = await this.#askLeader(group);
-        if (position !== undefined && (await this.#reach(position, group.over))) group.end();
+        if (position !== undefined && (await this.#reach(position, group.finished))) group.end();
       }
     } catch (error) {
       group.end(error);
@@ -94,14 +94,14 @@ export class Reads {
   async #askLeader(group: Group): Promise<LogPosition | undefined> {
     const { client, state } = this.#parts;
     const pause = state.askAgain.fromNow();
-    const outcome = await client.attempt({ kind: 'read' }, group.over);
+    const outcome = await client.attempt({ kind: 'read' }, group.finished);
     if (outcome?.status === 'fulfilled') {
-      group.obstacle = undefined;
+      group.waitReason = undefined;
       return outcome.value;
     }
     if (outcome !== undefined) {
-      group.obstacle = outcome.reason;
-      await pause(group.over, RETRY_MS);
+      group.waitReason = outcome.reason;
+      await pause(group.finished, RETRY_MS);
     }
     return undefined;
   }

@@ -3,7 +3,7 @@ import type { ConsumerClaim, ConsumerPosition, ConsumerRequest, PositionEdit } f
 import { toJson } from '../envelope.js';
 import { Deadline, sleep, Wakeup } from '../runtime.js';
 import { positionOf, rowOf, type PositionChange, type PositionChanges, type StoredPosition } from './position-rows.js';
-import { SharedName, type Replication } from './shared-name.js';
+import { ReplicatedSubscription, type Replication } from './replicated-subscription.js';
 import type { SubscribingNode } from './subscribing-node.js';
 
 /** Time between two saves of the positions, in ms. */
@@ -18,7 +18,7 @@ const EXPECTED: readonly string[] = ['LogRefused', 'OutcomeUnknown', 'StoreClose
 /** Saves the positions of the cluster's subscriptions through the log, and mirrors them into the node's folder. */
 export class ClusterSubscriptions implements Replication {
   readonly #host: SubscribingNode;
-  readonly #names: ReadonlyMap<string, SharedName>;
+  readonly #byName: ReadonlyMap<string, ReplicatedSubscription>;
   readonly #due: Wakeup;
   readonly #stopped = new Cancellation();
   #mirrored: { readonly folder: unknown; readonly positions: readonly unknown[] } | undefined;
@@ -31,7 +31,7 @@ export class ClusterSubscriptions implements Replication {
     const names = host.releases.all.flatMap(({ subscriptions }) => subscriptions);
     this.#host = host;
     this.#due = new Wakeup(host.runtime);
-    this.#names = new Map(names.map((name) => [name, new SharedName(name, host, this)]));
+    this.#byName = new Map(names.map((name) => [name, new ReplicatedSubscription(name, host, this)]));
   }
 
   get #active(): readonly string[] {
@@ -56,7 +56,7 @@ export class ClusterSubscriptions implements Replication {
   claim(request: ConsumerRequest): ConsumerClaim {
     // A release may have made the name local since `changes` was called.
     const registry = this.has(request.name)
-      ? this.#names.get(request.name)!
+      ? this.#byName.get(request.name)!
       : this.#host.machines.current.folder!.consumers;
     return registry.claim(request);
   }
@@ -99,12 +99,12 @@ export class ClusterSubscriptions implements Replication {
   }
 
   start(): void {
-    if (this.#names.size > 0) this.#running = this.#keepSaving();
+    if (this.#byName.size > 0) this.#running = this.#keepSaving();
   }
 
   onLeader(): void {
     this.#electedAt = this.#host.runtime.elapsed();
-    for (const name of this.#names.values()) name.endTerm();
+    for (const subscription of this.#byName.values()) subscription.endTerm();
     this.hurry();
   }
 
@@ -137,7 +137,7 @@ export class ClusterSubscriptions implements Replication {
     try {
       this.#refresh();
       const pending = this.#active.flatMap((name) =>
-        this.#names.get(name)!.pending(runtime.elapsed() - this.#electedAt),
+        this.#byName.get(name)!.pending(runtime.elapsed() - this.#electedAt),
       );
       if (pending.length === 0) return true;
       using deadline = new Deadline(runtime, { timeoutMs: SAVE_TIMEOUT_MS });
@@ -163,9 +163,11 @@ export class ClusterSubscriptions implements Replication {
   #refresh(): void {
     if (!this.#host.state.isSettled) return;
     const { fsm, folder } = this.#host.machines.current;
-    for (const [name, shared] of this.#names) if (!this.#active.includes(name)) shared.endTerm();
-    const names = this.#active.map((name) => this.#names.get(name)!);
-    const positions = names.map((shared) => [positionOf(fsm, shared.refresh()), shared.limit] as const);
+    for (const [name, subscription] of this.#byName) if (!this.#active.includes(name)) subscription.endTerm();
+    const active = this.#active.map((name) => this.#byName.get(name)!);
+    const positions = active.map(
+      (subscription) => [positionOf(fsm, subscription.refresh()), subscription.limit] as const,
+    );
     if (this.#mirrored?.folder === folder && equalPlain(this.#mirrored?.positions, positions)) return;
     this.#mirrored = { folder, positions };
     for (const [position, limit] of positions) folder!.consumers.mirror(position, limit);

@@ -56,7 +56,7 @@ const HANDOVER_MS = 500;
 /** A subscriber on a follower is warned if a leader has not claimed its name after this time, in ms. */
 const UNCLAIMED_MS = 10_000;
 
-export class SharedName {
+export class ReplicatedSubscription {
   /** The `holdLimit` of the newest subscriber. */
   limit: HoldLimit | undefined;
   readonly #name: string;
