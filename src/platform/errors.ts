@@ -50,7 +50,7 @@ export type WarningReason =
   // erasure
   | 'ErasureIncomplete' | 'ErasureUndone' | 'ErasureMissed' | 'ErasedValuesCopied'
   // projections
-  | 'FoldChanged' | 'FoldPending'
+  | 'FoldChanged' | 'FoldPending' | 'HiddenState'
   // background work
   | 'EffectFailing' | 'EffectHanging' | 'EffectMissing' | 'WriteNotAwaited' | 'ConsumerHanging'
   | 'ResultIgnored' | 'LeftCommitted'
@@ -98,7 +98,6 @@ export interface ErrorFields {
     | 'NodeFolder'
     | 'DependencyChanged'
     | 'ProjectionDiffers'
-    | 'HiddenState'
     | 'LogRewound'
     | 'MirrorFailed'
     | 'EventsLost'

@@ -32,6 +32,7 @@ const CODES: Readonly<Record<WarningReason, ErrorCode>> = {
   ErasedValuesCopied: 'OptionInvalid',
   FoldChanged: 'ProjectionStale',
   FoldPending: 'ProjectionStale',
+  HiddenState: 'Defect',
   EffectFailing: 'ProjectionFailed',
   EffectHanging: 'ProjectionFailed',
   EffectMissing: 'SchemaIncompatible',

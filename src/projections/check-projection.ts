@@ -5,7 +5,7 @@ import type { AnyBatch } from '../log/batch.js';
 import type { RetainedLog } from '../log/retained-log.js';
 import type { Skipped } from '../log/skipped.js';
 import { MemoirError, show } from '../platform/errors.js';
-import type { ProjectionDefinition } from './definition/projection.js';
+import { withScope, type ProjectionDefinition } from './definition/projection.js';
 import { UntypedTableReader } from '../engine/views/table-reader.js';
 import type { TableState } from '../engine/tables/table-state.js';
 import { ERASURE_SEQUENCE } from '../log/erasure-batch.js';
@@ -102,8 +102,8 @@ function* insertsOf({ sources, pipeline }: ProjectionDefinition, owner: Projecti
   }
 }
 
-/** @throws `Defect` if a pipeline has state outside its tables */
-function foldAgain(
+/** Folds batches into empty tables. @throws `Defect` if a pipeline has state outside its tables */
+export function foldAgain(
   definition: ProjectionDefinition,
   owner: ProjectionParts,
   batches: Iterable<AnyBatch>,
@@ -114,13 +114,13 @@ function foldAgain(
     for (const batch of batches) state.buildFold(batch);
     return state;
   }
-  const resuming = emptyState(owner, definition, tables);
+  const continuous = emptyState(owner, withScope(definition, 'build'), tables);
   try {
-    definition.pipeline.compareRuns(state, resuming, batches);
+    definition.pipeline.compareRuns(continuous, state, batches);
     return state;
   } finally {
     state.unsubscribe();
-    resuming.unsubscribe();
+    continuous.unsubscribe();
   }
 }
 

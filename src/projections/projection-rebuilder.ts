@@ -6,13 +6,8 @@ import type { AnyBatch, AnyChange } from '../log/batch.js';
 import { handOutChanges } from '../log/hand-out.js';
 import { SLICE_MS } from '../platform/scheduling/time-slices.js';
 import { definitionsOf } from '../engine/tables/engine-definitions.js';
-import {
-  checkIndexes,
-  checkSources,
-  sortByDependency,
-  checkReplacement,
-} from './definition/projection-dependencies.js';
-import { projectionOf, type ProjectionDefinition } from './definition/projection.js';
+import { checkIndexes, checkSources, sortByDependency, checkSameTables } from './definition/projection-dependencies.js';
+import { projectionOf, withScope, type ProjectionDefinition } from './definition/projection.js';
 import { dependencySequence, versionSequence } from '../txn/metadata/reserved-sequences.js';
 import { tablesForRebuild, SourceCopyNeeded, type StandaloneProjection } from './build/standalone-projection.js';
 import { withReplaced, replaceTables } from './build/table-replacement.js';
@@ -53,7 +48,8 @@ export class ProjectionRebuilder {
       throw new MemoirError('OptionInvalid', `sliceMs must be a number of milliseconds above 0, got ${show(sliceMs)}`);
     this.#parts.streams.checkOpen();
     const { projector } = this.#parts;
-    const { name } = projectionOf('projection', given);
+    const next = withScope(projectionOf('projection', given), 'batch');
+    const { name } = next;
     const present = projector?.definitions.find((one) => one.name === name);
     if (present === undefined)
       throw new MemoirError(
@@ -63,7 +59,7 @@ export class ProjectionRebuilder {
           projection: name,
         },
       );
-    const next = checkReplacement(present, given);
+    checkSameTables(present, next);
     return this.#rebuild(next, { sliceMs, signal }, accept as Accept | undefined) as Promise<Rebuilt<O>>;
   }
 

@@ -59,9 +59,10 @@ export class Projector {
     return this.#all.map(({ definition }) => definition);
   }
 
-  /** The run of the pipeline, if this folds one. A pipeline is always the only projection of its projector. */
+  /** The run of a pipeline that stays subscribed between batches. It is the only projection of its projector. */
   get pipeline(): PipelineRun | undefined {
-    return this.#all[0]?.pipeline;
+    const [first] = this.#all;
+    return first?.definition.pipeline?.scope === 'build' ? first.pipeline : undefined;
   }
 
   has(projection: string): boolean {

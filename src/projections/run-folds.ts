@@ -15,7 +15,7 @@ import type { UntypedTableWriter } from '../txn/writes/table-writer.js';
 import { DependencyRecord, type DependencySources } from './build/dependency-record.js';
 import type { PipelineRun } from './definition/pipeline-contract.js';
 import type { FoldedBatch } from './definition/projection-types.js';
-import type { AnyFold, ProjectionDefinition } from './definition/projection.js';
+import { hasInput, type AnyFold, type ProjectionDefinition } from './definition/projection.js';
 import { withoutRecording } from '../log/command-record.js';
 
 /** The `tx` that a fold gets: a getter per table, and what else is the same whenever the batch is folded. */
@@ -96,7 +96,7 @@ export function runnable(
       return known.record;
     },
     indexesRead: new Set(),
-    pipeline: definition.pipeline?.newRun(settings.onError),
+    pipeline: definition.pipeline?.newRun(definition.pipeline.scope, settings.onError),
   };
 }
 
@@ -122,12 +122,13 @@ export function foldOne(
   changes: readonly AnyChange[],
   events: readonly AnyEvent[],
 ): void {
-  const { pipeline } = one;
+  const { definition, pipeline } = one;
   if (pipeline === undefined) return foldItems(one, tx, changes, events);
+  if (definition.pipeline?.scope === 'batch' && !hasInput(definition, { changes, events })) return;
   try {
-    pipeline.enter(new one.Context(tx, one.definition.name), tx.offset);
+    pipeline.enter(new one.Context(tx, definition.name), tx.offset);
     foldItems(one, tx, changes, events);
-    pipeline.checkWrites();
+    pipeline.finish();
   } finally {
     pipeline.leave();
   }

@@ -31,6 +31,7 @@ import { addImporting } from '../features/importing/importing.js';
 import { addTimers, type TimerParts } from '../features/timers/timers-feature.js';
 import { warnOfStaleDiff, withoutStaleChanges } from '../projections/stale-history.js';
 import { checkSingleRow, migratedDiff } from '../features/past-states/migrated-changes.js';
+import { checkFirstBatches } from '../projections/first-batches.js';
 
 export interface FullPartsInit extends Pick<StorePartsInit, 'engine' | 'retained'> {
   readonly log: EncodedLog;
@@ -87,6 +88,7 @@ export function createFullParts(init: FullPartsInit): FullParts {
     addErasure(parts);
     addImporting(full);
     addMemoryBudget(full);
+    checkFirstBatches(full);
     parts.streams.inSlices = (work) => new SlicedRead(parts, undefined).run(work);
     return Object.assign(full, { pastChecks: pastChecksOf(full) });
   });

@@ -269,7 +269,7 @@ function missingLogError(
   const error = compactedError(log, 1);
   if (error.reason !== undefined) return error;
   const advice =
-    pipeline === undefined
+    pipeline?.scope !== 'build'
       ? "open the log without it or with the version that it was written with, or build it `from: 'rows'`"
       : 'pass a `snapshot` of the pipeline to `project`. After a restore, use one taken at the offset of the backup';
   const problem = `the projection ${projection} has to be built from the whole log, but batch 1 has been removed`;

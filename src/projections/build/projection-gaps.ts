@@ -5,7 +5,7 @@ import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 import { MemoirError } from '../../platform/errors.js';
-import type { ProjectionDefinition } from '../definition/projection.js';
+import { hasInput, type ProjectionDefinition } from '../definition/projection.js';
 import { dependencySequence, versionSequence } from '../../txn/metadata/reserved-sequences.js';
 import { derivedTablesOf } from './projection-versions.js';
 import { hasMigratedInput, type Schemas } from './stored-projections.js';
@@ -211,8 +211,4 @@ export class ProjectionGaps {
       { table, projection: projection!, offset },
     );
   }
-}
-
-function hasInput({ sources, events }: ProjectionDefinition, batch: AnyBatch): boolean {
-  return batch.changes.some(({ table }) => sources.has(table)) || batch.events.some(({ type }) => events.has(type));
 }

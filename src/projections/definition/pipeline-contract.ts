@@ -5,15 +5,19 @@ import type { MemoirError } from '../../platform/errors.js';
 import type { Engine } from '../../engine/tables/engine.js';
 
 export interface PipelineDefinition {
-  /** @param onError receives errors of the pipeline's teardown */
-  newRun(onError: (error: MemoirError) => void): PipelineRun;
+  /** What one subscription lasts for: a batch in a store's `projections`, and the whole build with `store.project`. */
+  readonly scope: 'batch' | 'build';
+  /** @param onError receives errors that fail no batch, such as those of the pipeline's teardown */
+  readonly newRun: (scope: PipelineDefinition['scope'], onError: (error: MemoirError) => void) => PipelineRun;
   /** Folds batches into two empty builds, and resumes the second before each batch. @throws `Defect` if they differ */
-  compareRuns(continuous: PipelineBuild, resuming: PipelineBuild, batches: Iterable<AnyBatch>): void;
+  readonly compareRuns: (continuous: PipelineBuild, resuming: PipelineBuild, batches: Iterable<AnyBatch>) => void;
 }
 
 /**
- * The subscription of one build, which the pipeline's folds get instead of `tx`. The state of operators cannot be
- * rolled back, so a run must get each batch once, and its first failure is final.
+ * Feeds batches to a pipeline. The pipeline's folds get it instead of `tx`.
+ *
+ * The state of operators cannot be rolled back. So with the scope `build`, a run must get each batch once, and its
+ * first failure is final. With the scope `batch`, neither that state nor a failure outlives `leave`.
  */
 export interface PipelineRun {
   /** False before the first batch, after `unsubscribe`, and after a failure. */
@@ -22,8 +26,9 @@ export interface PipelineRun {
   onFailure: (() => void) | undefined;
   /** Starts a batch, and subscribes if necessary. @param tx what a fold would get @throws `ProjectionFailed` */
   enter(tx: object, offset: number): void;
-  /** Call it after the input of a batch. @throws `ProjectionFailed` if a write was created but not emitted */
-  checkWrites(): void;
+  /** Call it after the input of a batch. @throws `ProjectionFailed` if the batch would lose a write */
+  finish(): void;
+  /** Call it after each `enter`, even one that throws. */
   leave(): void;
   /** Discards the state of the operators. Call it when the build ends, or something else changes its tables. */
   unsubscribe(): void;

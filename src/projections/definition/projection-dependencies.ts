@@ -3,7 +3,7 @@ import { shapeToJson } from '../../codecs/shapes/shape-json.js';
 import { checkTableName } from '../../codecs/definitions/check-table-name.js';
 import type { TableDefinition } from '../../codecs/definitions/table.js';
 import { indexText } from './fold-indexes.js';
-import { projectionOf, type ProjectionDefinition } from './projection.js';
+import { projectionOf, withScope, type ProjectionDefinition } from './projection.js';
 
 export interface ResolvedProjections {
   /** Each projection comes after those whose tables it reads. */
@@ -19,15 +19,10 @@ export function resolveProjections(
   events: ReadonlySet<string>,
 ): ResolvedProjections {
   if (!Array.isArray(projections)) throw invalid('projections', `must be an array, got ${show(projections)}`);
-  const all = projections.map((one: unknown, i) => projectionOf(`projections.${i}`, one));
+  const all = projections.map((one: unknown, i) => withScope(projectionOf(`projections.${i}`, one), 'batch'));
   const definitions = new Map(base);
   for (const [i, projection] of all.entries()) {
     const path = `projections.${i}`;
-    if (projection.pipeline !== undefined)
-      throw invalid(
-        path,
-        `${projection.name} is a pipeline, which cannot run in transactions. Pass it to store.project`,
-      );
     if (all.slice(0, i).some(({ name }) => name === projection.name))
       throw invalid(path, `another projection is also named ${show(projection.name)}. Rename one of them`);
     for (const [name, definition] of projection.tables) {
@@ -49,14 +44,17 @@ export function hasSameRows(one: TableDefinition, other: TableDefinition): boole
   return a === b;
 }
 
-/** Checks that a projection has the same tables and indexes as the one it replaces. @throws `DefinitionInvalid` */
-export function checkReplacement(
-  { name, tables, pipeline }: ProjectionDefinition,
-  replacement: unknown,
-): ProjectionDefinition {
+/** Checks the replacement of a background projection. @throws `DefinitionInvalid` */
+export function checkReplacement(current: ProjectionDefinition, replacement: unknown): ProjectionDefinition {
   const next = projectionOf('projection', replacement);
-  if ((next.pipeline === undefined) !== (pipeline === undefined))
+  if ((next.pipeline === undefined) !== (current.pipeline === undefined))
     throw invalid('projection', `a pipeline and folds cannot replace each other. Pass ${next.name} to store.project`);
+  checkSameTables(current, next);
+  return next;
+}
+
+/** Checks that a projection has the same tables and indexes as the one it replaces. @throws `DefinitionInvalid` */
+export function checkSameTables({ name, tables }: ProjectionDefinition, next: ProjectionDefinition): void {
   const isInBoth = ([table, definition]: [string, TableDefinition]): boolean =>
     tables.has(table) && hasSameRows(tables.get(table)!, definition);
   if (next.name !== name || next.tables.size !== tables.size || ![...next.tables].every(isInBoth))
@@ -75,7 +73,6 @@ export function checkReplacement(
       { path: 'projection', projection: name, table },
     );
   }
-  return next;
 }
 
 /** Describes indexes for comparison. Callbacks are left out, since they cannot be compared. */

@@ -25,6 +25,7 @@ import type {
   ValueFolds,
   ValueProjection,
 } from './projection-types.js';
+import type { AnyBatch } from '../../log/batch.js';
 
 /** An untyped fold of changes or events. */
 export type AnyFold = (tx: never, input: never, batch: FoldedBatch) => unknown;
@@ -185,6 +186,20 @@ export function pipelineProjection(
   const definition = definitions.get(made)!;
   definitions.set(made, { ...definition, pipeline: pipelineOf(definition) });
   return made as never;
+}
+
+/** The same projection, with another scope if it is a pipeline. */
+export function withScope(definition: ProjectionDefinition, scope: PipelineDefinition['scope']): ProjectionDefinition {
+  const { pipeline } = definition;
+  return pipeline === undefined ? definition : { ...definition, pipeline: { ...pipeline, scope } };
+}
+
+/** True if a batch changes a source of the projection, or has one of its events. */
+export function hasInput(
+  { sources, events }: ProjectionDefinition,
+  batch: Pick<AnyBatch, 'changes' | 'events'>,
+): boolean {
+  return batch.changes.some(({ table }) => sources.has(table)) || batch.events.some(({ type }) => events.has(type));
 }
 
 /** @param extra the options that only this kind of projection has */

@@ -18,9 +18,12 @@ export function compareRuns(
       build.fold(batch, (changes) => void written.push(changes));
       build.engine.trim(build.engine.version, Infinity);
     };
-    fold(continuous);
+    const failure = foldError(() => fold(continuous));
     resuming.unsubscribe();
     const cause = foldError(() => fold(resuming));
+    if (failure !== undefined && cause !== undefined) throw failure;
+    if (failure !== undefined)
+      throw hiddenState(`it avoids an error (${failure.message})`, { projection, offset, cause: failure });
     if (cause !== undefined) throw hiddenState(`it fails (${cause.message})`, { projection, offset, cause });
     for (const { table, key: given } of written.flat()) {
       const key = continuous.engine.tables.get(table)!.toPrimaryKey(given);
@@ -36,7 +39,8 @@ function hiddenState(difference: string, fields: ErrorFields & { projection: str
   return new MemoirError(
     'Defect',
     `the pipeline ${fields.projection} keeps state outside its tables: if it resumes before batch ${fields.offset}, ` +
-      `${difference}. Use scanBy, or seed its operators from \`saved\``,
+      `${difference}. Operators such as scan and pairwise start again with each subscription, and \`projections\` ` +
+      'subscribes for each batch. Use scanBy, or seed its operators from `saved`',
     { reason: 'HiddenState', ...fields },
   );
 }

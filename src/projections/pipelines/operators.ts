@@ -29,9 +29,9 @@ type NewRow<T> = Written<RowOf<T>, SchemaInputOf<T>>;
  *   tables: { seen: users },
  *   pipe: ({ events, saved }) => events.pipe(ofType('Joined'), map(({ data }) => put(saved.seen, data))),
  * });
- * const store = createStore({ tables: { users }, events });
+ * const store = createStore({ tables: { users }, events, projections: [seen] });
  * store.transact((tx) => tx.emit('Joined', { id: 'ada' }));
- * console.log((await store.project(seen)).now().seen.has('ada')); // true
+ * console.log(store.now().seen.has('ada')); // true
  * ```
  */
 export function ofType<A extends { readonly type: string }, const N extends A['type']>(
@@ -41,7 +41,7 @@ export function ofType<A extends { readonly type: string }, const N extends A['t
 }
 
 /**
- * Returns a write that inserts or replaces a row. The pipeline must emit it in the same batch, or it stops.
+ * Returns a write that inserts or replaces a row. The pipeline must emit it in the same batch, or it fails.
  *
  * @example
  * ```ts
@@ -57,9 +57,9 @@ export function ofType<A extends { readonly type: string }, const N extends A['t
  *   tables: { seen: users },
  *   pipe: ({ changes, saved }) => changes.pipe(map(({ key }) => put(saved.seen, { id: key }))),
  * });
- * const store = createStore({ tables: { users } });
+ * const store = createStore({ tables: { users }, projections: [seen] });
  * store.transact((tx) => tx.users.insert({ id: 'ada' }));
- * console.log((await store.project(seen)).now().seen.has('ada')); // true
+ * console.log(store.now().seen.has('ada')); // true
  * ```
  */
 export function put<T>(table: SavedTable<T>, row: NewRow<T>): RowWrite {
@@ -68,7 +68,7 @@ export function put<T>(table: SavedTable<T>, row: NewRow<T>): RowWrite {
 }
 
 /**
- * Returns a write that deletes a row, if it exists. The pipeline must emit it in the same batch, or it stops.
+ * Returns a write that deletes a row, if it exists. The pipeline must emit it in the same batch, or it fails.
  *
  * @example
  * ```ts
@@ -85,10 +85,10 @@ export function put<T>(table: SavedTable<T>, row: NewRow<T>): RowWrite {
  *   pipe: ({ changes, saved }) =>
  *     changes.pipe(map(({ key, after }) => (after ? put(saved.seen, after) : remove(saved.seen, key)))),
  * });
- * const store = createStore({ tables: { users } });
+ * const store = createStore({ tables: { users }, projections: [seen] });
  * store.transact((tx) => tx.users.insert({ id: 'ada' }));
  * store.transact((tx) => tx.users.delete('ada'));
- * console.log((await store.project(seen)).now().seen.has('ada')); // false
+ * console.log(store.now().seen.has('ada')); // false
  * ```
  */
 export function remove<T>(table: SavedTable<T>, key: KeyOf<T>): RowWrite {
@@ -97,7 +97,7 @@ export function remove<T>(table: SavedTable<T>, key: KeyOf<T>): RowWrite {
 }
 
 /**
- * A `scan` for each key, whose state is a row of a pipeline's table, so that it resumes from a snapshot. It writes the
+ * A `scan` for each key, whose state is a row of a pipeline's table, so that it outlives a subscription. It writes the
  * row itself, whatever operators follow, and then emits `{ key, row }`. Several branches can subscribe to it.
  *
  * @param table a table of `saved`
@@ -118,9 +118,9 @@ export function remove<T>(table: SavedTable<T>, key: KeyOf<T>): RowWrite {
  *   pipe: ({ changes, saved }) =>
  *     changes.pipe(scanBy(saved.edits, ({ key }) => key, (row, { key }) => ({ id: key, n: (row?.n ?? 0) + 1 }))),
  * });
- * const store = createStore({ tables: { payments } });
+ * const store = createStore({ tables: { payments }, projections: [activity] });
  * for (const user of ['ada', 'bob']) store.transact((tx) => tx.payments.put({ id: 1, user }));
- * console.log((await store.project(activity)).now().edits.get(1)); // { id: 1, n: 2 }
+ * console.log(store.now().edits.get(1)); // { id: 1, n: 2 }
  * ```
  */
 export function scanBy<A, T, const K extends KeyOf<T>>(

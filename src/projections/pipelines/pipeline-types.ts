@@ -45,6 +45,11 @@ export interface PipelineOptions<O extends Tables, S extends Tables, E extends E
   ProjectionSources<S, E>,
   'indexes'
 > {
+  /**
+   * The names of the indexes that the operators read, by table. These indexes cannot be dropped, and the projection is
+   * rebuilt if their definitions change. Default: none.
+   */
+  readonly indexes?: Readonly<Record<string, readonly string[]>>;
   /** The tables that the pipeline writes. */
   readonly tables: O;
   /** Turns the input into writes, with synchronous operators. It is called once for each subscription. */

@@ -9,18 +9,21 @@ import { compareRuns } from './hidden-state.js';
 import type { PipelineOptions } from './pipeline-types.js';
 import { SubscribedRun } from './subscribed-run.js';
 
-const OPTIONS = ['name', 'version', 'sources', 'events', 'from', 'tables', 'pipe'];
+const OPTIONS = ['name', 'version', 'sources', 'events', 'from', 'indexes', 'tables', 'pipe'];
 
 /**
- * Defines a projection as an RxJS pipeline, for `store.project`. The writes that one batch causes become visible
- * together, at the offset of that batch.
+ * Defines a projection as an RxJS pipeline. The writes that one batch causes become visible together, at the offset of
+ * that batch. The operators must be synchronous and pure, and their state must come from `saved`.
  *
- * The operators must be synchronous and pure. Their state must come from `saved`, because memoir subscribes again when
- * it resumes from a snapshot, or replaces or corrects the tables. An error, a completion, or an emission outside a
- * batch stops the projection: nothing is retried or parked.
+ * In a store's `projections`, it runs within each transaction that has input for it, in a fresh subscription. An error
+ * fails only that transaction. At the end of the batch the input completes, and the pipeline must then complete too,
+ * without a further write.
  *
- * `check()` of the projection finds other state. It subscribes once for each batch, so it is slow if `pipe` itself
- * reads whole tables.
+ * With `store.project`, it keeps one subscription, until memoir replaces or corrects the tables. An error, a
+ * completion, or an emission outside a batch stops it: nothing is retried or parked.
+ *
+ * `check()` finds state that does not come from `saved`. In development, a store also looks for it in the first 16
+ * batches with input of a new log, which it therefore runs several times.
  *
  * @param options the name and version, the input, the tables and the operators; see {@link PipelineOptions}
  * @throws `DefinitionInvalid` with the path of the invalid option
@@ -43,10 +46,10 @@ const OPTIONS = ['name', 'version', 'sources', 'events', 'from', 'tables', 'pipe
  *       map(({ key, offset }) => put(saved.deleted, { id: key, offset })),
  *     ),
  * });
- * const store = createStore({ tables: { orders } });
+ * const store = createStore({ tables: { orders }, projections: [deletions] });
  * store.transact((tx) => tx.orders.insert({ id: 'o1' }));
  * store.transact((tx) => tx.orders.delete('o1'));
- * console.log((await store.project(deletions)).now().deleted.get('o1')); // { id: 'o1', offset: 2 }
+ * console.log(store.now().deleted.get('o1')); // { id: 'o1', offset: 2 }
  * ```
  */
 export function pipeline<
@@ -56,14 +59,15 @@ export function pipeline<
 >(options: PipelineOptions<O, S, E>): Projection<DerivedTables<O>, S> {
   if (!isObject(options)) throw invalid('options', 'pipeline() needs { name, events, tables, pipe }');
   refuseUnknownOptions('', options, OPTIONS, `is not an option of pipeline, which has ${OPTIONS.join(', ')}`);
-  const { pipe, ...shared } = options;
+  const { pipe, indexes = {}, ...shared } = options;
   if (typeof pipe !== 'function') throw invalid('pipe', `must be a function, got ${show(pipe)}`);
   const events = foldsFor(options.events, pushEvent);
   const changes = foldsFor(options.sources, pushChange);
   if (Object.keys({ ...events, ...changes }).length === 0)
     throw invalid('events', 'a pipeline needs input: pass `events`, `sources` or both');
-  return pipelineProjection({ ...shared, indexes: {}, on: { ...events, changes } }, (definition) => ({
-    newRun: (onError) => new SubscribedRun(definition, pipe, onError),
+  return pipelineProjection({ ...shared, indexes, on: { ...events, changes } }, (definition) => ({
+    scope: 'build',
+    newRun: (scope, onError) => new SubscribedRun({ definition, pipe, scope, onError }),
     compareRuns: (continuous, resuming, batches) => compareRuns(definition.name, continuous, resuming, batches),
   }));
 }

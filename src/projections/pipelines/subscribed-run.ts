@@ -1,10 +1,10 @@
-import { defer, isObservable, Subject, type Observable, type Subscription } from 'rxjs';
+import { defer, isObservable, NEVER, Subject, type Observable, type Subscription } from 'rxjs';
 
 import type { AnyChange, AnyEvent } from '../../log/batch.js';
 import { messageOf } from '../../platform/error-message.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import type { UntypedTableWriter } from '../../txn/writes/table-writer.js';
-import type { PipelineRun } from '../definition/pipeline-contract.js';
+import type { PipelineDefinition, PipelineRun } from '../definition/pipeline-contract.js';
 import type { FoldedBatch } from '../definition/projection-types.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
 import { forwardingReader, PipelineWrite, savedTable } from './saved-table.js';
@@ -12,11 +12,28 @@ import { forwardingReader, PipelineWrite, savedTable } from './saved-table.js';
 type Writers = Readonly<Record<string, UntypedTableWriter>>;
 type Pipe = (input: never) => unknown;
 
+interface RunOptions {
+  readonly definition: ProjectionDefinition;
+  readonly pipe: Pipe;
+  readonly scope: PipelineDefinition['scope'];
+  readonly onError: (error: MemoirError) => void;
+}
+
+/** A pipeline may write only while it is `running`. In the other phases, the error ends with this text. */
+const REFUSALS = {
+  idle: 'outside a batch. Use only synchronous operators, and no input other than `events` and `changes`',
+  subscribing: 'outside a batch. Do that only in response to an event or a change, since every resume subscribes again',
+  completing:
+    'after the last input of a batch. Replace operators that wait for completion or collect values, such as reduce, ' +
+    'concat and bufferCount, with scanBy and merge',
+};
+
 /** Feeds batches to a subscription of a pipeline, and applies what it emits to the transaction of the batch. */
 export class SubscribedRun implements PipelineRun {
   onFailure: (() => void) | undefined;
   readonly #name: string;
   readonly #pipe: Pipe;
+  readonly #scope: RunOptions['scope'];
   readonly #onError: (error: MemoirError) => void;
   readonly #tables: { readonly saved: object; readonly sources: object };
   #events = new Subject<unknown>();
@@ -24,7 +41,7 @@ export class SubscribedRun implements PipelineRun {
   #subscription: Subscription | undefined;
   /** Set between `enter` and `leave`. */
   #tx: Writers | undefined;
-  #isSubscribing = false;
+  #phase: 'running' | keyof typeof REFUSALS = 'idle';
   /** The offset of the latest batch. */
   #offset = 0;
   #inputId = 0;
@@ -32,9 +49,10 @@ export class SubscribedRun implements PipelineRun {
   #writes: PipelineWrite[] = [];
   #failure: { readonly cause: unknown } | undefined;
 
-  constructor({ name, tables, sources }: ProjectionDefinition, pipe: Pipe, onError: (error: MemoirError) => void) {
+  constructor({ definition: { name, tables, sources }, pipe, scope, onError }: RunOptions) {
     this.#name = name;
     this.#pipe = pipe;
+    this.#scope = scope;
     this.#onError = onError;
     const track = (write: PipelineWrite): PipelineWrite => this.#track(write);
     const inputId = (): number => this.#inputId;
@@ -58,9 +76,31 @@ export class SubscribedRun implements PipelineRun {
     this.#tx = tx as Writers;
     this.#offset = offset;
     if (this.#subscription === undefined) this.#subscribe();
+    this.#phase = 'running';
   }
 
-  checkWrites(): void {
+  finish(): void {
+    this.#checkWrites();
+    if (this.#scope === 'batch') this.#complete();
+  }
+
+  /** Synchronous operators complete with their input. Any other would lose its writes when the subscription ends. */
+  #complete(): void {
+    this.#phase = 'completing';
+    try {
+      this.#changes.complete();
+      this.#events.complete();
+    } catch (cause) {
+      this.#fail(cause);
+    }
+    if (!this.#subscription!.closed) {
+      const advice = 'It must not wait for a promise, a scheduler, or any Observable other than `events` and `changes`';
+      this.#fail(misuse(`it did not complete when its input did. ${advice}`));
+    }
+    if (this.#failure !== undefined) throw this.#error(`cannot finish batch ${this.#offset}`, this.#failure.cause);
+  }
+
+  #checkWrites(): void {
     const lost = this.#writes.find(({ isEmitted }) => !isEmitted);
     if (lost === undefined) return;
     const cause = misuse(
@@ -72,6 +112,12 @@ export class SubscribedRun implements PipelineRun {
   }
 
   leave(): void {
+    if (this.#scope === 'batch') {
+      this.#phase = 'completing';
+      this.unsubscribe();
+      this.#failure = undefined;
+    }
+    this.#phase = 'idle';
     if (this.#writes.length > 0) this.#writes = [];
     this.#tx = undefined;
   }
@@ -91,48 +137,51 @@ export class SubscribedRun implements PipelineRun {
 
   unsubscribe(): void {
     const subscription = this.#subscription;
-    if (subscription === undefined) return;
     this.#subscription = undefined;
     // Operators such as `shareReplay` stay subscribed to their input, and must not get the next subscription's batches.
     this.#events = new Subject();
     this.#changes = new Subject();
     try {
-      subscription.unsubscribe();
+      subscription?.unsubscribe();
     } catch (cause) {
       this.#onError(this.#error('failed in its teardown', cause));
     }
   }
 
   #subscribe(): void {
-    const input = { ...this.#tables, events: this.#inputOf(this.#events), changes: this.#inputOf(this.#changes) };
-    this.#isSubscribing = true;
+    const { saved, sources } = this.#tables;
+    const input = { saved, sources, events: this.#inputOf(this.#events), changes: this.#inputOf(this.#changes) };
+    this.#phase = 'subscribing';
     try {
       const output = this.#pipe(input as never);
       if (!isObservable(output)) throw misuse(`pipe must return an Observable, got ${show(output)}`);
       this.#subscription = output.subscribe({
         next: (write) => this.#apply(write),
         error: (cause) => this.#fail(cause),
-        complete: () => this.#fail(misuse('the pipeline completed. Remove operators that end it, such as take')),
+        complete: () => {
+          if (this.#phase === 'completing') return;
+          this.#fail(misuse('the pipeline completed. Remove operators that end it, such as take'));
+        },
       });
     } catch (cause) {
       this.#fail(cause);
     }
-    this.#isSubscribing = false;
     if (this.#failure !== undefined) throw this.#error('cannot start', this.#failure.cause);
   }
 
-  /** A subscription that starts between batches may have missed some. */
+  /** A subscription that starts between batches may have missed some. On a completed input, `repeat` would loop. */
   #inputOf(subject: Subject<unknown>): Observable<unknown> {
     return defer(() => {
-      if (this.#tx === undefined) this.#failOutside('subscribed to its input');
-      return subject;
+      if (this.#phase === 'subscribing' || this.#phase === 'running') return subject;
+      this.#refuse('subscribed to its input', this.#phase);
+      return NEVER;
     });
   }
 
   /** Never throws, because the caller may be a promise callback that nobody awaits. */
   #track(write: PipelineWrite): PipelineWrite {
-    if (this.#tx === undefined || this.#isSubscribing) this.#failOutside(`called ${write.kind}`);
-    else this.#writes.push(write);
+    if (this.#phase === 'running') this.#writes.push(write);
+    else this.#refuse(`called ${write.kind}`, this.#phase);
     return write;
   }
 
@@ -152,22 +201,22 @@ export class SubscribedRun implements PipelineRun {
 
   /** Returns the tables of the current batch. Without one, the run fails, even if the pipeline catches the error. */
   #inBatch(action: string): Writers {
-    if (this.#tx !== undefined && !this.#isSubscribing) return this.#tx;
-    throw this.#failOutside(action);
+    if (this.#phase === 'running') return this.#tx!;
+    throw this.#refuse(action, this.#phase);
   }
 
-  #failOutside(action: string): MemoirError {
-    const advice = this.#isSubscribing
-      ? 'Do that only in response to an event or a change, since every resume subscribes again'
-      : 'Use only synchronous operators, and no input other than `events` and `changes`';
-    const error = misuse(`it ${action} outside a batch. ${advice}`);
+  #refuse(action: string, phase: keyof typeof REFUSALS): MemoirError {
+    const error = misuse(`it ${action} ${REFUSALS[phase]}`);
     this.#fail(error);
     return error;
   }
 
   #fail(cause: unknown): void {
+    // A late callback of an ended subscription must not fail the next batch: on another node, it may come later.
+    if (this.#phase === 'idle' && this.#scope === 'batch')
+      return this.#onError(this.#error(`ran after batch ${this.#offset} had ended`, cause));
     this.#failure ??= { cause };
-    if (this.#tx === undefined) this.onFailure?.();
+    if (this.#phase === 'idle') this.onFailure?.();
   }
 
   #error(what: string, cause: unknown): MemoirError {

@@ -56,6 +56,7 @@ export function counted(pipe: Pipe) {
 }
 
 interface Options {
+  readonly projections?: readonly ReturnType<typeof totalsOf>[];
   readonly mode?: 'development' | 'production';
   readonly keep?: { readonly batches: number };
 }

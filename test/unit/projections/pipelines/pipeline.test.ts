@@ -351,12 +351,11 @@ describe('a pipeline stops', () => {
 });
 
 describe('a pipeline is refused', () => {
-  it('where batches can be rolled back or repeated', async () => {
+  it('in the background, where batches would be repeated', async () => {
     const totals = totalsOf(keyed);
-    expect(() => createStore({ tables: { users }, events, projections: [totals] })).toThrow('Pass it to store.project');
     const folds = projection({ name: 'totals', events, tables, on: { Paid: () => undefined } });
-    const store = createStore({ tables: { users }, events, projections: [folds] });
-    await expect(store.rebuild(totals)).rejects.toThrow('cannot replace each other');
+    const store = createStore({ tables: { users }, events });
+    await expect((await store.project(folds)).replay(1, totals as never)).rejects.toThrow('cannot replace each other');
     await expect(store.project(totals, { retry: { times: 1 } })).rejects.toThrow('do not apply to a pipeline');
   });
 
