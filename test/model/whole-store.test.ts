@@ -1,4 +1,4 @@
-// Random programs on a whole store, against a naive model. CONTRIBUTING.md says how a feature joins them.
+// Random programs on a whole store, against a naive model. README.md says how a feature joins them.
 import { readFileSync } from 'node:fs';
 
 import { beforeEach, expect, it } from 'vitest';

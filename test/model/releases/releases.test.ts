@@ -1,4 +1,4 @@
-// Random lives of releases, against a model that knows each value by its identity. CONTRIBUTING.md has an outline.
+// Random lives of releases, against a model that knows each value by its identity. ../README.md has an outline.
 import { beforeEach, it } from 'vitest';
 
 import { useSmallRuns } from '../../support/logs/small-runs.js';

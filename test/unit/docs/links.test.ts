@@ -5,7 +5,8 @@ import { describe, expect, it } from 'vitest';
 
 import { filesIn, root } from '../../support/repository/repository.js';
 
-const documents = filesIn('.', (path) => path.endsWith('.md') && !path.startsWith('test/'));
+// The page of the differential tests names the API of go-memdb.
+const documents = filesIn('.', (path) => path.endsWith('.md') && !path.startsWith('test/differential/'));
 const code = ['src', 'test', 'examples', 'scripts', 'bench']
   .flatMap((folder) => filesIn(folder, (path) => !path.endsWith('.md')))
   .map(({ text }) => text)
