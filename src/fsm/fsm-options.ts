@@ -42,6 +42,6 @@ export interface FsmOptions<
   readonly stateHash?: boolean;
 }
 
-/** The options of any state machine. Only a node's machine accepts `effects`. */
+/** The options of any state machine. Only a node's machine accepts `effects` and `skipBackfill`. */
 export type AnyFsmOptions = FsmOptions<Tables, Commands<Tables, EventSchemas>, EventSchemas, readonly Projection[]> &
-  Pick<StoreOptions<Tables, EventSchemas>, 'effects'>;
+  Pick<StoreOptions<Tables, EventSchemas>, 'effects'> & { readonly skipBackfill?: readonly string[] };

@@ -34,7 +34,15 @@ export function planMachine(
   hosting: Hosting | undefined,
 ): MachinePlan {
   checkOptions(options, hosting !== undefined);
-  const { commands, effects, onInvalid = 'halt', contiguous = false, stateHash = true, ...rest } = options;
+  const {
+    commands,
+    effects,
+    skipBackfill,
+    onInvalid = 'halt',
+    contiguous = false,
+    stateHash = true,
+    ...rest
+  } = options;
   const isActive = hosting?.isActive === true;
   let now = 0;
   let attached: MachineSetup | undefined;
@@ -47,6 +55,7 @@ export function planMachine(
     warnsOfDrops: hosting === undefined && options.drop === undefined,
     isHosted: hosting !== undefined,
     release: isActive ? options[RELEASE] : undefined,
+    skipBackfill,
     attach: (given) => void (attached = given),
   };
   const storeOptions = {
@@ -92,12 +101,13 @@ const REFUSED: Readonly<Record<string, string>> = {
   snapshot: 'option snapshot: call restore() instead',
   effects: 'option effects, because every node would run them: use openNode, whose leader runs them',
   environment: 'option environment: leave it out',
+  skipBackfill: 'option skipBackfill, because each node would start at another entry: use openNode',
   upgrades:
     'option upgrades: keep the old tables until a command has moved their rows, at the same entry on every node',
 };
 
 /** The options in `REFUSED` that a node does accept. */
-const OF_NODES = ['effects', 'environment'];
+const OF_NODES = ['effects', 'environment', 'skipBackfill'];
 
 export function isRefusedOption(name: string, isHosted: boolean): boolean {
   return Object.hasOwn(REFUSED, name) && !(isHosted && OF_NODES.includes(name));

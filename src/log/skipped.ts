@@ -5,6 +5,7 @@ export interface Skipped {
    * - `NotInMemory`: the log may have them, but this process does not.
    * - `Erased`: an erasure has changed the log.
    * - `Stale`: the projection is not up to date with its folds.
+   * - `NoBackfill`: a cluster has added or changed the projection with `skipBackfill`.
    * - `UnknownFormat`: a snapshot has a newer format or another codec.
    * - `NoInput`: a test has no input for a command.
    * - `NotRun`: a replay could not run a command again.
@@ -17,6 +18,7 @@ export interface Skipped {
     | 'NotInMemory'
     | 'Erased'
     | 'Stale'
+    | 'NoBackfill'
     | 'UnknownFormat'
     | 'NoInput'
     | 'NotRun'

@@ -13,6 +13,7 @@ import { insertBatches, tablesForRebuild, type StandaloneProjection } from './bu
 import { HEAD_SCOPE } from './build/table-replacement.js';
 import { emptyState } from './new-build.js';
 import type { ProjectionParts } from './projections-feature.js';
+import { dependencySequence } from '../txn/metadata/reserved-sequences.js';
 
 /** Sums of fractions depend on the order of their terms, which differs between the log and the rows. */
 const RELATIVE_ERROR_MAX = 1e-9;
@@ -51,6 +52,8 @@ export function checkProjection(
     if (difference === undefined || (log.floor === 1 && !isErased && compareWithLog() === undefined)) return undefined;
     throw differenceError(name, difference);
   }
+  if (owner.metadata.sequences.get(dependencySequence(name, 'partial')) === 1)
+    return skippedProjection(name, 'NoBackfill', 'which `skipBackfill` has applied only to later batches');
   if (log.floor > 1) return skippedForBatches(name, log);
   if (isErased) return checkAfterErasure(name, compareWithLog);
   const difference = compareWithLog();

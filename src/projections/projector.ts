@@ -241,6 +241,8 @@ function recordRebuild(one: Runnable, tx: OpenTransaction): void {
   // Recorded even if it is the same: it says that this batch has the rebuilt tables.
   tx.recordSequence(one.versionSequence, one.definition.version);
   recordDependencies(one, tx);
+  const partial = dependencySequence(one.definition.name, 'partial');
+  if (tx.storedSequences.has(partial)) tx.setSequence(partial, 0);
 }
 
 function recordDependencies({ record }: Runnable, tx: OpenTransaction): void {

@@ -25,6 +25,7 @@ import { DependencyRecord } from '../projections/build/dependency-record.js';
 import { refuseOutdated } from '../projections/build/projection-versions.js';
 import { adoptProjections } from '../projections/build/stored-projections.js';
 import { approximateBytes } from '../features/encoding/stored-batches.js';
+import { skipBackfill } from '../projections/build/skip-backfill.js';
 
 /** By log, the position that its last restored snapshot had in the original log. */
 const origins = new WeakMap<FullParts['log'], Position & { readonly stamp: HistoryStamp }>();
@@ -192,8 +193,11 @@ async function updateProjections(
   const settings = settingsFor(loaded, parts);
   if (loaded.head === 0) return;
   const definitions = projector?.definitionsAt(parts.log.head) ?? [];
-  const today = schemaOfLoaded(loaded, parts);
-  adoptProjections(loaded, { ...settings, projections: definitions }, { written: image.schema, today });
+  const schemas = { written: image.schema, today: schemaOfLoaded(loaded, parts) };
+  const current = { ...settings, projections: definitions };
+  adoptProjections(loaded, current, schemas);
+  if (settings.machine?.release !== undefined)
+    skipBackfill(loaded, current, schemas, settings.machine.skipBackfill ?? []);
   if (options.projections === undefined) checkProjectionVersions(loaded, parts);
   // Tables of removed projections are not loaded. With their versions left, they would seem up to date if added again.
   else loaded.sequences = withoutUnknownProjections(loaded.sequences, definitions);

@@ -26,6 +26,8 @@ export interface MachineSettings {
   readonly isHosted?: boolean;
   /** The number of the active release of its node. Only then it keeps a history of its schema. */
   readonly release?: number | undefined;
+  /** The option of that release. */
+  readonly skipBackfill?: readonly string[] | undefined;
   readonly attach: (setup: MachineSetup) => void;
 }
 

@@ -35,6 +35,11 @@ export interface Release<
    * leader delivers, and the position is replicated. All nodes need `log`. Default: none, so names are local to a node.
    */
   readonly subscriptions?: readonly string[];
+  /**
+   * The names of projections with `from: 'log'` that this release adds, or gives another `version`. They keep the rows
+   * that they have, and apply to the batches after the activation. Default: none, so a cluster with data refuses that.
+   */
+  readonly skipBackfill?: readonly string[];
 }
 
 /** The definitions of a release, without their types. */

@@ -69,6 +69,8 @@ const NODE_OPTIONS: readonly string[] = [
   'rejectEntries',
 ];
 
+const RELEASE_OPTIONS = ['release', 'commands', 'subscriptions', 'skipBackfill'];
+
 /** Options of `createFsm` that cannot be set, because a node relies on their defaults. */
 const FIXED_OPTIONS = ['onInvalid', 'contiguous', 'stateHash'];
 
@@ -124,14 +126,14 @@ function releaseOptions(given: AnyRelease, local: object): ReleaseOptions {
   const own = Object.entries(given).filter(([name]) => !NODE_OPTIONS.includes(name) && !isLocal(name));
   const fixed = own.find(([name]) => FIXED_OPTIONS.includes(name));
   if (fixed !== undefined) throw invalid(fixed[0], 'left out for a node', fixed[1]);
-  const unknown = own.find(([name]) => !['release', 'commands', 'subscriptions', ...STORE_OPTIONS].includes(name))?.[0];
+  const unknown = own.find(([name]) => ![...RELEASE_OPTIONS, ...STORE_OPTIONS].includes(name))?.[0];
   if (unknown !== undefined) throw unknownOption(unknown);
   return { ...Object.fromEntries(own), ...local } as unknown as ReleaseOptions;
 }
 
 function unknownOption(path: string): MemoirError {
   const ofStore = STORE_OPTIONS.filter((name) => !FIXED_OPTIONS.includes(name) && !isRefusedOption(name, true));
-  const known = [...NODE_OPTIONS, 'release', 'commands', 'subscriptions', ...ofStore].join(', ');
+  const known = [...NODE_OPTIONS, ...RELEASE_OPTIONS, ...ofStore].join(', ');
   return new MemoirError('DefinitionInvalid', `${path}: unknown option: use ${known}`, { path });
 }
 

@@ -76,9 +76,17 @@ export function versionSequence(projection: string): string {
 
 /**
  * `since` is the offset of the last rebuild that outdated older states. `replaced` is the version of a rebuild that a
- * restore has taken back. `DependencyRecord` explains the others.
+ * restore has taken back. `partial` is 1 after `skipBackfill`. `DependencyRecord` explains the others.
  */
-const DEPENDENCY_KINDS = ['options', 'migrations', 'definitions', 'conversions', 'since', 'replaced'] as const;
+const DEPENDENCY_KINDS = [
+  'options',
+  'migrations',
+  'definitions',
+  'conversions',
+  'since',
+  'replaced',
+  'partial',
+] as const;
 
 export type DependencyKind = (typeof DEPENDENCY_KINDS)[number];
 

@@ -14,7 +14,7 @@ export interface NodeRelease extends GivenRelease {
   /** The names of the subscriptions that belong to the cluster. */
   readonly subscriptions: readonly string[];
   readonly digests: Digests;
-  /** One hash over all of `digests`, by which members compare their definitions. */
+  /** One hash over `digests` and `skipBackfill`, by which members compare their definitions. */
   readonly digest: string;
   /** An empty machine, which encodes the commands of the release whether it is active or not. */
   readonly encoder: ReplicatedFsm;
@@ -88,8 +88,19 @@ function checkRelease(
   const encoder = buildFsm(options, hosting);
   const given = { tables: rest.tables, commands: options.commands as GivenRelease['commands'] };
   const digests = { ...encoder.setup.hosted.digests(given), ...subscriptionDigests(subscriptions) };
-  const digest = toHex(sha256(toJson(Object.entries(digests).sort(([a], [b]) => (a < b ? -1 : 1))))).slice(0, 16);
+  // A member without the same `skipBackfill` would halt at the activation. Afterwards the option can be removed.
+  const compared = [...Object.entries(digests).sort(([a], [b]) => (a < b ? -1 : 1)), ...skippedProjections(options)];
+  const digest = toHex(sha256(toJson(compared))).slice(0, 16);
   return { ...given, number, options, subscriptions: [...subscriptions], digests, digest, encoder };
+}
+
+/** Checks the option `skipBackfill`, and sorts it. */
+function skippedProjections({ skipBackfill = [], projections = [] }: AnyFsmOptions): readonly string[] {
+  const known = projections.map(({ name }) => name);
+  if (Array.isArray(skipBackfill) && skipBackfill.every((name: string) => known.includes(name)))
+    return known.filter((name) => skipBackfill.includes(name)).sort();
+  const message = `skipBackfill must be a list of names of the release's projections, got ${show(skipBackfill)}`;
+  throw new MemoirError('DefinitionInvalid', message, { path: 'skipBackfill' });
 }
 
 /** Says in words how the definitions of a program differ from the recorded ones. */

@@ -4,8 +4,8 @@ import type { AnyFsmOptions } from '../../fsm-options.js';
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Options that a release can change without a new store. With the same tables, `drop` has nothing to delete. */
-const WITHOUT_DATA = ['commands', 'drop'];
+/** Options that a release can change without a new store. The last two act only on changed definitions. */
+const WITHOUT_DATA = ['commands', 'drop', 'skipBackfill'];
 
 /** The members of these options are definitions, which are compared by identity. */
 const DEFINITIONS = ['tables', 'events', 'projections', 'effects'];

@@ -1,0 +1,63 @@
+// Nodes retain different parts of the log, so a cluster cannot build a projection from it. With `skipBackfill`, a new
+// or changed one keeps the rows that it has, and applies from the activation of its release on.
+import { canReadTable } from '../../codecs/evolution/incompatibilities.js';
+import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
+import { MemoirError } from '../../platform/errors.js';
+import { dependencySequence, versionSequence } from '../../txn/metadata/reserved-sequences.js';
+import type { ProjectionDefinition } from '../definition/projection.js';
+import { DependencyRecord, type DependencySources } from './dependency-record.js';
+import type { Schemas } from './stored-projections.js';
+
+interface ConvertedState {
+  readonly head: number;
+  sequences: ReadonlyMap<string, number>;
+}
+
+/**
+ * Marks the new and changed projections of the log as up to date in the state of a node.
+ *
+ * @param names the option `skipBackfill`
+ * @throws `ProjectionStale` if such a projection is not among them, or would lose its rows
+ */
+export function skipBackfill(
+  state: ConvertedState,
+  settings: DependencySources & { readonly projections: readonly ProjectionDefinition[] },
+  schemas: Schemas,
+  names: readonly string[],
+): void {
+  for (const definition of settings.projections) {
+    const { name, version, from } = definition;
+    if (from === 'rows' || state.sequences.get(versionSequence(name)) === version) continue;
+    if (!names.includes(name)) throw backfillNeeded(definition);
+    refuseLostRows(definition, schemas);
+    state.sequences = new Map([
+      ...state.sequences,
+      ...new DependencyRecord(definition, settings).entries,
+      [versionSequence(name), version],
+      [dependencySequence(name, 'since'), state.head],
+      [dependencySequence(name, 'partial'), 1],
+    ]);
+  }
+}
+
+function backfillNeeded({ name, events }: ProjectionDefinition): MemoirError {
+  const message =
+    `the projection ${name} is new or has changed, and a cluster cannot build it from older batches. To apply it ` +
+    `from the activation on and keep its rows, add \`skipBackfill: ['${name}']\` to the release. To include older ` +
+    'events, run it with `node.store.project` instead' +
+    (events.size === 0 ? ". If it depends only on the current rows, give it `from: 'rows'`" : '');
+  return new MemoirError('ProjectionStale', message, { projection: name });
+}
+
+/** Loading skips the stored rows of a projection that do not fit, because a rebuild usually follows. */
+function refuseLostRows({ name, tables }: ProjectionDefinition, { written, today }: Schemas): void {
+  const mapping = SchemaMapping.of(written, today);
+  for (const stored of written.tables) {
+    const table = mapping.tableOf(stored.name)?.name;
+    if (table === undefined || !tables.has(table) || canReadTable(mapping, table)) continue;
+    const message =
+      `the projection ${name} cannot keep the rows of ${table}, which do not fit its new definition. Convert them ` +
+      'with a step in `migrate`, or give the table another name to start empty';
+    throw new MemoirError('ProjectionStale', message, { projection: name, table });
+  }
+}
