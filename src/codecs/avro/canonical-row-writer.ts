@@ -10,7 +10,7 @@ import { codeOfRow, ROW_SCOPE, type Write } from './row-writer.js';
 export type WriteWithCanonical = (row: unknown, to: ByteWriter, canonical: ByteWriter) => void;
 
 /** The generated function. It does not belong to one table, so it gets the slow writers as an argument. */
-type WriteBySlow = (...args: [...Parameters<WriteWithCanonical>, slow: readonly Write[]]) => void;
+type GeneratedWriter = (...args: [...Parameters<WriteWithCanonical>, slow: readonly Write[]]) => void;
 
 /**
  * Compiles a writer that reads each field and encodes each string only once: Avro and the canonical encoding write
@@ -24,7 +24,7 @@ export function canonicalRowWriter({ fields }: RecordShape, slow: readonly Write
     ${codeOfRow(fields)}
     ${codeOfCanonicalRecord(fields, (i) => codeOfValue(fields[i]!.shape, i))}
   }`;
-  const write = generateShared<WriteBySlow>(code, { ...ROW_SCOPE, ...CANONICAL_SCOPE });
+  const write = generateShared<GeneratedWriter>(code, { ...ROW_SCOPE, ...CANONICAL_SCOPE });
   return write && ((row, to, canonical) => write(row, to, canonical, slow));
 }
 

@@ -8,7 +8,7 @@ import { getOwn } from '../values/plain-data.js';
 export type Write = RowCoder['write'];
 
 /** The generated function. It does not belong to one table, so it gets the slow writers as an argument. */
-type WriteBySlow = (row: unknown, to: ByteWriter, slow: readonly Write[]) => void;
+type GeneratedWriter = (row: unknown, to: ByteWriter, slow: readonly Write[]) => void;
 
 /** Integers below this are written the same way by `ByteWriter` and avsc. */
 const INT_MAX = 2 ** 52;
@@ -29,7 +29,7 @@ export const ROW_SCOPE = { get, getOwn, writeShort, writeTexts };
 export function rowWriter({ fields }: RecordShape, slow: readonly Write[]): Write | undefined {
   const left = fields.filter(({ shape }) => codeOfRequired(shape, 0, '', () => '') === undefined);
   if (4 * left.length > fields.length) return undefined;
-  const write = generateShared<WriteBySlow>(`(row, to, slow) => { ${codeOfRow(fields)} }`, ROW_SCOPE);
+  const write = generateShared<GeneratedWriter>(`(row, to, slow) => { ${codeOfRow(fields)} }`, ROW_SCOPE);
   return write && ((row, to) => write(row, to, slow));
 }
 

@@ -119,7 +119,7 @@ class Queue implements PendingBatches {
 
   take(): AnyBatch | undefined {
     const batch = this.#batches[this.#start++];
-    // Also if some remain: the queue of a consumer that always lags is never empty.
+    // Compact even if batches remain: the queue of a consumer that always lags is never empty.
     if (this.#start * 2 >= this.#batches.length) {
       this.#batches = this.#batches.slice(this.#start);
       this.#start = 0;

@@ -24,7 +24,7 @@ export function followingError(name: string, where: 'already' | 'in another proc
   );
 }
 
-/** Replaces the advice of an error about a position, since `from` does not move a consumer that has one. */
+/** Rewrites the advice of a position error: the usual fix, another `from`, does not move a named consumer. */
 export function explainPosition(error: unknown, { name: holder, offset }: ConsumerPosition, log: ReadOnlyLog): unknown {
   if (!(error instanceof MemoirError)) return error;
   const name = show(holder);

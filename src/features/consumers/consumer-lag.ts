@@ -23,12 +23,12 @@ export function currentTime(settings: StoreParts['settings'] & { readonly machin
   return settings.machine === undefined ? settings.clock() : platform.clock();
 }
 
-/** An offset in a history that was replaced says nothing about the current batches. */
+/** An invalid position belongs to a replaced history, so all retained batches count as unacknowledged. */
 export function firstUnacknowledged({ offset, status }: ConsumerPosition, { floor }: LogBounds): number {
   return status === 'invalid' ? floor : offset + 1;
 }
 
-/** `oldest` is the batch whose age counts. */
+/** `oldest` is the offset of the batch from which `ageMs` is measured. */
 export function lagOf(position: ConsumerPosition, log: LogBounds): Omit<ConsumerStats, 'ageMs'> & { oldest: number } {
   const { name, offset } = position;
   const first = firstUnacknowledged(position, log);
@@ -57,14 +57,14 @@ export async function readTime(parts: StoreParts, from: number): Promise<number 
   }
 }
 
-/** The last batch that was read from the stored log for a name. */
+/** The cached time of a consumer's oldest unacknowledged batch, read from the stored log. */
 interface StoredTime {
   batch?: string;
   at?: number | undefined;
   isReading?: boolean;
 }
 
-/** Measures the lag of names for `stats`, which can neither wait nor fail. */
+/** Measures the lag of named consumers for `stats`, which must neither wait nor fail. */
 export class ConsumerLag {
   readonly #parts: StoreParts;
   #times = new Map<string, StoredTime>();

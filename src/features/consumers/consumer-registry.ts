@@ -24,7 +24,7 @@ export interface ConsumerRequest {
   readonly hasAfter?: boolean;
 }
 
-/** What an operator makes of a stored position: `offset` is one of the current history. It may run more than once. */
+/** An operator's change to a stored position. A new `offset` refers to the current history. May run repeatedly. */
 export type PositionEdit = (position: ConsumerPosition) => PositionPatch | 'remove';
 export type PositionPatch = Partial<Pick<ConsumerPosition, 'offset' | 'checkpoint'>>;
 
@@ -32,20 +32,20 @@ export type PositionPatch = Partial<Pick<ConsumerPosition, 'offset' | 'checkpoin
 export interface EditablePositions {
   /** The newest positions, with their checkpoints. */
   read(): Promise<readonly ConsumerPosition[]>;
-  /** Ends the term of the name's reader, and stores the edit. Returns the position before it. */
+  /** Ends the term of the consumer's reader, and stores the edit. Returns the previous position. */
   edit(name: string, edit: PositionEdit): Promise<ConsumerPosition>;
   /** @throws `OptionInvalid` if the name has a reader that cannot be interrupted */
   checkEditable?(name: string): void;
 }
 
-/** Looks for what makes a follower's copy wrong. */
+/** Detects changes that invalidate a follower's copy of the data. */
 export interface FollowerChecks {
   /** Gets the stored checkpoint when the follower begins to read, and returns the one to store. */
   begin(checkpoint: string | undefined): string;
   inspect(batch: AnyBatch): void;
 }
 
-/** The use of a name by a reader that moves the position itself. */
+/** A reader's claim to a consumer name. The reader advances the position itself. */
 export interface ConsumerClaim {
   /** Resolves when the reader owns the name; to undefined if the claim was released, or the store has closed. */
   nextTerm(): Promise<ConsumerTerm | undefined>;
@@ -55,19 +55,19 @@ export interface ConsumerClaim {
 /** A period in which a reader owns its name without interruption. */
 export interface ConsumerTerm {
   readonly start: Pick<ConsumerPosition, 'lineage' | 'offset' | 'status' | 'checkpoint'>;
-  /** Aborts when the name is no longer the reader's. */
+  /** Aborts when the reader loses the name. */
   readonly ending: Abort;
   /** False while another process may have taken over. */
   readonly isFresh: boolean;
   /** Resolves when `isFresh` or `ending` may have changed. */
   renew(): Promise<void>;
-  /** Moves the position in the current log. This also counts after `release`, until another reader has the name. */
+  /** Moves the position in the current log. Still works after `release`, until another reader takes the name. */
   advance(offset: number, checkpoint: string): void;
-  /** Call for a message that was handled after `release`, or while not `isFresh`. It counts if there is a successor. */
+  /** Call for a message handled after `release`, or while not `isFresh`. Counted only if another reader took over. */
   reportLateAck(): void;
-  /** The count of those, for all readers that have had the name. */
+  /** The number of late acknowledgements by all readers of this name. */
   readonly lateAcks: number;
-  /** Calls a function when that count may have changed. */
+  /** Calls a function when `lateAcks` may have changed. */
   watchLateAcks(act: () => void): void;
   /** Resolves when the position is stored. */
   save(): Promise<void>;
@@ -81,7 +81,7 @@ export interface ConsumerRegistry extends EditablePositions {
   claim(request: ConsumerRequest): ConsumerClaim;
   list(): readonly ConsumerPosition[];
   remove(name: string): Promise<void>;
-  /** What an append must wait for: a new name that a crash loses would begin again after the batch. */
+  /** Appends must wait for this: a new consumer that a crash loses would restart at the head, and skip them. */
   whenNamesStored(): Promise<unknown> | undefined;
   /** Ends the iterations, and writes the positions for the last time. */
   close(): Promise<void>;
@@ -92,7 +92,7 @@ export function followRequest(parts: StoreParts, { name, holdLimit, ...options }
   parts.streams.checkOpen();
   checkConsumerName(name);
   if (options.hold !== true) throw new MemoirError('OptionInvalid', 'name needs { hold: true }');
-  // The consumer holds the batches, also while no iterator does.
+  // The consumer pins the batches instead of the iterator, so they stay pinned between iterations.
   return { name, limit: holdLimitOf(parts, holdLimit), stream: { ...options, label: name, hold: false } };
 }
 

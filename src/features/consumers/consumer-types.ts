@@ -76,20 +76,20 @@ export interface NamedConsumerMethods {
 export interface ConsumerStats {
   readonly name: string;
   readonly status: ConsumerStatus;
-  /** It has acknowledged all batches up to this one. */
+  /** The consumer has acknowledged all batches up to this offset. */
   readonly offset: number;
   /** The batches after `offset`, including those that it will filter out. If it is `invalid`, all retained batches. */
   readonly lag: number;
   /**
-   * The age of the oldest of those batches that the log has; 0 without lag. `stats()` does not wait for a database: if
-   * it has to fetch that batch, it uses the one that it fetched last, or at first the oldest in memory.
+   * The age of the oldest retained batch after `offset`; 0 without lag. `stats()` does not wait for a database: while
+   * it fetches that batch, it uses the one that it fetched before, or else the oldest batch in memory.
    */
   readonly ageMs: number;
 }
 
 /** What an operator does to a named consumer. */
 export type ConsumerChange = { readonly name: string; readonly dryRun?: boolean } &
-  /** It continues after the batch with this offset. A copy of rows is also loaded again. */
+  /** The consumer continues after this offset. If it keeps a copy of rows, that is reloaded. */
   (
     | { readonly action: 'seek'; readonly after: number }
     /** A subscription with `initial` gets its rows again, and keeps its position for events. */
@@ -100,11 +100,11 @@ export type ConsumerChange = { readonly name: string; readonly dryRun?: boolean 
 
 /** The consequences of a `ConsumerChange`. Ranges include both ends, and are absent if they are empty. */
 export interface ConsumerChangeReport {
-  /** The position that it had. */
+  /** The position before the change. */
   readonly before: Pick<ConsumerStats, 'offset' | 'status'>;
-  /** The batches that it has not acknowledged, and does not get. If it was `invalid`, it may have had some of them. */
+  /** The unacknowledged batches that the consumer will not get. An `invalid` one may already have had some. */
   readonly skipped?: { readonly from: number; readonly to: number };
-  /** The batches that it has acknowledged, and gets again. A copy of rows gets only their events. */
+  /** The acknowledged batches that the consumer gets again. If it keeps a copy of rows, it gets only their events. */
   readonly repeated?: { readonly from: number; readonly to: number };
   /** The tables whose rows it gets again. */
   readonly reloaded: readonly string[];

@@ -101,7 +101,7 @@ export class Consumer implements Listener, Consumption {
   }
 
   reset(): void {
-    // A restore that the handler does not learn of must not take batches from it.
+    // Keep the buffered batches unless the restore has reset this cursor.
     if (this.#parts.cursor.isReset) {
       this.#pending = this.#parts.pending();
       this.#live = false;
@@ -135,7 +135,7 @@ export class Consumer implements Listener, Consumption {
   pump(): void {
     try {
       while (!this.#closed && !this.#busy) {
-        // Also while it reads: the filter of the stream may write to the store, which then delivers a batch.
+        // Set before reading: the stream's filter may write to the store, which calls `deliver` again.
         this.#busy = true;
         const item = this.#next();
         if (item === undefined) {
@@ -196,7 +196,7 @@ export class Consumer implements Listener, Consumption {
     calls.begin(item.offset);
     let result: unknown;
     try {
-      // A proxy of a remote call can have a function under any key.
+      // Check for an own property: an RPC proxy can return a function for any key.
       if (Object.hasOwn(outcome, CANCEL)) this.#cancel = outcome[CANCEL];
       if (this.#closed) this.#cancel?.();
       result = await outcome;

@@ -58,7 +58,7 @@ export class Consumers {
     consumer.onEnd(feed.add(consumer));
     consumer.onEnd(subscribers.add('consume', label, () => consumer.offset));
     consumer.onEnd(() => this.#blocking.delete(consumer));
-    // Its error comes after its end, in the same turn.
+    // Wait a microtask, because a failing consumer closes before it reports its error.
     if (onEnd !== undefined) consumer.onEnd(() => void Promise.resolve().then(() => onEnd(failure)));
     if (consumer.blocks) this.#blocking.add(consumer);
     detached(() => consumer.pump());
@@ -71,7 +71,7 @@ export class Consumers {
     return false;
   }
 
-  /** Lets all writers go on, because the store closes. */
+  /** Releases all waiting writers, because the store is closing. */
   stopBlocking(): void {
     this.#blocking.clear();
     for (const wake of this.#pendingWriters.splice(0)) wake();

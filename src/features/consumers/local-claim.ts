@@ -4,19 +4,19 @@ import { removedError } from './consumer-errors.js';
 import type { ConsumerClaim, ConsumerTerm } from './consumer-registry.js';
 import { NamedConsumer, type NamedConsumerParts, type Readers } from './named-consumer.js';
 
-interface LocalStorage {
+interface Saver {
   saveLater(): void;
   save(): Promise<void>;
 }
 
-/** The claim to a consumer that only this process can use, and whose reader has begun. Each edit begins a term. */
-export function localClaim(consumer: NamedConsumer, storage: LocalStorage, onRelease?: () => void): ConsumerClaim {
+/** Claims a consumer that only this process can use, after its `begin`. Each edit by an operator starts a new term. */
+export function localClaim(consumer: NamedConsumer, saver: Saver, onRelease?: () => void): ConsumerClaim {
   let ending = new Cancellation();
-  let next: ConsumerTerm | Error | undefined = localTerm(consumer, storage, ending);
+  let next: ConsumerTerm | Error | undefined = localTerm(consumer, saver, ending);
   consumer.interrupt = (isRemoved) => {
     const ended = ending;
     ending = new Cancellation();
-    next = isRemoved ? removedError(consumer.position.name) : localTerm(consumer, storage, ending);
+    next = isRemoved ? removedError(consumer.position.name) : localTerm(consumer, saver, ending);
     ended.abort();
   };
   return {
@@ -34,36 +34,36 @@ export function localClaim(consumer: NamedConsumer, storage: LocalStorage, onRel
   };
 }
 
-function localTerm(consumer: NamedConsumer, storage: LocalStorage, ending: Cancellation): ConsumerTerm {
+function localTerm(consumer: NamedConsumer, saver: Saver, ending: Cancellation): ConsumerTerm {
   const { readers } = consumer;
-  const { count } = readers;
+  const { epoch } = readers;
   return {
     start: consumer.storedPosition,
     ending,
     isFresh: true,
     renew: () => Promise.resolve(),
     advance(offset, checkpoint) {
-      if (readers.count !== count) return;
+      if (readers.epoch !== epoch) return;
       consumer.advance(offset);
       consumer.checkpoint = checkpoint;
-      storage.saveLater();
+      saver.saveLater();
     },
     reportLateAck() {
-      if (readers.count === count) return;
+      if (readers.epoch === epoch) return;
       readers.lateAcks++;
-      storage.saveLater();
+      saver.saveLater();
       readers.onLateAck?.();
     },
     get lateAcks() {
       return readers.lateAcks;
     },
     watchLateAcks: (act) => void (readers.onLateAck = act),
-    save: () => storage.save(),
+    save: () => saver.save(),
     stepDown: () => undefined,
   };
 }
 
-/** A consumer that is not stored. Until it is released, it holds batches within its limit, like one that is. */
+/** Claims a consumer whose position is not stored. Until it is released, it pins batches within its limit. */
 export function temporaryClaim(parts: NamedConsumerParts, position: ConsumerPosition, readers: Readers): ConsumerClaim {
   const { onTrim } = parts.retention;
   const consumer = new NamedConsumer(parts, position, readers);

@@ -11,12 +11,12 @@ export interface NamedConsumerParts {
   readonly settings: { readonly pinnedBytesMax: number };
 }
 
-/** What the successive readers of a position know of each other. */
+/** The state that the successive readers of a consumer share. */
 export interface Readers {
-  /** How many have begun. */
-  count: number;
+  /** Increases with each new reader and each edit, so that a term can tell that it was superseded. */
+  epoch: number;
   lateAcks: number;
-  /** Of the newest one. */
+  /** The callback of the newest reader. */
   onLateAck?: () => void;
 }
 
@@ -52,7 +52,7 @@ export class NamedConsumer {
   readonly readers: Readers;
 
   constructor(parts: NamedConsumerParts, position: ConsumerPosition, readers?: Readers) {
-    this.readers = readers ?? { count: 0, lateAcks: position.lateAcks ?? 0 };
+    this.readers = readers ?? { epoch: 0, lateAcks: position.lateAcks ?? 0 };
     const { name, lineage, offset, maxBytes, maxAgeMs, status, checkpoint } = position;
     this.checkpoint = checkpoint;
     this.hasAfter = position.hasAfter;
@@ -68,7 +68,7 @@ export class NamedConsumer {
     return { name: this.#name, lineage: this.#lineage, offset: this.#offset, ...this.#limit, status: this.#status };
   }
 
-  /** The position to store. Opening loads the batches of held consumers, which must not be more than memory had. */
+  /** Stores `released` if the batches have left memory: opening would load them all for a `held` consumer. */
   get storedPosition(): ConsumerPosition {
     const { checkpoint } = this;
     const { lateAcks } = this.readers;
@@ -93,7 +93,7 @@ export class NamedConsumer {
   begin(limit: HoldLimit): void {
     this.#refuseIfFollowing();
     this.#isFollowing = true;
-    this.readers.count++;
+    this.readers.epoch++;
     this.#limit = limit;
     if (this.#status !== 'invalid') this.#enter('held');
   }
@@ -118,10 +118,10 @@ export class NamedConsumer {
     if (this.interrupt === undefined) this.#refuseIfFollowing();
   }
 
-  /** An operator changes it. The acknowledgements of earlier messages no longer move the position. */
+  /** Applies an operator's change. Acknowledgements of earlier messages no longer move the position. */
   edit(patch: PositionPatch | 'remove'): void {
     const { interrupt } = this;
-    this.readers.count++;
+    this.readers.epoch++;
     if (patch === 'remove') {
       this.end();
       this.remove();
@@ -162,7 +162,7 @@ export class NamedConsumer {
     this.#unpin = undefined;
   }
 
-  /** A log that retains everything has its batches anyway; otherwise, they are held in memory. */
+  /** True if the stored log retains everything, or retention has not yet dropped the consumer's next batch. */
   get #canBeHeld(): boolean {
     const { isLogComplete, floorBeforeEviction } = this.#parts.retention;
     return isLogComplete || this.#offset + 1 >= floorBeforeEviction;

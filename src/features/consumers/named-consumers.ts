@@ -18,7 +18,7 @@ import { localClaim } from './local-claim.js';
 import { NamedConsumer } from './named-consumer.js';
 import { PositionSaver } from './position-saver.js';
 
-/** Followers whose positions are stored with the log. Passes the events of the store to each, and saves the changes. */
+/** The named consumers of a log with one writer. Applies trims and restores to them, and saves their positions. */
 export class NamedConsumers implements ConsumerRegistry {
   readonly #storage: PositionStore;
   readonly #loaded: readonly ConsumerPosition[];
@@ -50,7 +50,7 @@ export class NamedConsumers implements ConsumerRegistry {
   attach(parts: StoreParts): void {
     this.#parts = parts;
     for (const position of this.#loaded) this.#consumers.set(position.name, new NamedConsumer(parts, position));
-    // At once, since a synchronous store does not return to the event loop between transactions.
+    // Apply the limits in the trim itself: a synchronous store may not reach the event loop between transactions.
     parts.retention.onTrim.add(() => {
       for (const consumer of this.#consumers.values()) if (consumer.applyLimits()) this.#saver?.saveLater();
     });
@@ -61,7 +61,7 @@ export class NamedConsumers implements ConsumerRegistry {
     const { log, feed, settings } = this.#parts!;
     const positions = (): ConsumerPosition[] => [...this.#consumers.values()].map((one) => one.storedPosition);
     this.#saver = new PositionSaver(this.#storage, positions, settings.onError, isSync);
-    // The log may grow beyond a position that it has lost, which would then look valid.
+    // Save `invalid` before new batches reuse the lost offset, which would make the position look valid.
     if (this.#loaded.some(({ status, lineage }) => status === 'invalid' && lineage === log.lineage))
       this.#saver.saveSoon();
     let stamp = log.stamp();
@@ -103,7 +103,7 @@ export class NamedConsumers implements ConsumerRegistry {
     const before = consumer.storedPosition;
     const patch = edit(before);
     if (patch === 'remove') this.#consumers.delete(name);
-    // It writes in a later turn. An interrupted subscriber may close the store in this one.
+    // Schedule the save first: the edit interrupts a subscriber, which may close the store. The write runs later.
     const saved = this.#saver?.save();
     consumer.edit(patch);
     await saved?.catch((error: unknown) => {
@@ -162,9 +162,9 @@ export class NamedConsumers implements ConsumerRegistry {
     consumer.begin(limit);
     consumer.hasAfter = hasAfter;
     this.#consumers.set(name, consumer);
-    // Without `from`, a new consumer that a crash has lost would skip the batches up to the restart.
+    // If a crash lost a new consumer without `from`, it would skip all batches up to the restart.
     if (known === undefined) this.#saver?.saveBeforeCommits();
-    // A synchronous write lacks the checkpoint, which the reader sets next.
+    // Save again later: the reader has not set its checkpoint yet, so a synchronous save has missed it.
     this.#saver?.saveLater();
     return consumer;
   }

@@ -3,7 +3,7 @@ import { Cancellation } from '../../platform/async/abort.js';
 import { platform } from '../../platform/platform.js';
 import { SerialQueue } from '../../platform/async/serial-queue.js';
 
-/** The longest time for which a changed position is not written, in ms. */
+/** The longest delay before a changed position is written, in ms. */
 const SAVE_MS = 1000;
 
 /** Writes the positions of consumers after they have changed, one write at a time. */
@@ -19,7 +19,7 @@ export class PositionSaver {
   /** What the next append to the log must wait for. It does not reject. */
   barrier: Promise<void> | undefined;
 
-  /** @param isSync whether commits cannot wait. Then all writes block, so that an older one cannot finish last. */
+  /** @param isSync true if commits are synchronous. All saves then are too, so an older one cannot finish last. */
   constructor(
     storage: PositionStore,
     positions: () => readonly ConsumerPosition[],
@@ -32,7 +32,7 @@ export class PositionSaver {
     this.#onError = onError;
   }
 
-  /** Writes a change together with the others of the next second. */
+  /** Saves within `SAVE_MS`, together with any other changes until then. */
   saveLater(): void {
     this.#isChanged = true;
     if (this.#isScheduled) return;
@@ -40,7 +40,7 @@ export class PositionSaver {
     void this.#saveAfterDelay().catch(this.#onError);
   }
 
-  /** Starts to write a change at once. */
+  /** Starts a save without delay. */
   saveSoon(): void {
     void this.save().catch(this.#onError);
   }
@@ -68,7 +68,7 @@ export class PositionSaver {
     await this.#write();
   }
 
-  /** Writes what has changed for the last time. Positions must not change afterwards. */
+  /** Saves any remaining changes. Positions must not change afterwards. */
   async close(): Promise<void> {
     this.#closing.abort();
     await this.#write();

@@ -38,7 +38,7 @@ export function subscription(host: SubscriptionHost, given: AnyChangesOptions): 
   }
   const create = (): Attempts => ({ reports: new Reports(parts, settings), owner: {} });
   const attempts = name === undefined ? create() : getOrInsert(durable!.attempts, name, create);
-  const readers = { count: 0, lateAcks: 0 };
+  const readers = { epoch: 0, lateAcks: 0 };
   const source: Source = { ...host, ...(registry && { registry }), ...attempts, settings, relay, readers };
   return new GuardedObservable<AnyMessage>(parts.settings.onError, (sink) => {
     const subscriber = new ChangeSubscriber(source, sink);

@@ -38,7 +38,7 @@ export class LogFailure {
     throw outcomeUnknownError(dir, cause);
   }
 
-  /** The error for what is asked of the log afterwards. */
+  /** The error for calls after a failure. */
   refusal(): MemoirError {
     return refusedError(`the log in ${this.#dir} failed earlier; open it again`, this.first!.cause);
   }

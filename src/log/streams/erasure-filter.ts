@@ -11,8 +11,8 @@ export interface ErasureOptions extends AnyFilter {
 }
 
 export interface ErasureReader {
-  /** The first erasure that can concern rows which the reader has got. */
-  readonly firstConcerning: number;
+  /** Erasures before this offset cannot affect rows that the reader has received. */
+  readonly firstRelevantOffset: number;
   readonly warn: Warn;
 }
 
@@ -22,14 +22,14 @@ export function withErasures(narrow: BatchFilter, options: ErasureOptions, reade
   if (![undefined, 'handled', 'replicate'].includes(erasures))
     throw new MemoirError('OptionInvalid', `erasures must be 'handled' or 'replicate', got ${show(erasures)}`);
   if (erasures === 'replicate') return narrow;
-  const isUnprepared = erasures === undefined && markers !== true;
+  const lacksErasureHandling = erasures === undefined && markers !== true;
   return (whole) => {
     const batch = narrow(whole);
     const erases = erasesOf(whole);
     if (erases === undefined) return batch;
     // Only a new batch has the deletions of the erased rows.
     const isMissed = batch === undefined || (erases.old === undefined && erases.fields === undefined);
-    if (isMissed && isUnprepared) warnOfMissed(whole, options, reader);
+    if (isMissed && lacksErasureHandling) warnOfMissed(whole, options, reader);
     if (batch === undefined || erases.old === undefined) return batch;
     const shown = batch.meta['erases'] as Erases;
     const given =
@@ -64,9 +64,9 @@ function withWatchedValues(erases: Erases, options: ErasureOptions, { warn }: Er
   };
 }
 
-function warnOfMissed(batch: AnyBatch, options: ErasureOptions, { firstConcerning, warn }: ErasureReader): void {
+function warnOfMissed(batch: AnyBatch, options: ErasureOptions, { firstRelevantOffset, warn }: ErasureReader): void {
   const { offset } = batch;
-  if (offset < firstConcerning || (isFiltered(options) && !selectsChanges(options))) return;
+  if (offset < firstRelevantOffset || (isFiltered(options) && !selectsChanges(options))) return;
   const table = erasedTables(batch).find((name) => options.tables?.includes(name) ?? true);
   if (table === undefined) return;
   const message = (): string =>

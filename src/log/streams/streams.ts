@@ -216,7 +216,7 @@ export class Streams {
     const { head } = this.#log;
     // A reader that begins with the oldest batch gets nothing that was erased before.
     const isResumed = first > streamFloor(this.source);
-    const reader = { firstConcerning: isResumed ? first : head + 1, warn: this.#warn };
+    const reader = { firstRelevantOffset: isResumed ? first : head + 1, warn: this.#warn };
     return withErasures(compileFilter(options, this.#known, this.#development), options, reader);
   }
 }

@@ -51,7 +51,7 @@ export class ForEachRun {
     const progress = this.#progress;
     const { warn } = this.#parts;
     const { job, skipFinished = false } = this.#options;
-    this.#checkGoingOn();
+    this.#throwIfStopped();
     await progress.load();
     if (progress.isFinished && !skipFinished) warnOfFinishedJob(job!, warn);
     const saving = setInterval(() => void progress.save().catch(this.#stop), SAVE_MS);
@@ -74,7 +74,7 @@ export class ForEachRun {
     for (const [i, name] of names.entries()) {
       while (this.#running.size >= (cache.hasRoom ? concurrency : 1))
         await new Promise<void>((resolve) => (this.#onVisited = resolve));
-      this.#checkGoingOn();
+      this.#throwIfStopped();
       progress.unfinished.add(name);
       if (i >= retries) progress.after = name;
       const visit = this.#visit(name)
@@ -115,7 +115,7 @@ export class ForEachRun {
     }
   }
 
-  #checkGoingOn(): void {
+  #throwIfStopped(): void {
     if (this.#fatal !== undefined) throw this.#fatal.error;
     this.#options.signal?.throwIfAborted();
     this.#parts.checkOpen();

@@ -73,7 +73,7 @@ export class CommitQueue implements Committer {
   readonly #waiters: Waiter[] = [];
   readonly #size: PendingSize;
   /** The encoded batch between `prepare` and `commit`. */
-  #prepared: { readonly body: Uint8Array; readonly written: BatchFormat; readonly isAppended: boolean } | undefined;
+  #prepared: { readonly body: Uint8Array; readonly format: BatchFormat; readonly isAppended: boolean } | undefined;
   reverts = 0;
   readonly counts = new CommitCounts();
   /** Called after each durable group. */
@@ -147,9 +147,9 @@ export class CommitQueue implements Committer {
   }
 
   prepare(batch: AnyBatch): void {
-    const written = this.#parts.written(batch);
-    const body = encodeBatch(withoutOldValues(batch), written, this.#parts.durableLog.caps.bodyBytesMax);
-    this.#prepared = { body, written, isAppended: this.#appendSync(batch, body, written) };
+    const format = this.#parts.written(batch);
+    const body = encodeBatch(withoutOldValues(batch), format, this.#parts.durableLog.caps.bodyBytesMax);
+    this.#prepared = { body, format, isAppended: this.#appendSync(batch, body, format) };
   }
 
   /** Appends a batch at once, if the log can do that and nothing is pending. @throws `LogRefused`, `OutcomeUnknown` */
@@ -170,8 +170,8 @@ export class CommitQueue implements Committer {
   }
 
   commit(batch: AnyBatch, version: number, bytes: number): void {
-    const { body, written, isAppended } = this.#prepared!;
-    const pending = { batch, version, bytes, body, written };
+    const { body, format, isAppended } = this.#prepared!;
+    const pending = { batch, version, bytes, body, format };
     this.#pending.push(pending);
     this.#size.add(pending);
     if (isAppended) detached(() => this.#appended([...this.#pending]));
@@ -321,7 +321,7 @@ export class CommitQueue implements Committer {
     if (answered !== undefined) void this.#giveUpAfter(sharing!.timeoutMs, group, answered);
     try {
       const bodies = group.map(({ body }) => body);
-      await durableLog.append(bodies, group[0]!.written.schema, this.#isAlone);
+      await durableLog.append(bodies, group[0]!.format.schema, this.#isAlone);
     } catch (error) {
       this.#writing = false;
       this.#fail(group, error);
@@ -350,9 +350,9 @@ export class CommitQueue implements Committer {
   #appended(group: readonly Pending[]): void {
     const { log, feed, retention, metadata } = this.#parts;
     let size = 0;
-    for (const { batch, version, bytes, body, written } of group) {
+    for (const { batch, version, bytes, body, format } of group) {
       log.append([batch], { expect: log.head });
-      log.keepBytes(body, written.schema.fingerprint);
+      log.keepBytes(body, format.schema.fingerprint);
       retention.recordBatch(version, bytes, batch.meta);
       metadata.apply(batch);
       this.counts.add(batch, body.length);

@@ -11,7 +11,7 @@ export interface PendingBatch {
   /** The approximate size of its rows and events. */
   readonly bytes: number;
   readonly body: Uint8Array;
-  readonly written: BatchFormat;
+  readonly format: BatchFormat;
 }
 
 /** The largest group of batches that is appended at once, in bytes. A single batch may be larger. */
@@ -28,9 +28,9 @@ export function nextGroup(
   const bytesMax = Math.min(GROUP_BYTES, bodyBytesMax);
   let bytes = 0;
   let count = 0;
-  for (const { batch, body, written } of pending) {
+  for (const { batch, body, format } of pending) {
     bytes += body.length + 8; // with its length, as `BlockLog` counts
-    if (count > 0 && (written !== first.written || bytes > bytesMax)) break;
+    if (count > 0 && (format !== first.format || bytes > bytesMax)) break;
     if (sharing?.isSeparate(batch.offset) === true) return pending.slice(0, Math.max(1, count));
     count++;
   }

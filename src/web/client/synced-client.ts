@@ -266,13 +266,13 @@ export class SyncedClient {
         if (!isCached) return;
         isCached = false;
         void this.#storage?.setOpen(true);
-        this.#storage?.show();
+        this.#storage?.onPageShown();
         resume();
       },
       visibilitychange: () => {
         this.#receiver.loop.wake();
         if (isHidden()) return;
-        this.#storage?.show();
+        this.#storage?.onPageShown();
         this.#receiver.loop.hurry();
       },
     });

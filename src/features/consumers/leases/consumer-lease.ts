@@ -7,49 +7,49 @@ import type { ConsumerRequest, HoldLimit } from '../consumer-registry.js';
 import type { Progress } from './current-history.js';
 import { revokedId } from './edit-record.js';
 
-/** With the limit on names, all records fit into the 1 MiB that a value has in JetStream. */
+/** With the limit on name length, this keeps all records within JetStream's 1 MiB for a value. */
 const CONSUMERS_MAX = 1000;
 
-/** The part of a lease in which its owner hands out batches. The rest allows for clocks that run at different rates. */
+/** The fraction of a lease's duration in which its owner delivers batches. The rest is a margin for clock drift. */
 const USABLE_PART = 0.75;
 
 /** How long an owner waits after stepping down, in ms. Other processes look for a free name every second. */
 const STEP_DOWN_MS = 3000;
 
-/** A period in which a loop owns its consumer without interruption. */
+/** A period in which a reader owns its consumer without interruption. */
 export interface Term {
-  /** The record as it was found. */
+  /** The record at the start of the term. */
   readonly start: ConsumerRecord;
   readonly ending: Cancellation;
-  /** What the loop has finished since. */
+  /** How far the reader has advanced in this term. */
   progress?: Progress;
 }
 
 /** Where a consumer begins if it is new, or why it cannot be created. */
 export type Creation = Progress | MemoirError;
 
-/** The claim of one loop to a name. It waits for the lease, holds it, and waits again if it has lost it. */
+/** One reader's claim to a name. It waits for the lease, holds it, and waits again after losing it. */
 export class ConsumerLease {
   readonly name: string;
   readonly #id = platform.lineage();
   readonly #options: HoldLimit & Pick<ConsumerRecord, 'hasAfter'>;
   readonly #ms: number;
-  /** Undefined once the consumer is known to exist: a loop does not bring back one that was removed. */
+  /** Undefined once the consumer is known to exist, so that a reader does not recreate a removed one. */
   #creation: Creation | undefined;
   #renewals = 0;
   #renewedAt = -Infinity;
   #pausedUntil = -Infinity;
   /** Progress that was reported after the lease was given up. */
-  late: Progress | undefined;
-  /** The messages that were handled without a fresh lease: all, those of the last proposal, and those written. */
+  lateProgress: Progress | undefined;
+  /** Counts of messages handled without a fresh lease: in total, as of the last proposal, and as of the last write. */
   readonly #lateAcks = { reported: 0, proposed: 0, written: 0 };
-  /** The count in the record. */
+  /** The `lateAcks` of the stored record. */
   storedLateAcks = 0;
   onAccepted: (() => void) | undefined;
   #wake: (() => void) | undefined;
-  /** Undefined while it waits. */
+  /** Undefined while waiting for the lease. */
   term: Term | undefined;
-  /** Why it has ended, if the loop has not ended it. */
+  /** The error that ended the claim; undefined if the reader ended it. */
   failure: MemoirError | undefined;
   isEnded = false;
 
@@ -69,11 +69,11 @@ export class ConsumerLease {
     return lease?.id === this.#id;
   }
 
-  /** A stored record with what this loop has yet to write to it. */
+  /** Returns a stored record with this reader's unsaved progress applied. */
   preview(stored: ConsumerRecord | undefined): ConsumerRecord | undefined {
     if (stored === undefined) return this.#created();
     const isUntouched = stored.lease === undefined && stored.owner === this.#id;
-    const progress = stored.lease?.id === this.#id ? this.term?.progress : isUntouched ? this.late : undefined;
+    const progress = stored.lease?.id === this.#id ? this.term?.progress : isUntouched ? this.lateProgress : undefined;
     if (progress === undefined) return stored;
     const isStalled = stored.status === 'released' && stored.offset === progress.offset;
     return { ...stored, ...progress, ...(isStalled && { status: 'released' }) };
@@ -90,21 +90,22 @@ export class ConsumerLease {
     // A term that was interrupted must end before the next one begins: the position may have moved.
     const isWaiting = this.term === undefined && !this.isEnded && !this.#isPaused;
     const owner = this.#id;
-    if (record.lease?.id === owner || !records.has(name)) records.set(name, { ...record, owner, lease: this.#next() });
+    if (record.lease?.id === owner || !records.has(name))
+      records.set(name, { ...record, owner, lease: this.#nextLease() });
     else if (record.owner !== owner && lateAcks.proposed > lateAcks.written)
       records.set(name, { ...record, lateAcks: (record.lateAcks ?? 0) + 1 });
     else if (isWaiting && isFree(record)) {
       const status = record.status === 'invalid' ? 'invalid' : 'held';
-      records.set(name, { ...record, ...this.#options, status, owner, lease: this.#next() });
+      records.set(name, { ...record, ...this.#options, status, owner, lease: this.#nextLease() });
     } else records.set(name, record);
   }
 
-  /** The next proposal counts it in the record, if another loop has had the lease since this one. */
+  /** The next proposal records a late acknowledgement, if another reader has taken the lease since. */
   reportLateAck(): void {
     this.#lateAcks.reported++;
   }
 
-  /** Learns what has become of its proposal. @param askedAt a time before the records were written */
+  /** Starts, extends or ends the term, according to the written records. @param askedAt a time before the write */
   accept(records: ConsumerRecords, askedAt: number): void {
     const record = records.get(this.name);
     const creation = this.#creation;
@@ -147,7 +148,7 @@ export class ConsumerLease {
     return platform.elapsed() < this.#pausedUntil;
   }
 
-  /** Once this loop has stopped, nobody needs to wait for the lease that an operator has taken from it. */
+  /** Clears this reader's revoked lease once it has stopped, so that others need not wait for it to expire. */
   #withoutRevoked(record: ConsumerRecord | undefined): ConsumerRecord | undefined {
     const hasStopped = this.term?.ending.aborted ?? true;
     return hasStopped && record?.lease?.id === revokedId(this.#id) ? { ...record, lease: undefined } : record;
@@ -159,7 +160,7 @@ export class ConsumerLease {
     return { name: this.name, ...creation, ...this.#options };
   }
 
-  #next(): StoredLease | undefined {
+  #nextLease(): StoredLease | undefined {
     const isOver = this.isEnded || this.term?.ending.aborted === true;
     return isOver ? undefined : { id: this.#id, renewals: this.#renewals++, ms: this.#ms };
   }

@@ -6,11 +6,11 @@ import type { Position } from '../../../log/position.js';
 
 export type Progress = Pick<ConsumerRecord, 'lineage' | 'generation' | 'offset' | 'status' | 'checkpoint'>;
 
-/** Tells the positions in the history that this process has loaded from those in a history that was replaced. */
+/** Distinguishes positions in the history that this process has loaded from positions in a replaced history. */
 export class CurrentHistory {
   readonly #log: ReadOnlyLog;
   readonly #blocks: BlockLog;
-  /** Oldest first. There are several after restores by this process that have only skipped ahead. */
+  /** Oldest first. A restore by this process that only skips ahead adds one, and keeps the earlier ones valid. */
   #generations: string[] = [];
   #stamp: HistoryStamp | undefined;
 
@@ -52,13 +52,13 @@ export class CurrentHistory {
     return this.isInGeneration(progress) && this.#blocks.ancestry.knownEndOf(progress.lineage) !== undefined;
   }
 
-  /** The offset after which a position needs the batches. An inherited one also needs a block of its own lineage. */
+  /** The offset after which batches must be kept. For an inherited position, they include one of its own lineage. */
   heldAfter({ lineage, offset }: Position): number {
     const end = this.#blocks.ancestry.knownEndOf(lineage);
     return end === undefined ? offset : Math.max(0, Math.min(offset, end - 1));
   }
 
-  /** Moves positions across restores that have only skipped ahead, which other processes cannot recognize. */
+  /** Moves valid positions to the newest generation: other processes cannot tell that a restore only skipped ahead. */
   carryOver(records: ConsumerRecords): void {
     const generation = this.#generations.at(-1)!;
     for (const [name, record] of records) if (this.has(record)) records.set(name, { ...record, generation });

@@ -1,7 +1,7 @@
-// An operator changes a record that a loop in any process may own.
+// An operator changes a record that a reader in any process may own.
 //
-// The lease gets another id, and is not deleted. So its owner can no longer write a position, and ends its term at the
-// next renewal. Other loops wait until the owner has confirmed that, or the lease has expired.
+// The edit revokes the lease by changing its id. Its owner can then no longer write a position, and ends its term at
+// the next renewal. Other readers wait until the owner has confirmed that, or the lease has expired.
 import type { ConsumerRecord, ConsumerRecords } from '../../../log/blocks/block-positions.js';
 import type { ConsumerPosition } from '../../../log/byte-log.js';
 import { platform } from '../../../platform/platform.js';
@@ -12,7 +12,7 @@ import type { Progress } from './current-history.js';
 const REVOKED = 'revoked ';
 
 export interface RecordAccess {
-  /** As that of `BlockPositions`. */
+  /** Changes the records by compare-and-set, so `change` may run more than once. */
   update(change: (records: ConsumerRecords) => void): Promise<unknown>;
   positionOf(record: ConsumerRecord): ConsumerPosition;
   progressAt(offset: number): Progress;
@@ -28,7 +28,7 @@ export function revokedId(id: string): string {
 /** Returns the position before the edit. */
 export async function editRecord(access: RecordAccess, name: string, edit: PositionEdit): Promise<ConsumerPosition> {
   let before: ConsumerPosition | undefined;
-  /** The lease that the previous round has taken, and waited for. */
+  /** The id of the lease that the previous round took while it waited for the owner to stop. */
   let awaited: string | undefined;
   for (;;) {
     const id = platform.lineage();
@@ -37,7 +37,7 @@ export async function editRecord(access: RecordAccess, name: string, edit: Posit
     await access.update((records) => {
       const record = records.get(name);
       if (record === undefined && !isRemoval) throw noConsumerError(name);
-      // The answer to the write was lost.
+      // Already done, by an attempt whose response was lost.
       if (record === undefined || record.owner === id) return;
       const { lease } = record;
       before = access.positionOf(record);

@@ -7,7 +7,7 @@ export interface LeasedClaimParts {
   readonly lease: ConsumerLease;
   /** Resolves when the store has all batches that were appended before the call. */
   readonly sync: () => Promise<void>;
-  /** Writes the lease and the position, also if the lease has ended. Resolves to false if that has failed. */
+  /** Writes the lease and the position, even after the lease has ended. Resolves to false on failure. */
   readonly save: () => Promise<boolean>;
 }
 
@@ -49,7 +49,7 @@ function termOf(term: Term, { history, lease, save }: LeasedClaimParts): Consume
     advance(offset, checkpoint) {
       term.progress = { ...history.at(offset), checkpoint };
       if (!lease.isEnded) return;
-      lease.late = term.progress;
+      lease.lateProgress = term.progress;
       void save();
     },
     reportLateAck() {

@@ -1,7 +1,7 @@
 // Named consumers on a shared log.
 //
 // - A record has a position and at most one lease. All records change together, by compare-and-set.
-// - A loop writes a position only to a record that has its lease, so a former owner changes nothing.
+// - A reader writes a position only to a record that has its lease, so a former owner changes nothing.
 // - A lease is taken, or its record removed, only if it was given up or has not been renewed for its whole duration.
 //   Its owner stops handing out batches before that. For an operator's changes, see edit-record.ts.
 // - A process reads the records before it removes blocks. Batches are held in the log, not in memory.
@@ -34,13 +34,13 @@ import { LeasedIterator } from './leased-iterator.js';
 
 /** The longest time between two updates of the records, in ms. */
 const UPDATE_MS_MAX = 1000;
-/** Renewals within the duration of a lease, at least. */
+/** The minimum number of renewals within the duration of a lease. */
 const RENEWALS = 3;
 const NAME_LENGTH_MAX = 200;
 
 export interface LeasedConsumersParts {
   readonly parts: StoreParts;
-  /** It has `positions`. */
+  /** Must have `positions`. */
   readonly log: BlockLog;
   readonly takeoverMs: number;
   readonly sync: () => Promise<void>;
@@ -54,12 +54,12 @@ export class LeasedConsumers implements ConsumerRegistry, StoredFollowers {
   readonly #parts: LeasedConsumersParts;
   readonly #history: CurrentHistory;
   readonly #watch = new LeaseWatch();
-  /** Those of the loops of this process, oldest first. One that has ended stays until that is written. */
+  /** The leases of this process's readers, oldest first. An ended lease stays until its release is written. */
   readonly #leases = new Set<ConsumerLease>();
   readonly #updates = new SerialQueue();
   readonly #closing = new Cancellation();
   readonly #openedAt = platform.clock();
-  /** For the names that this process has read: the head when it last saw their record. */
+  /** For each consumer that this process has read from, the head of the log when its record was last seen. */
   readonly #lastSeen = new Map<string, Progress>();
   /** As of the last update. */
   #records: ConsumerRecords = new Map();
@@ -118,7 +118,7 @@ export class LeasedConsumers implements ConsumerRegistry, StoredFollowers {
     };
     const before = await editRecord(access, name, edit);
     this.#lastSeen.delete(name);
-    // A loop of this process continues without waiting for the next update.
+    // A reader of this process continues without waiting for the next update.
     if (!this.#closing.aborted) await this.#save();
     return before;
   }
@@ -218,7 +218,7 @@ export class LeasedConsumers implements ConsumerRegistry, StoredFollowers {
     return this.list().filter(({ status }) => status === 'held');
   }
 
-  /** A failover can lose a new name. To create it again at the present would skip the batches of the new primary. */
+  /** Where to recreate a consumer that a failover lost. Starting at the head would skip the new primary's batches. */
   #beforeFailover({ name, stream }: ConsumerRequest): Progress | undefined {
     const seen = stream.from === undefined ? this.#lastSeen.get(name) : undefined;
     return seen !== undefined && this.#history.isInGeneration(seen) && !this.#history.has(seen) ? seen : undefined;
@@ -227,7 +227,7 @@ export class LeasedConsumers implements ConsumerRegistry, StoredFollowers {
   #addLease(request: ConsumerRequest, start?: Progress): ConsumerLease {
     checkNameLength(request.name);
     this.#refuseIfFollowing(request.name);
-    const lease = new ConsumerLease(request, start ?? this.#creationBy(request.stream), this.#parts.takeoverMs);
+    const lease = new ConsumerLease(request, start ?? this.#creationOf(request.stream), this.#parts.takeoverMs);
     this.#leases.add(lease);
     void this.#save();
     return lease;
@@ -244,7 +244,7 @@ export class LeasedConsumers implements ConsumerRegistry, StoredFollowers {
     return !this.#closing.aborted;
   }
 
-  /** An update in the background. Calls share one that has not begun. Resolves to false if it has failed. */
+  /** Schedules an update, or joins one that has not started. Resolves to false on failure. */
   async #save(): Promise<boolean> {
     const report = (error: unknown): boolean => {
       if (this.#leases.size > 0 && !this.#closing.aborted) this.#parts.log.report(error);
@@ -277,7 +277,7 @@ export class LeasedConsumers implements ConsumerRegistry, StoredFollowers {
       const names = [...this.#lastSeen.keys(), ...leases.map(({ name }) => name)];
       for (const name of names) if (this.#records.has(name)) this.#lastSeen.set(name, head);
       for (const lease of leases) lease.accept(this.#records, askedAt);
-      // A late acknowledgement may have come meanwhile.
+      // Keep ended leases while another update is queued: it may have to write their late acknowledgements.
       if (this.#updates.size === 1) for (const lease of ended) this.#leases.delete(lease);
       await this.#history.findAncestors(this.#records);
     });
@@ -289,8 +289,8 @@ export class LeasedConsumers implements ConsumerRegistry, StoredFollowers {
     return record.offset + 1 < this.#parts.log.floor ? 'released' : (record.status ?? 'held');
   }
 
-  /** An error in `from` counts only if the consumer turns out to be new. */
-  #creationBy(stream: AnyStreamOptions): Creation {
+  /** Returns an error in `from` instead of throwing it, because it matters only if the consumer is new. */
+  #creationOf(stream: AnyStreamOptions): Creation {
     try {
       return this.#history.at(this.#parts.parts.streams.firstOffset(stream) - 1);
     } catch (error) {

@@ -40,7 +40,7 @@ export class LeasedIterator extends InteropIterator<Item> {
 
   /** Calls are answered in order, like those of an async generator. */
   async next(): Promise<IteratorResult<Item, undefined>> {
-    // At once if possible, so that the previous batch counts as finished if the store is closed in the same turn.
+    // Pull synchronously if possible, so that the previous batch is acknowledged even if the store closes right away.
     const started = this.#calls.size === 0 ? this.#pull() : undefined;
     return this.#calls.run(() => started ?? this.#pull());
   }

@@ -85,7 +85,7 @@ export class CommandWindow {
 
   /** Has a time limit, since a consensus library may never answer a request that is lost. */
   async #waitUntil(condition: () => boolean): Promise<void> {
-    using patience = new Deadline(this.#runtime);
-    await this.#state.until(condition, patience);
+    using deadline = new Deadline(this.#runtime);
+    await this.#state.until(condition, deadline);
   }
 }

@@ -112,8 +112,8 @@ export class Reads {
     const isSameLog = (): boolean => machines.current.fsm.store.lineage === lineage;
     const isApplied = (): boolean => machines.current.fsm.appliedIndex >= index;
     // After a restore, this node or the leader may be the first to have the new state.
-    using patience = new Deadline(runtime, { timeoutMs: LINEAGE_MS });
-    await state.until(isSameLog, patience);
+    using lineageDeadline = new Deadline(runtime, { timeoutMs: LINEAGE_MS });
+    await state.until(isSameLog, lineageDeadline);
     await state.until(() => !isSameLog() || isApplied(), signal);
     if (state.isReplacing || !isSameLog() || !isApplied()) return false;
     const wasStarting = !state.freshness.hasStarted;

@@ -151,7 +151,7 @@ class Page implements Screen {
     for (;;) {
       try {
         const bounds = await ask('news', { head: this.bounds.head });
-        this.#learn(bounds);
+        this.#updateBounds(bounds);
         await pause(bounds.isClosed === true ? MESSAGE_MS : UPDATE_MS);
       } catch (error) {
         // `fetch` throws a TypeError if there is no answer.
@@ -162,7 +162,7 @@ class Page implements Screen {
     }
   }
 
-  #learn(bounds: Bounds): void {
+  #updateBounds(bounds: Bounds): void {
     const { offset, bounds: known } = this;
     this.bounds = bounds;
     if (bounds.lineage !== known.lineage) {

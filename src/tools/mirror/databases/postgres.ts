@@ -9,7 +9,7 @@ import { ignore, MirrorPool, type Client, type Pool } from './mirror-pool.js';
 const AS_TEXT = { getTypeParser: () => String };
 
 /** The time limit of statements doubles when one exceeds it, up to this factor: a large table takes long. */
-const PATIENCE_MAX = 64;
+const TIMEOUT_FACTOR_MAX = 64;
 
 /** The server's limits free the lock of a process that hangs or is cut off. They end with the transaction. */
 const SET_LIMITS =
@@ -39,7 +39,7 @@ export class Postgres implements Database {
   readonly #pool: MirrorPool;
   readonly #schema: string;
   readonly #timeoutMs: number;
-  #patience = 1;
+  #timeoutFactor = 1;
 
   constructor(pool: Pool, schema: string, timeoutMs: number) {
     this.#pool = MirrorPool.join(pool);
@@ -61,7 +61,7 @@ export class Postgres implements Database {
 
   async transaction<A>(lock: string, work: (query: Query) => Promise<A>): Promise<A> {
     const client = await this.#connect();
-    const limitMs = this.#timeoutMs * this.#patience;
+    const limitMs = this.#timeoutMs * this.#timeoutFactor;
     const query = this.#queryOn(client, limitMs);
     let isCommitted = false;
     try {
@@ -72,7 +72,7 @@ export class Postgres implements Database {
       const result = await work(query);
       await query('commit');
       isCommitted = true;
-      this.#patience = 1;
+      this.#timeoutFactor = 1;
       return result;
     } finally {
       // Closing the connection rolls back, and the next one may reach a new primary.
@@ -127,7 +127,7 @@ export class Postgres implements Database {
         const answer = client.query({ text, values, types: AS_TEXT });
         if (await settlesWithin(limitMs, answer)) return (await answer).rows;
         isLate = true;
-        this.#patience = Math.min(PATIENCE_MAX, 2 * this.#patience);
+        this.#timeoutFactor = Math.min(TIMEOUT_FACTOR_MAX, 2 * this.#timeoutFactor);
       }
       throw new Error(`PostgreSQL has not answered within ${limitMs} ms`);
     };

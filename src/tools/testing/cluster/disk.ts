@@ -18,7 +18,7 @@ export interface StoredSnapshot {
   readonly term: number;
   readonly bytes: Uint8Array;
   /** What a node adds to the indexes of later entries, so that they are above those of a restored backup. */
-  readonly shift?: number;
+  readonly indexOffset?: number;
 }
 
 /** The state that a node must not lose in a crash. */

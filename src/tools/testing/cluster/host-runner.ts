@@ -35,7 +35,7 @@ export class HostRunner implements Runner, Consensus {
   #onConnected!: () => void;
   #leader: string | undefined;
   #term = 0;
-  #shift = 0;
+  #indexOffset = 0;
 
   constructor(parts: HostRunnerParts) {
     this.#parts = parts;
@@ -82,7 +82,12 @@ export class HostRunner implements Runner, Consensus {
     if (at < 0) return;
     const { index, term, backup } = entries[at]!;
     this.#call(() => {
-      const snapshot = { index, term, bytes: backup!.bytes, shift: Math.max(this.#shift, backup!.index - index) };
+      const snapshot = {
+        index,
+        term,
+        bytes: backup!.bytes,
+        indexOffset: Math.max(this.#indexOffset, backup!.index - index),
+      };
       this.#save(snapshot, index);
       return this.#restore(snapshot);
     });
@@ -94,7 +99,7 @@ export class HostRunner implements Runner, Consensus {
     if (last === undefined) return;
     this.#call(async () => {
       const given = entries.flatMap(({ index, term, data }) =>
-        data ? { index: index + this.#shift, term, data } : [],
+        data ? { index: index + this.#indexOffset, term, data } : [],
       );
       if (given.length > 0) await this.#listener!.apply(given);
       this.applied = last.index;
@@ -109,12 +114,12 @@ export class HostRunner implements Runner, Consensus {
     this.#call(() => this.#restore(snapshot));
   }
 
-  async #restore({ index, term, bytes, shift = 0 }: StoredSnapshot): Promise<void> {
+  async #restore({ index, term, bytes, indexOffset = 0 }: StoredSnapshot): Promise<void> {
     await this.#synced();
     if (!this.stopped.aborted) await this.#listener!.restore(bytes);
     this.applied = index;
     this.#term = term;
-    this.#shift = shift;
+    this.#indexOffset = indexOffset;
   }
 
   #call(work: () => Promise<void>): void {
@@ -134,7 +139,7 @@ export class HostRunner implements Runner, Consensus {
   #append(content: Pick<LogEntry, 'data' | 'backup'>): Promise<number> {
     return this.#asLeader((resolve) => {
       const index = this.#parts.raft.propose({ proposal: 0, ...content });
-      this.#proposed.set(index, () => resolve(index + this.#shift));
+      this.#proposed.set(index, () => resolve(index + this.#indexOffset));
     });
   }
 
@@ -193,12 +198,12 @@ export class HostRunner implements Runner, Consensus {
       const { snapshot, ...position } = await this.#calls.run(async () => ({
         index: this.applied,
         term: this.#term,
-        shift: this.#shift,
+        indexOffset: this.#indexOffset,
         snapshot: await this.#listener!.snapshot(),
       }));
       const persisted = this.#sleep(this.#parts.random.between(1, CHUNK_MS)).then(() => readAll(snapshot.persist()));
       const bytes = await persisted.finally(() => snapshot.release());
-      this.#save({ ...position, bytes }, Math.max(position.index - KEPT_ENTRIES, upTo - position.shift));
+      this.#save({ ...position, bytes }, Math.max(position.index - KEPT_ENTRIES, upTo - position.indexOffset));
       await this.#synced();
     });
   }

@@ -129,8 +129,13 @@ export class Coverage {
   readonly #tables: ReadonlyMap<string, MirrorTable>;
   readonly #parts = new Map<string, Part[]>();
 
-  /** @param hasRows how many rows the server sends for each `$has` */
-  constructor(view: object, synced: readonly Selection[], tables: ReadonlyMap<string, MirrorTable>, hasRows: number) {
+  /** @param rowsPerHasFilter how many rows the server sends for each `$has` */
+  constructor(
+    view: object,
+    synced: readonly Selection[],
+    tables: ReadonlyMap<string, MirrorTable>,
+    rowsPerHasFilter: number,
+  ) {
     this.server = new Run(view);
     this.#tables = tables;
     const add = (selection: Selection, parent?: Part): void => {
@@ -139,7 +144,7 @@ export class Coverage {
       for (const included of selection.with) add(included, part);
       for (const link of linksOf(selection.where)) {
         const order = tables.get(link.table)?.orderOf(undefined) ?? [];
-        add({ ...link, order, limit: hasRows, one: false, with: [] }, part);
+        add({ ...link, order, limit: rowsPerHasFilter, one: false, with: [] }, part);
       }
     };
     for (const selection of synced) add(selection);

@@ -35,8 +35,8 @@ export function idOfRow({ table, key }: Pick<ServerRow, 'table' | 'key'>): strin
 /** The queries for which the server has sent the rows. */
 export interface SyncedQueries {
   readonly selections: readonly Selection[];
-  /** How many rows it has sent for each `$has`. */
-  readonly hasRows: number;
+  /** The most matching rows that the server sends for each `$has` filter. */
+  readonly rowsPerHasFilter: number;
 }
 
 interface Writer {
@@ -111,8 +111,8 @@ export class LocalStore {
     this.#overlay = undefined;
   }
 
-  /** Shows the effects of a command. @throws if it fails or needs the server; it has no effects then */
-  show(body: (tx: object) => unknown, at: number, synced: () => SyncedQueries): void {
+  /** Applies a command on top of the server's rows. @throws if it fails or needs the server, and changes nothing */
+  applyOptimistic(body: (tx: object) => unknown, at: number, synced: () => SyncedQueries): void {
     const { coverage, changes } = (this.#overlay ??= this.#createOverlay(synced()));
     const batch = this.store.transact((tx) => runLocally(tx, at, this.#tables, coverage, body));
     for (const { table, before, after } of batch.changes as readonly (Partial<ChangedRow> & { table: string })[]) {
@@ -135,9 +135,9 @@ export class LocalStore {
     return { value: result.value, isLoading: !result.isComplete };
   }
 
-  #createOverlay({ selections, hasRows }: SyncedQueries): Overlay {
+  #createOverlay({ selections, rowsPerHasFilter }: SyncedQueries): Overlay {
     const view = this.store.now({ label: 'the state of the server' });
-    return { view, coverage: new Coverage(view, selections, this.#tables, hasRows), changes: new Map() };
+    return { view, coverage: new Coverage(view, selections, this.#tables, rowsPerHasFilter), changes: new Map() };
   }
 
   #write(rows: ServerRows): void {

@@ -101,7 +101,7 @@ export class ClientReplica {
   /** Call for the command that was added last. */
   showNew(command: QueuedCommand): void {
     this.#shown.push(command);
-    this.#show(command);
+    this.#applyOptimistic(command);
   }
 
   /** Runs a handler with another `tx` and input, and keeps none of its effects. Returns what has ended the run. */
@@ -111,7 +111,7 @@ export class ClientReplica {
       throw new Error('the trial has ended');
     };
     try {
-      return this.local.show(body, command.at, this.#syncedQueries);
+      return this.local.applyOptimistic(body, command.at, this.#syncedQueries);
     } catch (error) {
       return error;
     }
@@ -127,7 +127,7 @@ export class ClientReplica {
     const canContinue = this.#shown.every((command, i) => command === due[i]);
     this.local.store.together(() => {
       if (!canContinue) this.local.rewind(new Map());
-      for (const command of due.slice(canContinue ? this.#shown.length : 0)) this.#show(command);
+      for (const command of due.slice(canContinue ? this.#shown.length : 0)) this.#applyOptimistic(command);
     });
     this.#shown = due;
   }
@@ -140,10 +140,10 @@ export class ClientReplica {
   }
 
   /** If a command fails here, it has no effect, and is still sent: only the server refuses commands. */
-  #show(command: QueuedCommand): void {
+  #applyOptimistic(command: QueuedCommand): void {
     const { commands, options } = this.#parts;
     try {
-      this.local.show((tx) => commands.run(command, tx), command.at, this.#syncedQueries);
+      this.local.applyOptimistic((tx) => commands.run(command, tx), command.at, this.#syncedQueries);
       this.#reasons.delete(command);
     } catch (error) {
       const reason = error instanceof NeedsServer ? error.message : `it fails on the client: ${messageOf(error)}`;
@@ -157,6 +157,6 @@ export class ClientReplica {
   readonly #syncedQueries = (): SyncedQueries => {
     const { subscriptions = [], served = [], stream } = this.state ?? {};
     const selections = subscriptions.flatMap((one, i) => (served[i] === 'rows' && this.#parts.selectionOf(one)) || []);
-    return { selections, hasRows: stream === undefined ? 1 : HAS_ROWS };
+    return { selections, rowsPerHasFilter: stream === undefined ? 1 : HAS_ROWS };
   };
 }

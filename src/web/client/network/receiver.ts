@@ -173,11 +173,11 @@ export class Receiver {
     this.#closeStream();
     this.#stream = stream;
     try {
-      this.#show(stream, succeeded);
+      this.#applyReceived(stream, succeeded);
       this.#pollUnlessPermitted();
       while (stream === this.#stream) {
         await stream.read();
-        if (stream === this.#stream) this.#show(stream);
+        if (stream === this.#stream) this.#applyReceived(stream);
       }
     } catch (error) {
       if (stream !== this.#stream) return;
@@ -186,8 +186,8 @@ export class Receiver {
     }
   }
 
-  /** Shows what has arrived, unless the stream has yet to catch up with the one before it. */
-  #show(stream: SyncStream, succeeded?: () => void): void {
+  /** Applies the received updates, unless the stream is still behind the one that it replaces. */
+  #applyReceived(stream: SyncStream, succeeded?: () => void): void {
     const { replica, subscriptions, storage, onChange, onError } = this.#parts;
     const isRewound = this.#isRewound || changesStore(stream.state, replica.state);
     const update = !isRewound && isOlder(stream.state!.position, replica.state?.position) ? undefined : stream.take();

@@ -87,7 +87,7 @@ export class ClientStorage {
   }
 
   /** Call when the page is shown: at first, after it was hidden, or after it was in the back/forward cache. */
-  show(): void {
+  onPageShown(): void {
     this.#rows?.markAsInUse();
     void this.#rowsJob.run();
     void this.syncQueue();

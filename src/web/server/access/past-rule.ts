@@ -26,20 +26,19 @@ import type { Row } from './policy.js';
 import { linksIn } from './restrict.js';
 import { linkValues } from './table-timeline.js';
 
-/** The circumstances of a test. */
-interface Moment {
-  /** Reads the present state. */
+interface TestContext {
+  /** Reads the current state. */
   readonly run: Run;
-  /** That of the state which has the version that is judged. */
+  /** The offset of the row version that is tested. */
   readonly offset: number;
-  /** True if the row at hand is one of the present state. */
+  /** True if the tested row comes from the current state. */
   readonly isPresentRow: boolean;
 }
 
-export type PastTest = (row: Row, moment: Moment) => Steps<boolean>;
+export type PastTest = (row: Row, context: TestContext) => Steps<boolean>;
 
-/** Tests whether a link leads to a row. @param since when the link was made, or the offset of the moment if later */
-type LinkTest = (values: readonly unknown[], since: number, moment: Moment) => Steps<boolean>;
+/** Tests whether a link leads to a row. @param since when the link was made, or `context.offset` if later */
+type LinkTest = (values: readonly unknown[], since: number, context: TestContext) => Steps<boolean>;
 
 /** The memory of a link's result. */
 const RESULT_BYTES = 100;
@@ -72,8 +71,8 @@ export class PastRuleCompiler {
     const wasUnlinked = isDenying ? this.#mayBeUnlinked(source, link) : undefined;
     const timelineOf = (row: Row, offset: number) => this.#timelineOf(source, row, offset);
     const newResults = () => ({ offset: NaN, bytes: 0, byId: new Map<unknown, boolean>() });
-    return function* (row, moment) {
-      const { run, offset, isPresentRow } = moment;
+    return function* (row, context) {
+      const { run, offset, isPresentRow } = context;
       const values = linkValues(row, link.from);
       if (values === undefined) return wasUnlinked !== undefined && (yield* wasUnlinked(offset));
       const since = isPresentRow ? Math.max(offset, (yield* timelineOf(row, offset)).lastSet(link.from)) : offset;
@@ -84,7 +83,7 @@ export class PastRuleCompiler {
       }
       const id = idOfAll([since, ...values]);
       if (!results.byId.has(id)) {
-        results.byId.set(id, yield* leadsToRow(values, since, moment));
+        results.byId.set(id, yield* leadsToRow(values, since, context));
         results.bytes += RESULT_BYTES + idBytes(id);
         run.meter.allocate(RESULT_BYTES + idBytes(id));
       }
@@ -123,8 +122,8 @@ export class PastRuleCompiler {
     const read = compileSteps({ ...link, where: { kind: 'and', of: ownParts(link.where) }, limit });
     const test = this.compile(link.table, link.where, true);
     const mayBeErased = this.#mayBeErased(source, link, keys);
-    return function* (values, since, moment) {
-      const { run, offset } = moment;
+    return function* (values, since, context) {
+      const { run, offset } = context;
       const hasMatch = function* (rows: Iterable<Row>, isPresentRow: boolean): Steps<boolean> {
         for (const row of rows) {
           if (run.meter.isDue()) yield;
@@ -138,7 +137,7 @@ export class PastRuleCompiler {
           ? (yield* later.ofAll(offset)).tables.get(link.table)!
           : yield* later.ofKey(link.table, keyIn(values, target), offset);
       if (yield* hasMatch(timeline.removedAfter(offset, link.key, values), false)) return true;
-      return yield* mayBeErased(values, since, moment);
+      return yield* mayBeErased(values, since, context);
     };
   }
 
@@ -213,14 +212,14 @@ function asSteps(test: (row: Row) => boolean): PastTest {
 }
 
 function negated(test: PastTest): PastTest {
-  return function* (row, moment) {
-    return !(yield* test(row, moment));
+  return function* (row, context) {
+    return !(yield* test(row, context));
   };
 }
 
 function anyOf(tests: readonly PastTest[]): PastTest {
-  return function* (row, moment) {
-    for (const test of tests) if (yield* test(row, moment)) return true;
+  return function* (row, context) {
+    for (const test of tests) if (yield* test(row, context)) return true;
     return false;
   };
 }

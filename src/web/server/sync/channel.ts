@@ -1,11 +1,11 @@
-// The connections that have the same subscriptions under the same rules, and the same versions of them. They all get
-// the same bytes.
+// A channel groups the connections that have the same subscriptions, access rules and result versions. An update is
+// encoded once for all of them.
 //
 // Invariants:
-// - An update goes from one whole state to another: its versions and its `applied` are of one state of the timeline.
-// - It is queued for all connections at once. So `state` is what each of them has, or will have without further work.
-// - One job at a time works on a channel. What happens meanwhile is the subject of the next one.
-// - No update is queued of a state before an erasure that has happened. A connection that still has one ends.
+// - An update leads to one state of the timeline: its versions and its `applied` both come from that state.
+// - An update is queued for all connections together, so each client has `state` once it has read its queue.
+// - One job at a time updates a channel. The next job handles the changes that arrive meanwhile.
+// - After an erasure, no update to an earlier state is queued. A connection that still has one in its queue ends.
 
 import type { Steps } from '../../../core/facade.js';
 import type { SyncStart } from '../../protocol/sync.js';
@@ -18,11 +18,11 @@ import { Subscription } from './subscription.js';
 import type { Tokens } from './tokens.js';
 import { UpdateWriter, type ClientState } from './update-writer.js';
 
-/** A subscription of a request, or the version with the reason why its query was refused. */
+/** One query of a request: its subscription or, if the query was refused, a version with the problem. */
 export type Slot = Subscription | Version;
 
-/** The sockets are written to after this many connections, so that this counts towards the time slice. */
-const WOKEN_AT_ONCE = 16;
+/** Connections woken between two yields, so that their socket writes count towards the time slice. */
+const WAKES_PER_YIELD = 16;
 
 const encoder = new TextEncoder();
 
@@ -43,9 +43,9 @@ export class Channel {
   readonly #slots: readonly Slot[];
   readonly #parts: ChannelParts;
   readonly #writer: UpdateWriter;
-  /** Those that get the next update even if it has no changes. */
+  /** The connections that get the next update even if it has no changes. */
   #reporting = new Set<Connection>();
-  /** True while it has a job, which at first is that of its request. */
+  /** True during an update, including the initial one. */
   #isBusy = true;
   #needsUpdate = false;
 
@@ -93,24 +93,24 @@ export class Channel {
 
   *sendHeartbeat(): Steps<void> {
     if (this.state === undefined) return;
-    this.moveOnIfIdle();
-    // An update follows.
-    if (this.state.moment.stamp.wasErased) return;
+    this.advanceIfIdle();
+    // No heartbeat for a state before an erasure: the erasure causes an update instead.
+    if (this.state.position.stamp.wasErased) return;
     const message = this.#messageOf([], `${this.#writer.head('heartbeat', this.state)}}\n`);
     for (const connection of this.connections) connection.add(message);
     yield* wake([...this.connections]);
   }
 
-  /** Without a job, its versions are those of the newest state. */
-  moveOnIfIdle(): void {
-    if (!this.#isBusy) this.state = { moment: this.#parts.feed.newest.moment, versions: this.state!.versions };
+  /** An idle channel is current, so only its position advances. */
+  advanceIfIdle(): void {
+    if (!this.#isBusy) this.state = { position: this.#parts.feed.newest.position, versions: this.state!.versions };
   }
 
-  /** A channel of several users has a queue of its own, so that it does not wait for the other work of one of them. */
+  /** A channel of several users gets its own scheduler queue, so that one user's work cannot delay the others. */
   #queueKey(): unknown {
     const [first] = this.connections;
     for (const { context } of this.connections) if (context.userId !== first!.context.userId) return this;
-    return first && updatesOf(first.context.userId);
+    return first && updateQueueOf(first.context.userId);
   }
 
   /** @param write returns false if the message has no changes */
@@ -130,10 +130,10 @@ export class Channel {
     else this.#parts.onIdle(this);
   }
 
-  /** Returns false if the state that it has begun with is lost, or must not be shown. */
+  /** Tries to send one update. Returns false if its state was dropped, or an erasure ran meanwhile. */
   *#attempt(write: (output: Output, to: ClientState) => Steps<boolean | void>): Steps<boolean> {
     const { feed, memory } = this.#parts;
-    const { moment, view } = feed.newest;
+    const { position, view } = feed.newest;
     const reporting = this.#reporting;
     this.#reporting = new Set();
     this.#needsUpdate = false;
@@ -141,13 +141,13 @@ export class Channel {
     const found = (yield* Subscription.versionsOf(this.subscriptions))?.values();
     if (found !== undefined) {
       const to = {
-        moment,
+        position,
         versions: this.#slots.map((slot) => (slot instanceof Subscription ? found.next().value! : slot)),
       };
       using charge = memory.charge();
       const output = new Output(charge, () => this.connections.forEach(({ context }) => charge.share(context)));
       const hasChanges = (yield* write(output, to)) !== false;
-      if (!moment.stamp.wasErased) {
+      if (!position.stamp.wasErased) {
         charge.release();
         yield* this.#send(output, to, hasChanges ? this.connections : reporting);
         return true;
@@ -173,7 +173,7 @@ export class Channel {
     const chunks = [...first, encoder.encode(end)];
     const charge = this.#parts.memory.charge();
     charge.add(chunks.reduce((sum, { length }) => sum + length, 0));
-    return { chunks, charge, stamp: this.state!.moment.stamp };
+    return { chunks, charge, stamp: this.state!.position.stamp };
   }
 
   #startOf(connection: Connection, versions: readonly Version[], tables: SyncStart['versions']): SyncStart {
@@ -189,14 +189,14 @@ export class Channel {
   }
 }
 
-/** A user's updates have a queue of their own, so that they go on during a long request. No id has a lone surrogate. */
-function updatesOf(userId: string): string {
+/** A separate queue, so that a long request does not delay updates. The prefix cannot occur in a user id. */
+function updateQueueOf(userId: string): string {
   return `\ud800${userId}`;
 }
 
 function* wake(connections: readonly Connection[]): Steps<void> {
   for (const [i, connection] of connections.entries()) {
     connection.wake();
-    if (i % WOKEN_AT_ONCE === WOKEN_AT_ONCE - 1) yield;
+    if (i % WAKES_PER_YIELD === WAKES_PER_YIELD - 1) yield;
   }
 }

@@ -10,18 +10,18 @@ import type { HistoryStamp } from '../../../core/facade.js';
 /** One or more lines of a stream. Connections can share it. */
 export interface Message {
   readonly chunks: readonly Uint8Array[];
-  /** Has its size. A connection holds it until its client has taken the message. */
+  /** The memory of the message. A connection shares this charge until its client has read the message. */
   readonly charge: Charge;
-  /** Of the state that it shows. */
+  /** Detects an erasure after the state that the message shows. */
   readonly stamp: HistoryStamp;
 }
 
 /** The body of one sync stream: the messages that its client has yet to take. */
 export class Connection implements AsyncIterableIterator<Uint8Array> {
   readonly id = Array.from(host.randomBytes(12), (byte) => byte.toString(16).padStart(2, '0')).join('');
-  /** That of the request which has changed its subscriptions last. */
+  /** The revision of the last request that changed the subscriptions. */
   revision: number | undefined;
-  /** The queues of commands on which it reports. */
+  /** The ids of the command queues whose progress this stream reports. */
   #clients: ReadonlySet<string> = new Set();
   /** The queues that have advanced since `readApplied`. */
   readonly #advanced = new Set<string>();
@@ -30,15 +30,15 @@ export class Connection implements AsyncIterableIterator<Uint8Array> {
   readonly #queue: Message[] = [];
   /** The number of chunks of the first message that the client has taken. */
   #taken = 0;
-  /** The bytes behind the first message in the queue. That one may be of any size. */
+  /** The size of the queued messages without the first, which is exempt from the limit. */
   #bytes = 0;
   #waiting: ((next: IteratorResult<Uint8Array>) => void) | undefined;
 
   constructor(readonly context: RequestContext) {}
 
-  /** Sets the queues on which it reports. The next update has all of them. */
+  /** Sets the command queues to report. The next update includes the progress of each. */
   reportOn(clients: readonly string[], view: object): void {
-    // A tab may have run a command that the client has yet to hear of.
+    // Another tab may have run a command that this client does not know about yet.
     const addsRecent = !this.#clients.has(ANY_CLIENT);
     this.#clients = new Set(clients);
     this.advanceAll(view, addsRecent);
@@ -50,7 +50,7 @@ export class Connection implements AsyncIterableIterator<Uint8Array> {
     for (const client of [...this.#clients, ...recent]) this.#advanced.add(client);
   }
 
-  /** Call when a queue of its user has advanced. Returns false if it does not report on that one. */
+  /** Call when a command queue of the user has advanced. Returns false if this stream does not report that queue. */
   advance(client: string): boolean {
     const isReported = this.#clients.has(client) || this.#clients.has(ANY_CLIENT);
     if (isReported) this.#advanced.add(client);
@@ -71,12 +71,12 @@ export class Connection implements AsyncIterableIterator<Uint8Array> {
     return `,"applied":${JSON.stringify(toWire(applied))}`;
   }
 
-  /** Queues a message for `wake`. If too much waits, it ends the stream, and the client resumes. */
+  /** Queues a message for `wake`. If the backlog exceeds its limit, the stream ends, and the client must resume. */
   add(message: Message): void {
     const { context } = this;
     if (context.isAborted) return;
     const isFirst = this.#queue.push(message) === 1;
-    // A client that waits takes a short message at once.
+    // A waiting client reads a single chunk immediately, so it needs no charge.
     if (isFirst && this.#waiting !== undefined && message.chunks.length === 1) return;
     if (!isFirst) this.#bytes += message.charge.bytes;
     message.charge.share(context);

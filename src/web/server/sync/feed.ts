@@ -1,11 +1,11 @@
-// Tells subscriptions what has changed. Within a commit, it only keeps the batch. A job then routes the changes of all
-// batches since the last step, moves the timeline on, and reports the subscriptions that have to be brought there.
+// Tells subscriptions what has changed. During a commit, the feed only buffers the batch. A job then routes the changes
+// of all buffered batches as one step, advances the timeline, and reports the subscriptions that need an update.
 //
 // Invariants:
-// - A step takes effect at once, when all its changes are routed. Until then, `newest` is the state before it.
-// - The job lines up after those that the last step has caused, so these have a turn before they can fall behind.
-// - The timeline keeps the states that lagging subscriptions need. The memory for that is charged to a user of the one
-//   that lags most. If it is refused, the subscriptions in that state forget their results, and are read again.
+// - A step takes effect atomically, once all its changes are routed. Until then, `newest` is the state before it.
+// - The job is queued behind the updates that the previous step caused, so they get a turn before the next step.
+// - The timeline keeps the states that lagging subscriptions need, and charges the memory to a user of the slowest. If
+//   the charge is refused, the subscriptions at the oldest state drop their results, and are read again.
 
 import { each, Router, Run } from '../../../query/facade.js';
 import type { AnyBatch, Steps } from '../../../core/facade.js';
@@ -18,29 +18,29 @@ import { Timeline, type State, type Step } from './timeline.js';
 /** The timeline may hold this many bytes more than are charged. */
 const UNCHARGED_BYTES = 2 ** 20;
 
-/** Pays for the history that no subscription needs: the batches that wait for a step. No user has this id. */
+/** The account for buffered batches when no subscription lags. No user has this id. */
 const NOBODY = '';
 
 export interface FeedListener {
-  /** Called when `newest` has moved on by a step. */
+  /** Called when `newest` has advanced by a step. */
   onStep(step: Step, hasErased: boolean): void;
-  /** Called when `newest` has moved on without a step. No result is valid any more. */
+  /** Called when `newest` has skipped changes, which invalidates all results. */
   onGap(): void;
   /** Called when a subscription has forgotten its result. */
   onLost(subscription: Subscription): void;
-  /** Called without a reason if the store was restored. */
+  /** Called when the streams must end: with the error, or without one if the store was restored. */
   onEnd(reason?: unknown): void;
 }
 
 export class Feed implements SubscriptionFeed, StateListener {
   readonly router = new Router();
-  readonly concerned = new Set<Subscription>();
+  readonly affected = new Set<Subscription>();
   readonly lagging = new Set<Subscription>();
   isRouting = false;
   readonly #parts: ServerParts;
   readonly #listener: FeedListener;
   #timeline: Timeline;
-  /** Resolves after the next step. Set until that begins. */
+  /** Resolves after the scheduled step. Cleared when that step begins. */
   #nextStep: Promise<void> | undefined;
   #history: Charge | undefined;
   #isClosed = false;
@@ -56,7 +56,7 @@ export class Feed implements SubscriptionFeed, StateListener {
     return this.#timeline.newest;
   }
 
-  /** Waits until `newest` has all that the store has now. */
+  /** Waits until `newest` has reached the current head of the store. */
   *catchUp(): Steps<void> {
     if (!this.#timeline.isCurrent) yield this.#schedule();
   }
@@ -67,11 +67,11 @@ export class Feed implements SubscriptionFeed, StateListener {
   }
 
   deliver(batch: AnyBatch): void {
-    // An erasure that has overtaken the delivery may have changed this batch too.
+    // An erasure that ran before this delivery may have changed this batch too.
     if (this.#parts.reader.states.viewAt(batch.offset - 1) === undefined) return this.#startOver();
     this.#timeline.add(batch);
     void this.#schedule();
-    // Writes may leave no turn to the job, as in an import.
+    // Continuous writes, as in an import, can starve the job that normally trims.
     if (this.#timeline.bytes > (this.#history?.bytes ?? 0) + UNCHARGED_BYTES) this.#trim();
   }
 
@@ -127,9 +127,9 @@ export class Feed implements SubscriptionFeed, StateListener {
   }
 
   #append(step: Step): void {
-    const hasErased = step.to.moment.lastErasure !== this.newest.moment.lastErasure;
-    for (const subscription of this.concerned) subscription.fallBehind();
-    this.concerned.clear();
+    const hasErased = step.to.position.lastErasure !== this.newest.position.lastErasure;
+    for (const subscription of this.affected) subscription.fallBehind();
+    this.affected.clear();
     this.#timeline.append(step);
     this.#listener.onStep(step, hasErased);
     this.#trim();
@@ -150,7 +150,7 @@ export class Feed implements SubscriptionFeed, StateListener {
     }
   }
 
-  /** Returns false if the memory is refused. If that happens later, the next job trims. */
+  /** Returns false if the charge is refused. If it is revoked later, the next job trims. */
   #charge(slowest: Subscription | undefined): boolean {
     const { bytes } = this.#timeline;
     this.#history?.release();

@@ -3,11 +3,11 @@
 //   commit ──► Feed ── routes a step ──► Subscription ◄── asks for a version ── Channel ── queues ──► Connection
 //
 // Invariants:
-// - Within a commit, the feed keeps the batch, and nothing else happens. All other work is a job of the scheduler.
+// - During a commit, the feed only buffers the batch. All other work runs as jobs of the scheduler.
 // - A connection is in exactly one channel, and its client has that channel's state once it has read its messages.
 // - A connection gets a channel of its own when it opens or changes its subscriptions. Channels with the same
 //   subscriptions merge when they have the same versions.
-// - A channel is marked as stale at each step that may concern it. So one without a job is up to date in `feed.newest`.
+// - Each step marks the channels that it may affect as stale. So an idle channel is up to date at `feed.newest`.
 // - A subscription runs as long as a request holds it: a stream, or one that is about to change a stream.
 
 import { equalPlain, SESSIONS, startTimer, type Steps } from '../../../core/facade.js';
@@ -44,13 +44,13 @@ export class Hub implements FeedListener {
   readonly #parts: ChannelParts;
   readonly #requests = new Set<RequestContext>();
   readonly #channels = new Set<Channel>();
-  /** For each key, the channel that was idle last. */
+  /** The most recently idle channel for each key. */
   readonly #mergeable = new Map<string, Channel>();
   readonly #channelsOf = new SetMap<Subscription, Channel>();
   readonly #channelOf = new Map<Connection, Channel>();
   /** By the id of their user. */
   readonly #connectionsOf = new SetMap<string, Connection>();
-  /** Those that report each new position, because their clients wait for one that another stream has reached. */
+  /** Connections that report every new position, because their clients wait for the position of a replaced stream. */
   readonly #catchingUp = new Set<Connection>();
   #store: { unsubscribe(): void } | undefined;
   #cancelHeartbeat: (() => void) | undefined;
@@ -114,7 +114,7 @@ export class Hub implements FeedListener {
     return true;
   }
 
-  /** Call for a connection that replaces another, which may have gone on since the request was sent. */
+  /** Call for a connection that replaces a stream, which may have advanced since the request was sent. */
   catchUp(connection: Connection): void {
     const { signal } = connection.context;
     if (signal.aborted) return;
@@ -124,17 +124,18 @@ export class Hub implements FeedListener {
       startTimer(CATCH_UP_MS, () => this.#catchingUp.delete(connection)),
     );
     const channel = this.#channelOf.get(connection)!;
-    if (channel.state!.moment.offset < this.feed.newest.moment.offset) channel.markStale(connection);
+    if (channel.state!.position.offset < this.feed.newest.position.offset) channel.markStale(connection);
   }
 
   onStep({ changes }: Step, hasErased: boolean): void {
     for (const subscription of this.feed.lagging) this.onLost(subscription);
     for (const { key } of changes.get(SESSIONS) ?? []) {
       const [user, client] = key as readonly [string, string];
-      for (const connection of this.#connectionsOf.get(user)) if (connection.advance(client)) this.#report(connection);
+      for (const connection of this.#connectionsOf.get(user))
+        if (connection.advance(client)) this.#forceUpdate(connection);
     }
     // Clients also cache histories, so an erasure is reported to all of them.
-    for (const connection of hasErased ? this.#channelOf.keys() : this.#catchingUp) this.#report(connection);
+    for (const connection of hasErased ? this.#channelOf.keys() : this.#catchingUp) this.#forceUpdate(connection);
     if (hasErased) this.encoder.forget();
   }
 
@@ -142,7 +143,7 @@ export class Hub implements FeedListener {
     for (const subscription of this.subscriptions.all) subscription.forget();
     for (const connection of this.#channelOf.keys()) {
       connection.advanceAll(this.feed.newest.view);
-      this.#report(connection);
+      this.#forceUpdate(connection);
     }
     this.encoder.forget();
   }
@@ -155,7 +156,7 @@ export class Hub implements FeedListener {
     for (const context of this.#requests) context.abort(reason);
   }
 
-  #report(connection: Connection): void {
+  #forceUpdate(connection: Connection): void {
     this.#channelOf.get(connection)!.markStale(connection);
   }
 
@@ -175,7 +176,7 @@ export class Hub implements FeedListener {
     const [small, large] = other.connections.size < channel.connections.size ? [other, channel] : [channel, other];
     this.#mergeable.set(channel.key, canMerge ? large : channel);
     if (!canMerge) return;
-    large.moveOnIfIdle();
+    large.advanceIfIdle();
     for (const connection of small.connections) {
       this.#detach(connection);
       this.#attach(connection, large);

@@ -4,7 +4,7 @@ import type { UserQuery } from '../access/user-query.js';
 import type { Scheduler } from '../resources/scheduler.js';
 import { changesBetween, netChanges, type State } from './timeline.js';
 
-/** A subscription that gets more changes in one step finds them itself, in the turns of its own users. */
+/** The most routed changes kept for one step. Beyond it, the subscription scans the step in its users' time slices. */
 const ROUTED_MAX = 1000;
 
 interface Entry {
@@ -14,18 +14,18 @@ interface Entry {
 }
 
 /**
- * Stands between a live result and the router that all users share. It keeps the changes that are routed to the result
- * until it is the result's turn, and can do without the router for steps that it has missed.
+ * Buffers the changes that the shared router sends to a live result, until the result is updated. For steps that the
+ * result has missed, it reads the changes from the timeline instead.
  */
 export class Inbox implements Pick<Router, 'add'> {
   readonly #router: Router | undefined;
   readonly #query: UserQuery;
   readonly #accepts: () => boolean;
   readonly #entries = new Map<Watcher, Entry>();
-  /** Undefined if there were too many. */
+  /** Undefined once `ROUTED_MAX` is exceeded. */
   #routed: (readonly [Watcher, ChangedRow])[] | undefined = [];
 
-  /** @param accepts is called for each routed change, and returns false if the result does not follow the router now */
+  /** @param accepts called for each routed change; returns false while the result ignores the router */
   constructor(router: Router | undefined, query: UserQuery, accepts: () => boolean) {
     this.#router = router;
     this.#query = query;
@@ -53,7 +53,7 @@ export class Inbox implements Pick<Router, 'add'> {
     return lists.reduce((sum, { length }) => sum + length, 0);
   }
 
-  /** Gives the result all changes of its tables. It tests each of them anyway. */
+  /** Gives the result all changes of its tables, unfiltered: the result tests each change itself. */
   *deliverAll(scheduler: Scheduler, from: State, to: State): Steps<void> {
     this.#routed = [];
     for (const [watcher, { table }] of this.#entries) {
@@ -71,8 +71,8 @@ export class Inbox implements Pick<Router, 'add'> {
   }
 
   /**
-   * The router reads related rows for a filter on them, in nobody's turn. It may follow any relation for the access
-   * rules, but for the conditions of users only those that lead to one row.
+   * To filter on a relation, the router reads related rows, and no user is charged for that time. So it follows any
+   * relation of an access rule, but in a user's conditions only lookups by primary key.
    */
   #isCheap({ field }: Filter): boolean {
     const { tables } = this.#query.rights.policy;

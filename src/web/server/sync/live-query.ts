@@ -22,7 +22,7 @@ const CHARACTER_BYTES = 30;
 /** Up to this many changes are always applied. Beyond it, reading the result again may cost less. */
 const FEW_CHANGES = 256;
 
-/** What clients get of a subscription in one state. It never changes, and has exactly one of its members. */
+/** An immutable snapshot of what a subscription sends to clients. Exactly one member is set. */
 export interface Version {
   readonly rows?: RowsVersion;
   /** The JSON of the result. */
@@ -42,12 +42,12 @@ export class LiveQuery {
   readonly #inbox: Inbox;
   readonly #compiledBytes: number;
   readonly #result: LiveResult;
-  /** Undefined if it is served as a result. */
+  /** Undefined if clients get the query's result instead of its rows. */
   readonly #rows: RowSet | undefined;
   #version: Version = {};
   /** The values of the result that the version was made of. */
   #values: readonly unknown[] | undefined;
-  /** The steps that it took to read the result. */
+  /** The cost of the initial read, in steps of the query meter. */
   #readCost = 0;
 
   constructor(query: UserQuery, parts: LiveQueryParts, charge: Charge, inbox: Inbox) {
@@ -64,19 +64,19 @@ export class LiveQuery {
     this.#rows = asRows ? new RowSet(selection, query, parts, charge) : undefined;
   }
 
-  /** Undefined if it is served as a result, or has not been read yet. */
+  /** Undefined before the first read, and if clients get the query's result instead of its rows. */
   get rowSet(): RowSet | undefined {
     return this.#version.rows && this.#rows;
   }
 
-  *read({ view, moment }: State): Steps<Version> {
+  *read({ view, position }: State): Steps<Version> {
     const meter = new QueryMeter(this.#parts, this.#charge);
     this.#charge.add(this.#compiledBytes);
     this.#parts.reader.states.countRun();
     yield* this.#result.start(
       { router: this.#inbox, development: false, schedule },
       new Run(view, meter),
-      moment.offset,
+      position.offset,
     );
     this.#readCost = meter.steps;
     return yield* this.#encode();
@@ -85,7 +85,7 @@ export class LiveQuery {
   /**
    * Applies the changes between two states. Returns undefined if that costs more than a new read.
    *
-   * @param isRouted true if they are those of one step, which the inbox has got from the router
+   * @param isRouted true if the states are one step apart, and the router has sent that step to the inbox
    */
   *update(from: State, to: State, isRouted: boolean): Steps<Version | undefined> {
     if (!isRouted || !this.#inbox.deliverRouted()) {
@@ -94,7 +94,10 @@ export class LiveQuery {
     }
     const meter = new QueryMeter(this.#parts, this.#charge);
     this.#parts.reader.states.countRun();
-    yield* this.#result.update({ before: new Run(from.view, meter), after: new Run(to.view, meter) }, to.moment.offset);
+    yield* this.#result.update(
+      { before: new Run(from.view, meter), after: new Run(to.view, meter) },
+      to.position.offset,
+    );
     return yield* this.#encode();
   }
 
@@ -123,7 +126,7 @@ export class LiveQuery {
     const output = new Output(this.#charge);
     yield* new ResultWriter(this.#parts, output).write(this.#query.resultPart(), this.#result.resultOf(values));
     output.flush();
-    // It is held here, and again by each message.
+    // The text counts twice: once here, and once in a message.
     checkTextBytes(2 * bytesOf(output.chunks), this.#parts.limits);
     const old = this.#version.result;
     let isSame = old?.length === output.chunks.length;
@@ -145,12 +148,12 @@ export function textBytesOf({ rows, result = [] }: Version): number {
   return rows?.textBytes ?? bytesOf(result);
 }
 
-/** The inbox passes on only the changes that the result is to apply next. */
+/** Accepts every change, because the inbox passes on only those that the result must apply next. */
 function schedule(): boolean {
   return true;
 }
 
-/** To four significant bits, because each change of a charge costs time for each of its users. */
+/** Rounds up to four significant bits, so that a charge rarely changes: each change visits all its users. */
 function roundUp(bytes: number): number {
   const unit = 2 ** (Math.floor(Math.log2(bytes)) - 3);
   return Math.ceil(bytes / unit) * unit;

@@ -20,15 +20,15 @@ export interface ResumeParts extends ReadParts {
   readonly encoder: RowEncoder;
 }
 
-/** The request that resumes. A refusal of its charges must not end it, because a whole state needs none of them. */
+/** The resuming request. A refused charge must not end it, because it can fall back to sending the whole state. */
 export interface Resumer extends Requester {
   readonly user: User;
   queryOf(data: unknown): UserQuery;
-  /** The present rows of a query, if the request subscribes to it again. */
+  /** The current rows of a query, if the request subscribes to it again. */
   rowSetOf(query: UserQuery): RowSet | undefined;
 }
 
-/** The rows that a client holds, and the state that they are of. */
+/** The rows that a client holds, and their position in the log. */
 export interface HeldRows {
   readonly position: Position;
   readonly sets: readonly RowsVersion[];
@@ -51,7 +51,7 @@ export function* heldRows(parts: ResumeParts, resume: SyncResume, request: Resum
   const held = tokens.read(resume, request.user, tokens.digestOf(queries.map((query) => query?.key ?? '')));
   if (held === undefined || !canResumeFrom(held, store)) return undefined;
   const position = { lineage: held.lineage, offset: held.offset };
-  // After a restart, each client asks for another state. A whole state is sent sooner than all of those are loaded.
+  // After a restart, clients ask for many different states. Sending a whole state is faster than loading them all.
   if (reader.wouldWaitFor(position)) return undefined;
   const served = queries.filter((query, i) => !held.failed.includes(i) && isServedAsRows(query!.selection));
   const charge = request.charge();
@@ -84,14 +84,14 @@ function* rowsIn(
   parts: ResumeParts,
   charge: Charge,
 ): Steps<RowsVersion[]> {
-  // It begins again when a part of the state has been loaded.
+  // This function restarts whenever a part of the state had to be loaded, so reset the charge.
   charge.resize(0);
   const sets: RowsVersion[] = [];
   for (const query of queries) {
     const selection = rowSelection(query.selection, parts.policy);
     const { rows } = yield* compileQuery(query.guarded({ selection }))(new Run(view, new QueryMeter(parts, charge)));
-    const present = request.rowSetOf(query);
-    if (present?.isFlat === true) sets.push(yield* present.earlierVersion(rows as readonly unknown[], charge));
+    const current = request.rowSetOf(query);
+    if (current?.isFlat === true) sets.push(yield* current.earlierVersion(rows as readonly unknown[], charge));
     else sets.push(yield* new RowSet(selection, query, parts, charge).replace(rows as readonly unknown[]));
   }
   return sets;

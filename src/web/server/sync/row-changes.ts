@@ -7,7 +7,7 @@ import type { TableEncoder } from './row-encoder.js';
 import type { RowsVersion } from './row-set.js';
 import type { TableVersion } from './table-rows.js';
 
-/** A row without its text, which is made when it is sent. */
+/** A row that is encoded only when it is sent. */
 interface HeldRow {
   readonly row: Row;
   readonly encoder: TableEncoder;
@@ -16,13 +16,13 @@ interface HeldRow {
 /** By the client's name of the table. */
 type RowsByTable = Map<string, HeldRow[]>;
 
-/** What turns the rows that a client has into others. */
+/** The writes that bring a client's rows up to date. */
 export interface RowChanges {
   readonly put: RowsByTable;
   readonly deleted: RowsByTable;
 }
 
-/** Compares the union of some sets with the union of others. A set that is among both costs only what has changed. */
+/** Compares the union of `old` with the union of `now`. For a set that is in both, it visits only the changed rows. */
 export function* rowChanges(
   scheduler: Scheduler,
   old: readonly RowsVersion[],
@@ -44,7 +44,7 @@ function* addChanges(
   old: readonly TableVersion[],
   now: readonly TableVersion[],
 ): Steps<void> {
-  // Only those that differ: most rows of a client that resumes have not changed.
+  // Has only the ids of changed rows, to save memory: most rows of a resuming client are unchanged.
   const found = new Set<unknown>();
   for (const ids of candidatesOf(old, now)) {
     yield* each(scheduler, ids, (id) => {

@@ -7,7 +7,7 @@ import type { UserQuery } from '../access/user-query.js';
 import type { TableTranslation } from '../releases/table-translation.js';
 import { measureRow, type RowMeasure } from './row-measure.js';
 
-/** The cache is emptied when it has this many characters, with some more for each row. */
+/** The cache is cleared beyond this many characters. Each row counts `ENTRY_LENGTH` extra. */
 const CACHE_LENGTH = 2 ** 24;
 const ENTRY_LENGTH = 200;
 
@@ -48,7 +48,7 @@ export class TableEncoder {
   readonly #hidden: readonly string[] | undefined;
   readonly #cache: RowEncoder;
 
-  /** @param related the fields under which its rows can have related rows */
+  /** @param related the fields that hold a row's related rows */
   constructor(table: string, related: readonly string[], query: UserQuery, cache: RowEncoder) {
     const { rights } = query;
     const translation = query.translationOf(table);
@@ -62,7 +62,7 @@ export class TableEncoder {
     this.form = JSON.stringify([table, this.#omitted, translation?.key]);
   }
 
-  /** Unique within the table. Most are the primary key itself, and so take no memory. */
+  /** An id that is unique within the table. It is usually the primary key itself, which needs no extra memory. */
   idOf(row: Row): unknown {
     return idOfAll(this.#rights.keyOf(this.#served, row));
   }

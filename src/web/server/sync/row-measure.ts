@@ -1,7 +1,7 @@
 import { plainToJson } from '../../../core/facade.js';
 import type { Row } from '../access/policy.js';
 
-/** What a subscription must know of the JSON of each row. Most rows are never sent to a client that resumes. */
+/** The hash and size of a row's JSON. They are computed without encoding: a resuming client needs few of its rows. */
 export interface RowMeasure {
   /** It does not depend on the order of properties. */
   readonly hash: number;
@@ -15,14 +15,14 @@ export function measureRow(row: Row, omitted: readonly string[]): RowMeasure {
   return { hash: hashFields(row, omitted, size), bytes: size.bytes };
 }
 
-/** Each function below adds to it, and returns a hash. */
+/** A running total. The functions below add to it as they hash. */
 interface Size {
   bytes: number;
 }
 
 const NONE: readonly string[] = [];
 
-/** The starts of the hashes of each kind of value. The prime is that of FNV-1a. */
+/** The hash seed for each kind of value, and the FNV-1a prime. */
 const STRING = 0x811c9dc5 | 0;
 const OTHER = 1;
 const LIST = 2;

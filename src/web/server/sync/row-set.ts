@@ -41,8 +41,8 @@ export class RowSet {
   readonly #charge: Charge;
   readonly #tables: readonly TableRows[];
   readonly #sums = new RowSums();
-  /** For each list, and each row with related rows, the number of places in the result that have it. */
-  #uses: Map<unknown, number> | undefined;
+  /** Reference counts within the result, of lists and of rows that have related rows. */
+  #refCounts: Map<unknown, number> | undefined;
   readonly #root: Part;
   #result: readonly unknown[] = [];
   #uncharged = 0;
@@ -64,10 +64,10 @@ export class RowSet {
   }
 
   get bytes(): number {
-    return this.#tables.reduce((sum, { bytes }) => sum + bytes, ENTRY_BYTES * (this.#uses?.size ?? 0));
+    return this.#tables.reduce((sum, { bytes }) => sum + bytes, ENTRY_BYTES * (this.#refCounts?.size ?? 0));
   }
 
-  /** Takes over a result. If it throws, the earlier versions stay valid, but the set must not be used again. */
+  /** Updates the set to a new result. If this throws, earlier versions stay valid, but the set must be discarded. */
   *replace(result: readonly unknown[]): Steps<RowsVersion> {
     const { limits } = this.#parts;
     if (result.length > limits.rowsPerQuery) throw limitExceeded(limits, 'rowsPerQuery');
@@ -91,16 +91,16 @@ export class RowSet {
     return this.#version;
   }
 
-  /** False if rows have related rows: each read makes new objects of those, so two results share none. */
+  /** True if no related rows are selected. Only then do two reads return the same objects for unchanged rows. */
   get isFlat(): boolean {
     return this.#root.related.length === 0;
   }
 
   /**
-   * For a flat set that has a version: returns one before it, with the rows that its selection had in another state.
-   * Only the rows that differ are identified and measured.
+   * Derives an earlier version from the current one, given the query's result in an earlier state. Only the rows that
+   * differ are measured. The set must be flat, and have a version.
    *
-   * @param charge gets the memory of those
+   * @param charge pays for the rows that differ
    */
   *earlierVersion(result: readonly unknown[], charge: Charge): Steps<RowsVersion> {
     const { tables, checksum, textBytes } = this.#version!;
@@ -125,7 +125,7 @@ export class RowSet {
     return { tables: [earlier], checksum: sums.checksum, textBytes: sums.textBytes };
   }
 
-  /** Leaves out what both lists have, which is all between two changes. */
+  /** Compares two lists by identity, which skips the unchanged values between two changes. */
   *#differences(old: readonly unknown[], now: readonly unknown[]) {
     if (old.length === 0 || now.length === 0) return { added: now, removed: old };
     const { scheduler } = this.#parts;
@@ -136,11 +136,11 @@ export class RowSet {
     return { added, removed };
   }
 
-  /** Counts the places that have gained or lost rows or lists. */
+  /** Adds or removes one reference to each row or list, recursively. */
   *#count(values: Iterable<unknown>, part: Part, step: 1 | -1): Steps<void> {
     for (const value of values) {
       if (this.#parts.scheduler.isDue()) yield;
-      if (value === null || this.#isElsewhere(value, part, step)) continue;
+      if (value === null || this.#countReference(value, part, step)) continue;
       if (Array.isArray(value)) {
         yield* this.#count(value, part, step);
         continue;
@@ -161,18 +161,18 @@ export class RowSet {
     this.#uncharged = 0;
   }
 
-  /** Counts a place that gains or loses a value with content. Returns true if another place has that value. */
-  #isElsewhere(value: unknown, part: Part, step: 1 | -1): boolean {
+  /** Updates the reference count of a list or a parent row. Returns true if the result has another reference to it. */
+  #countReference(value: unknown, part: Part, step: 1 | -1): boolean {
     if (part.related.length === 0 && !Array.isArray(value)) return false;
-    const uses = (this.#uses ??= new Map<unknown, number>());
-    const before = uses.get(value) ?? 0;
-    if (before + step === 0) uses.delete(value);
-    else uses.set(value, before + step);
+    const counts = (this.#refCounts ??= new Map<unknown, number>());
+    const before = counts.get(value) ?? 0;
+    if (before + step === 0) counts.delete(value);
+    else counts.set(value, before + step);
     return before > 0 && before + step > 0;
   }
 }
 
-/** For each table in a selection, the fields under which its rows can have related rows. */
+/** For each table in a selection, the fields that hold a row's related rows. */
 function relatedFields(selection: Selection, found = new Map<string, Set<string>>()): Map<string, Set<string>> {
   const fields = found.get(selection.table) ?? new Set();
   found.set(selection.table, fields);
@@ -183,7 +183,7 @@ function relatedFields(selection: Selection, found = new Map<string, Set<string>
   return found;
 }
 
-/** Refuses a subscription whose whole state leaves no room in a message for the others of its stream. */
+/** Refuses a subscription so large that the stream's other subscriptions may not fit into the same message. */
 export function checkTextBytes(bytes: number, limits: Limits): void {
   if (bytes > limits.memoryPerUser / 2) throw limitExceeded(limits, 'memoryPerUser');
 }

@@ -1,12 +1,12 @@
-// One live query under one set of rules, for all requests that have it. It does nothing by itself: a channel asks for
-// its version in the newest state, and then does the work in the channel's own turns.
+// One live query under one set of access rules, shared by all requests for it. It is passive: a channel asks for its
+// version in the newest state, and does the work in the channel's own time slices.
 //
 // Invariants:
 // - Without a `base`, it follows the timeline: it is up to date in the newest state, and gets changes from the router.
 //   With one, it is up to date in that state, ignores the router, and is among the `lagging`.
-// - It goes through the states that were asked for, in order, and skips all others. Any job that waits for one of them
-//   continues the same work, so nobody waits for another user's turn.
-// - Only jobs and commits change it. No callback does so in the middle of its own work.
+// - It computes only the requested states, in order. Any job that waits for one of them continues the shared work, so
+//   no user waits for another user's turn.
+// - Only jobs and commits change it. Callbacks defer their changes, because they can fire during its own work.
 
 import type { Router } from '../../../query/facade.js';
 import type { Steps } from '../../../core/facade.js';
@@ -30,21 +30,21 @@ export interface SubscriptionFeed {
   readonly newest: State;
   /** True while the changes of the next step are routed. */
   readonly isRouting: boolean;
-  /** Those that have got changes of the next step. */
-  readonly concerned: Set<Subscription>;
-  /** Those that need an older state, or have to be asked again after the next step. */
+  /** The subscriptions that have received changes of the step being routed. */
+  readonly affected: Set<Subscription>;
+  /** The subscriptions that need an older state, or must be updated after the next step. */
   readonly lagging: Set<Subscription>;
 }
 
-/** A request for the version in a state. It is done without a version if the subscription has lost that state. */
-interface Wanted {
+/** A request for the version in a state. It ends without a version if the subscription has dropped that state. */
+interface VersionRequest {
   readonly state: State;
   isDone: boolean;
   version: Version | undefined;
 }
 
 export class Subscription {
-  /** The requests that hold it. */
+  /** The number of requests that hold it. */
   holders = 0;
   readonly #parts: SubscriptionParts;
   readonly #router: Router | undefined;
@@ -52,12 +52,12 @@ export class Subscription {
   #live: LiveQuery | undefined;
   #version: Version | undefined;
   #base: State | undefined;
-  /** True if it has got the changes of the step after its base from the router. */
+  /** True if the router has delivered the changes of the step after `#base`. */
   #isRouted = false;
-  readonly #wanted: Wanted[] = [];
+  readonly #pending: VersionRequest[] = [];
   #work: Steps<void> | undefined;
 
-  /** @param router undefined if it finds its changes itself */
+  /** @param router undefined if the subscription scans each step for its changes instead */
   constructor(
     readonly id: number,
     readonly query: UserQuery,
@@ -71,10 +71,10 @@ export class Subscription {
 
   /** The versions of some subscriptions in the newest state; undefined if one of them has lost that state. */
   static *versionsOf(subscriptions: readonly Subscription[]): Steps<readonly Version[] | undefined> {
-    const all = subscriptions.map((subscription) => subscription.#want());
+    const all = subscriptions.map((subscription) => subscription.#requestVersion());
     for (const [i, subscription] of subscriptions.entries()) {
       while (!all[i]!.isDone && subscription.holders > 0) {
-        const work = (subscription.#work ??= subscription.#advance(subscription.#wanted[0]!));
+        const work = (subscription.#work ??= subscription.#advance(subscription.#pending[0]!));
         if (work.next().done !== true || subscription.#parts.scheduler.isDue()) yield;
       }
       if (all[i]!.version === undefined) return undefined;
@@ -97,7 +97,7 @@ export class Subscription {
 
   /** The oldest state that it needs. */
   get oldest(): State | undefined {
-    return this.#base ?? this.#wanted[0]?.state;
+    return this.#base ?? this.#pending[0]?.state;
   }
 
   /** Its version in the newest state, if that is known. */
@@ -106,7 +106,7 @@ export class Subscription {
     return isCurrent ? this.#version : undefined;
   }
 
-  /** Call before the step whose changes it has got is appended. */
+  /** Call before appending a step that affects this subscription. */
   fallBehind(): void {
     this.#base = this.#parts.feed.newest;
     this.#isRouted = true;
@@ -126,12 +126,12 @@ export class Subscription {
     this.#dropResult();
     this.#base = this.#work = undefined;
     this.#version = version;
-    for (const wanted of this.#wanted.splice(0)) Object.assign(wanted, { isDone: true, version });
+    for (const request of this.#pending.splice(0)) Object.assign(request, { isDone: true, version });
     this.#parts.feed.lagging.delete(this);
-    this.#parts.feed.concerned.delete(this);
+    this.#parts.feed.affected.delete(this);
   }
 
-  /** Removing its routes can take long, and this may be called within a commit. */
+  /** Defers stopping the query: removing its routes can be slow, and this may run during a commit. */
   #dropResult(): void {
     const live = this.#live;
     this.#live = undefined;
@@ -139,24 +139,24 @@ export class Subscription {
     if (live !== undefined) this.#parts.scheduler.defer(() => live.stop()).catch(this.#parts.onError);
   }
 
-  #want(): Wanted {
+  #requestVersion(): VersionRequest {
     const { newest: state, lagging } = this.#parts.feed;
     const version = this.#current;
     if (version !== undefined || this.holders === 0) return { state, isDone: true, version };
-    if (this.#wanted.at(-1)?.state !== state) this.#wanted.push({ state, isDone: false, version: undefined });
+    if (this.#pending.at(-1)?.state !== state) this.#pending.push({ state, isDone: false, version: undefined });
     lagging.add(this);
-    return this.#wanted.at(-1)!;
+    return this.#pending.at(-1)!;
   }
 
-  *#advance(wanted: Wanted): Steps<void> {
-    const { state } = wanted;
+  *#advance(request: VersionRequest): Steps<void> {
+    const { state } = request;
     const { feed } = this.#parts;
     try {
       this.#version = (yield* this.#update(state)) ?? (yield* this.#read(state));
     } catch (error) {
       return isIndexDropped(error) ? this.forget() : this.fail(error);
     }
-    Object.assign(this.#wanted.shift()!, { isDone: true, version: this.#version });
+    Object.assign(this.#pending.shift()!, { isDone: true, version: this.#version });
     const follows = this.#router !== undefined && state === feed.newest && !feed.isRouting;
     this.#base = follows ? undefined : state;
     this.#isRouted = false;
@@ -164,7 +164,7 @@ export class Subscription {
     if (follows) feed.lagging.delete(this);
   }
 
-  /** Undefined if the result has to be read. That can succeed where an update exceeds a limit, or lacks a state. */
+  /** Returns undefined to ask for a full read, which can succeed where an update exceeds a limit or lacks a state. */
   *#update(to: State): Steps<Version | undefined> {
     const from = this.#base;
     try {
@@ -184,7 +184,7 @@ export class Subscription {
   }
 
   #accepts(): boolean {
-    if (this.#base === undefined) this.#parts.feed.concerned.add(this);
+    if (this.#base === undefined) this.#parts.feed.affected.add(this);
     return this.#base === undefined;
   }
 }

@@ -4,8 +4,8 @@ import type { RequestContext } from '../request-context.js';
 import { Subscription, type SubscriptionParts } from './subscription.js';
 
 /**
- * The router that all users share takes this many characters of a user's queries, for each of `connectionsPerUser`.
- * That bounds what one user adds to the routing of each change. Further ones test the changes themselves.
+ * A user's budget in the shared router, in characters of queries, is this times `connectionsPerUser`. That bounds the
+ * routing cost that one user adds to each change. Queries over the budget scan the changes themselves.
  */
 const ROUTED_CHARACTERS = 160;
 
@@ -13,20 +13,20 @@ const ROUTED_CHARACTERS = 160;
 export class Subscriptions {
   readonly #parts: SubscriptionParts;
   readonly #router: Router;
-  readonly #onChange: (subscription: Subscription) => void;
-  /** Those that new requests can share, by the key of their query. */
+  readonly #onFailure: (subscription: Subscription) => void;
+  /** The subscriptions that new requests can share, by query key. */
   readonly #shared = new Map<string, Subscription>();
   readonly #heldBy = new Map<RequestContext, Set<Subscription>>();
-  /** For each that uses the router, the user who has started it; and for each user, the characters of those. */
+  /** The user whose budget each routed subscription counts against. */
   readonly #starters = new Map<Subscription, string>();
   readonly #routedCharacters = new Map<string, number>();
   #started = 0;
 
-  /** @param onChange is called when a subscription has failed outside of its own work */
-  constructor(parts: SubscriptionParts, router: Router, onChange: (subscription: Subscription) => void) {
+  /** @param onFailure is called when a subscription has failed outside of its own work */
+  constructor(parts: SubscriptionParts, router: Router, onFailure: (subscription: Subscription) => void) {
     this.#parts = parts;
     this.#router = router;
-    this.#onChange = onChange;
+    this.#onFailure = onFailure;
   }
 
   get all(): Iterable<Subscription> {
@@ -71,11 +71,11 @@ export class Subscriptions {
   #start(query: UserQuery, user: string): Subscription {
     const { memory, limits } = this.#parts;
     const charge = memory.charge((error, holders) => {
-      // A client asks again for a stream that has ended, but not for a subscription that has failed.
+      // Clients retry an ended stream, but not a failed subscription. So a temporary error ends the streams.
       if (error.problem.retryAfter !== undefined) for (const holder of holders) holder.abort(error);
       this.#later(() => {
         subscription.fail(error);
-        this.#onChange(subscription);
+        this.#onFailure(subscription);
       });
     });
     const characters = (this.#routedCharacters.get(user) ?? 0) + query.length;
@@ -94,7 +94,7 @@ export class Subscriptions {
     else this.#routedCharacters.set(user, sum);
   }
 
-  /** A request can end within the work of a subscription, if that takes memory which the request has to give up. */
+  /** Avoids re-entering a subscription: its own work can end a request, by taking that request's memory. */
   #later(act: () => void): void {
     this.#parts.scheduler.defer(act).catch(this.#parts.onError);
   }

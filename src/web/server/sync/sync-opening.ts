@@ -25,7 +25,7 @@ const CHANGED: Reply = {
   body: NDJSON.write({ type: 'changed' }),
 };
 
-/** Takes one sync request to its answer: it changes the subscriptions of an open stream, or opens a new one. */
+/** Handles one sync request: changes the subscriptions of an open stream, or opens a new one. */
 export class SyncOpening {
   readonly #parts: ResumeParts;
   readonly #hub: Hub;
@@ -47,21 +47,21 @@ export class SyncOpening {
     const context = this.#context;
     const { replaces, resume } = this.#request;
     const interest = await context.run(this.#subscribe());
-    if (replaces && (await this.#toItsEnd(this.#change(interest)))) return CHANGED;
-    // Also for a token that this process cannot check: a client takes no state that is older than its own.
+    if (replaces && (await this.#runToCompletion(this.#change(interest)))) return CHANGED;
+    // Catch up even if the token cannot be verified here: a client refuses a state older than its own.
     if (resume) await catchUp(this.#parts.store, context, positionOf(claimsOf(resume.token)));
     const connection = new Connection(context);
-    await this.#toItsEnd(this.#open(connection, interest));
+    await this.#runToCompletion(this.#open(connection, interest));
     context.check();
     return streamReply(NDJSON, connection);
   }
 
-  /** A job that works on a channel is not aborted with the request. It ends when the channel has no connection. */
-  #toItsEnd<A>(steps: Steps<A>): Promise<A> {
+  /** Runs a job on a channel. It is not aborted with the request, but stops when the channel has no connections. */
+  #runToCompletion<A>(steps: Steps<A>): Promise<A> {
     return this.#parts.scheduler.run(this.#context.userId, steps);
   }
 
-  /** Reads the new results while the stream that they are for, if any, goes on with its old ones. */
+  /** Reads the new results. Meanwhile, a stream that is being changed keeps its old subscriptions. */
   *#subscribe(): Steps<Interest> {
     const { subscriptions, clients = [], definitions } = this.#request;
     this.#client = ClientTables.read(definitions, this.#parts);
@@ -79,7 +79,7 @@ export class SyncOpening {
     return { slots, clients, versions: this.#client?.versions };
   }
 
-  /** Also reserves room for its part of the first message, so that it fails alone if there is none. */
+  /** Reads a subscription, and reserves its part of the first message. If that is too large, only this slot fails. */
   *#read(subscription: Subscription, earlier: readonly Slot[]): Steps<Slot> {
     const [version = {}] = (yield* Subscription.versionsOf([subscription])) ?? [];
     try {

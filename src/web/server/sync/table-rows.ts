@@ -2,7 +2,7 @@ import { ENTRY_BYTES, idBytes } from '../../../query/facade.js';
 import type { Row } from '../access/policy.js';
 import type { TableEncoder } from './row-encoder.js';
 
-/** The rows that a set had of a table at some time. It shares them with the set, and remembers later changes. */
+/** A snapshot of one table of a `RowSet`. It shares the set's map, and keeps the old values of later changes. */
 export class TableVersion {
   next: TableVersion | undefined;
   /** The rows of this version that the next one replaces; undefined for those that it adds. */
@@ -19,7 +19,7 @@ export class TableVersion {
     return this.rows.get(id);
   }
 
-  /** The ids of its rows, and possibly others, some of them twice. The set may change meanwhile. */
+  /** A superset of the ids of its rows, possibly with duplicates. The set may change during the iteration. */
   *ids(): Iterable<unknown> {
     yield* this.rows.keys();
     yield* this.idsChangedUntil(undefined);
@@ -39,7 +39,7 @@ export class TableVersion {
   }
 }
 
-/** The sums over some rows. A row is measured again when it goes, since its measure would double its memory. */
+/** Running totals over rows. A removed row is measured again, since storing measures would double the memory. */
 export class RowSums {
   /** @param checksum the sum of the hashes of the rows */
   constructor(
@@ -60,11 +60,11 @@ export class TableRows {
   /** An estimate of its memory. The rows themselves are the store's. */
   bytes = 0;
   readonly #rows = new Map<unknown, Row>();
-  /** For the rows that are in several places of the result, the number of further places. */
+  /** The number of additional references to each row that occurs more than once in the result. */
   #repeats: Map<unknown, number> | undefined;
   #version: TableVersion | undefined;
 
-  /** @param sums those of the whole set */
+  /** @param sums the totals of the whole set */
   constructor(
     readonly encoder: TableEncoder,
     readonly sums: RowSums,
@@ -74,7 +74,7 @@ export class TableRows {
     return this.#rows.size;
   }
 
-  /** Counts a place that has got the row. It replaces another row with its key. */
+  /** Adds a reference to a row, and replaces any other row with the same key. */
   retain(row: Row): void {
     const id = this.encoder.idOf(row);
     const held = this.#rows.get(id);
@@ -90,7 +90,7 @@ export class TableRows {
     this.#replace(id, this.#rows.get(id), undefined);
   }
 
-  /** The version with its present rows. It is the last one again if none has changed. */
+  /** The current version. It is the same object until a row changes. */
   version(): TableVersion {
     const last = this.#version;
     if (last !== undefined && last.replaced === undefined) return last;

@@ -1,9 +1,9 @@
-// The states of the store that subscriptions are brought to. A commit only adds its batch to a list. A job of the hub
-// later makes one step of all batches in the list, which leads to the next state.
+// The sequence of store states that subscriptions move through. A commit only buffers its batch. A job of the feed
+// later combines all buffered batches into one step, which leads to the next state.
 //
 // Invariants:
 // - A state is readable from its creation until `keepFrom` gets a later one.
-// - A step has one change for each row that it has written: from the row in its first state to that in its last.
+// - A step has one net change for each row that its batches wrote.
 
 import type { HistoryStamp } from '../../../core/facade.js';
 import {
@@ -22,15 +22,15 @@ import type { StatePin } from '../resources/store-states.js';
 /** The memory of a change without its rows, in bytes. */
 const CHANGE_BYTES = 200;
 
-/** What a message says about its state. */
-export interface Moment extends Position {
+/** The position of a state in the log, with the last erasure before it. */
+export interface StampedPosition extends Position {
   readonly lastErasure: number;
-  /** Is not sent: tells whether the message may still be. */
+  /** Not sent to clients. Detects a later erasure, after which the state must not be sent. */
   readonly stamp: HistoryStamp;
 }
 
 export interface State {
-  readonly moment: Moment;
+  readonly position: StampedPosition;
   readonly view: View<Tables>;
   /** The number of changes in all steps up to here. */
   readonly changeCount: number;
@@ -56,12 +56,12 @@ export class Timeline {
   constructor(parts: ServerParts) {
     this.#parts = parts;
     this.newest = this.#oldest = this.#head();
-    this.#pin = parts.reader.states.pin(this.newest.moment.offset);
+    this.#pin = parts.reader.states.pin(this.newest.position.offset);
   }
 
   /** False while the store has a batch or an erasure that `newest` lacks. */
   get isCurrent(): boolean {
-    const { offset, stamp } = this.newest.moment;
+    const { offset, stamp } = this.newest.position;
     return offset === this.#parts.reader.states.head && !stamp.wasErased;
   }
 
@@ -101,7 +101,7 @@ export class Timeline {
     if (state === this.#oldest) return;
     const old = this.#pin;
     this.#oldest = state;
-    this.#pin = this.#parts.reader.states.pin(state.moment.offset);
+    this.#pin = this.#parts.reader.states.pin(state.position.offset);
     old.release();
   }
 
@@ -112,8 +112,8 @@ export class Timeline {
   #head(): State {
     const { store, reader } = this.#parts;
     const offset = reader.states.head;
-    const moment = { lineage: store.lineage, offset, lastErasure: store.lastErasure, stamp: reader.stamp() };
-    return { moment, view: reader.states.viewAt(offset)!, changeCount: this.#changeCount };
+    const position = { lineage: store.lineage, offset, lastErasure: store.lastErasure, stamp: reader.stamp() };
+    return { position, view: reader.states.viewAt(offset)!, changeCount: this.#changeCount };
   }
 }
 

@@ -5,21 +5,21 @@ import type { SyncResume } from '../../protocol/sync.js';
 import { signerOfSecret } from '../secret.js';
 
 /** What a token says about the client that has it. */
-export interface Held extends Position {
-  /** Of its rows. It shows if a state is no longer what it was, as after a migration or a rebuilt projection. */
+export interface Claims extends Position {
+  /** The checksum of the client's rows. It detects a past state that reads differently now, as after a migration. */
   readonly checksum: number;
-  /** The subscriptions of which it has no rows, because they have failed. */
+  /** The indexes of the failed subscriptions, for which the client has no rows. */
   readonly failed: readonly number[];
 }
 
-/** What a token says, whoever has signed it. */
-export function claimsOf(token: string): Held {
+/** Parses a token without verifying its signature. */
+export function claimsOf(token: string): Claims {
   const [, offset, checksum, failed = '', lineage = ''] = /^(\d+)\.(-?\d+)\.([\d-]*)\.(.*)\./s.exec(token) ?? [];
   const indexes = failed === '' ? [] : failed.split('-').map(Number);
   return { lineage, offset: Number(offset), checksum: Number(checksum), failed: indexes };
 }
 
-/** Signs and checks tokens. One that a client could make up would show it the keys of any past state. */
+/** Signs and verifies tokens. With a forged one, a client could learn the keys of any past state. */
 export class Tokens {
   readonly #sign: (text: string) => string;
 
@@ -37,7 +37,7 @@ export class Tokens {
     return new Tokens((text) => this.#sign(`store ${name}\n${text}`));
   }
 
-  /** Stands for subscriptions and their rules. @param keys empty for a query that is invalid */
+  /** Identifies a list of subscriptions and their rules. @param keys has an empty string for each invalid query */
   digestOf(keys: readonly string[]): string {
     return this.#sign(`subscriptions\n${keys.join('\n')}\n${keys.length}`);
   }
@@ -46,15 +46,15 @@ export class Tokens {
     return this.#sign(`owner ${digest} ${JSON.stringify(String(user.id))}`);
   }
 
-  tokenOf(digest: string, { offset, checksum, failed, lineage }: Held): string {
+  tokenOf(digest: string, { offset, checksum, failed, lineage }: Claims): string {
     const claims = `${offset}.${checksum}.${failed.join('-')}.${lineage}`;
     return `${claims}.${this.#sign(`token ${digest} ${claims}`)}`;
   }
 
   /** Undefined unless the token was made for this user and digest. */
-  read({ owner, token }: SyncResume, user: User, digest: string): Held | undefined {
-    const held = claimsOf(token);
+  read({ owner, token }: SyncResume, user: User, digest: string): Claims | undefined {
+    const claims = claimsOf(token);
     const isOwn = isSameSignature(owner, this.ownerOf(user, digest));
-    return isOwn && isSameSignature(token, this.tokenOf(digest, held)) ? held : undefined;
+    return isOwn && isSameSignature(token, this.tokenOf(digest, claims)) ? claims : undefined;
   }
 }

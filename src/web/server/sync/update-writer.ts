@@ -8,7 +8,7 @@ import type { Scheduler } from '../resources/scheduler.js';
 import { textBytesOf, type Version } from './live-query.js';
 import { checksumOf, rowChanges, writeRowChanges } from './row-changes.js';
 import type { RowsVersion } from './row-set.js';
-import type { Moment } from './timeline.js';
+import type { StampedPosition } from './timeline.js';
 import type { Tokens } from './tokens.js';
 
 /** Room for the position, the token and `start` of a first message. */
@@ -16,7 +16,7 @@ const HEAD_BYTES = 4096;
 
 /** What the clients of a channel have: a version for each of their subscriptions. */
 export interface ClientState {
-  readonly moment: Moment;
+  readonly position: StampedPosition;
   readonly versions: readonly Version[];
 }
 
@@ -25,7 +25,7 @@ export class UpdateWriter {
   readonly #scheduler: Scheduler;
   readonly #tokens: Tokens;
 
-  /** @param digest stands for the subscriptions in tokens */
+  /** @param digest identifies the subscriptions in tokens */
   constructor(
     readonly digest: string,
     scheduler: Scheduler,
@@ -35,7 +35,7 @@ export class UpdateWriter {
     this.#tokens = tokens;
   }
 
-  /** @param held what the client has of any subscriptions; undefined if that is not known */
+  /** @param held the versions that the client has, possibly of other subscriptions; undefined if unknown */
   *writeFirst(output: Output, held: readonly Version[] | undefined, to: ClientState, start: SyncStart): Steps<void> {
     const changes = yield* rowChanges(this.#scheduler, rowsOf(held ?? []), rowsOf(to.versions));
     output.write(errorsOf(to.versions, []));
@@ -44,7 +44,7 @@ export class UpdateWriter {
     writeResults(output, to.versions, held ?? []);
   }
 
-  /** Writes a message also if clients see no difference, but returns false then. */
+  /** Always writes a message. Returns false if it contains no changes. */
   *writeDelta(output: Output, { versions: held }: ClientState, to: ClientState): Steps<boolean> {
     const changes = yield* rowChanges(this.#scheduler, rowsOf(held), rowsOf(to.versions));
     const errors = errorsOf(to.versions, held);
@@ -55,8 +55,9 @@ export class UpdateWriter {
   }
 
   /** The start of a message, with a position and its token. */
-  head(type: 'state' | 'delta' | 'heartbeat', { moment, versions }: ClientState): string {
-    const { lineage, offset, lastErasure } = moment;
+  head(type: 'state' | 'delta' | 'heartbeat', state: ClientState): string {
+    const { versions } = state;
+    const { lineage, offset, lastErasure } = state.position;
     const position = { lineage, offset };
     const failed = versions.flatMap(({ problem }, i) => (problem === undefined ? [] : i));
     const token = this.#tokens.tokenOf(this.digest, { ...position, checksum: checksumOf(rowsOf(versions)), failed });

@@ -19,7 +19,10 @@ it('reports an open table that refers to one with hidden rows', async () => {
 it.each([
   ['both are open', { tickets: open, notes: open }],
   ['the other one is not served', { notes: open }],
-  ['a function states it, also for the tables below', { ...deskAccess, tickets: { read: () => true }, notes: open }],
+  [
+    'a rule function explicitly opens it, even if its child tables are open',
+    { ...deskAccess, tickets: { read: () => true }, notes: open },
+  ],
 ])('reports nothing if %s', async (_, access) => {
   expect(await warningsOf(access)).toEqual([]);
 });
