@@ -3,7 +3,6 @@ import { cpSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:f
 import { join } from 'node:path';
 
 import { root } from '../support/repository/repository.js';
-import { PREVIOUS_RELEASE } from './differences.js';
 import { type Release, readRelease } from './release.js';
 
 /** The name under which the new package is installed. The checkout resolves `memoir` to its own `src`. */
@@ -12,12 +11,12 @@ const PACKAGE = 'new-memoir';
 /** These prepare or inspect the internals of the release, for all tests. */
 const INTERNAL_SETUP = ['check-stores', 'check-waits', 'check-warnings'].map((name) => `test/support/setup/${name}.ts`);
 
-/** Checks out the previous release with its own dependencies, and replaces its implementation by a tarball. */
-export function checkOut(folder: string, tarball: string): Release {
+/** Checks out a release with its own dependencies, and replaces its implementation by a tarball. */
+export function checkOut(commit: string, folder: string, tarball: string): Release {
   const run = (command: string, ...args: string[]) => execFileSync(command, args, { cwd: folder, stdio: 'inherit' });
   // With the history, which `npm start` reads.
   run('git', 'clone', '--quiet', '--no-checkout', root, '.');
-  run('git', 'checkout', '--quiet', PREVIOUS_RELEASE);
+  run('git', 'checkout', '--quiet', commit);
   const options = ['--no-save', '--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund'];
   run('npm', 'install', ...options, `${PACKAGE}@file:${tarball}`);
   const release = readRelease(folder);

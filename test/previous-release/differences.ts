@@ -1,14 +1,22 @@
-/** The commit of the previous release, 0.5. When you move it to a newer release, empty the list below. */
-export const PREVIOUS_RELEASE = '7e9f0c6d';
-
 export interface Difference {
   /** The name of a test or an example, as `npm run test:previous` prints it after `BROKEN`. */
   readonly name: string;
   readonly reason: string;
 }
 
-/** What fails on purpose with the current package. If users must act, docs/reference/upgrading.md says how. */
-export const DIFFERENCES: readonly Difference[] = [
+export interface PreviousRelease {
+  readonly commit: string;
+  /** The projects of its vitest.config.ts that have tests of the public API. */
+  readonly projects: readonly string[];
+  /** What fails on purpose with the current package. If users must act, docs/reference/upgrading.md says how. */
+  readonly differences: readonly Difference[];
+}
+
+const PROJECTS = ['types', 'quick', 'slow', 'browser', 'quota', 'integration', 'nextjs', 'cluster'];
+
+const SINCE_0_6: readonly Difference[] = [];
+
+const SINCE_0_5: readonly Difference[] = [
   ...[false, true].map((restarts) => ({
     name:
       'test/integration/fsm/raft/log.test.ts > compact > keeps a follower going whose answers were lost, ' +
@@ -26,3 +34,9 @@ export const DIFFERENCES: readonly Difference[] = [
     reason: "It expects a new node to lack the cluster's history, which the node copies from the leader (ADR 078).",
   },
 ];
+
+/** By version. The first is the default. */
+export const RELEASES: ReadonlyMap<string, PreviousRelease> = new Map([
+  ['0.6', { commit: '6a2800aa', projects: [...PROJECTS, 'webdriver'], differences: SINCE_0_6 }],
+  ['0.5', { commit: '7e9f0c6d', projects: PROJECTS, differences: SINCE_0_5 }],
+]);

@@ -1,17 +1,15 @@
 // Runs the examples of the previous release, and its tests that use only public names, unedited against a new package.
 // The arguments are its tarball, and optionally the parts to run. Exactly the failures in differences.ts must occur.
+// MEMOIR_PREVIOUS chooses an older release by its version.
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 
 import { checkOut } from './checkout.js';
-import { DIFFERENCES } from './differences.js';
+import { RELEASES } from './differences.js';
 import { isPublicTest } from './release.js';
 import type { Outcome } from './reporter.js';
-
-/** The examples, and projects of the release's vitest.config.ts. */
-const PARTS = 'examples types quick slow browser quota integration nextjs cluster'.split(' ');
 
 /** The release's tests run the other examples, except inspector.ts, which never ends and is only compiled. */
 const EXAMPLES = [
@@ -24,12 +22,21 @@ const EXAMPLES = [
   'npm run example:cluster postgres',
 ];
 
-/** These import `memoir/avro`, whose bundle is for Node only, also in 0.5. The part `quick` runs them. */
+/** These import `memoir/avro`, whose bundle is for Node only in every release. The part `quick` runs them. */
 const NODE_ONLY = ['value-coder', 'values/absent-fields', 'values/overlapping-unions'];
 
+const versions = [...RELEASES.keys()];
+const previous = RELEASES.get(process.env['MEMOIR_PREVIOUS'] ?? versions[0]!);
+if (previous === undefined) {
+  console.error(`MEMOIR_PREVIOUS must be one of: ${versions.join(' ')}`);
+  process.exit(2);
+}
+const { commit, projects, differences } = previous;
+const allParts = ['examples', ...projects];
+
 const [tarball, ...chosen] = process.argv.slice(2);
-if (tarball === undefined || !existsSync(tarball) || chosen.some((part) => !PARTS.includes(part))) {
-  console.error(`usage: npm run test:previous -- TARBALL [PART...], where the parts are: ${PARTS.join(' ')}`);
+if (tarball === undefined || !existsSync(tarball) || chosen.some((part) => !allParts.includes(part))) {
+  console.error(`usage: npm run test:previous -- TARBALL [PART...], where the parts are: ${allParts.join(' ')}`);
   process.exit(2);
 }
 const folder = realpathSync(mkdtempSync(join(tmpdir(), 'memoir-previous-')));
@@ -56,7 +63,7 @@ function runProject(project: string): Outcome[] {
 
 function report(outcomes: readonly Outcome[]): void {
   const failed = outcomes.filter(({ hasPassed }) => !hasPassed).map(({ name }) => name);
-  const intended = DIFFERENCES.map(({ name }) => name);
+  const intended = differences.map(({ name }) => name);
   const broken = failed.filter((name) => !intended.includes(name));
   const stale = chosen.length > 0 ? [] : intended.filter((name) => !failed.includes(name));
   for (const name of broken) console.log(`BROKEN ${name}`);
@@ -67,10 +74,10 @@ function report(outcomes: readonly Outcome[]): void {
 }
 
 try {
-  const release = checkOut(folder, env.MEMOIR_TARBALL);
+  const release = checkOut(commit, folder, env.MEMOIR_TARBALL);
   for (const path of release.files.keys())
     if (/\.test(-d)?\.ts$/.test(path) && !isPublicTest(path, release)) rmSync(join(folder, path));
-  const parts = PARTS.filter((part) => chosen.length === 0 || chosen.includes(part));
+  const parts = allParts.filter((part) => chosen.length === 0 || chosen.includes(part));
   report(parts.flatMap((part) => (part === 'examples' ? runExamples() : runProject(part))));
 } finally {
   rmSync(folder, { recursive: true, force: true });
