@@ -140,6 +140,14 @@ const inChromium = (): NonNullable<Options['browser']> => ({
 export default defineConfig({
   test: {
     maxWorkers: 2,
+    // For `npm run coverage`. Only the `compiled` projects count, and source maps lead back to `src`.
+    coverage: {
+      provider: 'custom',
+      customProviderModule: 'test/support/setup/coverage-provider.ts',
+      include: ['.compiled/**/*.js'],
+      reporter: ['text-summary', 'json', ['html-spa', { skipEmpty: true }]],
+      reportOnFailure: true,
+    },
     projects: [
       // The three projects after this one in the same processes: each new process takes seconds to load the sources.
       compiled('quick', {

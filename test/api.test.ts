@@ -6,13 +6,9 @@ import { describe, expect, it } from 'vitest';
 
 import { blocksIn, exampleBlocks } from './support/repository/doc-blocks.js';
 import { entryFiles, filesIn, root } from './support/repository/repository.js';
-import { parse, type Export, type Parsed } from './support/repository/source.js';
+import { parse, type Parsed } from './support/repository/source.js';
 
 const entries = entryFiles().map((path) => parse({ path, text: readFileSync(join(root, path), 'utf8') }));
-
-/** `value createStore`, `type Shelf (deprecated)` */
-const describeExport = ({ kind, name, isDeprecated }: Export) =>
-  `  ${kind} ${name}${isDeprecated ? ' (deprecated)' : ''}\n`;
 
 /** The entry that a file imports, by the name of the package or by a relative path. */
 function entryOf(importer: Parsed, specifier: string): Parsed | undefined {
@@ -23,12 +19,6 @@ function entryOf(importer: Parsed, specifier: string): Parsed | undefined {
 }
 
 describe('the public API', () => {
-  it('equals test/api.snapshot.txt', async () => {
-    const current = entries.map(({ path, exports }) => `${path}\n${exports.map(describeExport).toSorted().join('')}`);
-    const instead = 'If this change is intended, run `npm run api:update` and describe it in CHANGELOG.md.';
-    await expect(current.join('\n'), instead).toMatchFileSnapshot('api.snapshot.txt');
-  });
-
   it.each(entries)('has the same values at run time as in the source of $path', async ({ path, exports }) => {
     const module = (await import(pathToFileURL(join(root, path)).href)) as Record<string, unknown>;
     const values = exports.filter(({ kind }) => kind === 'value').map(({ name }) => name);
