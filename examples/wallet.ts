@@ -3,7 +3,7 @@
 // Run its tests with `npm test -- examples/wallet`.
 import { either as E } from 'fp-ts';
 import * as t from 'io-ts';
-import { createStore, readSnapshot, table } from 'memoir';
+import { createStore, readAt, readSnapshot, table } from 'memoir';
 import { avro } from 'memoir/avro';
 import { ofType, pipeline, scanBy } from 'memoir/folds';
 import { eventsOf, tryTransact } from 'memoir/fp';
@@ -16,11 +16,31 @@ const WalletEvent = t.union([
 ]);
 const events = eventsOf(WalletEvent);
 
-// Transactions decide by the balances, so these are a table of the store. A pipeline can lag behind.
+const Revenue = t.strict({ shop: t.string, cents: t.number });
+
+/** The revenue of each shop. It is updated in the transaction of each payment. */
+export const revenue = pipeline({
+  name: 'revenue',
+  events,
+  tables: { shops: table(Revenue, { primaryKey: 'shop', indexes: { byCents: ['cents'] } }) },
+  pipe: ({ events: all, saved }) =>
+    all.pipe(
+      ofType('Paid'),
+      map(({ data }) => data),
+      scanBy(
+        saved.shops,
+        ({ shop }) => shop,
+        (row, { shop, cents }) => ({ shop, cents: (row?.cents ?? 0) + cents }),
+      ),
+    ),
+});
+
+// Transactions decide by the balances, so they write these themselves. Projections run after the decision.
 const balances = table(t.strict({ user: t.string, cents: t.number }), { primaryKey: 'user' });
 
-export const createWallet = (clock: () => number = Date.now) =>
-  createStore({ tables: { balances }, events, codec: avro, keep: 'all', clock });
+const options = { tables: { balances }, events, projections: [revenue], codec: avro, keep: 'all' } as const;
+
+export const createWallet = (clock: () => number = Date.now) => createStore({ ...options, clock });
 
 type Wallet = ReturnType<typeof createWallet>;
 
@@ -38,46 +58,19 @@ export function submit(wallet: Wallet, input: unknown) {
   });
 }
 
-const Revenue = t.strict({ shop: t.string, cents: t.number });
-
-/** The revenue of each shop. All its state is in the table, so it can resume from a snapshot. */
-export const revenue = pipeline({
-  name: 'revenue',
-  events,
-  tables: { shops: table(Revenue, { primaryKey: 'shop', indexes: { byCents: ['cents'] } }) },
-  pipe: ({ events: all, saved }) =>
-    all.pipe(
-      ofType('Paid'),
-      map(({ data }) => data),
-      scanBy(
-        saved.shops,
-        ({ shop }) => shop,
-        (row, { shop, cents }) => ({ shop, cents: (row?.cents ?? 0) + cents }),
-      ),
-    ),
-});
-
-/** Builds the report from the whole log, and keeps it up to date. */
-export const startReport = (wallet: Wallet) => wallet.project(revenue);
-
-type Report = Awaited<ReturnType<typeof startReport>>;
-
 const TOP_THREE = { reverse: true, limit: 3 };
 
 /** An Observable of the three shops with the most revenue. */
-export const topShops = (report: Report) => report.live((db) => [...db.shops.scan('byCents', TOP_THREE)]);
+export const topShops = (wallet: Wallet) => wallet.live((db) => [...db.shops.scan('byCents', TOP_THREE)]);
 
-/** Encodes the report's rows and its offset in the log as Avro. */
-export const saveReport = (report: Report): Promise<Uint8Array> => report.snapshot().toBytes();
+/** The same at a date in the past. */
+export const topShopsAt = (wallet: Wallet, date: Date) =>
+  readAt(wallet, date, (db) => [...db.shops.scan('byCents', TOP_THREE)]);
 
-/** Loads a saved report, and processes only the events after its offset. */
-export async function resumeReport(wallet: Wallet, bytes: Uint8Array): Promise<Report> {
-  return wallet.project(revenue, { snapshot: await readSnapshot(bytes, { codec: avro }) });
-}
+/** Encodes the balances, the revenue and their offset in the log as Avro. */
+export const saveWallet = (wallet: Wallet): Promise<Uint8Array> => wallet.snapshot().toBytes();
 
-/** Replays the log, and reads the result at a date. A resumed report has no states from before its snapshot. */
-export async function topShopsAt(wallet: Wallet, date: Date) {
-  using report = await startReport(wallet);
-  using past = report.asOf(date);
-  return [...past.shops.scan('byCents', TOP_THREE)];
+/** Continues from a snapshot, without processing any event again. */
+export async function loadWallet(bytes: Uint8Array): Promise<Wallet> {
+  return createStore({ ...options, snapshot: await readSnapshot(bytes, { codec: avro }) });
 }

@@ -5,10 +5,9 @@ import { describe, expect, it } from 'vitest';
 
 import {
   createWallet,
-  resumeReport,
+  loadWallet,
   revenue,
-  saveReport,
-  startReport,
+  saveWallet,
   submit,
   topShops,
   topShopsAt,
@@ -36,22 +35,19 @@ describe('the wallet', () => {
     expect(wallet.head).toBe(4);
   });
 
-  it('keeps a live ranking of the shops', async () => {
+  it('keeps a live ranking of the shops', () => {
     const { wallet, pay } = setUp();
-    const report = await startReport(wallet);
     const leaders: unknown[] = [];
-    topShops(report).subscribe(([first]) => leaders.push(first?.shop));
+    topShops(wallet).subscribe(([first]) => leaders.push(first?.shop));
     pay('2025-03-05', 'bakery', 150);
-    await report.waitFor(wallet.head);
     expect(leaders).toEqual(['cinema', 'bakery']);
   });
 
-  it('resumes its report from an Avro snapshot', async () => {
-    const { wallet, pay } = setUp();
-    const bytes = await saveReport(await startReport(wallet));
+  it('resumes from an Avro snapshot', async () => {
+    const bytes = await saveWallet(setUp().wallet);
     expect(new TextDecoder().decode(bytes)).toContain('avro.schema');
-    pay('2025-03-05', 'bakery', 150);
-    const resumed = await resumeReport(wallet, bytes);
+    const resumed = await loadWallet(bytes);
+    submit(resumed, { type: 'Paid', user: 'ada', shop: 'bakery', cents: 150 });
     expect(resumed.floor).toBe(4);
     expect(await firstValueFrom(topShops(resumed))).toEqual([
       { shop: 'bakery', cents: 350 },
