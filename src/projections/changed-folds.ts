@@ -14,7 +14,7 @@ export interface WrittenBatch {
   readonly mapping: SchemaMapping;
 }
 
-/** For each projection, in ms. It matters only for folds that scan large tables. */
+/** The time limit for checking one projection, in ms. Only folds that scan large tables reach it. */
 const TRIAL_MS_MAX = 100;
 
 /**

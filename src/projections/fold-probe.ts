@@ -1,5 +1,5 @@
-// The log keeps values, but not the order of their keys, nor which objects were the same one. A fold that depends on
-// either gives other rows for a batch from the log than it gave when the batch was written, without having changed.
+// The log preserves values, but not property order or object identity. A fold that depends on either can give different
+// rows on replay although its code is unchanged. The probe varies both, to recognize such folds.
 
 import { equalPlain } from '../codecs/values/equality.js';
 import { isPlainObject } from '../codecs/values/plain-data.js';
@@ -31,23 +31,23 @@ function sharingValues<A>(copy: A, original: A): A {
   return copy;
 }
 
-const UNLISTED: ProxyHandler<object> = {
+const FORBID_LISTING: ProxyHandler<object> = {
   ownKeys() {
     throw new TypeError('these are not the fields that were written');
   },
 };
 
-function reversed<A>(value: A, isUnlisted = false): A {
+function reversed<A>(value: A, forbidsListing = false): A {
   if (typeof value !== 'object' || value === null) return value;
   if (value instanceof Date || value instanceof Uint8Array) return structuredClone(value);
-  if (Array.isArray(value)) return value.map((item: unknown) => reversed(item, isUnlisted)) as A;
+  if (Array.isArray(value)) return value.map((item: unknown) => reversed(item, forbidsListing)) as A;
   if (!isPlainObject(value) || Symbol.iterator in value) return withReversedResults(value);
-  const entries = Object.entries(value).map(([name, item]) => [name, reversed(item, isUnlisted)] as const);
+  const entries = Object.entries(value).map(([name, item]) => [name, reversed(item, forbidsListing)] as const);
   const copy = Object.fromEntries(entries.toReversed());
-  return (isUnlisted ? new Proxy(copy, UNLISTED) : copy) as A;
+  return (forbidsListing ? new Proxy(copy, FORBID_LISTING) : copy) as A;
 }
 
-/** For `tx`, its tables and their iterators. They also pass rows to callbacks, such as that of `update`. */
+/** Wraps `tx`, a table or an iterator, and reverses the keys of the rows that it returns or passes to callbacks. */
 function withReversedResults<A extends object>(source: A): A {
   const argument = (given: unknown): unknown =>
     typeof given === 'function'

@@ -18,14 +18,14 @@ export interface Mismatch {
 }
 
 interface FoldedRow {
-  /** Says which row it is. */
+  /** Identifies the row by its table and key. */
   readonly change: AnyChange;
   readonly row: Row | undefined;
 }
 
 /**
- * Folds stored batches again, from the newest to the oldest. It takes the store's own tables back in a transaction that
- * is always rolled back, since copying them would take as long as they are large.
+ * Folds stored batches again, from the newest to the oldest. It rewinds the store's own tables in a transaction that is
+ * always rolled back, because copying large tables would be too slow.
  */
 export class FoldTrial {
   readonly #parts: ProjectionParts;
@@ -60,13 +60,13 @@ export class FoldTrial {
     this.#revert(offset, [...changesOf(sources, changes), ...changesOf(tables, changes)]);
   }
 
-  /** Folds a batch again. The tables must be in the state after it, and stay so. */
+  /** Folds a batch again, and compares the rows. The tables must be in the state after it, and are left unchanged. */
   compare(batch: AnyBatch, hasOtherFields: boolean): Mismatch | undefined {
     const folded = this.#fold(batch, foldOne, this.#projection);
     const differing = folded.find(({ change, row }) => !isClose(row, this.#rowOf(change)));
     if (differing === undefined) return undefined;
-    // A fold differs without a change if it is impure, or depends on what the log does not keep. The guard replaces
-    // globals, so it runs only when it is needed.
+    // An unchanged fold can differ too, if it is impure or depends on property order or identity. Rule that out only
+    // after a mismatch, because the guard replaces globals.
     const probe = runnable(probing(this.#projection.definition, hasOtherFields), this.#parts.settings, () => {});
     const again = this.#fold(batch, foldGuarded, probe);
     if (

@@ -49,7 +49,7 @@ async function* foldAll(
   }
 }
 
-/** The batch that a projection makes of one of its source. If it cannot fold it, it has skipped it before as well. */
+/** Folds one source batch into a batch of the projection. A failing one is skipped, as it was the first time. */
 function folded(state: StandaloneProjection, batch: AnyBatch): AnyBatch {
   const { offset, at, id, hasGeneratedId, meta } = batch;
   let changes: readonly AnyChange[] = [];

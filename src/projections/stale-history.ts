@@ -6,8 +6,8 @@ import type { Pacer } from '../platform/scheduling/pacer.js';
 import type { AnyRowChange } from '../engine/history/row-history.js';
 
 /**
- * Checks the history of a projection's row against the states that views refuse. If a rebuild had to correct the row,
- * its earlier changes are missing or wrong. Otherwise they may be right, so they stay, with a warning.
+ * Removes the changes from a row's history that date from when its projection was stale, if a rebuild had to correct
+ * the row. Otherwise they may be right, so they stay, with a warning.
  *
  * @returns the changes without the wrong ones
  * @throws `ProjectionStale` instead of leaving out a part of an explicit range
@@ -39,7 +39,7 @@ export function* withoutStaleChanges(
   return corrected === undefined ? changes : changes.filter(({ offset }) => states.known(offset) === undefined);
 }
 
-/** A diff is right for the other tables, so a projection that is stale at one of its ends does not make it fail. */
+/** Only warns if a projection is stale at either end of a diff, because the diff is right for the other tables. */
 export function* warnOfStaleDiff(parts: ProjectionParts, from: number, to: number, pacer: Pacer): Steps<void> {
   if (from === to) return;
   for (const { name, tables } of parts.settings.projections) {
@@ -62,7 +62,7 @@ class StaleStates {
     readonly pacer: Pacer,
   ) {}
 
-  /** Answers without reading the log. What an erasure has removed is meant to be missing. */
+  /** Answers without reading the log. A state that only lacks erased rows does not count as stale. */
   known(offset: number): MemoirError | undefined {
     const { views, incomplete } = this.parts;
     try {

@@ -2,7 +2,7 @@ import type { AnyBatch } from '../../log/batch.js';
 import type { ReadOnlyLog } from '../../log/log.js';
 import type { FoldBatch } from './fold-retry.js';
 
-/** Undefined when a step of work is done; or how long to wait before its next attempt, in ms. */
+/** What a build yields: undefined after a unit of work, or the delay before a retry, in ms. */
 export type Step = number | undefined;
 
 /** What a build has yet to fold. */
@@ -13,9 +13,9 @@ export interface Backlog {
   readonly at: number;
   /** The number of batches that are left. */
   readonly left: number;
-  /** Takes what it needs of new batches, so that the log need not keep them. */
+  /** Buffers the new batches that the build needs, so that the log need not keep them. */
   readLog(): void;
-  /** Folds the batches that are there at the first step. */
+  /** Folds the batches that are waiting when the iteration starts. */
   work(): Iterable<Step>;
 }
 

@@ -7,16 +7,16 @@ import type { StandaloneProjection } from './standalone-projection.js';
 
 /** What to do when a fold fails. */
 export interface RetryPolicy {
-  /** The number of further attempts. */
+  /** The number of retries. */
   readonly times: number;
-  /** The wait before the first of them, in ms. It doubles with each. */
+  /** The delay before the first retry, in ms. It doubles with each retry. */
   readonly firstMs: number;
   /** How many batches may be parked before the projection stops. */
   readonly parkedMax: number;
   readonly onError: (error: MemoirError) => void;
 }
 
-/** Folds a batch. If that fails and is to be tried again, returns the waits before each attempt, in ms. */
+/** Folds a batch. On failure, returns an iterable that runs the retries and yields the delay before each, in ms. */
 export type FoldBatch = (batch: AnyBatch) => Iterable<number> | undefined;
 
 /** Folds batches while a projection is built: retries those that fail, then parks them. */
@@ -59,7 +59,7 @@ export class FoldRetry {
   }
 }
 
-/** The error of a failed fold; undefined if it succeeds. Any other error is thrown on. */
+/** Returns the error of a failed fold, or undefined on success. Rethrows any other error. */
 export function foldError(fold: () => void): MemoirError | undefined {
   try {
     fold();
@@ -89,7 +89,7 @@ export function* retry(
   return error;
 }
 
-/** The batch with other changes. No spread: copying a batch by one takes longer than most folds (Node 20). */
+/** Copies a batch with other changes. It lists the fields, because a spread is slower than most folds (Node 20). */
 export function withChanges({ offset, at, id, meta, events }: AnyBatch, changes: AnyBatch['changes']): AnyBatch {
   return { offset, at, id, meta, changes, events };
 }

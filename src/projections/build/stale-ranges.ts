@@ -3,7 +3,7 @@ import type { ProjectionDefinition } from '../definition/projection.js';
 
 interface Range {
   readonly from: number;
-  /** Infinity while it lasts. */
+  /** Infinity while the projection is still stale. */
   to: number;
 }
 

@@ -18,10 +18,10 @@ export interface StandaloneProjectionParts {
   readonly settings: WriteSettings & ProjectorSettings;
 }
 
-/** Receives the changes of a batch while it can still be rolled back. If this throws, it is. */
+/** Receives the changes of a batch before they are final. If it throws, they are rolled back. */
 type Prepare = (changes: readonly AnyChange[]) => void;
 
-/** Other changes of the tables, in the transaction that folds a batch. */
+/** Extra writes to the tables before and after a batch is folded, in the same transaction. */
 export interface Revision {
   /** Returns the batch to fold. */
   before(tx: OpenTransaction, batch: AnyBatch): AnyBatch;
@@ -159,7 +159,7 @@ export function transactionFor(
   engine: Engine,
   settings: StandaloneProjectionParts['settings'],
 ): OpenTransaction {
-  // No spread: one of several objects takes longer than a fold (measured on Node 20).
+  // Lists the fields, because spreading several objects is slower than a fold (measured on Node 20).
   return new OpenTransaction({
     engine,
     settings,
@@ -190,7 +190,7 @@ export function tablesForRebuild(
 }
 
 /**
- * The same for a projection that is not part of the store, whose tables may have the names of others in the store. Its
+ * The table definitions for `store.project`. The projection's own tables may share names with tables of the store. Its
  * copies of the sources have the indexes that it defines, even if the store has dropped or changed them.
  */
 export function tablesForFollower({ tables, sources }: ProjectionDefinition, engine: Engine): EngineDefinitions {

@@ -124,7 +124,7 @@ class Groups {
   readonly #ordered: readonly string[];
   /** The fields with a `sum` or `average` measure. */
   readonly #summed: readonly string[];
-  /** Those of them that can be null. */
+  /** The summed fields that can be null. */
   readonly #nullable: readonly string[];
   readonly #fields: RowFields;
   readonly #sourceKey: readonly string[];

@@ -115,7 +115,7 @@ function tableByStart(props: t.Props): Table {
   return plainTable(t.strict({ start: t.number, ...props }), { primaryKey: 'start' });
 }
 
-/** The state of a window is what its results do not tell: the number of events, and the parts of each average. */
+/** A window's state has what its result row lacks: the event count, and the sum and null count of each average. */
 function stateCodecs(measures: readonly NamedMeasure[], fields: RowFields): t.Props {
   const averages = measures.filter(([, { measure }]) => measure === 'average');
   const codecs: t.Props = { [ROWS]: t.number };
