@@ -1,6 +1,6 @@
 import type { Subscription } from 'rxjs';
 
-import { detached, MemoirError, type Abort } from '../../core/facade.js';
+import { Cancellation, detached, MemoirError, type Abort } from '../../core/facade.js';
 import type { Hosting } from '../plan-machine.js';
 import type { Answer } from '../types.js';
 import { ApplyQueue } from './applying/apply-queue.js';
@@ -19,7 +19,7 @@ import { CommandWindow } from './requests/command-window.js';
 import { noLeader, Proposals } from './requests/proposals.js';
 import { Reads } from './requests/reads.js';
 import { LeaderClient, NO_LEADER, respond } from './requests/requests.js';
-import { Deadline, sleep, type Runtime } from './runtime.js';
+import { Deadline, runtimeUntil, sleep, type Runtime } from './runtime.js';
 import { NodeMachines, type NodeMachinesParts } from './state/node-machines.js';
 import { NodeState } from './state/node-state.js';
 import { nodeStore } from './state/node-store.js';
@@ -40,7 +40,10 @@ export interface HostSettings extends Pick<NodeMachinesParts, 'folder'> {
 /** How long `close` waits for pending commands, in ms. */
 const DRAIN_MS = 3000;
 
-/** Connects the parts of a node with its consensus library, and starts and stops them. */
+/**
+ * Connects the parts of a node with its consensus library, and starts and stops them. The parts take all their timers
+ * from `runtime`, so none is left once `close` has settled, or `open` has failed.
+ */
 export class Host {
   readonly runtime: Runtime;
   readonly state: NodeState;
@@ -56,6 +59,8 @@ export class Host {
   readonly settings: HostSettings;
   readonly #proposals: Proposals;
   readonly #window: CommandWindow;
+  /** Ends the timers of `runtime`. */
+  readonly #ended = new Cancellation();
   #applier!: LogApplier;
   #background: Background | undefined;
   #announcements: Subscription | undefined;
@@ -64,7 +69,7 @@ export class Host {
 
   private constructor(settings: HostSettings) {
     this.settings = settings;
-    this.runtime = settings.runtime;
+    this.runtime = runtimeUntil(this.#ended, settings.runtime);
     this.state = new NodeState(this.runtime, settings.onError);
     this.#proposals = new Proposals(this.state, this.runtime);
     this.#window = new CommandWindow(this.#proposals, this.state, this.runtime);
@@ -99,11 +104,9 @@ export class Host {
     try {
       this.consensus = await plan.start(this.#listener());
     } catch (error) {
-      state.isClosed = true;
-      state.changed.notify();
-      await this.#applier.whenIdle();
+      state.close();
       // A failure to close must not hide the original error.
-      await machines.close().catch(() => undefined);
+      await this.#closeMachine().catch(() => undefined);
       throw error;
     }
     const { consensus } = this;
@@ -230,6 +233,15 @@ export class Host {
   }
 
   async #close(): Promise<void> {
+    try {
+      await this.#handOver();
+    } finally {
+      await this.#stop();
+    }
+  }
+
+  /** Finishes the work that needs the cluster. The node is still a running member, and can be elected meanwhile. */
+  async #handOver(): Promise<void> {
     const { state, machines, consensus } = this;
     await machines.current.fsm.setup.effects?.close();
     await this.subscriptions.close();
@@ -242,21 +254,37 @@ export class Host {
       // If this fails, the others elect a leader after their timeout.
       await consensus.transferLeadership().catch(() => undefined);
     }
-    this.leader?.end();
-    this.leader = undefined;
+    this.#stopLeading();
     // An activation needs its snapshot, or the next start would need the previous release to replay the log.
     await this.#background!.finishSnapshot();
-    state.isClosed = true;
+  }
+
+  async #stop(): Promise<void> {
+    // A closed node ignores elections, so no other `Leader` can follow this one.
+    this.state.close();
+    this.#stopLeading();
     this.#proposals.giveUp('the node was closed');
-    state.changed.notify();
     this.#announcements?.unsubscribe();
-    const stopped = this.#background!.stop();
     try {
-      await consensus.close();
+      await this.consensus.close();
     } finally {
-      await stopped;
+      await this.#background!.whenStopped();
+      await this.#closeMachine();
+    }
+  }
+
+  #stopLeading(): void {
+    this.leader?.end();
+    this.leader = undefined;
+  }
+
+  /** The timers end last, because a machine needs them to limit its wait for running effects. */
+  async #closeMachine(): Promise<void> {
+    try {
       await this.#applier.whenIdle();
-      await machines.close();
+      await this.machines.close();
+    } finally {
+      this.#ended.abort();
     }
   }
 

@@ -268,6 +268,9 @@ export interface ClusterNode<
   restore(backup: Uint8Array | AsyncIterable<Uint8Array> | LogPlan, options?: RequestOptions): Promise<void>;
   /** Says that the cluster belongs to the `environment` of this node. Effects then wait for `effects.resume`. */
   confirmEnvironment(options?: RequestOptions): Promise<void>;
-  /** Hands over the leadership, if this node has it, and stops the node. It stays a member. */
+  /**
+   * Hands over the leadership, if this node has it, and stops the node. It stays a member. Afterwards the node has no
+   * timer or open file, even if the call rejects.
+   */
   close(): Promise<void>;
 }

@@ -23,6 +23,26 @@ export const REAL_RUNTIME: Runtime = {
   randomId: () => platform.lineage(),
 };
 
+/**
+ * A runtime whose timers cannot outlive a signal. When it aborts, pending timers fire early, so that the calls that
+ * wait for them can end. Later timers never start.
+ */
+export function runtimeUntil(ended: Abort, runtime: Runtime): Runtime {
+  const after: Runtime['after'] = (ms, act) => {
+    if (ended.aborted) return () => undefined;
+    const fire = (): void => {
+      cancel();
+      act();
+    };
+    const stops = [runtime.after(ms, fire), onAbort(ended, fire)];
+    const cancel = (): void => {
+      for (const stop of stops) stop();
+    };
+    return cancel;
+  };
+  return { ...runtime, after };
+}
+
 const TIMEOUT_MS = 10_000;
 
 /** Aborts when a call times out, or when its caller aborts it. */

@@ -7,6 +7,9 @@ import type { Model } from './model.js';
 import type { AppNode, View, Line } from './releases.js';
 import type { World } from './world.js';
 
+/** The longest time for which the simulation schedules its own events, such as the next fault, in ms. */
+const LAST_EVENT_MS = 24_000;
+
 export const journalIn = (db: View): Line[] => [...db.journal.scan()];
 
 const countsIn = (db: View): object => Object.fromEntries([...db.counters.scan()].map(({ key, n }) => [key, n]));
@@ -76,6 +79,19 @@ export async function checkEnd(world: World): Promise<void> {
     expect(node.status()).toMatchObject({ state: 'running' });
     await world.finish('reads of the past', checkPast(node, model, journal));
   }
+}
+
+/** Closes all nodes together, with calls in flight. Also checks the nodes that have crashed or closed earlier. */
+export async function checkClosing(world: World): Promise<void> {
+  const { cluster, nodes, servers } = world;
+  const calls = nodes.flatMap((node) => [node.run('lease', { id: 'closing', ms: 100 }), node.read(() => 0)]);
+  const closed = Promise.all(nodes.map((node) => node.close()));
+  await world.finish('closed nodes', Promise.all([closed, Promise.allSettled(calls)]));
+  await world.until('the end of all runs', () => [...servers.values()].every(({ runs }) => runs === 0));
+  for (const [name, { leaks }] of servers) expect(leaks, `what ${name} held after it had closed`).toEqual([]);
+  // The stores' timers belong to no node, so they are checked together: a loop would keep scheduling events.
+  await cluster.run(LAST_EVENT_MS);
+  expect(await cluster['scheduler'].step(Infinity), 'the simulation has another event').toBe(false);
 }
 
 /** Compares the past of any node with the model, while faults go on. */

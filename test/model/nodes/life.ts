@@ -3,7 +3,7 @@ import { expect } from 'vitest';
 
 import { changeConsumer } from '../../../src/entries/control.js';
 import type { MemoirError } from '../../../src/entries/index.js';
-import { checkEnd, checkLineage, checkSomePast, journalIn } from './checks.js';
+import { checkClosing, checkEnd, checkLineage, checkSomePast, journalIn } from './checks.js';
 import { Model } from './model.js';
 import type { AppNode, Line } from './releases.js';
 import { World } from './world.js';
@@ -50,9 +50,11 @@ export async function live(seed: number): Promise<Life> {
   await upgrade(world, 4, { hasDuplicates: false });
   await mishap();
   await checkEnd(world);
+  const hash = world.nodes[0]!.stateHash();
+  await checkClosing(world);
   const calls = [...world.models.values(), world.model].flatMap((model) => model.calls);
   return {
-    hash: world.nodes[0]!.stateHash(),
+    hash,
     answered: calls.filter(({ outcome }) => outcome === 'answered').length,
     hasGivenUp: world.hasGivenUp,
     hasContinued: [...world.servers.values()].some(({ hasContinued }) => hasContinued),

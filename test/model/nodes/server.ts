@@ -7,11 +7,13 @@ import type { NodesOptions } from '../../../src/entries/testing.js';
 import { NODE, type NodeInternals } from '../../../src/fsm/host/node-internals.js';
 import { RUNTIME, type Runtime } from '../../../src/fsm/host/runtime.js';
 import { readAll } from '../../../src/fsm/replicated-fsm.js';
+import type { DiskFile } from '../../../src/entries/log-file.js';
 import { platform } from '../../../src/platform/platform.js';
 import { summarizeSnapshot } from '../../../src/store/facade.js';
 import { SimulatedDisk } from '../../support/logs/simulated-disk.js';
 import type { TestRandom } from '../../support/random/test-random.js';
 import { optionsOf, type Program, type AppNode } from './releases.js';
+import { Resources } from './resources.js';
 import type { Targets } from './targets.js';
 
 type Given = Parameters<NodesOptions<AppNode>['open']>[0];
@@ -46,6 +48,10 @@ export class Server {
   disk: SimulatedDisk | undefined;
   /** Called with each error and warning of a running node. */
   onError: (error: MemoirError) => void = () => undefined;
+  /** The runs of the node that have not ended. After a crash, the simulation closes the node in the background. */
+  runs = 0;
+  /** What the node still held when it had closed, or had failed to open. */
+  readonly leaks: string[] = [];
   readonly #random: TestRandom;
   readonly #program: Omit<Program, 'wrongId'>;
   #pid = 0;
@@ -68,6 +74,22 @@ export class Server {
   }
 
   async open(given: Given, stopped: AbortSignal): Promise<AppNode> {
+    const resources = new Resources();
+    const onEnded = (): void => {
+      this.runs--;
+      this.leaks.push(...resources.held);
+    };
+    this.runs++;
+    try {
+      const node = await this.#open(given, stopped, resources);
+      return Object.assign(node, { [Symbol.asyncDispose]: () => node.close().finally(onEnded) });
+    } catch (error) {
+      onEnded();
+      throw error;
+    }
+  }
+
+  async #open(given: Given, stopped: AbortSignal, resources: Resources): Promise<AppNode> {
     const runtime = (given as Given & { [RUNTIME]: Runtime })[RUNTIME];
     const onRang: Program['onRang'] = async (id, earlyMs) => {
       await new Promise<void>((resolve) => void runtime.after(this.#random.below(EFFECT_MS), resolve));
@@ -89,9 +111,13 @@ export class Server {
       consensus,
       clockSkewMax: CLOCK_SKEW_MAX,
       mode: this.#random.bool(0.2) ? 'development' : 'production',
-      ...(this.disk && { log: this.#folder(this.disk, runtime) }),
+      ...(this.disk && { log: this.#folder(this.disk, runtime, resources) }),
       onError,
-      [RUNTIME]: { ...runtime, clock: () => runtime.clock() + this.skewMs },
+      [RUNTIME]: {
+        ...runtime,
+        clock: () => runtime.clock() + this.skewMs,
+        after: resources.trackTimers(runtime.after),
+      },
     } as never)) as AppNode & { readonly [NODE]: NodeInternals };
     const { fsm, retired } = node[NODE].machines.current;
     const isContinued = () => node[NODE].machines.current.fsm === fsm && !node[NODE].machines.current.retired.aborted;
@@ -109,18 +135,18 @@ export class Server {
     this.disk = this.disk.afterCrash({ names: this.#random.below(names + 1), bytes: this.#random.below(bytes + 1) });
   }
 
-  #folder(disk: SimulatedDisk, { after, randomId }: Runtime) {
+  #folder(disk: SimulatedDisk, { after, randomId }: Runtime, resources: Resources) {
     const pid = ++this.#pid;
     const delay = () => new Promise<void>((resolve) => void after(this.#random.next() * DISK_MS, resolve));
     const host = {
-      disk: slowed(disk, delay),
+      disk: slowed(disk, delay, resources),
       me: { pid, host: 'simulated' },
       isAlive: (owner: { readonly pid: number }) => Promise.resolve(owner.pid === pid),
       token: randomId,
-      after,
-      every: () => () => undefined,
+      after: resources.trackTimers(after),
+      every: () => resources.hold('a heartbeat'),
       pause: () => platform.pause(),
-      watch: () => () => undefined,
+      watch: () => resources.hold('a watch'),
     };
     return fileLog({ dir: 'log', segmentBytes: 16_000, snapshotEvery: { batches: 60 }, host });
   }
@@ -157,14 +183,18 @@ export class Server {
 
 const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1');
 
-/** Delays the calls that change a disk, or a file that it has opened. */
-function slowed<A extends object>(target: A, delay: () => Promise<void>): A {
+/** Delays the calls that change a disk, or a file that it has opened. Tracks the open files. */
+function slowed<A extends object>(target: A, delay: () => Promise<void>, resources: Resources): A {
   return new Proxy(target, {
     get(_, name) {
       const own = Reflect.get(target, name) as (...given: unknown[]) => Promise<object>;
       if (name === 'blocking') return undefined;
       if (typeof own !== 'function') return own;
-      if (name === 'open') return async (...given: unknown[]) => slowed(await own.apply(target, given), delay);
+      if (name === 'open')
+        return async (path: string, ...rest: unknown[]) => {
+          const file = (await own.call(target, path, ...rest)) as DiskFile;
+          return slowed(resources.trackFile(path, file), delay, resources);
+        };
       if (!['write', 'sync', 'syncDir', 'rename', 'remove'].includes(name as string)) return own.bind(target);
       return (...given: unknown[]) => delay().then(() => own.apply(target, given));
     },

@@ -213,7 +213,7 @@ export class LogApplier {
     }
     if (!this.#isHeldUp) state.report(error);
     this.#isHeldUp = true;
-    await sleep(runtime, HISTORY_FULL_MS, undefined);
+    await sleep(runtime, HISTORY_FULL_MS, state.closed);
   }
 
   snapshot(): Promise<FsmSnapshot> {

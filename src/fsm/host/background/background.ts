@@ -1,4 +1,4 @@
-import { Cancellation, MemoirError, SerialQueue } from '../../../core/facade.js';
+import { MemoirError, SerialQueue } from '../../../core/facade.js';
 import type { Consensus } from '../consensus.js';
 import { REPORT_MS, type Report } from '../leader/members.js';
 import type { NodeStatus } from '../node-types.js';
@@ -29,7 +29,6 @@ const RETRY_MS = 5000;
 /** What every node does in the background: it reports to the leader, and compacts its log and history. */
 export class Background {
   readonly #parts: BackgroundParts;
-  readonly #stopped = new Cancellation();
   readonly #compactions = new SerialQueue();
   readonly #compacting: Promise<void>;
   /** The index up to which the consensus library has deleted its entries. */
@@ -51,20 +50,19 @@ export class Background {
     await this.#compactions.run(() => this.#compact()).catch((error: unknown) => state.report(error));
   }
 
-  /** Resolves when no work is running. */
-  stop(): Promise<void> {
-    this.#stopped.abort();
+  /** Resolves when the node is closed, and no compaction is running. */
+  whenStopped(): Promise<void> {
     return this.#compacting;
   }
 
   async #keepReporting(): Promise<void> {
     const { state } = this.#parts;
-    while (!this.#stopped.aborted) {
+    while (!state.closed.aborted) {
       // A report that fails or hangs needs no handling, because the next one replaces it.
       this.#report().catch(() => undefined);
       this.#reportIfStale();
       // The first report is retried quickly, because a new leader may not be ready to answer yet.
-      await state.askAgain.next(this.#stopped, state.hasReported ? REPORT_MS : REPORT_MS / 10);
+      await state.askAgain.next(state.closed, state.hasReported ? REPORT_MS : REPORT_MS / 10);
     }
   }
 
@@ -117,16 +115,16 @@ export class Background {
 
   async #keepCompacting(): Promise<void> {
     const { state, runtime } = this.#parts;
-    while (!this.#stopped.aborted) {
+    while (!state.closed.aborted) {
       const machine = this.#parts.machines.current;
       try {
         if (state.isSettled) await this.#compactions.run(() => this.#compact());
-        await sleep(runtime, REPORT_MS / 2, this.#stopped);
+        await sleep(runtime, REPORT_MS / 2, state.closed);
       } catch (error) {
         // After a start, the folder can be ahead of what the consensus library has delivered.
         const isEarly = isRefusal(error) || state.waiting !== undefined;
         if (!isEarly && !machine.retired.aborted && !state.isClosed) state.report(error);
-        await sleep(runtime, isEarly ? REPORT_MS : RETRY_MS, this.#stopped);
+        await sleep(runtime, isEarly ? REPORT_MS : RETRY_MS, state.closed);
       }
     }
   }

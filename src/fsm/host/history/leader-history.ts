@@ -63,7 +63,7 @@ export class LeaderHistory implements HistorySource {
         if (error instanceof MemoirError && FINAL.includes(error.code)) throw error;
         if (failingMs > FAILING_MS || blockingMs > BLOCKING_MS) throw error;
       }
-      await sleep(runtime, RETRY_MS, undefined);
+      await sleep(runtime, RETRY_MS, state.closed);
       const ms = runtime.elapsed() - start;
       const id = connection()?.consensus.id;
       if (leader === undefined || id === undefined) blockingMs += queue.isFull ? ms : 0;

@@ -124,7 +124,7 @@ export class LeaderClient {
    * @throws (rejects) `LogRefused`, `OutcomeUnknown`, `SchemaIncompatible`
    */
   async activate(release: number, deadline: Abort, retryMs: number): Promise<void> {
-    const { runtime } = this.#parts;
+    const { runtime, state } = this.#parts;
     const end = runtime.elapsed() + retryMs;
     let failure: unknown = refused(NO_ANSWER);
     let mayHaveArrived = false;
@@ -137,6 +137,7 @@ export class LeaderClient {
       if (failure instanceof MemoirError && failure.code === 'SchemaIncompatible') throw failure;
       if (runtime.elapsed() > end) break;
       await sleep(runtime, RETRY_MS, deadline);
+      state.checkRunning();
     }
     if (!mayHaveArrived) throw noLeader(`release ${release} was not activated`, failure);
     const message = `release ${release} may have been activated, or may still be: ${messageOf(failure)}`;

@@ -1,4 +1,4 @@
-import { MemoirError, messageOf, type Abort } from '../../../core/facade.js';
+import { Cancellation, MemoirError, messageOf, type Abort } from '../../../core/facade.js';
 import { OutcomeDigests } from '../applying/outcome-digests.js';
 import type { MemberStatus } from '../node-types.js';
 import { Wakeup, type Runtime } from '../runtime.js';
@@ -15,6 +15,7 @@ export class NodeState {
   readonly askAgain: Wakeup;
   readonly freshness: Freshness;
   readonly digests = new OutcomeDigests();
+  readonly #closed = new Cancellation();
   readonly #onError: (error: unknown) => void;
   /** The id of the leader; undefined if none is known. */
   leader: string | undefined;
@@ -45,13 +46,21 @@ export class NodeState {
   halted: MemoirError | undefined;
   /** True once the consensus library has failed. Unlike other halts, this one is not cleared by a snapshot. */
   hasLostConsensus = false;
-  isClosed = false;
 
   constructor(runtime: Runtime, onError: (error: unknown) => void) {
     this.changed = new Wakeup(runtime);
     this.askAgain = new Wakeup(runtime);
     this.freshness = new Freshness(runtime, () => this.askAgain.notify());
     this.#onError = onError;
+  }
+
+  /** Aborts when the node stops applying entries. Its machine is closed afterwards. */
+  get closed(): Abort {
+    return this.#closed;
+  }
+
+  get isClosed(): boolean {
+    return this.#closed.aborted;
   }
 
   /** True while the machine is open, and applies entries as they are delivered. */
@@ -91,6 +100,13 @@ export class NodeState {
   /** Ends a halt that a snapshot can repair. */
   resume(): void {
     if (!this.hasLostConsensus) this.halted = undefined;
+  }
+
+  /** Marks the node as closed, and wakes all waiting calls so that they fail. */
+  close(): void {
+    this.#closed.abort();
+    this.changed.notify();
+    this.askAgain.notify();
   }
 
   /** @throws `StoreClosed`; `LogRefused` if the node has halted */

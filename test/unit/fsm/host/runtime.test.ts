@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { Deadlines, REAL_RUNTIME } from '../../../../src/fsm/host/runtime.js';
+import { Deadlines, REAL_RUNTIME, runtimeUntil } from '../../../../src/fsm/host/runtime.js';
 
 function setUp() {
   const timers = new Set<() => void>();
@@ -9,8 +9,25 @@ function setUp() {
     timers.add(act);
     return () => void timers.delete(act);
   }
-  return { timers, time, deadlines: new Deadlines({ ...REAL_RUNTIME, elapsed: () => time.now, after }) };
+  const runtime = { ...REAL_RUNTIME, elapsed: () => time.now, after };
+  return { timers, time, runtime, deadlines: new Deadlines(runtime) };
 }
+
+it('fires the pending timers when a runtime ends, and starts no more', () => {
+  const { timers, runtime } = setUp();
+  const ended = new AbortController();
+  const { after } = runtimeUntil(ended.signal, runtime);
+  const fired: string[] = [];
+  after(1, () => fired.push('due'));
+  for (const fire of timers) fire();
+  const cancel = after(1, () => fired.push('cancelled'));
+  cancel();
+  after(1, () => fired.push('pending'));
+  ended.abort();
+  after(1, () => fired.push('late'));
+  expect(fired).toEqual(['due', 'pending']);
+  expect(timers.size).toBe(0);
+});
 
 it('keeps a shared timer until its last call has ended', () => {
   const { timers, deadlines } = setUp();
