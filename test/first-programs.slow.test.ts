@@ -1,0 +1,64 @@
+// Runs the programs that a new user tries first, each in its own process. `docs.slow.test.ts` checks their output, but
+// ends its process by force. The web tutorial, which starts servers, is tested in `integration/examples`.
+
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { build } from 'esbuild';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+
+import { blocksIn } from './support/repository/doc-blocks.js';
+import { filesIn, root } from './support/repository/repository.js';
+
+/** How long a program may run on a busy machine, in ms. */
+const RUN_MS_MAX = 30_000;
+
+const documents = [
+  ...filesIn('.', (path) => path === 'README.md'),
+  ...filesIn('docs/start', (path) => path.endsWith('.md')),
+];
+const programs = documents
+  .flatMap((document) => blocksIn(document))
+  .filter(({ ignored, code }) => ignored === undefined && !code.includes('.listen('))
+  .map((block, i) => ({ ...block, file: `program-${i}` }));
+
+let folder: string;
+
+// One build for all programs takes much less time than tsx on memoir's sources in each process.
+beforeAll(async () => {
+  folder = mkdtempSync(join(tmpdir(), 'memoir-programs-'));
+  symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'), 'junction');
+  writeFileSync(join(folder, 'package.json'), '{"type":"module"}');
+  for (const { file, code } of programs) writeFileSync(join(folder, `${file}.ts`), code);
+  await build({
+    entryPoints: programs.map(({ file }) => join(folder, `${file}.ts`)),
+    outdir: folder,
+    tsconfig: join(root, 'tsconfig.json'),
+    bundle: true,
+    packages: 'external',
+    platform: 'node',
+    format: 'esm',
+    target: 'node20',
+  });
+});
+
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+it('finds programs in the README and in docs/start', () => {
+  const pages = programs.map(({ name }) => name.split(':')[0]);
+  expect(pages).toEqual(expect.arrayContaining(['README.md', 'docs/start/state-machine.md']));
+});
+
+it.each(programs)('$name ends by itself, without an error or a warning', ({ file }) => {
+  const { status, signal, stderr } = spawnSync(process.execPath, [join(folder, `${file}.js`)], {
+    cwd: mkdtempSync(join(folder, 'run-')),
+    env: { ...process.env, NODE_ENV: undefined, NODE_OPTIONS: undefined },
+    encoding: 'utf8',
+    timeout: RUN_MS_MAX,
+    killSignal: 'SIGKILL',
+  });
+  expect(signal, 'The program did not end.').toBeNull();
+  expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
+});
