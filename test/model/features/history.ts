@@ -24,6 +24,12 @@ function pastOf(store: Store, isAsync: boolean, oldestRetained: number) {
 
 type Past = ReturnType<typeof pastOf>;
 
+/** The warning that a diff begins or ends in a state from before a projection was redefined. */
+export function isStaleDiff({ redefinitions }: { readonly redefinitions: number }, error: unknown): boolean {
+  const { reason, path, projection } = error as MemoirError;
+  return redefinitions > 0 && reason === 'HistoryIncomplete' && path === 'diff' && projection !== undefined;
+}
+
 export const history = feature({
   name: 'history',
   start(world, tookEffect) {
@@ -88,10 +94,7 @@ export const history = feature({
           run: read,
         }),
       },
-      expectsError(error) {
-        const { reason, path, projection } = error as MemoirError;
-        return world.redefinitions > 0 && reason === 'HistoryIncomplete' && path === 'diff' && projection !== undefined;
-      },
+      expectsError: (error) => isStaleDiff(world, error),
       async finish() {
         for (const method of ['steps', 'history'] as const) await read({ method, isAsync: false });
       },

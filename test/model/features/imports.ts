@@ -7,6 +7,7 @@ import { step } from '../harness/part.js';
 import type { Store } from '../harness/store-types.js';
 import { MINUTE } from '../harness/world.js';
 import { drawScript } from './rows.js';
+import { isStaleDiff } from './history.js';
 
 /** A store with one of these may refuse `at`, since it is not opened for an import. */
 const WRITING_BY_THEMSELVES = ['effects', 'expiry', 'stuck expired rows', 'timers'];
@@ -37,6 +38,7 @@ export const imports = feature({
     }
 
     return {
+      expectsError: (error) => isStaleDiff(world, error),
       steps: {
         'write at a time': step({
           weight: 2,

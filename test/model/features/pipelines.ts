@@ -1,4 +1,5 @@
-// RxJS pipelines. The scan keeps its counts in operators, so it goes wrong unless memoir subscribes again in time.
+// RxJS pipelines: one of events in the store's transactions, and others of rows in the background. The scan keeps its
+// counts in operators, so it goes wrong unless memoir subscribes again in time.
 import * as t from 'io-ts';
 import { groupBy, map, mergeMap, scan, type OperatorFunction } from 'rxjs';
 
@@ -6,10 +7,11 @@ import { pipeline, put, remove, scanBy, type RowWrite, type SavedTable } from '.
 import { readSnapshot, table, type ProjectedStore, type Table } from '../../../src/entries/index.js';
 import { avro } from '../../../src/entries/avro.js';
 import { feature } from '../harness/feature.js';
-import { expectMatch } from '../harness/match.js';
+import { expectMatch, expectTrue } from '../harness/match.js';
 import { attemptAsync } from '../harness/outcome.js';
 import { step } from '../harness/part.js';
-import type { Tables } from '../harness/store-types.js';
+import type { Db, Event, Tables } from '../harness/store-types.js';
+import { eventTypes } from './events.js';
 import { checkFold } from './folds.js';
 
 const Count = t.strict({ city: t.string, n: t.number });
@@ -54,11 +56,44 @@ const define = ({ people }: Tables, name: Name) =>
       ),
   });
 
+/** Sums the amounts of events, with the remainder of their number as the city. */
+const ofEvents = (name: Name) =>
+  pipeline({
+    name: 'amounts',
+    events: eventTypes,
+    tables: { amounts: cities },
+    pipe: ({ events, saved }) =>
+      events.pipe(
+        map(({ data }) => ({ city: String(data.no % 2), n: data.amount })),
+        COUNTERS[name](saved.amounts),
+      ),
+  });
+
+function checkAmounts(db: Db, events: readonly Event[]): void {
+  for (const city of ['0', '1']) {
+    const own = events.filter(({ data }) => String((data['no'] as number) % 2) === city);
+    const total = own.reduce((sum, { data }) => sum + (data['amount'] as number), 0);
+    expectMatch('a pipeline of events', db['amounts']!.get(city)?.['n'] ?? 0, total);
+  }
+}
+
 export const pipelines = feature({
   name: 'pipelines',
-  start(world, tookEffect) {
+  settings: (random) => ({ counter: random.pick<Name>(['scanBy', 'scan']) }),
+  start(world, tookEffect, { counter }) {
     const running = new Map<Name, ProjectedStore<Tables>>();
+    /** An erasure could not fold the events again, so that the sums may include erased amounts. */
+    let isInexact = false;
     return {
+      options: () => ({ events: eventTypes, projections: [ofEvents(counter)] }),
+      onErased({ searched }) {
+        if (!searched.includes('amounts')) return;
+        expectTrue('a pipeline is searched although the log is complete', world.oldestCertain() > 1, searched);
+        isInexact = true;
+      },
+      checkView(db, offset) {
+        if (!isInexact) world.unlessStale(offset, () => checkAmounts(db, world.model.events(offset)));
+      },
       steps: {
         'start or resume a pipeline': step({
           weight: 1.5,

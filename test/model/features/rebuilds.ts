@@ -1,7 +1,9 @@
 // A projection of events, which can only be built from the log, and whose version changes while the store runs.
 import * as t from 'io-ts';
+import { map, scan } from 'rxjs';
 
-import { valueProjection } from '../../../src/entries/index.js';
+import { pipeline, put } from '../../../src/entries/folds.js';
+import { valueProjection, type Projection } from '../../../src/entries/index.js';
 import { feature } from '../harness/feature.js';
 import { ALONE } from '../harness/kinds.js';
 import { expectMatch, expectTrue } from '../harness/match.js';
@@ -9,7 +11,7 @@ import { attemptAsync } from '../harness/outcome.js';
 import { step } from '../harness/part.js';
 import { eventTypes } from './events.js';
 
-const revenue = (version: number) =>
+const folded = (version: number) =>
   valueProjection({
     name: 'revenue',
     version,
@@ -18,6 +20,22 @@ const revenue = (version: number) =>
     initial: 0,
     on: { Noted: (total, { data }) => total + version * data.amount },
   });
+
+const piped = (version: number) =>
+  pipeline({
+    name: 'revenue',
+    version,
+    events: eventTypes,
+    tables: folded(version).tables,
+    pipe: ({ events, saved }) =>
+      events.pipe(
+        scan((total, { data }) => total + version * data.amount, saved.revenue.get('value')?.value ?? 0),
+        map((value) => put(saved.revenue, { id: 'value', value })),
+      ),
+  });
+
+/** Folds and a pipeline replace each other. */
+const revenue = (version: number): Projection => (version % 2 === 1 ? folded : piped)(version);
 
 export const rebuilds = feature({
   name: 'rebuilds',

@@ -76,6 +76,8 @@ export async function checkEnd(world: World): Promise<void> {
   const sum = Object.values(model.countsAfter(journal)).reduce((a, b) => a + b, 0);
   for (const node of world.nodes) {
     expect(node.store.now().sums.get('all')?.n, 'the projection').toBe(sum);
+    const { first, n } = node.store.now().recent.getOrThrow('all');
+    expect(first + n, 'the pipeline').toBe(journal.length);
     expect(node.status()).toMatchObject({ state: 'running' });
     await world.finish('reads of the past', checkPast(node, model, journal));
   }

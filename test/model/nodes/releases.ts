@@ -3,6 +3,7 @@ import { z } from 'zod';
 
 import { avro } from '../../../src/entries/avro.js';
 import { commandOn } from '../../../src/entries/commands.js';
+import { pipeline, scanBy } from '../../../src/entries/folds.js';
 import type { ClusterNode, Committed, RequestOptions } from '../../../src/entries/fsm.js';
 import { effects, projection, schedule, table } from '../../../src/entries/index.js';
 
@@ -45,6 +46,21 @@ const sums = projection({
   },
 });
 
+/** Counts the lines of the journal since its release was activated. */
+const recent = pipeline({
+  name: 'recent',
+  sources: { journal: tables1.journal },
+  tables: { recent: table(Counter.extend({ first: z.number() }), { primaryKey: 'key' }) },
+  pipe: ({ changes, saved }) =>
+    changes.pipe(
+      scanBy(
+        saved.recent,
+        () => 'all',
+        (row, { key }) => ({ key: 'all', first: row?.first ?? key, n: (row?.n ?? 0) + 1 }),
+      ),
+    ),
+});
+
 export const AMOUNTS = { few: 1, some: 10, many: 100 };
 export type Amount = keyof typeof AMOUNTS;
 
@@ -83,7 +99,7 @@ function commandsOf(release: number, { wrongId }: Program) {
   };
 }
 
-type Tables = typeof tables2 & typeof sums.tables;
+type Tables = typeof tables2 & typeof sums.tables & typeof recent.tables;
 type Untyped = Omit<ClusterNode<Tables, Record<never, never>, typeof events>, 'run' | 'previous'> & {
   run(name: string, input: unknown, options?: RequestOptions): Promise<Committed<unknown>>;
 };
@@ -92,7 +108,7 @@ export type AppNode = Untyped & { readonly previous: Pick<Untyped, 'run' | 'read
 export type View = ReturnType<AppNode['store']['now']>;
 
 /**
- * The second migrates rows, drops a field and has a new unique index. The third has a changed input and a projection,
+ * The second migrates rows, drops a field and has a new unique index. The third has a changed input and projections,
  * and uses the name of that field again. The fourth adds a command.
  */
 function definitionsOf(release: number, program: Program): object {
@@ -110,7 +126,7 @@ function definitionsOf(release: number, program: Program): object {
     subscriptions: program.subscriptions,
     ...(release === 1 ? { tables: tables1 } : { tables: release === 2 ? tables2 : tables3, migrate }),
     ...(release === 2 && { drop: ['leases.holder'] }),
-    ...(release >= 3 && { projections: [sums] }),
+    ...(release >= 3 && { projections: [sums, recent], skipBackfill: ['recent'] }),
     ...((release >= 3 || program.hasAvro) && { codec: avro }),
   };
 }
