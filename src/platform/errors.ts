@@ -50,7 +50,7 @@ export type WarningReason =
   // erasure
   | 'ErasureIncomplete' | 'ErasureUndone' | 'ErasureMissed' | 'ErasedValuesCopied'
   // projections
-  | 'FoldChanged' | 'FoldPending' | 'HiddenState'
+  | 'FoldChanged' | 'FoldPending' | 'ProjectionNotRetained' | 'HiddenState'
   // background work
   | 'EffectFailing' | 'EffectHanging' | 'EffectMissing' | 'WriteNotAwaited' | 'ConsumerHanging'
   | 'ResultIgnored' | 'LeftCommitted'

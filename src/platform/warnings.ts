@@ -31,6 +31,7 @@ const CODES: Readonly<Record<WarningReason, ErrorCode>> = {
   ErasureMissed: 'OptionInvalid',
   ErasedValuesCopied: 'OptionInvalid',
   FoldChanged: 'ProjectionStale',
+  ProjectionNotRetained: 'OptionInvalid',
   FoldPending: 'ProjectionStale',
   HiddenState: 'Defect',
   EffectFailing: 'ProjectionFailed',

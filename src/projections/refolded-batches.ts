@@ -1,12 +1,11 @@
-import { createBatch, type AnyBatch, type AnyChange } from '../log/batch.js';
-import { NO_EVENTS } from '../log/format/batch-coder.js';
+import type { AnyBatch, AnyChange } from '../log/batch.js';
 import type { ProjectionDefinition } from './definition/projection.js';
 import { foldError } from './build/fold-retry.js';
 import { tablesForFollower, type StandaloneProjection } from './build/standalone-projection.js';
 import type { StoreWriter } from '../core/store-writer.js';
 import { emptyState } from './new-build.js';
 import type { ProjectionParts } from './projections-feature.js';
-import { withoutRecording } from '../log/command-record.js';
+import { projectedBatch } from './projected-batch.js';
 
 /** Reads batches that a store no longer has in memory. */
 export type OlderBatches = Pick<StoreWriter, 'readOlder'>;
@@ -51,12 +50,11 @@ async function* foldAll(
 
 /** Folds one source batch into a batch of the projection. A failing one is skipped, as it was the first time. */
 function folded(state: StandaloneProjection, batch: AnyBatch): AnyBatch {
-  const { offset, at, id, hasGeneratedId, meta } = batch;
   let changes: readonly AnyChange[] = [];
   const take = (made: readonly AnyChange[]): void => void (changes = made);
   if (state.definition.pipeline !== undefined) state.fold(batch, take);
   else if (foldError(() => state.fold(batch, take)) !== undefined) state.skip(batch, take);
   // Nobody reads the past of this state.
   state.engine.trim(state.engine.version, Infinity);
-  return createBatch({ offset, at, id, hasGeneratedId, meta: withoutRecording(meta), changes, events: NO_EVENTS });
+  return projectedBatch(batch, changes);
 }

@@ -111,6 +111,8 @@ export interface StoreSetup {
   readonly readSnapshot?: (bytes: Uint8Array) => Promise<VerifiedSnapshot>;
   /** The name of that codec. Absent before version 0.6. */
   readonly codec?: string;
+  /** Lists a stopped projection of the store that this one replaces, until it is closed. Absent before version 0.7. */
+  readonly adoptStopped?: (projected: object, failure: MemoirError | undefined) => void;
   /** Of the store of a node: true once it runs another state machine, so that this setup is out of date. */
   readonly isReplaced?: () => boolean;
   /** Undefined for a store without a schema history. */

@@ -78,6 +78,13 @@ export const CHECK_PROJECTIONS = Symbol('checkProjections');
 /** The key of a method that returns what a store that writes to a log adds to a subscription. */
 export const DURABLE_SUBSCRIPTIONS = Symbol('durableSubscriptions');
 
+/** The key of a method that attaches a stopped background projection to another store. */
+export const MOVE_STOPPED = Symbol('moveStopped');
+
+interface MovableProjection {
+  [MOVE_STOPPED](source: FullParts, failure: MemoirError | undefined): void;
+}
+
 type From = Pick<HistoryRange<Date>, 'from'>;
 
 /** The reading methods of the core, and those of the features. */
@@ -257,6 +264,7 @@ export class StoreReader<S extends Tables, E extends Events>
       trace: (kind, name, field) => schema.releases && traceName(schema.releases.of(schema), kind, name, field),
       readSnapshot: (bytes) => readSnapshot(bytes, { codec: settings.codec }),
       codec: settings.codec.name,
+      adoptStopped: (projected, failure) => (projected as MovableProjection)[MOVE_STOPPED](this.#parts, failure),
       tableVersions: () => tableVersions(this.#parts),
       tablesOutdatedBy: (batch) => tablesOutdatedBy(this.#parts, batch),
     };

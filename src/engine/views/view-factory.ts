@@ -38,8 +38,10 @@ export class ViewFactory implements Listener {
   olderState: ((offset: number, pacer: Pacer) => Steps<PinnedState>) | undefined;
   /** Extension point: gives a new view its check, which throws if a table is not up to date at an offset. */
   tableCheck: (() => (table: string, offset: number) => void) | undefined;
-  /** Extension point: waits for the batches that other processes have appended to a shared log. */
+  /** Extension point: waits for the batches of a shared log, or of the source of a background projection. */
   catchUp: ((pacer: Pacer) => Promise<void>) | undefined;
+  /** Extension point: answers `mayBeBehind` for a store that can see its source. Requires `catchUp`. */
+  lacksBatches: ((time: number) => boolean) | undefined;
   /** The class of views that hand out rows as they are stored, also in development. */
   #Unprotected: typeof ViewFacade | undefined;
   #now: { readonly view: PinnedView; readonly facade: ViewFacade; readonly finalized: Finalized } | undefined;
@@ -165,8 +167,9 @@ export class ViewFactory implements Listener {
     return this.#facadeOf(view);
   }
 
-  /** True if a shared log may have batches up to a time that have not arrived. Batches can have the same time. */
+  /** True if batches up to a time may not have arrived yet. Batches can have the same time. */
   mayBeBehind(time: number): boolean {
+    if (this.lacksBatches !== undefined) return this.lacksBatches(time);
     return this.catchUp !== undefined && !this.#isClosed && time >= this.#parts.retention.times.newest;
   }
 

@@ -10,7 +10,7 @@ import { eraseFromMemory, erasureOf } from './storage/erase-from-memory.js';
 import { NO_FILES, type ErasureLog } from './storage/erasure-log.js';
 import { LISTED_MAX } from './findings.js';
 import { openLists, warnOfIncomplete } from './leftovers/completeness.js';
-import { searchedFollowers } from './refolding/follower-erasure.js';
+import { followersInReceipt } from './refolding/followers.js';
 import { forEachInSlices, History } from './storage/history.js';
 import { checkErasure, type ErasureRequest } from './targets/plan-erasure.js';
 import { PreparedErasure, type ErasureAttempt } from './prepared-erasure.js';
@@ -146,8 +146,9 @@ function receiptOf(
 ) {
   const { findings } = scrubber;
   cascaded.report(findings);
+  const followers = followersInReceipt(parts, offset);
   const lists = {
-    searched: [...projections.searched.map(({ name }) => name), ...searchedFollowers(parts)],
+    searched: [...projections.searched.map(({ name }) => name), ...followers.searched],
     unsure: findings.doubts,
     remaining: cloneData(findings.remaining),
     undeclared: undeclared.found,
@@ -164,7 +165,7 @@ function receiptOf(
     kept: cloneData(findings.kept),
     historyFrom: history.floor,
     holders: parts.retention.holders().filter((holder) => holder.kind === 'view' && holder.offset < offset),
-    notReached: [...notReached, ...tables],
+    notReached: [...notReached, ...tables, ...followers.notReached],
   };
 }
 

@@ -115,7 +115,7 @@ export interface ErasureReceipt {
   readonly historyFrom: number;
   /** Open views of older states, which show the old values until they are closed. */
   readonly holders: readonly Holder[];
-  /** Descriptions of other places that may still hold the values, and that `erase` cannot change. */
+  /** Descriptions of other places that may still hold the values, such as backups and background projections. */
   readonly notReached: readonly string[];
 }
 

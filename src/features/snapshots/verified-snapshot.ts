@@ -60,6 +60,11 @@ export class VerifiedSnapshotFile implements VerifiedSnapshot {
     return this.#file.schema;
   }
 
+  /** The sequences in the header. */
+  get dependencies(): ReadonlyMap<string, number> {
+    return this.#file.dependencies;
+  }
+
   /** See `EncodedState`. @throws `SchemaIncompatible` with all reasons, before `sink` receives anything */
   decode(today: CurrentSchema, sink: SnapshotSink): Generator<undefined> {
     const { codec, schema } = this.#file;

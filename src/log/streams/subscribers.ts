@@ -13,12 +13,17 @@ export interface Subscriber {
    * batches are being delivered.
    */
   readonly lag: number;
+  /** Set for a background projection that a failure has stopped. It stays listed until you close it. */
+  readonly isStopped?: boolean;
+  /** The number of batches that a background projection has skipped; absent if there are none. */
+  readonly parked?: number;
 }
 
 interface Entry {
   readonly kind: Subscriber['kind'];
   readonly label: string;
   readonly offset: () => number;
+  readonly faults: (() => Pick<Subscriber, 'isStopped' | 'parked'>) | undefined;
 }
 
 /** The subscribers of a store, in the order in which they subscribed. */
@@ -30,17 +35,17 @@ export class Subscribers {
   }
 
   /** Adds a subscriber, whose current offset `offset` returns; returns a function that removes it. */
-  add(kind: Subscriber['kind'], label: string, offset: () => number): () => void {
-    const entry = { kind, label, offset };
+  add(kind: Subscriber['kind'], label: string, offset: () => number, faults?: Entry['faults']): () => void {
+    const entry = { kind, label, offset, faults };
     this.#all.add(entry);
     return () => this.#all.delete(entry);
   }
 
   /** All subscribers, with their lag behind `head`. */
   list(head: number): readonly Subscriber[] {
-    return [...this.#all].map(({ kind, label, offset }) => {
+    return [...this.#all].map(({ kind, label, offset, faults }) => {
       const current = offset();
-      return { kind, label, offset: current, lag: Math.max(0, head - current) };
+      return { kind, label, offset: current, lag: Math.max(0, head - current), ...faults?.() };
     });
   }
 }

@@ -89,15 +89,21 @@ export class DependencyRecord {
   /**
    * Decides about stored tables that have changed dependencies and cannot be rebuilt. If it returns, they are kept.
    *
+   * @param option where the program can add a migration step
    * @throws `ProjectionStale`
    */
-  keepOrRefuse(projection: string, stored: StoredSequences, onError: (error: unknown) => void): void {
+  keepOrRefuse(
+    projection: string,
+    stored: StoredSequences,
+    onError: (error: unknown) => void,
+    option = '`migrate`',
+  ): void {
     const change = this.changeSince(stored);
     if (change === undefined || this.isConverted(stored)) return;
     const problem = `${change.cause}, and it cannot be rebuilt without the first batches of the log`;
     const message = change.forbidsUse
       ? `the projection ${projection} is out of date: ${problem}. Convert one of its tables with a step in ` +
-        '`migrate`, which may return each row as it is, or undo the change'
+        `${option}, which may return each row as it is, or undo the change`
       : `the projection ${projection} may be out of date: ${problem}. It continues with its stored rows`;
     const error = new MemoirError('ProjectionStale', message, { reason: 'DependencyChanged', projection });
     if (change.forbidsUse) throw error;

@@ -117,7 +117,7 @@ export class OnlineBuild {
     const batches = older();
     if (batches === undefined) {
       const start = this.#plan.loadState?.();
-      if (start === undefined) throw missingLogError(log, this.state.definition);
+      if (start === undefined) throw missingLogError(log, this.state.definition, this.#retry !== undefined);
       backlog.head = start;
       return;
     }
@@ -265,13 +265,14 @@ function* guardedSteps(work: Iterable<Step>, forbid: OnlineBuildPlan['forbidTran
 function missingLogError(
   log: Parameters<typeof compactedError>[0],
   { name: projection, pipeline }: StandaloneProjection['definition'],
+  hasRetries: boolean,
 ): MemoirError {
   const error = compactedError(log, 1);
   if (error.reason !== undefined) return error;
-  const advice =
-    pipeline?.scope !== 'build'
-      ? "open the log without it or with the version that it was written with, or build it `from: 'rows'`"
-      : 'pass a `snapshot` of the pipeline to `project`. After a restore, use one taken at the offset of the backup';
+  const isInBackground = hasRetries || pipeline?.scope === 'build';
+  const advice = isInBackground
+    ? 'pass a `snapshot` of it to `project`. After a restore, use one taken at the offset of the backup'
+    : "open the log without it or with the version that it was written with, or build it `from: 'rows'`";
   const problem = `the projection ${projection} has to be built from the whole log, but batch 1 has been removed`;
   const message = `${problem}: ${advice}`;
   return new MemoirError('OffsetCompacted', message, { requested: 1, floor: log.floor, head: log.head, projection });

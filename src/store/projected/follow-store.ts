@@ -28,12 +28,15 @@ import { ERASURE_SEQUENCE } from '../../log/erasure-batch.js';
 import { CORRECTION_SEQUENCE, parkedOffsets } from '../../txn/metadata/reserved-sequences.js';
 import { createFullParts, createLog, type FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
-import { wasRestoredTo } from '../restore.js';
+import { LogArchive } from '../archive/log-archive.js';
+import { withSources } from '../../features/erasure/refolding/followers.js';
 import type { ProjectOptions } from '../types/readable-store.js';
+import { batchAt, checkOrigin, fingerprintOf } from './fingerprint.js';
 import { ProjectionFollower } from './projected-store.js';
 import {
   discard,
   projectionMetadata,
+  settingsWithSteps,
   type FollowPlan,
   type Hold,
   type ProjectedStart,
@@ -51,12 +54,12 @@ export async function followStore(
   given: unknown,
   options: ProjectOptions,
 ): Promise<ProjectionFollower<Tables>> {
-  checkOptions('project', options, ['snapshot', 'batches', 'keep', 'hold', 'retry', 'parkedMax', 'catchUp']);
+  checkOptions('project', options, ['snapshot', 'batches', 'keep', 'hold', 'retry', 'parkedMax', 'catchUp', 'migrate']);
   const { streams, settings, engine, log } = source;
   streams.checkOpen();
   const definition = projectionOf('projection', given);
   checkSources('projection', definition, definitionsOf(engine), new Set(settings.events.keys()));
-  const plan = resolveFollowPlan(options, settings.onError);
+  const plan = resolveFollowPlan(options, definition, settings.onError);
   const { snapshot, catchUp = false } = options;
   if (typeof catchUp !== 'boolean')
     throw new MemoirError('OptionInvalid', `catchUp must be true or false, got ${show(catchUp)}`);
@@ -69,13 +72,14 @@ export async function followStore(
   const stamp = log.stamp();
   const build: ProjectedStart['build'] = (one, signal) =>
     betweenErasures(source, () => buildState(source, older, one, plan, signal));
-  const loaded = snapshot === undefined ? undefined : await loadState(source, older, definition, snapshot);
+  const loaded = snapshot === undefined ? undefined : await loadState(source, older, definition, plan, snapshot);
   const start = loaded ?? (await build(definition));
   try {
     // The source may have closed or been restored while the state was built.
     streams.checkOpen();
     if (stamp.wasRestored) throw buildAborted(definition.name);
-    const prepared = { source, older, ...createProjectionParts(source, start, keep), start, plan, build };
+    if (snapshot === undefined) warnOfRetention(source, definition);
+    const prepared = { source, older, ...createProjectionParts(source, start, plan, keep), start, plan, build };
     if (!catchUp && !isPipeline) return new ProjectionFollower({ ...prepared, waiter: undefined }, followStore);
     let follower: ProjectionFollower<Tables>;
     await new Promise<void>((resolve, reject) => {
@@ -86,6 +90,16 @@ export async function followStore(
     discard(start);
     throw error;
   }
+}
+
+/** A store in memory and a fork have no next start to warn of. */
+function warnOfRetention({ retained: { archive }, settings }: FullParts, { name, from }: ProjectionDefinition): void {
+  if (from === 'rows' || !(archive instanceof LogArchive) || archive.retainsAll()) return;
+  const message =
+    `the projection ${name} is built from the whole log, but this log deletes old batches, so a later start will ` +
+    "fail. List it in the option `projections`, pass `retain: 'all'`, or save its snapshot regularly and pass that " +
+    'to `project`';
+  settings.warn('ProjectionNotRetained', { projection: name }, () => message);
 }
 
 /** Builds a state again if values were erased meanwhile, which it may have. */
@@ -134,7 +148,7 @@ async function buildState(
     if (definition.from === 'rows') await build.settle();
     const { state, head, at, parked } = build;
     const rows = await hashRows(state.engine, source.settings.stateHash, platform);
-    return { state, rows, head, at, parked, hold };
+    return { state, rows, head, at, parked, hold, fingerprint: fingerprintOf(await batchAt(source, head)) };
   } catch (error) {
     discard({ state: empty, hold });
     throw error;
@@ -149,50 +163,49 @@ async function loadState(
   source: FullParts,
   older: OlderBatches | undefined,
   definition: ProjectionDefinition,
+  follow: FollowPlan,
   snapshot: unknown,
 ): Promise<StartState | undefined> {
-  const { engine, settings, log, retained } = source;
+  const { engine, log, retained } = source;
+  const settings = settingsWithSteps(source, follow);
   if (!(snapshot instanceof VerifiedSnapshotFile))
     throw new MemoirError('OptionInvalid', `snapshot must come from readSnapshot(bytes), got ${show(snapshot)}`);
-  if (snapshot.lineage !== log.lineage && !wasRestoredTo(source, snapshot)) {
-    const message =
-      'the snapshot is of a projection of another log. After a restore, it must have the position of the backup, ' +
-      'and the store must not have been reopened';
-    throw new MemoirError('LineageChanged', message, { lineage: log.lineage });
-  }
   const { offset } = snapshot;
-  if (offset + 1 < retained.retainedFrom) throw compactedError(retained, offset + 1, retained.retainedFrom);
-  if (offset > log.head) throw inFutureError(log, offset);
   const { development, filterRows, stateHash } = settings;
   const definitions = tablesForFollower(definition, engine);
   const today = currentSchema({ definitions, events: new Map(), migrate: migrationsOf(definitions, settings) });
   const plan = { today, development, stateHash, sliceMs: SLICE_MS, scheduler: platform };
   const hold = holdBatches(source, definition, () => offset);
   try {
+    const { fingerprint, isCertain } = await checkOrigin(source, snapshot);
+    if (offset + 1 < retained.retainedFrom) throw compactedError(retained, offset + 1, retained.retainedFrom);
+    if (offset > log.head) throw inFutureError(log, offset);
     const image = await LoadedState.loadInSlices(snapshot, new Engine(definitions, filterRows), plan);
     refuseOutdated([definition], image.sequences);
     adoptProjections(image, { ...settings, projections: [definition] }, { written: snapshot.schema, today });
     const record = new DependencyRecord(definition, settings);
     const isErased = wasErasedAfter(source, offset);
-    if ((isErased || record.changeSince(image.sequences) !== undefined) && canBuild(source, older, definition)) {
+    const mayDiffer = isErased || !isCertain || record.changeSince(image.sequences) !== undefined;
+    if (mayDiffer && canBuild(source, older, definition)) {
       hold.release();
       return undefined;
     }
     if (isErased) reportMissedErasure(definition, offset, settings);
-    record.keepOrRefuse(definition.name, image.sequences, settings.onError);
+    record.keepOrRefuse(definition.name, image.sequences, settings.onError, 'the option `migrate` of `project`');
     const state = new StandaloneProjection({ engine: image.engine, definition, settings });
     const parked = parkedOffsets(image.sequences).map((at) => ({ offset: at, error: parkedBefore(definition, at) }));
-    return { state, rows: image.rows, head: image.head, at: image.at, parked, hold };
+    return { state, rows: image.rows, head: image.head, at: image.at, parked, hold, fingerprint };
   } catch (error) {
     hold.release();
     throw error;
   }
 }
 
-/** A source that is itself a projection records an erasure as a correction. */
-function wasErasedAfter({ erasures, metadata: { sequences } }: FullParts, offset: number): boolean {
-  return (
-    erasures.isRunning || [ERASURE_SEQUENCE, CORRECTION_SEQUENCE].some((name) => offset < (sequences.get(name) ?? 0))
+/** A source that is itself a projection records an erasure as a correction, but only until it is rebuilt. */
+function wasErasedAfter(source: FullParts, offset: number): boolean {
+  return withSources(source).some(
+    ({ erasures, metadata: { sequences } }) =>
+      erasures.isRunning || [ERASURE_SEQUENCE, CORRECTION_SEQUENCE].some((name) => offset < (sequences.get(name) ?? 0)),
   );
 }
 
@@ -221,9 +234,11 @@ function holdBatches({ retention }: FullParts, { name }: ProjectionDefinition, h
 function createProjectionParts(
   source: FullParts,
   start: StartState,
+  plan: FollowPlan,
   keep: Keep,
 ): { readonly parts: FullParts; readonly committer: Committer } {
   const { engine, definition } = start.state;
+  const ofSource = settingsWithSteps(source, plan);
   const settings: FullSettings = {
     ...source.settings,
     // Its tables are rebuilt, not converted along a history.
@@ -233,7 +248,7 @@ function createProjectionParts(
     hasDefaultKeep: source.settings.hasDefaultKeep && keep === source.settings.keep,
     idWindow: 0,
     definitions: definitionsOf(engine),
-    migrate: migrationsOf(definitionsOf(engine), source.settings),
+    migrate: migrationsOf(definitionsOf(engine), ofSource),
     events: new Map(),
     projections: [definition],
     outbox: undefined,
@@ -245,7 +260,7 @@ function createProjectionParts(
   };
   const log = createLog(source.log.lineage, { head: start.head, lastAt: start.at });
   const metadata = new StoredMetadata(0, settings.stateHash);
-  metadata.reset({ head: start.head, ...projectionMetadata(start, source.settings) });
+  metadata.reset({ head: start.head, ...projectionMetadata(start, ofSource) });
   let committer: Committer | undefined;
   const parts = createFullParts({
     settings,
@@ -274,18 +289,22 @@ function delayOrDefault(name: string, given: unknown, usual: number): number {
 }
 
 function resolveFollowPlan(
-  { batches, retry = {}, parkedMax, hold = false }: ProjectOptions,
+  { batches, retry = {}, parkedMax, hold = false, migrate = {} }: ProjectOptions,
+  { tables }: ProjectionDefinition,
   onError: FollowPlan['onError'],
 ): FollowPlan {
   if (typeof retry !== 'object' || (retry as unknown) === null)
     throw new MemoirError('OptionInvalid', `retry must be { times, firstMs }, got ${show(retry)}`);
   checkOptions('retry', retry, ['times', 'firstMs']);
+  // Throws unless the steps are valid, and belong to the projection's own tables.
+  currentSchema({ definitions: tables, events: new Map(), migrate });
   return {
     batches: Math.max(1, limitOrDefault('batches', batches, 256)),
     times: limitOrDefault('retry.times', retry.times, 3),
     firstMs: delayOrDefault('retry.firstMs', retry.firstMs, 100),
     parkedMax: limitOrDefault('parkedMax', parkedMax, 1000),
     hold,
+    migrate,
     onError,
   };
 }

@@ -3,15 +3,11 @@ import type { Tables } from '../../codecs/definitions/table-types.js';
 import { detached } from '../../platform/async/async-context.js';
 import type { Abort } from '../../platform/async/abort.js';
 import { checkOptions, MemoirError } from '../../platform/errors.js';
-import { createBatch, type AnyBatch, type AnyChange } from '../../log/batch.js';
-import { NO_EVENTS } from '../../log/format/batch-coder.js';
+import type { AnyBatch, AnyChange } from '../../log/batch.js';
 import type { Listener } from '../../log/memory/feed.js';
 import { compactedError, inFutureError, notKeptError, offsetOf, type Position } from '../../log/position.js';
 import { storeFailedError } from '../../log/streams/store-failure.js';
 import type { Skipped } from '../../log/skipped.js';
-import { hashRows } from '../../features/state-hashes/rows-hash.js';
-import { definitionsOf } from '../../engine/tables/engine-definitions.js';
-import { Engine } from '../../engine/tables/engine.js';
 import { checkReplacement } from '../../projections/definition/projection-dependencies.js';
 import type { ProjectionDefinition } from '../../projections/definition/projection.js';
 import { platform } from '../../platform/platform.js';
@@ -20,27 +16,30 @@ import { FollowerErasures, type Correction } from '../../features/erasure/refold
 import type { FullParts } from '../full-parts.js';
 import { replaceState } from '../restore.js';
 import { refoldedBatches, type OlderBatches } from '../../projections/refolded-batches.js';
-import { CHECK_PROJECTIONS, StoreReader } from '../store-reader.js';
+import { CHECK_PROJECTIONS, MOVE_STOPPED, StoreReader } from '../store-reader.js';
 import type { ProjectedStore, ProjectOptions } from '../types/readable-store.js';
 import { checkProjection, skippedProjection } from '../../projections/check-projection.js';
 import {
   discard,
   projectionMetadata,
+  settingsWithSteps,
   type CatchUpWaiter,
   type Hold,
   type ProjectedStart,
   type ProjectionState,
   type StartState,
 } from './projection-start.js';
-import { Restart } from './restart.js';
+import { FINGERPRINT_SEQUENCE, fingerprintOf } from './fingerprint.js';
+import { Progress } from './progress.js';
+import { earlierState, clearedState } from './own-states.js';
+import type { Snapshot } from '../../features/snapshots/snapshot.js';
 import { buildAborted } from '../../projections/build/online-build.js';
 import { withParked, type Parked } from '../../projections/build/parked-batches.js';
 import { retry, foldError } from '../../projections/build/fold-retry.js';
-import { StandaloneProjection } from '../../projections/build/standalone-projection.js';
+import type { StandaloneProjection } from '../../projections/build/standalone-projection.js';
 import { approximateBytes } from '../../features/encoding/stored-batches.js';
 import { parkedSequences } from '../../txn/metadata/reserved-sequences.js';
-import { withoutRecording } from '../../log/command-record.js';
-import { copyRows } from '../../engine/tables/copy-rows.js';
+import { projectedBatch } from '../../projections/projected-batch.js';
 
 /** Starts a projection of the store with these parts. */
 type Follow = (
@@ -60,9 +59,8 @@ export class ProjectionFollower<S extends Tables>
   #state: StandaloneProjection;
   /** The folds to use from now on, also after a rebuild. */
   #definition: ProjectionDefinition;
-  #parked: readonly Parked[];
+  readonly #progress: Progress;
   #hold: Hold;
-  #failure: MemoirError | undefined;
   /** The caller of `project`, while it waits. It gets a failure instead of `onError`. */
   #waiter: CatchUpWaiter | undefined;
   /** True if `replay` has changed the folds, so that earlier batches were folded by others. */
@@ -70,13 +68,12 @@ export class ProjectionFollower<S extends Tables>
   readonly #closing = new AbortController();
   /** True after the source was restored, until the projection has been rebuilt. */
   #isOutdated = false;
-  readonly #restart = new Restart();
   /** Ends the wait for new batches. */
   #wake: () => void = () => {};
   readonly #erasures: FollowerErasures;
   /** Folding, replaying and rebuilding: one at a time. */
   readonly #work = new SerialQueue();
-  readonly #leave: (() => void)[];
+  readonly #leave: () => void;
 
   constructor(start: ProjectedStart, follow: Follow) {
     const { source, parts, start: state } = start;
@@ -93,53 +90,54 @@ export class ProjectionFollower<S extends Tables>
     this.#waiter = start.waiter;
     this.#state = state.state;
     this.#definition = state.state.definition;
-    this.#parked = state.parked;
+    this.#progress = new Progress(this.#definition.name, source, parts, (...given) => super.waitFor(...given));
+    this.#progress.parked = state.parked;
     this.#hold = this.#heldBy(state);
-    this.#erasures = new FollowerErasures({ source, older: start.older, parts, definition: () => this.#definition });
-    const { name } = this.#definition;
-    this.#leave = [source.feed.add(this), source.subscribers.add('project', name, () => this.head)];
+    const own = { parts, definition: () => this.#definition, clear: () => this.#clear() };
+    this.#erasures = new FollowerErasures({ source, older: start.older, ...own });
+    this.#leave = source.feed.add(this);
     void detached(() => this.#follow());
   }
 
   get lag(): number {
-    const { head } = this.#start.source.log;
-    return this.#restart.isPending ? Math.max(1, head) : Math.max(0, head - this.head);
+    return this.#progress.lag;
   }
 
   get parked(): readonly Parked[] {
-    return this.#parked.map((one) => ({ ...one }));
+    return this.#progress.parked.map((one) => ({ ...one }));
   }
 
   get failure(): MemoirError | undefined {
-    return this.#failure;
+    return this.#progress.failure;
   }
 
   override async waitFor(point: number | Position, options: { readonly signal?: Abort } = {}): Promise<void> {
     checkOptions('waitFor', options, ['signal']);
-    try {
-      if (this.#restart.isPending) await this.#restart.ended(options.signal);
-      await super.waitFor(point, options);
-    } catch (error) {
-      const cause = this.#failure;
-      if (cause === undefined || !(error instanceof MemoirError) || error.code !== 'StoreClosed') throw error;
-      const fields = {
-        reason: 'StoreFailed',
-        cause,
-        ...(error.offset !== undefined && { offset: error.offset }),
-      } as const;
-      throw new MemoirError('StoreClosed', `${this.#definition.name} has stopped: ${cause.message}`, fields);
-    }
+    await this.#progress.waitFor(point, options);
+  }
+
+  override snapshot(options?: { readonly label?: string }): Snapshot {
+    const { metadata } = this.#parts;
+    // Until it folds a batch, the projection keeps the fingerprint that it started with.
+    if (metadata.newest !== undefined) metadata.setSequence(FINGERPRINT_SEQUENCE, fingerprintOf(metadata.newest));
+    return super.snapshot(options);
+  }
+
+  [MOVE_STOPPED](source: FullParts, failure: MemoirError | undefined): void {
+    this.#progress.moveTo(source, failure);
   }
 
   override [CHECK_PROJECTIONS](): readonly Skipped[] {
+    if (this.failure !== undefined) return [skippedProjection(this.#definition.name, 'Stale', 'which has stopped')];
     const skipped =
-      this.#parked.length > 0 || this.#hasMixedFolds || this.#isOutdated
+      this.#progress.parked.length > 0 || this.#hasMixedFolds || this.#progress.restart.isPending
         ? skippedProjection(this.#definition.name, 'Stale', 'which has parked batches or needs a rebuild')
         : checkProjection(this.#definition, this.#parts, this.#start.source);
     return skipped === undefined ? [] : [skipped];
   }
 
   deliver(): void {
+    if (this.#isOver()) return this.#erasures.clearIfPending();
     const { erasures, retention } = this.#start.source;
     // It cannot fold until the erasure is over, and must not be overtaken meanwhile.
     if (erasures.isRunning) {
@@ -151,23 +149,41 @@ export class ProjectionFollower<S extends Tables>
   }
 
   reset(): void {
+    if (this.#isOver()) this.#erasures.clearIfPending();
     this.#isOutdated = true;
-    this.#restart.begin();
+    this.#progress.restart.begin();
     this.#wake();
   }
 
   end(): void {
-    this.#parts.feed.failure ??= this.#start.source.feed.failure;
-    this.close();
+    const { failure } = this.#start.source.feed;
+    if (failure === undefined) this.close();
+    else if (!this.#isOver()) this.#fail(failure, failure);
   }
 
   override close(): void {
+    this.#leave();
+    this.#progress.close();
+    this.#erasures.close();
+    this.#stop();
+  }
+
+  /** Until it is closed, a failed projection stays in the statistics, and hears of erasures and restores. */
+  #fail(failure: MemoirError, ofStreams: MemoirError): void {
+    this.#progress.failure = failure;
+    this.#parts.feed.failure = ofStreams;
+    this.#waiter?.reject(failure);
+    this.#stop();
+    this.#erasures.clearIfPending();
+    // The caller of `project` never gets this projection, so it cannot close it.
+    if (this.#waiter !== undefined) this.close();
+  }
+
+  #stop(): void {
     if (this.#isOver()) return;
     this.#closing.abort();
     this.#waiter?.reject(new MemoirError('StoreClosed', `the store closed before ${this.#definition.name} caught up`));
-    this.#restart.close();
-    for (const leave of this.#leave) leave();
-    this.#erasures.close();
+    this.#progress.restart.close();
     this.#hold.release();
     this.#wake();
     this.#parts.streams.close();
@@ -196,11 +212,8 @@ export class ProjectionFollower<S extends Tables>
       }
     } catch (error) {
       if (this.#isOver()) return;
-      this.#failure = error as MemoirError;
-      this.#parts.feed.failure = storeFailedError(error);
+      this.#fail(error as MemoirError, storeFailedError(error));
       if (this.#waiter === undefined) this.#parts.settings.onError(error);
-      else this.#waiter.reject(error);
-      this.close();
     }
   }
 
@@ -240,11 +253,15 @@ export class ProjectionFollower<S extends Tables>
   }
 
   async #foldErased(): Promise<void> {
-    const skipped = this.#parked.flatMap(({ offset, change }) => (change === undefined ? [offset] : []));
-    await this.#erasures.foldNext(skipped, async (correction) => {
+    const skipped = this.#progress.parked.flatMap(({ offset, change }) => (change === undefined ? [offset] : []));
+    const error = await this.#erasures.foldNext(skipped, async (correction) => {
       const batch = this.#start.source.retained.find(this.head + 1);
       if (batch !== undefined && !this.#isOver() && !this.#isOutdated) await this.#foldNext(batch, correction);
     });
+    if (error === undefined || this.#isOver()) return;
+    this.#erasures.clearIfPending();
+    this.#parts.settings.onError(error);
+    await this.#rebuild();
   }
 
   /** Folds a batch, retries as the plan says, and skips it if that fails. A pipeline has only one attempt. */
@@ -267,29 +284,19 @@ export class ProjectionFollower<S extends Tables>
   #park(batch: AnyBatch, error: MemoirError, correction: Correction | undefined): void {
     const { offset } = batch;
     const { plan } = this.#start;
-    this.#parked = withParked(this.#parked, { offset, error }, plan);
+    this.#progress.parked = withParked(this.#progress.parked, { offset, error }, plan);
     const sequences: Sequences = () => ({ ...correction?.sequences?.(), ...parkedSequences([offset]) });
     this.#apply(batch, (take) => this.#state.skip(batch, take, correction), sequences);
     plan.onError(error);
   }
 
-  #apply({ offset, at, id, hasGeneratedId, meta }: AnyBatch, work: Work, sequencesOf: Sequences | undefined): void {
+  #apply(batch: AnyBatch, work: Work, sequencesOf: Sequences | undefined): void {
     const { engine, metadata } = this.#parts;
     const { committer } = this.#start;
     let made: AnyBatch | undefined;
     const folding = (): void =>
       work((changes) => {
-        const sequences = sequencesOf?.();
-        made = createBatch({
-          offset,
-          at,
-          id,
-          hasGeneratedId,
-          meta: withoutRecording(meta),
-          changes,
-          events: NO_EVENTS,
-          sequences,
-        });
+        made = projectedBatch(batch, changes, sequencesOf?.());
         committer.prepare(made);
       });
     this.#withoutWrites(folding);
@@ -326,6 +333,7 @@ export class ProjectionFollower<S extends Tables>
     this.#hold = this.#heldBy(built);
     this.#hasMixedFolds = false;
     this.#erasures.forget();
+    this.#progress.restart.end();
     this.#take(built);
   }
 
@@ -341,35 +349,33 @@ export class ProjectionFollower<S extends Tables>
 
   /** Returns to the state before a batch, from which it is folded again. */
   async #goBack(point: number, definition: ProjectionDefinition): Promise<void> {
-    const { log: own, engine, reconstruction, retention, settings, streams } = this.#parts;
+    const { log: own, streams } = this.#parts;
     const { retained: log } = this.#start.source;
     streams.checkOpen();
     if (this.#isOutdated) return this.#rebuild(definition);
     const offset = offsetOf(log, point);
     if (offset > log.head) throw inFutureError(log, offset);
     const isGone = offset < Math.max(log.floor, own.floor);
-    if (isGone && this.#parked.some((one) => one.offset === offset)) return this.#rebuild(definition);
+    if (isGone && this.#progress.parked.some((one) => one.offset === offset)) return this.#rebuild(definition);
     if (offset < log.floor) throw compactedError(log, offset);
     if (offset < own.floor) throw notKeptError(own, 'the state of the projection', offset - 1, own.floor);
     const before = Math.min(offset - 1, this.head);
     if (this.#parts.incomplete.has(definition.name, before)) return this.#rebuild(definition);
-    const { tables } = engine;
-    const lease =
-      before >= retention.oldestInMemory
-        ? { tables, version: retention.versions.at(before) }
-        : reconstruction.stateAt(before);
-    const made = new Engine(definitionsOf(engine), settings.filterRows, engine.version);
-    copyRows(lease.tables, lease.version, made);
-    const at = own.timeOf(before);
-    const rows = await hashRows(made, settings.stateHash, platform);
+    const earlier = await earlierState(this.#start, definition, before);
     // If the source was restored in the meantime, the next turn rebuilds the projection with these folds.
     this.#hasMixedFolds ||= definition !== this.#definition && before > 0;
     this.#definition = definition;
     streams.checkOpen();
     if (this.#isRestored()) return;
-    const parked = this.#parked.filter((one) => one.offset <= before);
-    const state = new StandaloneProjection({ engine: made, definition, settings });
-    this.#take({ state, rows, head: before, at, parked });
+    const parked = this.#progress.parked.filter((one) => one.offset <= before);
+    this.#take({ ...earlier, parked });
+  }
+
+  #clear(): void {
+    this.#hold.release();
+    this.#take(clearedState(this.#parts, this.#definition));
+    // The closed feed of a stopped projection does not notify its views.
+    this.#parts.views.reset();
   }
 
   #take(reached: ProjectionState): void {
@@ -378,11 +384,11 @@ export class ProjectionFollower<S extends Tables>
     this.#state = reached.state;
     // `adopt` moves the tables into the store's own engine.
     this.#state.engine = this.#parts.engine;
-    this.#parked = reached.parked;
-    this.#restart.end();
+    this.#progress.parked = reached.parked;
     const { head, at } = reached;
-    const { settings, log } = this.#start.source;
-    replaceState(this.#parts, { engine, head, at, ...projectionMetadata(reached, settings) }, log.lineage);
+    const { source, plan } = this.#start;
+    const metadata = projectionMetadata(reached, settingsWithSteps(source, plan));
+    replaceState(this.#parts, { engine, head, at, ...metadata }, source.log.lineage);
   }
 }
 

@@ -10,6 +10,7 @@ import type { OlderBatches } from '../../projections/refolded-batches.js';
 import type { Committer } from '../../txn/commit/committer.js';
 import { parkedSequences, versionSequence } from '../../txn/metadata/reserved-sequences.js';
 import type { FullParts } from '../full-parts.js';
+import { FINGERPRINT_SEQUENCE } from './fingerprint.js';
 
 /** The checked options of a projection that follows a store. */
 export interface FollowPlan extends RetryPolicy {
@@ -17,6 +18,13 @@ export interface FollowPlan extends RetryPolicy {
   readonly batches: number;
   /** True to keep the batches in the source that are yet to be folded, even beyond its retention. */
   readonly hold: boolean;
+  /** The migration steps of the projection's own tables. */
+  readonly migrate: object;
+}
+
+/** The settings of the source, with the migration steps of the projection. */
+export function settingsWithSteps({ settings }: FullParts, { migrate }: FollowPlan): FullParts['settings'] {
+  return { ...settings, migrate: { ...(settings.migrate as object | undefined), ...migrate } };
 }
 
 export interface CatchUpWaiter {
@@ -49,6 +57,8 @@ export interface ProjectionState {
   readonly rows: StateHash | undefined;
   readonly head: number;
   readonly at: number;
+  /** Identifies the batch of the source at `head`. */
+  readonly fingerprint: number;
   /** The batches that the state lacks. */
   readonly parked: readonly Parked[];
 }
@@ -73,11 +83,15 @@ export interface Hold {
 
 /** The sequences that record the version and dependencies of a projection, and the batches that it lacks. */
 export function projectionMetadata(
-  { state, rows, parked }: ProjectionState,
+  { state, rows, parked, fingerprint }: ProjectionState,
   source: DependencySources,
 ): Omit<MetadataStart, 'head'> {
   const { name, version } = state.definition;
-  const all = { [versionSequence(name)]: version, ...parkedSequences(parked.map(({ offset }) => offset)) };
+  const all = {
+    [versionSequence(name)]: version,
+    [FINGERPRINT_SEQUENCE]: fingerprint,
+    ...parkedSequences(parked.map(({ offset }) => offset)),
+  };
   return {
     sequences: new Map([...Object.entries(all), ...new DependencyRecord(state.definition, source).entries]),
     streams: new Map(),

@@ -11,6 +11,7 @@ import type { Projection } from '../../projections/definition/projection-types.j
 import type { VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
 import type { Abort } from '../../platform/async/abort.js';
 import type { MemoirError } from '../../platform/errors.js';
+import type { Migrate } from '../../codecs/evolution/current-schema.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Policy } from '../../features/consumers/backpressure.js';
@@ -29,10 +30,15 @@ export interface ProjectOptions {
    * or from the current rows, depending on its `from` option.
    *
    * If the snapshot predates an erasure, the projection is rebuilt. If that is impossible, a pipeline is refused with
-   * `ProjectionStale`, and folds resume with the warning `ErasureUndone`. After `restore`, a snapshot from the exact
-   * position of the backup is accepted until the store is closed.
+   * `ProjectionStale`, and folds resume with the warning `ErasureUndone`.
+   *
+   * After a restore or a crash, a snapshot is accepted if the log still has its last batch, with the same id and time.
+   * If that batch has no id, as in a store in memory, or the snapshot is from version 0.6, it must have the store's
+   * lineage, or the exact position that `restore` has loaded since the store was opened.
    */
   readonly snapshot?: VerifiedSnapshot;
+  /** Converts the rows of the projection's own tables in `snapshot`, like the store's option. Default: none. */
+  readonly migrate?: Migrate<Tables>;
   /**
    * Makes `project` wait until the projection has reached the head that the store had at the call. If the projection
    * stops before that, `project` rejects with its failure. Default: false, but `project` always waits for a pipeline.
@@ -61,6 +67,9 @@ export interface ProjectOptions {
  * projection's tables and its source tables, as of the last batch that it has folded. It uses the same offsets as the
  * store that it follows. It is rebuilt if that store is restored, or if it has `from: 'rows'` and misses deleted
  * batches. To build a projection on its tables, call its own `project`.
+ *
+ * An asynchronous read at a Date waits for the batches up to that time, and fails with `StoreClosed` if the projection
+ * has stopped before them. Synchronous reads show only what is folded.
  */
 export interface ProjectedStore<S extends Tables> extends CheckableStore<S>, Disposable {
   /** The number of batches that the projection has not folded yet. */
@@ -69,7 +78,8 @@ export interface ProjectedStore<S extends Tables> extends CheckableStore<S>, Dis
   readonly parked: readonly Parked[];
   /**
    * The error that stopped the projection, for example because the store removed batches that it still needed;
-   * undefined if there is none. A stopped projection remains readable.
+   * undefined if there is none. Until you close it, a stopped projection stays in the store's `stats`. It remains
+   * readable, but an erasure in the store empties it.
    */
   readonly failure: MemoirError | undefined;
   /**
@@ -83,7 +93,7 @@ export interface ProjectedStore<S extends Tables> extends CheckableStore<S>, Dis
    *   `OffsetInFuture`; `StoreClosed` if the projection has stopped; `DefinitionInvalid` if `next` has other tables
    */
   replay(offset: number, next?: Projection): Promise<void>;
-  /** Stops following. The last state remains readable. */
+  /** Stops following. The last state remains readable, and later erasures do not reach it. */
   close(): void;
 }
 

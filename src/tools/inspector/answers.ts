@@ -222,6 +222,8 @@ export interface ActivityAnswer extends Bounds {
     readonly label: string;
     readonly offset: number;
     readonly lag: number;
+    readonly isStopped?: boolean;
+    readonly parked?: number;
   }[];
   readonly projections: readonly ProjectionInfo[];
   readonly builds: readonly {

@@ -1,4 +1,5 @@
 import type { IndexStats, TableStats } from '../../store/facade.js';
+import { OF_PROJECTIONS } from './projection-definitions.js';
 import { OF_CONSUMERS } from './consumer-definitions.js';
 import type { LabelLimit } from './label-limit.js';
 import type { MeasuredStats } from './measured-stats.js';
@@ -353,6 +354,7 @@ export const NUMBERS: readonly NumberMetric[] = [
   })),
   // Before other readers use up the labels.
   ...OF_CONSUMERS,
+  ...OF_PROJECTIONS,
   ...LABELLED,
   ...OF_STORES,
   ...OF_NODES,

@@ -1,11 +1,13 @@
 // Projections that run at their own pace, by `store.project`.
-import type { ProjectedStore } from '../../../src/entries/index.js';
+import { readAt, type MemoirError, type ProjectedStore } from '../../../src/entries/index.js';
 import { feature } from '../harness/feature.js';
-import { expectMatch } from '../harness/match.js';
+import { anyOf, expectMatch } from '../harness/match.js';
 import { attemptAsync } from '../harness/outcome.js';
 import { step } from '../harness/part.js';
 import type { Tables } from '../harness/store-types.js';
 import { checkFold, FOLDS, type FoldName } from './folds.js';
+
+const END_OF_TIME = new Date('9999-01-01');
 
 export const followingProjections = feature({
   name: 'following projections',
@@ -25,6 +27,9 @@ export const followingProjections = feature({
       },
       async check() {
         for (const [name, follower] of followers) {
+          // Before any wait. The read fails if the projection is rebuilt meanwhile.
+          const read = await readAt(follower, END_OF_TIME, (db) => db.offset).catch((error: MemoirError) => error.code);
+          expectMatch('the offset of a read at a date', read, anyOf(world.reader.head, 'LineageChanged'));
           await attemptAsync(() => follower.waitFor(world.reader.head));
           expectMatch('the failures of a projection', [follower.failure, follower.parked], [undefined, []]);
           follower.read((db) => checkFold(name, db, world.model.last.state, 0));

@@ -12,6 +12,7 @@ import { fileLogs, openStores } from 'memoir/stores';
 import { localCluster } from 'memoir/testing';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
+import { count, groupBy } from '../../../src/entries/folds.js';
 import { parsePrometheus } from '../../support/assertions/prometheus-parser.js';
 import { root } from '../../support/repository/repository.js';
 
@@ -40,6 +41,7 @@ async function exported(): Promise<ReadonlyMap<string, ReadonlySet<string>>> {
   });
   await expect(store.transact((tx) => tx.tasks.insert({ id: 1 }))).rejects.toThrow('already has');
   await expect.poll(() => store.stats().effects[0]?.lastError).toBeDefined();
+  await store.project(groupBy({ name: 'ids', of: { tasks }, by: 'id', measures: { n: count() } }));
   using _view = store.asOf(0);
   const following = store.follow({ name: 'export', hold: true });
   const commands = { ping: commandOn({})(t.null, () => null) };

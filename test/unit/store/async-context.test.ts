@@ -7,6 +7,9 @@ import { queryOn } from '../../../src/entries/query.js';
 import { watchContexts, withoutContext } from '../../support/async/contexts.js';
 import { BlockMedium } from '../../support/logs/memory-block-store.js';
 import { MemoryMedium } from '../../support/logs/memory-byte-log.js';
+import { allowWarnings } from '../../support/assertions/warnings.js';
+
+allowWarnings('ProjectionNotRetained');
 
 const tables = { locks: table(t.strict({ id: t.string, until: t.number }), { primaryKey: 'id', expires: 'until' }) };
 const events = { Rang: t.strict({ id: t.string }) };

@@ -11,38 +11,20 @@ import { CORRECTION_SEQUENCE } from '../../../txn/metadata/reserved-sequences.js
 import type { OpenTransaction } from '../../../txn/transaction.js';
 import { changeOf } from '../../../txn/writes/row-change.js';
 import { canBuild } from '../../../projections/new-build.js';
-import type { OlderBatches } from '../../../projections/refolded-batches.js';
 import { eraseCopies } from '../scrubbing/erase-copies.js';
 import { eraseFromMemory, erasureOf } from '../storage/erase-from-memory.js';
 import type { ErasureParts } from '../erasure-parts.js';
 import { rowId, type CommittedPlan, type RowPatch, type StoreErasure } from '../targets/erasure-plan.js';
 import { batchesInMemory, forEachInSlices, History } from '../storage/history.js';
+import { addFollower, followersOf, type FollowerParts } from './followers.js';
 import { Refold } from './refold.js';
 import { correctingChanges } from '../targets/row-patches.js';
 import { Scrubber } from '../scrubbing/scrubber.js';
-
-export interface FollowerParts {
-  /** The store that is followed. */
-  readonly source: ErasureParts;
-  readonly older: OlderBatches | undefined;
-  /** The store that has the projection's tables. */
-  readonly parts: ErasureParts;
-  readonly definition: () => ProjectionDefinition;
-}
 
 /** What a projection does in addition when it folds its next batch. */
 export interface Correction extends Revision {
   /** The sequences of that batch. Known once `before` was called. */
   readonly sequences?: () => AnyBatch['sequences'];
-}
-
-/** By store, the projections that follow it. */
-const followers = new WeakMap<ErasureParts, Set<FollowerParts>>();
-
-/** The names of the projections that follow a store, and cannot be folded again. */
-export function searchedFollowers(source: ErasureParts): readonly string[] {
-  const searched = [...(followers.get(source) ?? [])].filter((one) => !canBuild(source, one.older, one.definition()));
-  return searched.map(({ definition }) => definition().name);
 }
 
 /**
@@ -51,13 +33,14 @@ export function searchedFollowers(source: ErasureParts): readonly string[] {
  */
 export class FollowerErasures {
   readonly #follower: FollowerParts;
+  readonly #remove: () => void;
   #since: ErasuresSince<StoreErasure>;
 
   constructor(follower: FollowerParts) {
     const { source } = follower;
     this.#follower = follower;
     this.#since = source.erasures.fromNow();
-    followers.set(source, (followers.get(source) ?? new Set<FollowerParts>()).add(follower));
+    this.#remove = addFollower(follower);
   }
 
   /** True if the next batch must be folded by `foldNext`. */
@@ -70,8 +53,15 @@ export class FollowerErasures {
     this.#since = this.#follower.source.erasures.fromNow();
   }
 
+  /** For a projection that cannot be corrected: if it may have erased values, clears it and those that follow it. */
+  clearIfPending(): void {
+    if (!this.isPending) return;
+    this.forget();
+    for (const { clear } of [this.#follower, ...followersOf(this.#follower.parts)]) clear();
+  }
+
   close(): void {
-    followers.get(this.#follower.source)!.delete(this.#follower);
+    this.#remove();
     this.forget();
   }
 
@@ -80,26 +70,33 @@ export class FollowerErasures {
    *
    * @param skipped the batches that the projection has parked
    * @param fold folds the next batch, unless the projection has ended or must be built again
+   * @returns an error if the erased history cannot be folded; nothing has changed then
    */
-  async foldNext(skipped: readonly number[], fold: (correction: Correction | undefined) => Promise<void>) {
+  async foldNext(
+    skipped: readonly number[],
+    fold: (correction: Correction | undefined) => Promise<void>,
+  ): Promise<MemoirError | undefined> {
     const { source, parts } = this.#follower;
     await source.erasures.whenIdle();
     const stamp = source.log.stamp();
     const plans = this.#since().flatMap((erasure) => erasure.plans());
-    if (plans.length === 0) return;
-    const { scrubbers, correction } = await this.#prepare(plans, skipped);
-    if (!stamp.isValid) return;
+    if (plans.length === 0) return undefined;
+    const prepared = await this.#prepare(plans, skipped);
+    if (!stamp.isValid) return undefined;
+    if (prepared instanceof MemoirError) return prepared;
+    const { scrubbers, correction } = prepared;
     const offset = parts.log.head + 1;
     const later = source.erasures.fromNow();
     const end = parts.erasures.begin(erasureOf(scrubbers));
     try {
       const sequences = () => ({ ...correction!.sequences?.(), [CORRECTION_SEQUENCE]: offset });
       await fold(correction && { ...correction, sequences });
-      if (parts.log.head < offset) return;
+      if (parts.log.head < offset) return undefined;
       this.#since = later;
       // Followers that wait for the batch get it as it was committed.
       await platform.pause();
       for (const scrubber of scrubbers) await forEachInSlices(eraseFromMemory(parts, scrubber, offset));
+      return undefined;
     } finally {
       end(parts.log.head >= offset);
     }
@@ -108,19 +105,17 @@ export class FollowerErasures {
   async #prepare(plans: readonly CommittedPlan[], skipped: readonly number[]) {
     const { source, older, parts } = this.#follower;
     const definition = this.#follower.definition();
-    const create = (): Scrubber[] => plans.map((plan) => scrubberFor(plan, parts, definition));
+    const scrubbers = plans.map((plan) => scrubberFor(plan, parts, definition));
     if (canBuild(source, older, definition)) {
-      const scrubbers = create();
       if (!scrubbers.some((scrubber) => scrubber.affects(definition))) return { scrubbers, correction: undefined };
       const refold = await this.#refold(definition, scrubbers, skipped);
-      if (refold !== undefined) return { scrubbers, correction: replacement(refold, scrubbers, parts) };
+      return refold instanceof MemoirError ? refold : { scrubbers, correction: replacement(refold, scrubbers, parts) };
     }
-    const scrubbers = create();
     for (const { searched } of scrubbers) for (const table of definition.tables.keys()) searched.set(table, Infinity);
     return { scrubbers, correction: search(scrubbers, definition) };
   }
 
-  /** Folds again what the projection has folded. Returns undefined if that is impossible. */
+  /** Folds again what the projection has folded. Returns an error if that is impossible. */
   async #refold(definition: ProjectionDefinition, scrubbers: readonly Scrubber[], skipped: readonly number[]) {
     const { parts } = this.#follower;
     const scrubber = scrubbers.at(-1)!;
@@ -144,7 +139,7 @@ export class FollowerErasures {
       }
       return refold;
     } catch (error) {
-      if (error instanceof MemoirError && error.code !== 'StoreClosed') return undefined;
+      if (error instanceof MemoirError && error.code !== 'StoreClosed') return refoldError(definition, error);
       throw error;
     } finally {
       history.close();
@@ -174,6 +169,13 @@ export class FollowerErasures {
       release?.();
     }
   }
+}
+
+function refoldError({ name: projection }: ProjectionDefinition, cause: MemoirError): MemoirError {
+  const message =
+    `the projection ${projection} could not be recomputed after an erasure, so it discards its rows and starts over. ` +
+    `It must accept erased values and missing rows. ${cause.message}`;
+  return new MemoirError('ProjectionFailed', message, { reason: 'HistoryErased', projection, cause });
 }
 
 /** The store that is followed may have other tables with the names of the projection's. */

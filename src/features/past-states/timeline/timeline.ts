@@ -84,8 +84,9 @@ class Timeline {
       if (start === undefined) return;
       walk = new StateWalk(this.#parts, query, start.offset, LABEL, this.#read.pacer);
       next = () => walk!.offset + 1;
-      if (timesFrom === undefined) return await this.#atChanges(walk, start.at);
-      await this.#atIntervals(walk, timesFrom(start.at));
+      if (timesFrom === undefined) await this.#atChanges(walk, start.at);
+      else await this.#atIntervals(walk, timesFrom(start.at));
+      if (this.#end === undefined && feed.failure !== undefined) throw feed.failure;
     } finally {
       walk?.close();
       stopListening();

@@ -1,5 +1,5 @@
 import { onAbort, type MemoirError, type Tables } from '../../../core/facade.js';
-import { internalsOf, SETUP, type ProjectedStore, type Projection } from '../../../store/facade.js';
+import { internalsOf, SETUP, type ProjectedStore, type Projection, type StoreSetup } from '../../../store/facade.js';
 import { resumingStore } from './resuming-store.js';
 import { isInterrupted, StoreSwitch, type Generation } from './store-switch.js';
 
@@ -16,11 +16,12 @@ export async function resumingProjection(
   const { onError, readSnapshot } = internalsOf(present())[SETUP]!();
   const closing = new AbortController();
   let projection = given;
-  const close = (failure?: MemoirError): void => {
+  const close = (): void => {
     closing.abort();
-    stores.end(failure);
+    stores.end();
     present().close();
   };
+  const updateStats = keepInStats(sources, stores, closing.signal);
   const buildNext = (): Promise<Generation<Projected>> =>
     build(sources, projection, { ...options, snapshot: undefined }).catch(async (error: unknown) => {
       if ((error as Partial<MemoirError>).code !== 'OffsetCompacted') throw error;
@@ -29,14 +30,16 @@ export async function resumingProjection(
       return build(sources, projection, { ...options, snapshot });
     });
   const rebuild = async (): Promise<void> => {
-    if (present().failure !== undefined) return close();
+    if (present().failure !== undefined) return stores.end();
     try {
       const next = await buildNext();
-      if (closing.signal.aborted) next.store.close();
-      else stores.replace(next);
+      if (closing.signal.aborted) return next.store.close();
+      present().close();
+      stores.replace(next);
     } catch (error) {
       if (closing.signal.aborted || isInterrupted(sources.current, error)) return close();
-      close(error as MemoirError);
+      stores.end(error as MemoirError);
+      updateStats();
       onError(error as MemoirError);
     }
   };
@@ -60,9 +63,25 @@ export async function resumingProjection(
       await present().replay(offset, next);
       projection = next ?? projection;
     },
-    close: () => close(),
-    [Symbol.dispose]: () => close(),
+    close,
+    [Symbol.dispose]: close,
   }) as Projected;
+}
+
+/**
+ * While a projection is rebuilt, or after it has failed, its lag refers to the current source, which lists it.
+ * Returns a function to call when it fails.
+ */
+function keepInStats(sources: StoreSwitch, stores: StoreSwitch<Projected>, closing: AbortSignal): () => void {
+  let setup: StoreSetup | undefined;
+  const update = (): void => setup?.adoptStopped!(stores.current.store, stores.failure);
+  const stopWatching = sources.forEach(({ store, retired }) => {
+    if (retired === stores.current.retired) return;
+    setup = internalsOf(store)[SETUP]!();
+    update();
+  });
+  onAbort(closing, stopWatching);
+  return update;
 }
 
 /** Builds the projection, and restarts if the source store is replaced meanwhile. */

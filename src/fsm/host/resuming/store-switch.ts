@@ -13,7 +13,7 @@ export class StoreSwitch<Store extends ReadableStore<Tables> = ReadableStore<Tab
   current: Generation<Store>;
   /** The error that prevented the next store from opening; undefined after a normal close. */
   failure: MemoirError | undefined;
-  readonly #watchers: ((generation: Generation) => void)[] = [];
+  readonly #watchers = new Set<(generation: Generation) => void>();
   readonly #waiting = new Set<() => void>();
   /** Maps the lineage of a store that was replaced while empty to the lineage of its successor. */
   readonly #successors = new Map<unknown, string>();
@@ -43,10 +43,11 @@ export class StoreSwitch<Store extends ReadableStore<Tables> = ReadableStore<Tab
     this.#wake();
   }
 
-  /** Calls `act` with the current generation, and with each later one. */
-  forEach(act: (generation: Generation) => void): void {
-    this.#watchers.push(act);
+  /** Calls `act` with the current generation, and with each later one. Returns a function that stops that. */
+  forEach(act: (generation: Generation) => void): () => void {
+    this.#watchers.add(act);
     act(this.current);
+    return () => void this.#watchers.delete(act);
   }
 
   /**

@@ -50,7 +50,7 @@ export class ActivityView implements Part {
         'Subscribers',
         'Nobody reads the changes of this store.',
         ['who', 'as', 'at batch', 'behind'],
-        activity.subscribers.map(({ label, kind, offset, lag }) => [label, kind, offset, lag]),
+        activity.subscribers.map((one) => [one.label, kindWithFault(one), one.offset, one.lag]),
       ),
       ...list(
         'Projections',
@@ -149,4 +149,9 @@ function formatAge(ms: number): string {
   const seconds = Math.floor(ms / 1000);
   if (seconds < 120) return `${seconds} s`;
   return seconds < 7200 ? `${Math.floor(seconds / 60)} min` : `${Math.floor(seconds / 3600)} h`;
+}
+
+function kindWithFault({ kind, isStopped, parked }: Activity['subscribers'][number]): string {
+  if (isStopped === true) return `${kind} (stopped)`;
+  return parked === undefined ? kind : `${kind} (${formatNumber(parked)} parked)`;
 }

@@ -1,0 +1,87 @@
+import type { Position } from '../../log/position.js';
+import type { Abort } from '../../platform/async/abort.js';
+import { MemoirError } from '../../platform/errors.js';
+import type { Parked } from '../../projections/build/parked-batches.js';
+import type { FullParts } from '../full-parts.js';
+import { Restart } from './restart.js';
+
+type WaitFor = (point: number | Position, options: { readonly signal?: Abort }) => Promise<void>;
+
+/** How far a background projection has folded its source. Waits, reads at a date and statistics all use this. */
+export class Progress {
+  readonly restart = new Restart();
+  parked: readonly Parked[] = [];
+  /** The error that stopped the projection. */
+  failure: MemoirError | undefined;
+  #source: FullParts;
+  readonly #parts: FullParts;
+  readonly #name: string;
+  readonly #waitForBatch: WaitFor;
+  #unlist: () => void;
+
+  /** @param waitForBatch waits for a batch in the projection's own log */
+  constructor(name: string, source: FullParts, parts: FullParts, waitForBatch: WaitFor) {
+    this.#name = name;
+    this.#source = source;
+    this.#parts = parts;
+    this.#waitForBatch = waitForBatch;
+    this.#unlist = this.#list();
+    parts.views.lacksBatches = (time) => this.#lacksBatches(time);
+    parts.views.catchUp = async (pacer) => {
+      const { views, log } = this.#source;
+      const { signal } = pacer;
+      if (views.mayBeBehind(Infinity)) await views.catchUp!(pacer);
+      await this.waitFor(log.head, { ...(signal && { signal }) });
+    };
+  }
+
+  get lag(): number {
+    const { head } = this.#source.log;
+    return this.restart.isPending ? Math.max(1, head) : Math.max(0, head - this.#parts.log.head);
+  }
+
+  readonly waitFor: WaitFor = async (point, options) => {
+    try {
+      if (this.restart.isPending) await this.restart.ended(options.signal);
+      await this.#waitForBatch(point, options);
+    } catch (error) {
+      const cause = this.failure;
+      if (cause === undefined || !(error instanceof MemoirError) || error.code !== 'StoreClosed') throw error;
+      const { offset } = error;
+      const fields = { reason: 'StoreFailed', cause, ...(offset !== undefined && { offset }) } as const;
+      throw new MemoirError('StoreClosed', `${this.#name} has stopped: ${cause.message}`, fields);
+    }
+  };
+
+  /** Measures a stopped projection against the store that has replaced its source. */
+  moveTo(source: FullParts, failure: MemoirError | undefined): void {
+    this.#unlist();
+    this.failure ??= failure;
+    this.#source = source;
+    if (source.log.lineage !== this.#parts.log.lineage) this.restart.begin();
+    this.#unlist = this.#list();
+  }
+
+  /** Removes the projection from the statistics of its source. */
+  close(): void {
+    this.#unlist();
+  }
+
+  #list(): () => void {
+    const offset = (): number => (this.restart.isPending ? 0 : this.#parts.log.head);
+    return this.#source.subscribers.add('project', this.#name, offset, () => ({
+      ...(this.failure !== undefined && { isStopped: true }),
+      ...(this.parked.length > 0 && { parked: this.parked.length }),
+    }));
+  }
+
+  /** True if the source may have a batch at or before this time that is not folded yet. */
+  #lacksBatches(time: number): boolean {
+    const { log, views, retention } = this.#source;
+    if (this.restart.isPending) return true;
+    if (this.lag === 0) return views.mayBeBehind(time);
+    const next = this.#parts.log.head + 1;
+    if (next < log.floor) return time >= this.#parts.retention.times.newest;
+    return time >= (retention.times.correctionOf(next) ?? log.timeOf(next));
+  }
+}

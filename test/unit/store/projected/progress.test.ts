@@ -1,0 +1,158 @@
+import { pipeline, put } from 'memoir/folds';
+import { projection, readAt, readSnapshot, timeline } from 'memoir';
+import { metrics } from 'memoir/metrics';
+import { firstValueFrom, lastValueFrom, map } from 'rxjs';
+import { describe, expect, it } from 'vitest';
+
+import { fakeNode, tables as ofNode } from '../../../support/state-machines/replaced-machines.js';
+import { events, payments, paymentStore, tables, totalsOf, users } from '../../../support/stores/payment-pipelines.js';
+
+// Both fail for an unknown user, and store a number that a search for erased strings cannot find.
+const KINDS = {
+  pipeline: totalsOf((input) =>
+    payments(input).pipe(
+      map(({ user }) =>
+        put(input.saved.totals, { user: 'last', sum: input.sources.users.getOrThrow(user).city.length }),
+      ),
+    ),
+  ),
+  fold: projection({
+    name: 'totals',
+    sources: { users },
+    events,
+    tables,
+    on: {
+      Paid: (tx, { data }) => void tx.totals.put({ user: 'last', sum: tx.users.getOrThrow(data.user).city.length }),
+    },
+  }),
+};
+const copies = projection({
+  name: 'copies',
+  from: 'rows',
+  sources: tables,
+  tables: { copies: tables.totals },
+  on: { changes: { totals: (tx, { after }) => void (after && tx.copies.put(after)) } },
+});
+const STOPPED = { code: 'StoreClosed', reason: 'StoreFailed' };
+const ADA = { table: 'users', key: 'ada' } as const;
+const day = (n: number): Date => new Date(Date.UTC(2020, 0, n));
+
+/** A projection at offset 2, and another one that follows it. */
+async function started(kind: keyof typeof KINDS, parkedMax = 0) {
+  const { store, errors } = paymentStore();
+  const pay = (user: string, n: number) => store.transact((tx) => tx.emit('Paid', { user, sum: 1 }), { at: day(n) });
+  store.transact((tx) => tx.users.put({ id: 'ada', city: 'York' }), { at: day(1) });
+  pay('ada', 2);
+  const retries = kind === 'fold' && { retry: { times: 0 }, parkedMax };
+  const report = await store.project(KINDS[kind], { batches: 1, catchUp: true, ...retries });
+  const inner = await report.project(copies);
+  const stop = async (): Promise<void> => {
+    pay('nobody', 10);
+    await expect(report.waitFor(store.head)).rejects.toMatchObject(STOPPED);
+  };
+  return { store, errors, pay, report, inner, stop };
+}
+
+describe.each(['pipeline', 'fold'] as const)('a background %s', (kind) => {
+  it('makes asynchronous reads at a date wait', async () => {
+    const { pay, report, inner } = await started(kind);
+    for (let n = 3; n <= 20; n++) pay('ada', n);
+    const offsets = await Promise.all([
+      readAt(report, day(15), (db) => db.offset),
+      readAt(inner, day(15), (db) => db.offset),
+      report.asOfAsync(day(15)).then(({ offset }) => offset),
+      firstValueFrom(report.changes({ from: day(15) })).then(({ offset }) => offset),
+    ]);
+    expect(offsets).toEqual([15, 15, 15, 15]);
+  });
+
+  it('answers only for dates before its failure', async () => {
+    const { report, inner, stop } = await started(kind);
+    const points = lastValueFrom(timeline(report, (db) => db.totals.size)).catch((error: unknown) => error);
+    await stop();
+    expect(await readAt(report, day(9), (db) => db.offset)).toBe(2);
+    await expect(report.asOfAsync(day(10))).rejects.toMatchObject(STOPPED);
+    await expect(inner.asOfAsync(day(10))).rejects.toMatchObject(STOPPED);
+    expect([await points, inner.failure]).toMatchObject([STOPPED, STOPPED]);
+    expect(report.check({ report: true }).skipped).toMatchObject([{ name: 'totals', reason: 'Stale' }]);
+  });
+
+  it('stays in the metrics from its failure until it is closed', async () => {
+    const { store, report, stop } = await started(kind);
+    expect(metrics(store).text()).toMatch(/^memoir_projections_stopped.*"totals"\} 0$/m);
+    await stop();
+    expect(store.stats().subscribers).toMatchObject([{ label: 'totals', lag: 1, isStopped: true }]);
+    expect(metrics(store).text()).toMatch(/^memoir_projections_stopped.*"totals"\} 1$/m);
+    report.close();
+    expect(store.stats().subscribers).toEqual([]);
+  });
+
+  it('does not count as up to date when the store is restored after its failure', async () => {
+    const { store, report, stop } = await started(kind);
+    const backup = await store.snapshot().toBytes();
+    await stop();
+    await store.restore(backup);
+    expect([report.lag, store.stats().subscribers[0]?.lag]).toEqual([2, 2]);
+    await expect(report.waitFor(store.head)).rejects.toMatchObject(STOPPED);
+  });
+
+  it('reports a failed refold, and keeps nothing of the erased row', async () => {
+    const { store, errors, report, inner } = await started(kind);
+    const { offset, notReached } = await store.erase(ADA);
+    expect(notReached.join()).toMatch(/projection totals, until.*projection copies, until/);
+    await expect(report.waitFor(offset)).rejects.toMatchObject(STOPPED);
+    expect(errors).toContainEqual(expect.objectContaining({ code: 'ProjectionFailed', reason: 'HistoryErased' }));
+    expect([report.now().totals.size, report.asOf(1).users.size, inner.now().copies.size]).toEqual([0, 0, 0]);
+  });
+
+  it('is emptied by an erasure after its failure', async () => {
+    const { store, report, inner, stop } = await started(kind);
+    await stop();
+    const sizes = () => [report.head, report.now().users.size, report.now().totals.size, inner.now().copies.size];
+    await store.erase(ADA, { dryRun: true });
+    expect(sizes()).toEqual([2, 1, 1, 1]);
+    await store.erase(ADA);
+    expect(sizes()).toEqual([0, 0, 0, 0]);
+  });
+});
+
+it('a fold parks the batches that fail after an erasure, and its followers keep no old values', async () => {
+  const { store, report, inner } = await started('fold', 5);
+  const snapshot = await readSnapshot(await inner.snapshot().toBytes());
+  await inner.waitFor((await store.erase(ADA)).offset);
+  expect([report.now().totals.size, inner.now().copies.size]).toEqual([0, 0]);
+  expect(metrics(store).text()).toMatch(/^memoir_projection_parked_batches.* 1$/m);
+  expect((await report.project(copies, { snapshot })).now().copies.size).toBe(0);
+});
+
+it('a node lists a projection that an activation has stopped, also after the next activation', async () => {
+  const node = fakeNode();
+  let isBroken = false;
+  const notes = pipeline({
+    name: 'copies',
+    from: 'rows',
+    sources: { notes: ofNode.notes },
+    tables: { copies: ofNode.notes },
+    pipe({ changes, saved }) {
+      if (isBroken) throw new Error('broken');
+      return changes.pipe(map(({ key }) => put(saved.copies, { id: key })));
+    },
+  });
+  node.run('note', 'a');
+  const report = await node.store.project(notes);
+  await node.activate();
+  node.run('note', 'b');
+  await report.waitFor(2);
+  expect(node.store.stats().subscribers).toEqual([{ kind: 'project', label: 'copies', offset: 2, lag: 0 }]);
+  isBroken = true;
+  for (const lag of [1, 2]) {
+    await node.activate();
+    node.run('note', `${lag}`);
+    await expect.poll(() => node.store.stats().subscribers).toMatchObject([{ lag, isStopped: true }]);
+    expect(report.lag).toBe(lag);
+    await expect(report.asOfAsync(new Date('9999-01-01'))).rejects.toMatchObject(STOPPED);
+  }
+  report.close();
+  expect(node.store.stats().subscribers).toEqual([]);
+  node.close();
+});

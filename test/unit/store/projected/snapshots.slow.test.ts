@@ -1,0 +1,120 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { createStore, event, openStore, projection, readSnapshot, type Snapshot } from 'memoir';
+import { avro } from 'memoir/avro';
+import { fileLog } from 'memoir/log/file';
+import { describe, expect, it, onTestFinished } from 'vitest';
+
+import { events, keyed, paymentStore, tables, totalsOf, users } from '../../../support/stores/payment-pipelines.js';
+
+const folded = projection({
+  name: 'totals',
+  sources: { users },
+  events,
+  tables,
+  on: { Paid: (tx, { data }) => void tx.totals.put({ ...data, sum: (tx.totals.get(data.user)?.sum ?? 0) + data.sum }) },
+});
+const REFUSED = { code: 'LineageChanged' };
+
+const save = async (store: { snapshot(): Snapshot }) => ({
+  snapshot: await readSnapshot(await store.snapshot().toBytes(), { codec: avro }),
+});
+
+/** A store in a new folder. Its clock stands still, so that times do not tell histories apart. */
+async function open(options: object = {}, backup?: { readonly dir: string; readonly at?: number | undefined }) {
+  const parent = mkdtempSync(join(tmpdir(), 'memoir-projected-'));
+  const dir = join(parent, 'data');
+  const log = fileLog({ dir });
+  if (backup !== undefined) await log.restore(backup.dir, { at: backup.at });
+  const errors: unknown[] = [];
+  const onError = (error: unknown): void => void errors.push(error);
+  const store = await openStore({ tables: { users }, events, log, clock: () => 1000, onError, ...options });
+  onTestFinished(async () => {
+    await store.close();
+    rmSync(parent, { recursive: true });
+  });
+  const pay = (sum: number, labels = {}) => store.transact((tx) => tx.emit('Paid', { user: 'ada', sum }), labels);
+  return { store, dir, pay, errors };
+}
+
+describe.each([
+  ['pipeline', totalsOf(keyed)],
+  ['fold', folded],
+])('the snapshot of a background %s', (_, totals) => {
+  async function original(lastLabels = {}) {
+    const { store, dir, pay } = await open();
+    for (const sum of [1, 2]) await pay(sum);
+    await pay(4, lastLabels);
+    const first = await save(await store.project(totals, { catchUp: true }));
+    // A projection that has folded nothing since its start passes the fingerprint on.
+    const saved = await save(await store.project(totals, first));
+    await pay(8);
+    return { dir, saved: { ...saved, catchUp: true } };
+  }
+
+  it.each([
+    [undefined, 31],
+    [3, 23],
+  ])('fits a folder that was restored at %s', async (at, sum) => {
+    const { dir, saved } = await original();
+    const { store, pay } = await open({ keep: { batches: 1 }, retain: 'all' }, { dir, at });
+    await pay(16);
+    const report = await store.project(totals, { ...saved, keep: 'all' });
+    expect([report.floor, report.now().totals.get('ada')?.sum]).toEqual([4, sum]);
+  });
+
+  it('is refused if the restored log ends or diverges before its offset', async () => {
+    const { dir, saved } = await original();
+    const { store, pay } = await open({}, { dir, at: 1 });
+    for (const sum of [100, 4, 8]) {
+      await pay(sum);
+      await expect(store.project(totals, saved)).rejects.toMatchObject(REFUSED);
+    }
+  });
+
+  it('is replaced by a rebuild if only the id of a caller matches', async () => {
+    const { dir, saved } = await original({ id: 'third' });
+    const { store, pay } = await open({}, { dir, at: 1 });
+    await pay(100);
+    await pay(4, { id: 'third' });
+    expect((await store.project(totals, saved)).now().totals.get('ada')?.sum).toBe(105);
+  });
+
+  it('is refused if the log has diverged under the same lineage', async () => {
+    const create = (id: string) => {
+      const store = createStore({ tables: { users }, events, lineage: 'same' });
+      store.transact((tx) => tx.emit('Paid', { user: id, sum: 1 }), { id });
+      return store;
+    };
+    const saved = await save(await create('a').project(totals, { catchUp: true }));
+    await expect(create('b').project(totals, saved)).rejects.toMatchObject(REFUSED);
+  });
+
+  it('is converted once by the migration step that its refusal asks for', async () => {
+    const { store, pay } = paymentStore();
+    pay('ada', 3);
+    const saved = await save(await store.project(totals, { catchUp: true }));
+    const steps = { 2: (old: { user: string; sum: number }) => ({ ...old, sum: old.sum * 10 }) };
+    const migrated = { ...events, Paid: event(events.Paid, { migrate: steps }) };
+    const next = createStore({ tables: { users }, events: migrated, ...(await save(store)), lineage: store.lineage });
+    await expect(next.project(totals)).rejects.toThrow('pass a `snapshot`');
+    await expect(next.project(totals, saved)).rejects.toThrow('`migrate` of `project`');
+    await expect(next.project(totals, { migrate: { users: steps } })).rejects.toMatchObject({ path: 'migrate.users' });
+    const migrate = { totals: steps };
+    const converted = await save(await next.project(totals, { ...saved, migrate }));
+    expect((await next.project(totals, { ...converted, migrate })).now().totals.get('ada')?.sum).toBe(30);
+  });
+
+  it('is asked for by a warning if the log will delete its first batches', async () => {
+    const whole = await open();
+    await whole.pay(1);
+    const saved = await save(await whole.store.project(totals, { catchUp: true }));
+    const { store, errors } = await open({ retain: { batches: 100 } }, whole);
+    await store.project(totals, saved);
+    expect([whole.errors, errors]).toEqual([[], []]);
+    await store.project(totals);
+    expect(errors).toMatchObject([{ reason: 'ProjectionNotRetained', projection: 'totals', isWarning: true }]);
+  });
+});
