@@ -52,7 +52,7 @@ export class ProjectionGuard {
     this.#isActive = true;
     if (projector === undefined) return;
     projector.findStale = (tx, rebuilt) => this.#staleIn(tx, rebuilt);
-    hooks.checkTable = (tx, table) => this.#checkRead(tx, table);
+    hooks.set('checkTable', 'projections', (tx, table) => this.#checkRead(tx, table));
     feed.add({ deliver: (batch) => this.#addOwnBatch(batch), reset() {}, end() {} });
     this.reset();
   }

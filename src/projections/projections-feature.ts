@@ -50,12 +50,14 @@ export function addProjections(parts: Omit<Needed, 'reconstruction'>, known: Pro
   };
   const incomplete = new IncompleteStates({ log, metadata, projections, check });
   if (projector !== undefined) {
-    hooks.derive = (tx, changes) => {
+    hooks.set('derive', 'projections', (tx, changes) => {
       projector.recordVersions(tx);
       return projector.fold(tx, changes, tx.events ?? []);
-    };
+    });
     if (settings.development)
-      hooks.onDerivedTable = (table, writes) => reportPendingFolds(settings.warn, projector.definitions, table, writes);
+      hooks.set('onDerivedTable', 'projections', (table, writes) =>
+        reportPendingFolds(settings.warn, projector.definitions, table, writes),
+      );
   }
   // Marks the projections as outdated that the state has and this store does not define, even if it defines none.
   hooks.add('stamp', (tx) => {

@@ -1,10 +1,15 @@
 import type { AnyChange, AnyEvent } from '../log/batch.js';
+import { assert } from '../platform/assert.js';
 import type { MemoirError } from '../platform/errors.js';
 import type { Read } from '../engine/views/read-set.js';
 import type { RowHooks } from './writes/write-context.js';
 
 /** Writes further rows. Returns the given changes, followed by its own. */
 type DeriveHook<Tx> = (tx: Tx, changes: readonly AnyChange[]) => readonly AnyChange[];
+
+/** The points that have a list of hooks. Each of the others has a single hook. */
+type ListPoint = 'storeEvents' | 'stamp';
+type SinglePoint = Exclude<keyof TransactionHooks<never>, ListPoint | 'set' | 'add'>;
 
 /**
  * The extension points of a transaction, in the order in which it reaches them. They can be set whenever no transaction
@@ -15,35 +20,44 @@ type DeriveHook<Tx> = (tx: Tx, changes: readonly AnyChange[]) => readonly AnyCha
  */
 export class TransactionHooks<Tx> {
   /** May commit other transactions first. Returns the time of this one, if it has read the clock. Not in a dry run. */
-  beforeTransaction: ((body: unknown, hasExpectations: boolean) => number | undefined) | undefined;
+  readonly beforeTransaction: ((body: unknown, hasExpectations: boolean) => number | undefined) | undefined;
   /** Checks a further kind of `expect`. Returns false if the object is not of that kind. */
-  checkExpectation: ((expected: object) => boolean) | undefined;
+  readonly checkExpectation: ((expected: object) => boolean) | undefined;
   /** Throws if what the query of an `expect` read has changed after an offset, in a way that no batch shows. */
-  checkReads: ((reads: readonly Read[], since: number) => void) | undefined;
+  readonly checkReads: ((reads: readonly Read[], since: number) => void) | undefined;
   /** May write rows before the body does: see `OpenTransaction.housekeeping`. */
-  beforeBody: ((tx: Tx, body: unknown) => void) | undefined;
-  rows: RowHooks | undefined;
+  readonly beforeBody: ((tx: Tx, body: unknown) => void) | undefined;
+  readonly rows: RowHooks | undefined;
   /** Throws if a table that the transaction cannot write is not up to date. Called before its first read. */
-  checkTable: ((tx: Tx, table: string) => void) | undefined;
+  readonly checkTable: ((tx: Tx, table: string) => void) | undefined;
   /** Called whenever a body takes such a table from its `tx`, also that of `transactAsync`. */
-  onDerivedTable: ((table: string, writes: BodyWrites) => void) | undefined;
+  readonly onDerivedTable: ((table: string, writes: BodyWrites) => void) | undefined;
   /** Called when a transaction first needs its events. */
-  openEvents: ((tx: Tx) => BatchEvents) | undefined;
+  readonly openEvents: ((tx: Tx) => BatchEvents) | undefined;
   /** Checks the net changes of the body. */
-  checkChanges: ((tx: Tx, changes: readonly AnyChange[]) => MemoirError | undefined) | undefined;
+  readonly checkChanges: ((tx: Tx, changes: readonly AnyChange[]) => MemoirError | undefined) | undefined;
   /** Updates the tables that are computed from changes and events. */
-  derive: DeriveHook<Tx> | undefined;
+  readonly derive: DeriveHook<Tx> | undefined;
   /** Copy events to tables. Nothing is derived from these. */
-  storeEvents: readonly DeriveHook<Tx>[] | undefined;
+  readonly storeEvents: readonly DeriveHook<Tx>[] | undefined;
   /** Add reserved sequences to the batch. Not in a dry run. */
-  stamp: readonly ((tx: Tx) => void)[] | undefined;
+  readonly stamp: readonly ((tx: Tx) => void)[] | undefined;
   /** Checks the state with all writes of the transaction. */
-  checkState: (() => MemoirError | undefined) | undefined;
+  readonly checkState: (() => MemoirError | undefined) | undefined;
   /** Throws if a transaction with the option `at` must not be committed. */
-  checkDated: ((tx: Tx) => void) | undefined;
+  readonly checkDated: ((tx: Tx) => void) | undefined;
+  readonly #owners = new Map<SinglePoint, string>();
+
+  /** Sets, replaces or clears a single hook. @throws `Defect` if another feature has ever set this point */
+  set<P extends SinglePoint>(point: P, feature: string, hook: this[P]): void {
+    const owner = this.#owners.get(point) ?? feature;
+    assert(owner === feature, `${feature} cannot set the hook ${point}, which belongs to ${owner}`);
+    this.#owners.set(point, feature);
+    this[point] = hook;
+  }
 
   /** Adds a hook to the end of a list. */
-  add<P extends 'storeEvents' | 'stamp'>(point: P, hook: NonNullable<TransactionHooks<Tx>[P]>[number]): void {
+  add<P extends ListPoint>(point: P, hook: NonNullable<TransactionHooks<Tx>[P]>[number]): void {
     this[point] = [...(this[point] ?? []), hook] as this[P];
   }
 }

@@ -33,11 +33,11 @@ export function erasureSettings({ personalMeta }: { readonly personalMeta?: unkn
 /** Makes an expected query conflict with later erasures, whose batches do not say which rows are gone. */
 export function addErasure({ transactions, pending, committer, retained }: StoreParts): void {
   const source = { metadata: pending, committer, log: retained };
-  transactions.hooks.checkReads = (reads, since) => {
+  transactions.hooks.set('checkReads', 'erasure', (reads, since) => {
     const erased = erasureConflict(source, since, () => tablesOf(reads));
     if (erased === undefined) return;
     const { table, offset } = erased;
     const message = `the expected query reads ${table}, from which batch ${offset} erased values after offset ${since}`;
     throw new MemoirError('Conflict', `${message}: read again and retry`, { table, offset, requested: since });
-  };
+  });
 }

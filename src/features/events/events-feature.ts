@@ -39,8 +39,8 @@ export function addEvents(parts: Needed): EventStreams {
     checkSkipped,
   };
   classes.extendTransaction(EmittingTransaction);
-  hooks.checkExpectation = (expected) => checkStreamExpectation(expected, context);
-  hooks.openEvents = (tx) => new TransactionEvents(tx, context);
+  hooks.set('checkExpectation', 'events', (expected) => checkStreamExpectation(expected, context));
+  hooks.set('openEvents', 'events', (tx) => new TransactionEvents(tx, context));
   if (streamState.hasTables) hooks.add('storeEvents', (tx, changes) => streamState.record(tx, changes));
   hooks.add('stamp', (tx) => streamState.recordPrefixes(tx));
   return { openStream, pendingEvents, streamState, checkSkipped };

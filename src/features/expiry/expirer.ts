@@ -67,9 +67,10 @@ export class Expirer {
     if (!this.isActive) return;
     const { hooks } = this.#parts.transactions;
     // A transaction that expects a state must not find rows in it that have expired.
-    hooks.beforeTransaction = (body, hasExpectations) =>
-      body === NO_BODY ? undefined : this.deleteDue(hasExpectations ? 0 : this.#rowsMax);
-    hooks.beforeBody = (tx, body) => this.expire(tx, body === NO_BODY);
+    hooks.set('beforeTransaction', 'expiry', (body, hasExpectations) =>
+      body === NO_BODY ? undefined : this.deleteDue(hasExpectations ? 0 : this.#rowsMax),
+    );
+    hooks.set('beforeBody', 'expiry', (tx, body) => this.expire(tx, body === NO_BODY));
   }
 
   /**

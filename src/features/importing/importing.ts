@@ -24,7 +24,7 @@ export function importSettings({ importing = false }: { readonly importing?: unk
 export function addImporting(parts: Needed): void {
   const { settings, transactions } = parts;
   if (settings.importing) return transactions.clock.stop();
-  transactions.hooks.checkDated = (tx) => refuseOwnBatches(parts, tx);
+  transactions.hooks.set('checkDated', 'importing', (tx) => refuseOwnBatches(parts, tx));
   if (settings.clock !== platform.clock && settings.machine === undefined) watchClock(parts);
 }
 

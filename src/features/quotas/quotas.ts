@@ -35,7 +35,7 @@ export class Quotas {
 
   clear(): void {
     this.#limits = [];
-    this.#hooks.checkState = undefined;
+    this.#hooks.set('checkState', 'quotas', undefined);
   }
 
   /** @param table undefined for the whole store */
@@ -44,7 +44,7 @@ export class Quotas {
       const limit = quota?.[unit];
       if (limit === undefined) continue;
       this.#limits.push({ table, unit, limit });
-      this.#hooks.checkState = () => this.error();
+      this.#hooks.set('checkState', 'quotas', () => this.error());
     }
   }
 

@@ -19,7 +19,7 @@ export function addReferences(parts: ReferenceParts): void {
 /** Makes transactions adhere to the references, if there are any. Call it again after adding some. */
 export function enforceReferences({ transactions: { hooks }, settings: { references } }: ReferenceParts): void {
   if (references.isEmpty) return;
-  hooks.rows = {
+  hooks.set('rows', 'references', {
     afterWrite(tx, table, before, row) {
       if (table.definition.references.length > 0 && tx.constraintChecks === 'statements')
         checkWrittenRow(tx, references, table, before, row);
@@ -28,6 +28,6 @@ export function enforceReferences({ transactions: { hooks }, settings: { referen
       if (references.hasTarget(table.name) && tx.constraintChecks !== 'none')
         deleteReferrers(tx, references, table, keys);
     },
-  };
-  hooks.checkChanges = (tx, changes) => deferredError(tx, references, changes);
+  });
+  hooks.set('checkChanges', 'references', (tx, changes) => deferredError(tx, references, changes));
 }

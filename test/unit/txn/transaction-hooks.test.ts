@@ -50,17 +50,17 @@ function recording() {
       calls.push(name);
       return changes;
     };
-  hooks.checkState = record('checkState');
+  hooks.set('checkState', 'test', record('checkState'));
   hooks.add('stamp', record('stamp 1'));
   hooks.add('stamp', record('stamp 2'));
   hooks.add('storeEvents', passing('storeEvents 1'));
   hooks.add('storeEvents', passing('storeEvents 2'));
-  hooks.derive = passing('derive');
-  hooks.checkChanges = record('checkChanges');
-  hooks.rows = { afterWrite: record('afterWrite'), afterDelete: record('afterDelete') };
-  hooks.beforeBody = record('beforeBody');
-  hooks.checkExpectation = () => calls.push('checkExpectation') > 0;
-  hooks.beforeTransaction = record('beforeTransaction');
+  hooks.set('derive', 'test', passing('derive'));
+  hooks.set('checkChanges', 'test', record('checkChanges'));
+  hooks.set('rows', 'test', { afterWrite: record('afterWrite'), afterDelete: record('afterDelete') });
+  hooks.set('beforeBody', 'test', record('beforeBody'));
+  hooks.set('checkExpectation', 'test', () => calls.push('checkExpectation') > 0);
+  hooks.set('beforeTransaction', 'test', record('beforeTransaction'));
   return { transactions, calls };
 }
 
@@ -84,11 +84,32 @@ describe('the hooks of transactions', () => {
   it('refuse a transaction with the first error of a check, and a dry run lists all', () => {
     const { transactions, engine, log } = coreParts();
     const errors = [new MemoirError('RowInvalid', 'first'), new MemoirError('BatchTooLarge', 'second')];
-    transactions.hooks.checkChanges = () => errors[0];
-    transactions.hooks.checkState = () => errors[1];
+    transactions.hooks.set('checkChanges', 'test', () => errors[0]);
+    transactions.hooks.set('checkState', 'test', () => errors[1]);
     expect(errorOf(() => transactions.run(write, NO_OPTIONS))).toBe(errors[0]);
     expect(transactions.dryRun(write, NO_OPTIONS)).toMatchObject({ violations: errors });
     expect([engine.tables.get('items')!.rowCountAt(Infinity), log.head]).toEqual([0, 0]);
+  });
+
+  it('cannot be replaced or cleared by another feature', () => {
+    const { transactions, calls } = recording();
+    for (const hook of [() => undefined, undefined]) {
+      const error = errorOf(() => transactions.hooks.set('checkState', 'quotas', hook));
+      expect(error.code).toBe('Defect');
+      expect(error.message).toContain('quotas cannot set the hook checkState, which belongs to test');
+    }
+    transactions.run(write, NO_OPTIONS);
+    expect(calls).toContain('checkState');
+  });
+
+  it('can be replaced or cleared by their own feature, which keeps the point', () => {
+    const { transactions, calls } = recording();
+    const { hooks } = transactions;
+    hooks.set('beforeBody', 'test', () => void calls.push('replacement'));
+    hooks.set('checkState', 'test', undefined);
+    transactions.dryRun(write, NO_OPTIONS);
+    expect(calls).toEqual(['replacement', ...body.slice(1), ...completion]);
+    expect(errorOf(() => hooks.set('checkState', 'quotas', () => undefined)).code).toBe('Defect');
   });
 
   it('are empty without features, so that a transaction has no emit and no stream', () => {
