@@ -27,7 +27,7 @@ import type { Pacer } from '../platform/scheduling/pacer.js';
 import type { RowRef, AnyRowChange } from '../engine/history/row-history.js';
 
 /** What differs between a store in memory and one with a log outside the process. */
-export interface StorePartsInit {
+export interface StorePartsInit<C extends Committer = Committer> {
   readonly settings: StoreSettings;
   readonly engine: Engine;
   readonly log: MemoryLog;
@@ -36,7 +36,7 @@ export interface StorePartsInit {
   readonly metadata: StoreMetadata;
   /** For a durable log: metadata that includes the pending batches. Default: `metadata`. */
   readonly pending?: StoreMetadata;
-  readonly createCommitter: (feed: Feed, retention: Retention) => Committer;
+  readonly createCommitter: (feed: Feed, retention: Retention) => C;
   /** The event types by which streams can be filtered. */
   readonly eventTypes?: Iterable<string>;
   /** Replaces the lineage of the log in the page tokens of transactions. */
@@ -83,7 +83,10 @@ export function prepareForWrites({ whenWritable }: StoreParts): void {
 }
 
 /** Creates the parts of a store and connects them. @param addFeatures returns the parts with those of the features */
-export function createStoreParts<P>(init: StorePartsInit, addFeatures: (parts: StoreParts) => P): P {
+export function createStoreParts<C extends Committer, P>(
+  init: StorePartsInit<C>,
+  addFeatures: (parts: StoreParts & { readonly committer: C }) => P,
+): P {
   const { settings, engine, log, metadata, pending = metadata, retained = new RetainedLog(log) } = init;
   const { clock, onError, development } = settings;
   const { reclaimer, steadyClock, idle } = platform;

@@ -80,7 +80,7 @@ export {
 export { summarizeSnapshot, type SnapshotSummary } from '../features/state-machines/snapshot-summary.js';
 export { asChunks } from '../codecs/bytes/byte-arrays.js';
 export type { NodeLog, StagedHistory } from '../log/node-log.js';
-export { nodeFolderOf, openNodeStore, snapshotOfNodeFolder, type NodeStoreOptions } from './node/open-node-store.js';
+export { nodeFolderOf, openNodeStore, snapshotOfNodeFolder, type NodeStoreOptions } from './opening/open-node-store.js';
 export { copyHistory } from './node/copy-history.js';
 export type { HistoryListing, HistoryPart, HistorySource } from './node/history-source.js';
 export type { OpenFolder } from './node/open-folder.js';

@@ -1,7 +1,7 @@
 import { Consumers } from '../features/consumers/consumers.js';
 import { addEffects, type EffectParts } from '../features/effects/effects-feature.js';
 import { EncodedLog } from '../features/encoding/encoded-log.js';
-import { addEncoding, createEncodings, type Encodings } from '../features/encoding/encoding-feature.js';
+import { addEncoding, createEncodings } from '../features/encoding/encoding-feature.js';
 import type { StoredMetadata } from '../features/encoding/stored-metadata.js';
 import { addEnvironment } from '../features/effects/environment.js';
 import { addErasure, type ErasureParts } from '../features/erasure/erasure-parts.js';
@@ -21,11 +21,10 @@ import { addReleaseOrder } from '../features/release-order/release-order-feature
 import { WriteMetrics } from '../features/statistics/write-metrics.js';
 import { addUpgrades } from '../features/upgrades/upgrades-feature.js';
 import { Erasures } from '../log/erasures.js';
-import type { Feed } from '../log/memory/feed.js';
 import type { LogOrigin } from '../log/memory/memory-log.js';
-import type { Retention } from '../engine/history/retention.js';
+import { RetainedLog } from '../log/retained-log.js';
 import { createStoreParts, type PastChecks, type StorePartsInit } from '../core/store-parts.js';
-import type { Committer } from '../txn/commit/committer.js';
+import { MemoryCommitter, type Committer } from '../txn/commit/committer.js';
 import type { FullSettings } from './full-settings.js';
 import { addImporting } from '../features/importing/importing.js';
 import { addTimers, type TimerParts } from '../features/timers/timers-feature.js';
@@ -33,13 +32,19 @@ import { warnOfStaleDiff, withoutStaleChanges } from '../projections/stale-histo
 import { checkSingleRow, migratedDiff } from '../features/past-states/migrated-changes.js';
 import { checkFirstBatches } from '../projections/first-batches.js';
 
-export interface FullPartsInit extends Pick<StorePartsInit, 'engine' | 'retained'> {
+export type CommitterParts = Pick<FullParts, 'log' | 'retained' | 'metadata' | 'feed' | 'retention' | 'written'>;
+
+export function commitToMemory({ log, feed, retention }: CommitterParts): MemoryCommitter {
+  return new MemoryCommitter(log, feed, retention);
+}
+
+export interface FullPartsInit<C extends Committer> extends Pick<StorePartsInit, 'engine'> {
   readonly log: EncodedLog;
   readonly settings: FullSettings;
   readonly metadata: StoredMetadata;
   readonly pending?: StoredMetadata;
   readonly gaps?: ProjectionGaps;
-  readonly createCommitter: (feed: Feed, retention: Retention, written: Encodings['written']) => Committer;
+  readonly createCommitter: (parts: CommitterParts) => C;
 }
 
 /** The parts of a store with all features. */
@@ -54,14 +59,17 @@ export type FullParts = {
   EffectParts;
 
 /** Creates the core of a store, and adds the features. Their order is that of their changes in a batch. */
-export function createFullParts(init: FullPartsInit): FullParts {
+export function createFullParts<C extends Committer>(init: FullPartsInit<C>): FullParts & { readonly committer: C } {
   const { settings, engine, log, metadata, pending = metadata } = init;
   const encodings = createEncodings(settings, engine, pending);
   const erasures = new Erasures<StoreErasure>(log.historyChanges);
-  const coreInit: StorePartsInit = {
+  const retained = new RetainedLog(log);
+  const coreInit: StorePartsInit<C> = {
     ...init,
+    retained,
     eventTypes: settings.events.keys(),
-    createCommitter: (feed, retention) => init.createCommitter(feed, retention, encodings.written),
+    createCommitter: (feed, retention) =>
+      init.createCommitter({ ...encodings, log, retained, metadata, feed, retention }),
     tokenLineage: settings.machine?.lineage,
   };
   return createStoreParts(coreInit, (core) => {

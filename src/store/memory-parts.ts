@@ -4,8 +4,7 @@ import { adoptProjections } from '../projections/build/stored-projections.js';
 import { LoadedState, type LoadOptions } from '../features/snapshots/snapshot-loader.js';
 import type { VerifiedSnapshotFile } from '../features/snapshots/verified-snapshot.js';
 import { Engine } from '../engine/tables/engine.js';
-import { MemoryCommitter } from '../txn/commit/committer.js';
-import { createFullParts, createLog, type FullParts } from './full-parts.js';
+import { commitToMemory, createFullParts, createLog, type FullParts } from './full-parts.js';
 import type { FullSettings } from './full-settings.js';
 import type { ReplacementState } from '../features/snapshots/read-state.js';
 
@@ -23,7 +22,7 @@ export function createMemoryParts(settings: FullSettings, lineage = settings.lin
   return memoryPartsWith(settings, lineage, engine, loaded);
 }
 
-/** The same for a state that is in an engine already. @param loaded undefined if the store begins empty */
+/** Creates the parts around a state that is already loaded. @param loaded undefined if the store starts empty */
 export function memoryPartsWith(
   settings: FullSettings,
   lineage: string,
@@ -33,13 +32,7 @@ export function memoryPartsWith(
   const log = createLog(lineage, { head: loaded?.head ?? 0, lastAt: loaded?.at ?? -Infinity });
   const metadata = new StoredMetadata(settings.idWindow, settings.stateHash);
   if (loaded !== undefined) metadata.reset(loaded);
-  const parts = createFullParts({
-    settings,
-    engine,
-    log,
-    metadata,
-    createCommitter: (feed, retention) => new MemoryCommitter(log, feed, retention),
-  });
+  const parts = createFullParts({ settings, engine, log, metadata, createCommitter: commitToMemory });
   // Starts to build the indexes of a snapshot in the background.
   if (loaded !== undefined) parts.retention.trim();
   return parts;

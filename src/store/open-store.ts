@@ -1,5 +1,3 @@
-import { dropSnapshotsAfterHead } from '../features/snapshots/newest-snapshot.js';
-import { warnOfMissingEffects } from '../features/effects/missing-effects.js';
 import { detached } from '../platform/async/async-context.js';
 import { invalidDefinition as invalid, MemoirError, show } from '../platform/errors.js';
 import { refuseStoredTables } from '../features/events/stored-definitions.js';
@@ -9,21 +7,17 @@ import type { SharedLogPlan } from '../log/blocks/shared-log.js';
 import type { LogPlan } from '../log/byte-log.js';
 import { limitOrDefault } from '../core/store-settings.js';
 import type { ReadableStore } from './types/readable-store.js';
-import { SyncWriter } from './writers/sync-writer.js';
-import { recordRetention } from './archive/recorded-retention.js';
-import { checkPlan, openLog, settingsWith } from './open-log.js';
-import { readOnlyStore, durableStore } from './compose-store.js';
+import { checkPlan, openLog, settingsWith } from './opening/open-log.js';
 import type { Projection, TablesOf } from '../projections/definition/projection-types.js';
-import { followLog } from './replication/log-follower.js';
-import { restrictViews, withLoadedTables } from './replication/restricted-reads.js';
-import { initializeLog } from './recovery/initialize-log.js';
+import { withLoadedTables } from './replication/restricted-reads.js';
 import type { AnyStore, DurableStore, SyncStore } from './types/writable-store.js';
 import type { NoTables, OpenOptions, OptionalTables, SyncOptions } from './types/options.js';
 import type { SharedStore } from './types/shared-store.js';
-import { openSharedStore } from './sharing/open-shared-store.js';
+import { openSharedStore } from './opening/open-shared-store.js';
 import type { FollowingOptions, FollowingStore } from './types/following-store.js';
-import { pendingUpgrades, refuseMissingUpgrades } from '../features/upgrades/pending-upgrades.js';
-import { prepareStore } from './prepare-store.js';
+import { openExclusiveStore } from './opening/open-exclusive-store.js';
+import { openReader } from './opening/open-reader.js';
+import { closeOnError } from './opening/phases.js';
 
 /**
  * Opens a store whose log several processes share, such as `etcdLog({ endpoints, name })` from `memoir/log/etcd`. Every
@@ -159,28 +153,15 @@ async function openToWrite(options: OpenOptions<Tables> | SyncOptions<Tables>): 
   if (typeof rest.tables === 'object') refuseStoredTables(rest.tables);
   if (rest.lineage !== undefined && rest.snapshot === undefined)
     throw invalid('lineage', 'can be set only together with `snapshot`: without one, the log has its own');
-  const given = settingsWith(plan, rest);
+  const settings = settingsWith(plan, rest);
   limitOrDefault('pendingBytesMax', pendingBytesMax, 0);
   if (sync && 'join' in plan) throw notSyncError();
-  if ('join' in plan) return openSharedStore(given, plan as LogPlan as SharedLogPlan, pendingBytesMax);
-  const durableLog = await openLog(plan, limitOrDefault('waitForLock', waitForLock, 0));
-  try {
-    if (sync && durableLog.appendSync === undefined) throw notSyncError();
-    const settings = recordRetention(given, durableLog, plan);
-    if (settings.snapshot !== undefined) await initializeLog(settings.snapshot, settings, durableLog);
-    if (durableLog.warning !== undefined) settings.onError(durableLog.warning);
-    await dropSnapshotsAfterHead(durableLog);
-    const how = { plan, pendingBytesMax, sync };
-    const { parts, queue, writer, consumers } = await prepareStore(settings, durableLog, how);
-    writer.start();
-    consumers?.start(sync);
-    warnOfMissingEffects(parts, plan);
-    return durableStore(parts, sync ? new SyncWriter(parts, queue, writer) : writer, consumers);
-  } catch (error) {
-    // The caller gets the first error.
-    await durableLog.close().catch(() => undefined);
-    throw error;
-  }
+  if ('join' in plan) return openSharedStore(settings, plan as LogPlan as SharedLogPlan, pendingBytesMax);
+  const log = await openLog(plan, limitOrDefault('waitForLock', waitForLock, 0));
+  return closeOnError(log, () => {
+    if (sync && log.appendSync === undefined) throw notSyncError();
+    return openExclusiveStore(settings, log, { plan, pendingBytesMax, sync });
+  });
 }
 
 function notSyncError(): MemoirError {
@@ -211,16 +192,5 @@ async function openToRead(options: FollowingOptions<Tables>): Promise<ReadableSt
   const settings = withLoadedTables(settingsWith(plan, rest, true), plan);
   if (typeof plan.follow !== 'function')
     throw invalid('log', 'cannot be followed while another process writes to it: open it without `readOnly`');
-  const follower = await followLog(settings, () => plan.follow!(settings.onError), 'readsOnlyWindow' in plan);
-  try {
-    const advice = 'open it once without `readOnly`, which runs the upgrade';
-    refuseMissingUpgrades(pendingUpgrades(follower.parts), 'this log', advice, 'readOnly');
-    await settings.codecCheck.checkAtOpening(follower.parts);
-  } catch (error) {
-    await follower.close();
-    throw error;
-  }
-  if ('join' in plan) follower.parts.projectionGuard.activate();
-  restrictViews(follower.parts, plan);
-  return readOnlyStore(follower.parts, () => follower.close(), follower.archive);
+  return openReader(settings, plan);
 }

@@ -9,7 +9,7 @@ import { invalidDefinition as invalid } from '../platform/errors.js';
 import { platform } from '../platform/platform.js';
 import type { Projection, TablesOf } from '../projections/definition/projection-types.js';
 import { limitOrDefault } from '../core/store-settings.js';
-import { checkPlan, settingsWith } from './open-log.js';
+import { checkPlan, settingsWith } from './opening/open-log.js';
 import { reopenErasedLog } from './replication/reopen-erased-log.js';
 import { withLoadedTables } from './replication/restricted-reads.js';
 import { decodeBatches } from '../features/encoding/stored-batches.js';

@@ -1,19 +1,19 @@
 import { DELIVERIES_TABLE, TIMERS_TABLE } from '../codecs/schema/table-roles.js';
 import type { FoundHistory } from '../codecs/schema-history/releases.js';
 import { outboxTables, type DeliveryRow } from '../features/effects/outbox-tables.js';
-import { StoredMetadata } from '../features/encoding/stored-metadata.js';
+import { loadHistory } from '../features/encoding/log-history.js';
 import type { ListedRelease } from '../features/release-order/listed-release.js';
 import { releaseOfStore } from '../features/release-order/release-of-store.js';
 import { LEFT_PREFIX } from '../features/timers/left-timers.js';
 import type { TimerRow } from '../features/timers/timer-row.js';
 import { timersTable } from '../features/timers/timer-table.js';
 import type { FollowedLog, LogPlan } from '../log/byte-log.js';
-import type { FullParts } from '../store/full-parts.js';
+import { commitToMemory, type FullParts } from '../store/full-parts.js';
 import type { FullSettings } from '../store/full-settings.js';
-import { settingsWith } from '../store/open-log.js';
-import { recoverStore } from '../store/recovery/recover-store.js';
+import { settingsWith } from '../store/opening/open-log.js';
+import { defaultWindow, startingEmpty } from '../store/recovery/history-window.js';
+import { replayLog } from '../store/recovery/recover-store.js';
 import { attemptRead } from '../store/replication/log-follower.js';
-import { MemoryCommitter } from '../txn/commit/committer.js';
 import { effectsWithMissedEvents } from '../txn/metadata/reserved-sequences.js';
 
 /** What the log of one of many stores says about its release, and about work that does not go on by itself. */
@@ -42,22 +42,18 @@ export async function readStatus(plan: LogPlan, listed: readonly ListedRelease[]
   return attemptRead(
     () => plan.follow!(settings.onError),
     async (log) => {
-      const status = log.head === 0 ? undefined : statusOf(await recover(settings, log), listed);
+      const status = log.head === 0 ? undefined : statusOf(await readSystemTables(settings, log), listed);
       await log.close();
       return status;
     },
   );
 }
 
-async function recover(settings: FullSettings, durableLog: FollowedLog): Promise<FullParts> {
-  const { parts } = await recoverStore({
-    settings,
-    durableLog,
-    hasHistory: false,
-    fitsAnyLog: true,
-    allMetadata: [new StoredMetadata(settings.idWindow, false)],
-    createCommitter: ({ log, feed, retention }) => new MemoryCommitter(log, feed, retention),
-  });
+/** Skips the checks of `recoverStore`, which refuse a log whose tables are not defined. */
+async function readSystemTables(settings: FullSettings, log: FollowedLog): Promise<FullParts> {
+  await loadHistory(settings.releases, log);
+  const history = startingEmpty(defaultWindow(settings, log), log);
+  const { parts } = await replayLog(settings, log, { history, createCommitter: commitToMemory });
   return parts;
 }
 

@@ -13,7 +13,7 @@ import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import { withoutOldValues } from '../../txn/metadata/erases.js';
 import { recordSavedRetention } from '../archive/recorded-retention.js';
 import type { FullParts } from '../full-parts.js';
-import { checkPlan } from '../open-log.js';
+import { checkPlan } from '../opening/open-log.js';
 import { snapshotOf, wholeStateAt } from './whole-state.js';
 
 /** Batches are appended in groups of about this size. */

@@ -12,7 +12,7 @@ import { platform } from '../../platform/platform.js';
 import type { TransactionPin } from '../../engine/history/retention.js';
 import { MemoryCommitter } from '../../txn/commit/committer.js';
 import { encodeBatch } from '../../txn/commit/encode-batch.js';
-import type { DurableCommitterInit } from '../recovery/recover-store.js';
+import type { CommitterParts } from '../full-parts.js';
 import type { LogQueue } from '../writers/durable-writer.js';
 
 /** How long batches gather before they are written, in ms. */
@@ -37,7 +37,7 @@ export class WriteBehind extends MemoryCommitter implements LogQueue {
   onAppended: LogQueue['onAppended'] = () => {};
   onFailure: (error: MemoirError) => void = () => {};
   readonly isBusy = false;
-  readonly #parts: DurableCommitterInit;
+  readonly #parts: CommitterParts;
   readonly #log: ByteLog;
   /** Appends, and other work on the log. */
   readonly #turns = new SerialQueue();
@@ -51,7 +51,7 @@ export class WriteBehind extends MemoryCommitter implements LogQueue {
   #fallback: { readonly of: BatchFormat; readonly format: BatchFormat } | undefined;
   #failure: MemoirError | undefined;
 
-  constructor(parts: DurableCommitterInit, log: ByteLog) {
+  constructor(parts: CommitterParts, log: ByteLog) {
     super(parts.log, parts.feed, parts.retention);
     this.#parts = parts;
     this.#log = log;

@@ -23,8 +23,8 @@ import { messageOf } from '../../platform/error-message.js';
 import { invalidDefinition as invalid, MemoirError, show, showOutline } from '../../platform/errors.js';
 import { isWarning } from '../../platform/warnings.js';
 import type { FullSettings } from '../full-settings.js';
-import { checkPlan, settingsWith } from '../open-log.js';
-import { prepareStore } from '../prepare-store.js';
+import { checkPlan, settingsWith } from '../opening/open-log.js';
+import { recoverAndUpgrade } from '../opening/open-exclusive-store.js';
 import type { NoTables, OpenOptions, OptionalTables } from '../types/options.js';
 import { comparisonOf } from './check-release.js';
 import { RehearsalLog } from './rehearsal-log.js';
@@ -158,7 +158,7 @@ class Rehearsal {
   }
 
   async #open(): Promise<void> {
-    const { parts, writer } = await prepareStore(this.#settings, this.#log, {
+    const { parts, writer } = await recoverAndUpgrade(this.#settings, this.#log, {
       plan: this.#plan,
       pendingBytesMax: Infinity,
     });

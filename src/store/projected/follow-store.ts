@@ -261,15 +261,14 @@ function createProjectionParts(
   const log = createLog(source.log.lineage, { head: start.head, lastAt: start.at });
   const metadata = new StoredMetadata(0, settings.stateHash);
   metadata.reset({ head: start.head, ...projectionMetadata(start, ofSource) });
-  let committer: Committer | undefined;
   const parts = createFullParts({
     settings,
     engine,
     log,
     metadata,
-    createCommitter: (feed, retention) => (committer = new MemoryCommitter(log, feed, retention)),
+    createCommitter: ({ feed, retention }) => new MemoryCommitter(log, feed, retention),
   });
-  return { parts, committer: committer! };
+  return { parts, committer: parts.committer };
 }
 
 /** The error listed for a batch that the projection had skipped before the snapshot was taken. */

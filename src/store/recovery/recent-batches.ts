@@ -39,6 +39,6 @@ export async function* recentBatches(
       }
     }
   } catch {
-    // The state does not need these batches: the read that does fails, not the opening.
+    // Opening does not need these batches. A later read of them reports the error.
   }
 }

@@ -1,7 +1,5 @@
-import { currentSchema, type CurrentSchema } from '../../codecs/evolution/current-schema.js';
+import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
-import type { NamedConsumers } from '../../features/consumers/named-consumers.js';
-import type { EncodedLog } from '../../features/encoding/encoded-log.js';
 import {
   approximateBytes,
   logReadOptions,
@@ -9,192 +7,135 @@ import {
   readStoredBatches,
   type StoredBatch,
 } from '../../features/encoding/stored-batches.js';
-import type { StoredMetadata } from '../../features/encoding/stored-metadata.js';
+import { StoredMetadata } from '../../features/encoding/stored-metadata.js';
 import { ProjectionGaps } from '../../projections/build/projection-gaps.js';
 import { settleVersions } from '../../projections/build/projection-versions.js';
 import { knownChanges } from '../../projections/build/stored-projections.js';
 import { checkMissedUpgrades } from '../../features/release-order/release-order-feature.js';
-import { reportChangedFolds } from '../../projections/changed-folds.js';
 import { loadNewestSnapshot } from '../../features/snapshots/newest-snapshot.js';
 import { checkUniqueKeys } from '../../features/snapshots/read-state.js';
 import type { LoadedState } from '../../features/snapshots/snapshot-loader.js';
-import type { RecoveredSchema } from '../../features/upgrades/late-writes.js';
-import type { AnyBatch } from '../../log/batch.js';
-import type { BatchFormat } from '../../log/format/batch-schema.js';
-import type { Feed } from '../../log/memory/feed.js';
-import { RetainedLog } from '../../log/retained-log.js';
-import { DEFAULT_KEEP } from '../../log/retention-options.js';
 import { assert } from '../../platform/assert.js';
-import { platform } from '../../platform/platform.js';
-import type { Retention } from '../../engine/history/retention.js';
 import { applyBatch, loadBatch, withReplacedRows } from '../../engine/tables/apply-batch.js';
 import { trackDuplicates } from '../../engine/tables/duplicate-keys.js';
 import { Engine } from '../../engine/tables/engine.js';
 import type { Committer } from '../../txn/commit/committer.js';
 import { LogArchive, type ArchivedLog } from '../archive/log-archive.js';
 import { addOlderGaps } from '../archive/older-gaps.js';
-import { createFullParts, createLog, type FullParts } from '../full-parts.js';
+import { createFullParts, createLog, type FullParts, type FullPartsInit } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
 import type { SnapshotSchedule } from '../writers/snapshot-schedule.js';
-import { recentBatches } from './recent-batches.js';
 import { StoredSchemas } from './stored-schemas.js';
 import { decodeOrSkip } from './unreadable-past.js';
 import { checkChangedTables } from '../../features/schema-changes/empty-tables.js';
-import { loadHistory } from '../../features/encoding/log-history.js';
+import { readsOnDemand, type HistoryWindow } from './history-window.js';
 
 /** Retention is applied after this many recovered batches, or bytes of them. */
 const BATCHES_PER_TRIM = 1024;
 const BYTES_PER_TRIM = 2 ** 18;
 
-export interface DurableCommitterInit {
-  readonly log: EncodedLog;
-  readonly retained: RetainedLog;
-  readonly metadata: StoredMetadata;
-  readonly feed: Feed;
-  readonly retention: Retention;
-  readonly written: (next?: AnyBatch) => BatchFormat;
-}
-
-export interface RecoverOptions {
-  readonly settings: FullSettings;
-  readonly durableLog: ArchivedLog;
-  /** Metadata of the batches that readers can see and, if the store writes, metadata that includes pending batches. */
-  readonly allMetadata: readonly [StoredMetadata, StoredMetadata?];
-  readonly createCommitter: (init: DurableCommitterInit) => Committer;
-  /** Followers that need batches which retention would drop. */
-  readonly consumers?: NamedConsumers | undefined;
+export interface RecoverOptions<C extends Committer> extends Pick<FullPartsInit<C>, 'createCommitter'> {
+  readonly history: HistoryWindow;
+  /** Creates the metadata that includes pending batches, for a committer that has any. */
+  readonly createPending?: (durable: StoredMetadata) => StoredMetadata;
   /** Counts the batches after the newest snapshot. */
   readonly schedule?: SnapshotSchedule;
-  /** True if the log deletes nothing, so that no batches have to be loaded for consumers. */
-  readonly retainsAll?: () => boolean;
-  /** True to have all that `keep` allows in memory, although the log can be read: its writer may delete more. */
-  readonly holdsWindow?: boolean;
-  /** False to read only what the present state needs. */
-  readonly hasHistory?: boolean;
-  /** True if `settings.releases` has been started. */
-  readonly isHistoryLoaded?: boolean;
-  /** True to warn of folds that were changed without their version. */
-  readonly checksFolds?: boolean;
-  /** True for a reader of only the system tables, which fits the log of any program. */
-  readonly fitsAnyLog?: boolean;
 }
 
-/** A store in the state of a log, and its way to the batches that are not in memory. */
+/** A store in the state of a log. Its archive reads the batches that are not in memory. */
 export interface RecoveredStore {
   readonly parts: FullParts;
   readonly archive: LogArchive;
 }
 
-export interface Recovery extends RecoveredStore {
-  readonly schemas: readonly RecoveredSchema[];
+export interface Recovery<C extends Committer = Committer> extends RecoveredStore {
+  readonly committer: C;
+  readonly schemas: StoredSchemas;
+  /** The offset of the loaded snapshot; 0 without one. */
+  readonly snapshotHead: number;
+  /** The offset of the oldest state whose row versions are in memory. */
+  readonly oldestState: number;
 }
 
-/** True if old batches can be read synchronously when somebody asks for them, so that they need not be loaded. */
-function readsOnDemand({ settings, durableLog }: RecoverOptions): boolean {
-  return settings.retain !== 'window' && durableLog.canIndex === true;
-}
-
-/** As in `Retention`. */
-function isLogComplete(options: RecoverOptions): boolean {
-  return readsOnDemand(options) && options.retainsAll?.() === true;
-}
-
-/** The offset of the oldest batch to load into memory. */
-function firstLoaded(options: RecoverOptions, snapshot: LoadedState | undefined): number {
-  const { settings, durableLog, consumers, hasHistory = true, holdsWindow = false } = options;
-  const { keep, retain } = settings;
-  const { floor, head } = durableLog;
-  // A limit of age or size alone does not tell where to begin, and the log may be much longer than it allows.
-  const unknown = retain === 'window' || holdsWindow ? Infinity : DEFAULT_KEEP.batches;
-  const batches = keep === 'all' ? Infinity : (keep.batches ?? unknown);
-  let first = hasHistory ? head + 1 - batches : head + 1;
-  if (snapshot !== undefined && readsOnDemand(options) && !holdsWindow) {
-    // If a wrong clock has dated the newest batch ahead, loading it corrects its time.
-    first = Math.max(first, snapshot.head + (snapshot.at > platform.clock() ? 0 : 1));
-  }
-  const held = isLogComplete(options) ? undefined : consumers?.oldestHeld;
-  return Math.max(floor, Math.min(first, held ?? Infinity));
-}
-
-/** True if all batches must be decoded: only then sizes of rows and versions of projections are known. */
+/** True if all batches must be decoded, to learn the sizes of rows or the versions of projections. */
 function needsDecoded({ keep, projections }: FullSettings): boolean {
   return projections.length > 0 || (keep !== 'all' && keep.bytes !== undefined);
 }
 
-/** Recovers a store from the newest snapshot of its log and the batches after it. */
-export async function recoverStore(options: RecoverOptions): Promise<Recovery> {
-  const { settings, durableLog, allMetadata, createCommitter, schedule } = options;
-  const [metadata, pending = metadata] = allMetadata;
-  if (options.isHistoryLoaded !== true) await loadHistory(settings.releases, durableLog);
+/** Replays a log, and checks that this program can use its state. Load the history of the schema first. */
+export async function recoverStore<C extends Committer>(
+  settings: FullSettings,
+  durableLog: ArchivedLog,
+  options: RecoverOptions<C>,
+): Promise<Recovery<C>> {
+  const recovery = await replayLog(settings, durableLog, options);
+  const { engine, log, metadata, pending, retention, feed } = recovery.parts;
+  recovery.schemas.checkOwner(settings.upgrades);
+  if (log.head > 0) checkMissedUpgrades(settings, metadata.sequences);
+  markChangedProjections(recovery);
+  if (pending !== metadata) pending.reset({ head: log.head, ...metadata.capture() });
+  checkUniqueKeys(engine);
+  retention.startAt(recovery.oldestState);
+  retention.trim();
+  feed.reset();
+  return recovery;
+}
+
+/** Loads the newest snapshot and applies the batches after it. That is enough to read current rows and sequences. */
+export async function replayLog<C extends Committer>(
+  settings: FullSettings,
+  durableLog: ArchivedLog,
+  { history, createCommitter, createPending, schedule }: RecoverOptions<C>,
+): Promise<Recovery<C>> {
+  const metadata = new StoredMetadata(settings.idWindow, settings.stateHash);
+  const pending = createPending?.(metadata) ?? metadata;
   const today = currentSchema(settings);
   await checkChangedTables(durableLog, today, settings.codec);
   const schemas = new StoredSchemas(today);
   const gaps = new ProjectionGaps(settings.projections);
-  const recovery = {
+  const readOptions = {
     ...logReadOptions(settings, durableLog, today, metadata),
     onSchema: (written: StoreSchema, from: number): void => {
       schemas.add(written, from);
       if (from > 0) gaps.addSchema(written, today, from);
     },
   };
-  const empty = (): Engine => new Engine(settings.definitions, settings.filterRows);
-  const isEager = !readsOnDemand(options) && !needsDecoded(settings);
-  const known = isEager ? await readBeforeSnapshot(durableLog, firstLoaded(options, undefined)) : [];
-  const loaded = await loadNewestSnapshot(recovery, empty);
-  const { engine, head: snapshotHead } = loaded ?? { engine: empty(), head: 0 };
+  const emptyEngine = (): Engine => new Engine(settings.definitions, settings.filterRows);
+  const firstToKeep = (snapshot?: LoadedState) => Math.max(durableLog.floor, history.firstOffset(snapshot, metadata));
+  const prefetches = !readsOnDemand(settings, durableLog) && !needsDecoded(settings);
+  const prefetched = prefetches ? await readBeforeSnapshot(durableLog, firstToKeep()) : [];
+  const loaded = await loadNewestSnapshot(readOptions, emptyEngine);
+  const { engine, head: snapshotHead } = loaded ?? { engine: emptyEngine(), head: 0 };
   trackDuplicates(engine);
   if (loaded !== undefined) {
     settleVersions(loaded, settings.projections);
     metadata.reset(loaded);
   }
   const { head } = durableLog;
-  const firstKept = firstLoaded(options, loaded);
+  const firstKept = firstToKeep(loaded);
   const firstRead = Math.min(firstKept, snapshotHead + 1);
-  if (readsOnDemand(options)) await addOlderGaps({ gaps, settings, engine }, durableLog, firstRead);
+  if (readsOnDemand(settings, durableLog)) await addOlderGaps({ gaps, settings, engine }, durableLog, firstRead);
   const onEntry = schedule?.startAfter(snapshotHead, loaded?.snapshotBytes ?? 0);
-  const reading = { ...recovery, currentRow: engine.currentRow, ...(onEntry && { onEntry }) };
-  const batches = readStoredBatches(reading, firstRead, known);
-  // Batches that retention does not keep need no history.
+  const reading = { ...readOptions, currentRow: engine.currentRow, ...(onEntry && { onEntry }) };
+  const batches = readStoredBatches(reading, firstRead, prefetched);
+  // Batches before the window are applied without keeping row versions.
   const state = { engine, metadata, gaps };
   const lastAt = firstKept <= snapshotHead + 1 ? undefined : await loadBatches(firstKept - 1, batches, state, head);
   const atStart = firstKept === snapshotHead + 1 ? loaded?.at : lastAt;
   const log = createLog(durableLog.lineage, { head: firstKept - 1, lastAt: atStart ?? -Infinity });
-  const retained = new RetainedLog(log);
-  const parts = createFullParts({
-    settings,
-    ...state,
-    log,
-    retained,
-    pending,
-    createCommitter: (feed, retention, written) =>
-      createCommitter({ log, retained, metadata, feed, retention, written }),
-  });
-  const archive = attachLog(parts, options);
-  await replay(parts, batches, snapshotHead, head);
-  if (options.fitsAnyLog !== true) schemas.checkOwner(settings.upgrades);
-  if (head > 0) checkMissedUpgrades(settings, metadata.sequences);
-  markChangedProjections(parts, schemas.newest(head > snapshotHead), today);
-  if (pending !== metadata) pending.reset({ head: log.head, ...metadata.capture() });
-  checkUniqueKeys(engine);
-  parts.retention.startAt(Math.max(snapshotHead, firstKept - 1));
-  parts.retention.trim();
-  parts.feed.reset();
-  if (options.checksFolds === true) await reportChangedFolds(parts, recentBatches(parts, archive, schemas));
-  return { parts, archive, schemas: schemas.list(snapshotHead) };
+  const parts = createFullParts({ settings, ...state, log, pending, createCommitter });
+  const archive = new LogArchive(parts, durableLog);
+  history.attach?.(parts);
+  await replayBatches(parts, batches, snapshotHead, head);
+  const oldestState = Math.max(snapshotHead, firstKept - 1);
+  return { parts, archive, committer: parts.committer, schemas, snapshotHead, oldestState };
 }
 
-/** Lets a store read old batches from its log, and lets the named consumers of that log hold history. */
-function attachLog(parts: FullParts, options: RecoverOptions): LogArchive {
-  const archive = new LogArchive(parts, options.durableLog);
-  parts.retention.isLogComplete = isLogComplete(options);
-  parts.retention.isLogReadable = readsOnDemand(options) && options.holdsWindow !== true;
-  options.consumers?.attach(parts);
-  return archive;
-}
-
-/** Marks the projections of which the schema of the newest state shows that they are out of date. */
-function markChangedProjections(parts: FullParts, written: StoreSchema | undefined, today: CurrentSchema): void {
+/** Marks projections as stale if the newest state was written with other definitions of them. */
+function markChangedProjections({ parts, schemas, snapshotHead }: Recovery): void {
   const { settings, metadata, gaps, log } = parts;
+  const written = schemas.newest(log.head > snapshotHead);
+  const today = schemas.current;
   // Before the first batch, there is nothing to rebuild.
   if (written === undefined || log.head === 0) return;
   gaps.addMigrations({ written, today }, log.head);
@@ -205,7 +146,7 @@ function markChangedProjections(parts: FullParts, written: StoreSchema | undefin
 }
 
 /** Adds batches to the log in memory, and applies those that a snapshot does not have. */
-async function replay(
+async function replayBatches(
   parts: FullParts,
   batches: AsyncIterable<StoredBatch>,
   snapshotHead: number,
@@ -220,7 +161,7 @@ async function replay(
       retention.trim();
       untrimmedBytes = 0;
     }
-    // The newest batch is read most often.
+    // Old batches are decoded on first use, except the newest, which is read most often.
     if (stored.offset <= snapshotHead && stored.offset < head && stored.canStayEncoded && !needsAll) {
       log.appendEncoded(stored);
       retention.recordBatch(engine.version, stored.body.length);

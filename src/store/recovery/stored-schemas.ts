@@ -6,12 +6,12 @@ import { MemoirError } from '../../platform/errors.js';
 
 /** The schemas that the data of a log were written with. */
 export class StoredSchemas {
-  readonly #today: CurrentSchema;
+  readonly current: CurrentSchema;
   readonly #all: { readonly schema: StoreSchema; readonly from: number }[] = [];
   #ofSnapshot: StoreSchema | undefined;
 
-  constructor(today: CurrentSchema) {
-    this.#today = today;
+  constructor(current: CurrentSchema) {
+    this.current = current;
   }
 
   /** @param from the first batch with this schema; 0 for that of a snapshot */
@@ -29,9 +29,9 @@ export class StoredSchemas {
     return hasBatchesAfterSnapshot ? this.#all.at(-1)?.schema : this.#ofSnapshot;
   }
 
-  /** For the schema of a batch that recovery has read. */
+  /** Maps the schema of a batch that recovery has read to the current one. */
   mappingAt(offset: number): SchemaMapping {
-    return SchemaMapping.of(this.#all.findLast(({ from }) => from <= offset)!.schema, this.#today);
+    return SchemaMapping.of(this.#all.findLast(({ from }) => from <= offset)!.schema, this.current);
   }
 
   /**
@@ -39,8 +39,8 @@ export class StoredSchemas {
    * @throws `SchemaIncompatible` if the log has tables, but neither a table nor an event type that is known here
    */
   checkOwner(upgrades: readonly { readonly from: ReadonlyMap<string, unknown> }[]): void {
-    const { tables } = this.#today;
-    const mappings = this.#all.map(({ schema }) => SchemaMapping.of(schema, this.#today));
+    const { tables } = this.current;
+    const mappings = this.#all.map(({ schema }) => SchemaMapping.of(schema, this.current));
     const names = new Set(
       mappings.flatMap((mapping) =>
         mapping.written.tables.map(({ name }) => name).filter((name) => !mapping.isDropped('tables', name)),

@@ -1,4 +1,3 @@
-import { StoredMetadata } from '../../features/encoding/stored-metadata.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { backoffMs, type Backoff } from '../../platform/scheduling/backoff.js';
@@ -7,12 +6,10 @@ import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { FollowedLog } from '../../log/byte-log.js';
 import { storeFailedError } from '../../log/streams/store-failure.js';
 import { definitionsOf } from '../../engine/tables/engine-definitions.js';
-import { MemoryCommitter, type Committer } from '../../txn/commit/committer.js';
 import type { FullParts } from '../full-parts.js';
-import type { FullSettings } from '../full-settings.js';
 import { BatchApplier } from './batch-applier.js';
 import { decodeBatches, logReadOptions } from '../../features/encoding/stored-batches.js';
-import { recoverStore, type RecoveredStore } from '../recovery/recover-store.js';
+import type { RecoveredStore } from '../recovery/recover-store.js';
 import { replaceHistory, replaceState } from '../restore.js';
 import { readHistory, readReplacement } from '../../features/snapshots/read-state.js';
 import { catchUpBeforeReads } from '../../features/past-states/past-states-feature.js';
@@ -23,38 +20,14 @@ type OpenLog = () => Promise<FollowedLog>;
 /** Attempts to read a log. The writer may delete files while they are read, which looks like damage. */
 const ATTEMPTS = 4;
 
-/** Checks before a log replaces the state: the first may take damage at the end for an append in progress. */
-const LOOKS = 3;
+/** Polls of a log before it replaces the state. The first may mistake a damaged tail for an append in progress. */
+const POLLS = 3;
 
 /** Replacing a folder takes a moment. */
 const BACKOFF: Backoff = { firstMs: 50, maxMs: Infinity };
 
 /** Codes of errors that can mean that the writer has moved on, so that reading again may succeed. */
 const MOVED: readonly unknown[] = ['LineageChanged', 'OffsetCompacted', 'OffsetInvalid', 'Damaged'];
-
-/**
- * Reads a log and returns what follows it while another process writes it.
- *
- * @param readsOnlyWindow true if `keep` also limits what can be read, as for `memoir studio --keep`
- * @throws `Damaged`, `SchemaIncompatible`
- */
-export async function followLog(settings: FullSettings, open: OpenLog, readsOnlyWindow = false): Promise<LogFollower> {
-  const holdsWindow = settings.retain === 'window' && !readsOnlyWindow;
-  return await attemptRead(open, async (source, compactions) => {
-    let committer: Committer | undefined;
-    const recovered = await recoverStore({
-      // A reader deletes nothing, so `keep` limits only its memory.
-      settings: holdsWindow ? { ...settings, retain: undefined } : settings,
-      holdsWindow,
-      durableLog: source,
-      // The writer may remove old batches faster than they can be read.
-      hasHistory: compactions < ATTEMPTS / 2,
-      allMetadata: [new StoredMetadata(settings.idWindow, settings.stateHash)],
-      createCommitter: ({ log, feed, retention }) => (committer = new MemoryCommitter(log, feed, retention)),
-    });
-    return new LogFollower(recovered, committer!, source, open);
-  });
-}
 
 /**
  * Opens and reads a log, again if the writer has moved on in the meantime. Closes the log if it cannot be read.
@@ -101,11 +74,10 @@ export class LogFollower {
   readonly #following: Promise<void>;
   #closed: Promise<void> | undefined;
 
-  constructor({ parts, archive }: RecoveredStore, committer: Committer, source: FollowedLog, open: OpenLog) {
-    const { engine, allMetadata, transactions } = parts;
+  constructor({ parts, archive }: RecoveredStore, source: FollowedLog, open: OpenLog) {
     this.parts = parts;
     this.archive = archive;
-    this.#applier = new BatchApplier({ engine, committer, allMetadata, transactions });
+    this.#applier = new BatchApplier(parts);
     this.#source = source;
     this.#open = open;
     this.#following = this.#follow();
@@ -211,7 +183,7 @@ export class LogFollower {
     if (reason.reason === 'LogRewound') this.parts.settings.onError(reason);
     await attemptRead(this.#open, async (source) => {
       if (source.lineage === '' && this.parts.log.lineage !== '') throw reason;
-      for (let i = 0; i < LOOKS; i++) await source.look();
+      for (let i = 0; i < POLLS; i++) await source.look();
       const isErased = source.lineage === this.parts.log.lineage && (source.erasure ?? 0) > erasure;
       const same = isErased ? await readHistory(this.parts, source) : undefined;
       const state = same?.state ?? (await readReplacement(this.parts, source));

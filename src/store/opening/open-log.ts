@@ -1,12 +1,12 @@
-import { narrower, type Keep } from '../log/retention-options.js';
-import { invalidDefinition as invalid, MemoirError, show } from '../platform/errors.js';
-import { platform } from '../platform/platform.js';
-import type { Tables } from '../codecs/definitions/table-types.js';
-import type { ByteLog, LogPlan } from '../log/byte-log.js';
-import { checkKeep } from '../core/store-settings.js';
-import { withReleaseOrder } from '../features/release-order/release-order-feature.js';
-import { resolveStoreOptions, type FullSettings } from './full-settings.js';
-import type { StoreOptions } from './types/options.js';
+import { narrower, type Keep } from '../../log/retention-options.js';
+import { invalidDefinition as invalid, MemoirError, show } from '../../platform/errors.js';
+import { platform } from '../../platform/platform.js';
+import type { Tables } from '../../codecs/definitions/table-types.js';
+import type { ByteLog, LogPlan } from '../../log/byte-log.js';
+import { checkKeep } from '../../core/store-settings.js';
+import { withReleaseOrder } from '../../features/release-order/release-order-feature.js';
+import { resolveStoreOptions, type FullSettings } from '../full-settings.js';
+import type { StoreOptions } from '../types/options.js';
 
 /** Time between two attempts to open a locked log, in ms. */
 const RETRY_MS = 100;

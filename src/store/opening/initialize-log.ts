@@ -49,7 +49,7 @@ export async function initializeLog(
   await durableLog.begin({ lineage, offset: image.offset, snapshot: snapshot.chunks() });
 }
 
-/** Runs the upgrades on a snapshot for a new log: converted to the present tables first, it would lack old fields. */
+/** Upgrades a snapshot before it is converted to the current tables, which would drop fields that upgrades read. */
 function upgradedSnapshot(settings: FullSettings, image: VerifiedSnapshotFile): Snapshot {
   const parts = createMemoryParts(settings);
   runUpgradesNow(parts, new MemoryWriter(parts), image);

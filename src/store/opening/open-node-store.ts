@@ -4,8 +4,6 @@ import { json } from '../../codecs/json/json-codec.js';
 import { NamedConsumers } from '../../features/consumers/named-consumers.js';
 import { ProjectionRebuilder } from '../../projections/projection-rebuilder.js';
 import { loadHistory, recordRelease, snapshotSchema } from '../../features/encoding/log-history.js';
-import { StoredMetadata } from '../../features/encoding/stored-metadata.js';
-import { dropSnapshotsAfterHead } from '../../features/snapshots/newest-snapshot.js';
 import { readState } from '../../features/snapshots/read-state.js';
 import { takeSnapshot } from '../../features/snapshots/snapshot.js';
 import { MachineSetup } from '../../features/state-machines/machine-setup.js';
@@ -15,13 +13,12 @@ import { NODE_FOLDER, type NodeFolder, type NodeLog, type NodePlan } from '../..
 import type { Keep } from '../../log/retention-options.js';
 import { invalidDefinition, MemoirError } from '../../platform/errors.js';
 import { Engine } from '../../engine/tables/engine.js';
-import { recordRetention } from '../archive/recorded-retention.js';
-import { retentionOf } from '../archive/retention-limit.js';
 import { durableStore } from '../compose-store.js';
 import type { FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
 import { memoryPartsWith } from '../memory-parts.js';
-import { checkPlan, settingsWith } from '../open-log.js';
+import { checkPlan, settingsWith } from './open-log.js';
+import { consumersWindow } from '../recovery/history-window.js';
 import { recoverStore } from '../recovery/recover-store.js';
 import { DURABLE_SUBSCRIPTIONS, type StoreReader } from '../store-reader.js';
 import type { StoreOptions } from '../types/options.js';
@@ -29,9 +26,10 @@ import type { SyncStore } from '../types/writable-store.js';
 import { DurableWriter } from '../writers/durable-writer.js';
 import { SnapshotSchedule } from '../writers/snapshot-schedule.js';
 import { SyncWriter } from '../writers/sync-writer.js';
-import { deleteHistory } from './delete-history.js';
-import { openFolder, type OpenFolder } from './open-folder.js';
-import { WriteBehind } from './write-behind.js';
+import { deleteHistory } from '../node/delete-history.js';
+import { openFolder, type FolderParts, type OpenFolder } from '../node/open-folder.js';
+import { WriteBehind } from '../node/write-behind.js';
+import { checkFolds, closeOnError, prepareExclusiveLog } from './phases.js';
 
 type Options = StoreOptions<Tables, Events>;
 
@@ -58,61 +56,64 @@ export interface NodeStoreOptions {
   readonly sequences?: ReadonlyMap<string, number> | undefined;
 }
 
-/** Recovers the store of a state machine from its folder. Unlike `openStore`, it never appends a batch. */
+/**
+ * Opens the store of a state machine on its folder. It never appends a batch, which other nodes would lack: the cluster
+ * checks a new release and converts the data when it activates that release.
+ */
 export async function openNodeStore(options: Options, own: NodeStoreOptions): Promise<NodeStore> {
   const { log: plan, retain = 'all' } = own;
   const folder = nodeFolderOf(plan);
   const given = nodeSettings(options, plan, retain);
   const log = await folder.open(options.lineage);
-  try {
-    if (log.warning !== undefined) given.onError(log.warning);
-    await dropSnapshotsAfterHead(log);
-    return await recover(recordRetention(given, log, plan), log, own);
-  } catch (error) {
-    // The caller gets the first error.
-    await log.close().catch(() => undefined);
-    throw error;
-  }
+  return closeOnError(log, async () => {
+    // Prepare the log.
+    const settings = await prepareExclusiveLog(given, log, plan);
+    // Recover.
+    const recovery = await recover(settings, log, own);
+    const { parts, committer: queue, consumers } = recovery;
+    // Check the definitions.
+    await checkFolds(recovery);
+    parts.streamState.checkOption();
+    // Rebuild.
+    const writer = new DurableWriter({ ...recovery, queue, durableLog: log, plan });
+    refuseStaleProjections(parts, writer);
+    // Record. Readers and backups look for the history of the schema in the newest segment.
+    await writer.markLog();
+    if (settings.releases !== undefined) await recordRelease(log, parts.written().schema);
+    // Start.
+    return start({ parts, folder, log, queue, writer, consumers });
+  });
 }
 
-async function recover(settings: FullSettings, log: NodeLog, own: NodeStoreOptions): Promise<NodeStore> {
+async function recover(settings: FullSettings, log: NodeLog, own: NodeStoreOptions) {
   const { log: plan, sequences = new Map<string, number>() } = own;
-  let queue!: WriteBehind;
-  const metadata = new StoredMetadata(settings.idWindow, settings.stateHash);
   const positions: PositionStore = {
     load: async () => (await log.positions!.load()).map((one) => inLineage(one, log.lineage, sequences)),
     // After a crash, a position must not be ahead of the log.
-    save: (all) => queue.flush().then(() => log.positions!.save(all)),
+    save: (all) => recovery.committer.flush().then(() => log.positions!.save(all)),
   };
   const consumers = await NamedConsumers.load(positions, log);
   const schedule = new SnapshotSchedule(plan.snapshotEvery);
-  // The newest snapshot has the history that all nodes share. That of the segments can be a release behind, or ahead.
+  // All nodes share the schema history of the newest snapshot. The segments can be a release behind, or ahead.
   const snapshot = await snapshotSchema(log);
   settings.releases?.start(snapshot === undefined ? [] : [snapshot.schema]);
-  const { parts, archive } = await recoverStore({
-    settings,
-    durableLog: log,
-    consumers,
+  const recovery = await recoverStore(settings, log, {
+    history: consumersWindow(settings, { log, plan }, consumers),
+    createCommitter: (parts) => new WriteBehind(parts, log),
     schedule,
-    isHistoryLoaded: true,
-    checksFolds: true,
-    retainsAll: () => retentionOf(settings, metadata, { log, plan }) === 'all',
-    allMetadata: [metadata],
-    createCommitter: (init) => (queue = new WriteBehind(init, log)),
   });
-  queue.onFailure = settings.onError;
-  parts.streamState.checkOption();
-  const writer = new DurableWriter({ parts, archive, queue, durableLog: log, schedule, plan });
-  refuseStaleProjections(parts, writer);
-  await writer.markLog();
-  // For readers and backups, which look for the history in the newest segment.
-  if (settings.releases !== undefined) await recordRelease(log, parts.written().schema);
+  recovery.committer.onFailure = settings.onError;
+  return { ...recovery, consumers, schedule };
+}
+
+function start(opened: Omit<FolderParts, 'subscribers'>): NodeStore {
+  const { parts, queue, writer, consumers } = opened;
   writer.start();
   consumers.start();
   const store = durableStore(parts, new SyncWriter(parts, queue, writer), consumers);
-  settings.machine!.attach(new MachineSetup(parts));
+  parts.settings.machine!.attach(new MachineSetup(parts));
   const subscribers = (store as unknown as StoreReader<Tables, Events>)[DURABLE_SUBSCRIPTIONS]({}).durable!;
-  const folderParts = { parts, folder: nodeFolderOf(plan), log, queue, writer, consumers, subscribers };
+  const folderParts = { ...opened, subscribers };
   return {
     store: store as NodeStore['store'],
     folder: openFolder(folderParts),
@@ -141,7 +142,7 @@ function refuseStaleProjections(parts: FullParts, writer: DurableWriter): void {
   throw new MemoirError('ProjectionStale', message, { projection });
 }
 
-/** A snapshot of the newest state of a folder, which is only read. */
+/** Takes a snapshot of the newest state of a folder, without changing the folder. */
 export async function snapshotOfNodeFolder(options: Options, plan: LogPlan): Promise<Uint8Array> {
   nodeFolderOf(plan);
   const settings = nodeSettings(options, plan, 'all');

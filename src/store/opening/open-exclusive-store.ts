@@ -1,0 +1,81 @@
+import { NamedConsumers } from '../../features/consumers/named-consumers.js';
+import { loadHistory, recordRelease } from '../../features/encoding/log-history.js';
+import { nameLog } from '../../features/effects/environment.js';
+import { warnOfMissingEffects } from '../../features/effects/missing-effects.js';
+import { AppendedLog } from '../../features/erasure/storage/erasure-log.js';
+import { ProjectionRebuilder } from '../../projections/projection-rebuilder.js';
+import { checkReferencesInSlices } from '../../features/references/check-stored-references.js';
+import { runUpgrades } from '../../features/upgrades/run-upgrades.js';
+import type { ByteLog, LogPlan } from '../../log/byte-log.js';
+import { durableStore } from '../compose-store.js';
+import type { FullSettings } from '../full-settings.js';
+import { checkNewRelease } from '../planning/check-release.js';
+import { consumersWindow } from '../recovery/history-window.js';
+import { recoverStore } from '../recovery/recover-store.js';
+import { DurableWriter } from '../writers/durable-writer.js';
+import { SnapshotSchedule } from '../writers/snapshot-schedule.js';
+import { SyncWriter } from '../writers/sync-writer.js';
+import { checkFolds, checkLateWrites, commitToQueue, prepareExclusiveLog } from './phases.js';
+
+interface ExclusiveOptions {
+  readonly plan: LogPlan;
+  readonly pendingBytesMax: number | undefined;
+  readonly sync?: boolean;
+}
+
+/** Opens a store on a log that no other process writes to, such as a folder. */
+export async function openExclusiveStore(given: FullSettings, log: ByteLog, options: ExclusiveOptions) {
+  const { plan, sync = false } = options;
+  // Prepare the log.
+  const settings = await prepareExclusiveLog(given, log, plan);
+  const { parts, queue, writer, consumers } = await recoverAndUpgrade(settings, log, options);
+  // Start.
+  writer.start();
+  consumers?.start(sync);
+  warnOfMissingEffects(parts, plan);
+  return durableStore(parts, sync ? new SyncWriter(parts, queue, writer) : writer, consumers);
+}
+
+/** All phases but the first and the last. `planRelease` rehearses these, on a log that stores nothing. */
+export async function recoverAndUpgrade(settings: FullSettings, log: ByteLog, options: ExclusiveOptions) {
+  // Recover.
+  const recovery = await recover(settings, log, options);
+  const { parts, committer: queue, consumers, schedule } = recovery;
+  // Check the definitions.
+  await checkFolds(recovery);
+  parts.streamState.checkOption();
+  await checkNewRelease(parts, log);
+  // Upgrade.
+  const writer = new DurableWriter({ ...recovery, queue, durableLog: log, plan: options.plan });
+  await writer.markLog();
+  await runUpgrades({ parts, writer, log, schedule });
+  settings.releases?.open();
+  // Check the data. `initializeLog` has already checked the references of the option `snapshot`.
+  await checkLateWrites(recovery, log);
+  if (settings.snapshot === undefined) await checkReferencesInSlices(parts.engine, settings);
+  await settings.codecCheck.checkAtOpening(parts);
+  // Rebuild.
+  await new ProjectionRebuilder(parts, writer).rebuildStale();
+  // Record.
+  await nameLog(parts, writer);
+  await recordRelease(log, parts.written().schema);
+  return { parts, queue, writer, consumers };
+}
+
+async function recover(settings: FullSettings, log: ByteLog, options: ExclusiveOptions) {
+  const { plan, pendingBytesMax, sync = false } = options;
+  const appendedLog = new AppendedLog(log, sync);
+  const consumers = log.positions && (await NamedConsumers.load(log.positions, log));
+  const append: ByteLog['append'] = (...group) =>
+    consumers?.whenNamesStored()?.then(() => append(...group)) ?? appendedLog.append(...group);
+  const commits = commitToQueue(settings, {
+    durableLog: { caps: appendedLog.caps, append },
+    appendSync: sync ? (...entry) => appendedLog.appendSync(...entry) : undefined,
+    pendingBytesMax,
+  });
+  const schedule = new SnapshotSchedule(plan.snapshotEvery ?? (log.history === undefined ? {} : undefined));
+  const history = consumersWindow(settings, { log, plan }, consumers);
+  await loadHistory(settings.releases, log);
+  const recovery = await recoverStore(settings, log, { ...commits, history, schedule });
+  return { ...recovery, appendedLog, consumers, schedule };
+}

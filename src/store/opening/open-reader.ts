@@ -1,0 +1,49 @@
+import type { Events } from '../../codecs/definitions/event-types.js';
+import type { Tables } from '../../codecs/definitions/table-types.js';
+import { loadHistory } from '../../features/encoding/log-history.js';
+import { pendingUpgrades, refuseMissingUpgrades } from '../../features/upgrades/pending-upgrades.js';
+import type { FollowedLog, LogPlan } from '../../log/byte-log.js';
+import { readOnlyStore } from '../compose-store.js';
+import { commitToMemory } from '../full-parts.js';
+import type { FullSettings } from '../full-settings.js';
+import { defaultWindow, fullWindow, startingEmpty } from '../recovery/history-window.js';
+import { recoverStore } from '../recovery/recover-store.js';
+import { attemptRead, LogFollower } from '../replication/log-follower.js';
+import { restrictViews } from '../replication/restricted-reads.js';
+import type { ReadableStore } from '../types/readable-store.js';
+import { closeOnError } from './phases.js';
+
+/** If this many attempts fail because the writer deletes old batches faster than they are read, none are loaded. */
+const COMPACTIONS_MAX = 2;
+
+/** Opens a read-only store. It leaves the phases that write, and most checks, to the writer of the log. */
+export async function openReader(settings: FullSettings, plan: LogPlan): Promise<ReadableStore<Tables, Events>> {
+  // Recover.
+  const follower = await recoverAndFollow(settings, plan);
+  const { parts, archive } = follower;
+  return closeOnError(follower, async () => {
+    // Upgrade.
+    const advice = 'open it once without `readOnly`, which runs the upgrade';
+    refuseMissingUpgrades(pendingUpgrades(parts), 'this log', advice, 'readOnly');
+    // Check the data.
+    await settings.codecCheck.checkAtOpening(parts);
+    // Start.
+    if ('join' in plan) parts.projectionGuard.activate();
+    restrictViews(parts, plan);
+    return readOnlyStore(parts, () => follower.close(), archive);
+  });
+}
+
+function recoverAndFollow(given: FullSettings, plan: LogPlan): Promise<LogFollower> {
+  // A reader deletes nothing, so `keep` limits only its memory. `memoir studio --keep` also limits what can be read.
+  const limitsOnlyMemory = given.retain === 'window' && !('readsOnlyWindow' in plan);
+  const settings = limitsOnlyMemory ? { ...given, retain: undefined } : given;
+  const open = (): Promise<FollowedLog> => plan.follow!(settings.onError);
+  return attemptRead(open, async (log, compactions) => {
+    // The writer may delete batches that the reader's `keep` promises, so they must be in memory.
+    const wanted = limitsOnlyMemory ? fullWindow(settings, log) : defaultWindow(settings, log);
+    const history = compactions < COMPACTIONS_MAX ? wanted : startingEmpty(wanted, log);
+    await loadHistory(settings.releases, log);
+    return new LogFollower(await recoverStore(settings, log, { history, createCommitter: commitToMemory }), log, open);
+  });
+}

@@ -1,0 +1,228 @@
+import type { Events } from '../../codecs/definitions/event-types.js';
+import type { Tables } from '../../codecs/definitions/table-types.js';
+import { LeasedConsumers } from '../../features/consumers/leases/leased-consumers.js';
+import { loadHistory } from '../../features/encoding/log-history.js';
+import { nameLog } from '../../features/effects/environment.js';
+import { isOfSubscription } from '../../features/subscriptions/checkpoint.js';
+import type { BlockLog } from '../../log/blocks/block-log.js';
+import { ANY_PROCESS, LogMoved } from '../../log/blocks/block.js';
+import type { SharedLogPlan, Writers } from '../../log/blocks/shared-log.js';
+import { MemoirError } from '../../platform/errors.js';
+import { ignoreRejection } from '../../platform/async/promises.js';
+import { settlesWithin } from '../../platform/async/settles-within.js';
+import { revertBatch } from '../../engine/tables/apply-batch.js';
+import { prepareForWrites } from '../../core/store-parts.js';
+import type { CommitQueue } from '../../txn/commit/commit-queue.js';
+import type { LogSharing } from '../../txn/commit/log-sharing.js';
+import { AppendedLog } from '../../features/erasure/storage/erasure-log.js';
+import type { FullParts } from '../full-parts.js';
+import type { FullSettings } from '../full-settings.js';
+import { checkNewRelease } from '../planning/check-release.js';
+import { followStore } from '../projected/follow-store.js';
+import { checkReferencesInSlices } from '../../features/references/check-stored-references.js';
+import { defaultWindow } from '../recovery/history-window.js';
+import { recoverStore, type Recovery } from '../recovery/recover-store.js';
+import type { SharedStore } from '../types/shared-store.js';
+import { DurableWriter } from '../writers/durable-writer.js';
+import { SnapshotSchedule, type GrowthLimits } from '../writers/snapshot-schedule.js';
+import { pendingUpgrades } from '../../features/upgrades/pending-upgrades.js';
+import { AppendTurns } from '../sharing/append-turns.js';
+import { isOutdatedRead } from '../sharing/block-receiver.js';
+import { startSharedEffects } from '../../features/effects/start-effects.js';
+import { keepProjections } from '../sharing/projection-keeper.js';
+import { SharedLogStore, type SharedStoreParts } from '../sharing/shared-log-store.js';
+import { SharedWriter } from '../sharing/shared-writer.js';
+import { WriterElection } from '../sharing/writer-election.js';
+import { currentSchema } from '../../codecs/evolution/current-schema.js';
+import { batchFormatFor } from '../../features/encoding/encoding-feature.js';
+import { openFork } from '../forks/open-fork.js';
+import { catchUpBeforeReads } from '../../features/past-states/past-states-feature.js';
+import { checkFolds, checkLateWrites, closeOnError, commitToQueue, prepareLog, type QueueOptions } from './phases.js';
+
+/** Attempts to read a log from which the writer removes entries meanwhile. */
+const ATTEMPTS = 10;
+
+/**
+ * A process that opens the log reads 1000 blocks in less than a second. A block without batches takes 300 bytes in
+ * JetStream, and 500 in etcd with its key and index. Closing saves no snapshot: other processes may still write.
+ */
+const SNAPSHOT_LIMITS: GrowthLimits = {
+  bytesMin: 2 ** 18,
+  closingBytesMin: Infinity,
+  appendsMin: 1000,
+  appendBytes: 500,
+};
+
+export async function openSharedStore(
+  given: FullSettings,
+  plan: SharedLogPlan,
+  pendingBytesMax: number | undefined,
+): Promise<SharedStore<Tables, Events>> {
+  const log = await plan.join(given.onError, true);
+  return closeOnError(log, async () => {
+    // Prepare the log.
+    const settings = await prepareLog(given, log, plan);
+    while (log.newest === undefined) await beginLog(log, plan.writers, settings);
+    // Recover, and check the definitions.
+    const turns = new AppendTurns(log);
+    log.onAppend = () => turns.recordStart();
+    const schedule = new SnapshotSchedule(plan.snapshotEvery, SNAPSHOT_LIMITS);
+    const appendedLog = new AppendedLog(log, false);
+    const logParts = { log, plan, turns, schedule, appendedLog };
+    const whenNamesStored = (): Promise<unknown> | undefined => consumers?.whenNamesStored();
+    const sharing = sharingOf(logParts, whenNamesStored, (): FullParts => parts);
+    const recovery = await recoverAndCheck(settings, logParts, { durableLog: appendedLog, sharing, pendingBytesMax });
+    const { parts } = recovery;
+    // References are checked early, before received blocks change the tables. An upgrade checks them itself.
+    const needsUpgrade = pendingUpgrades(parts).length > 0;
+    if (!needsUpgrade) {
+      settings.releases?.open();
+      await checkReferencesInSlices(parts.engine, settings);
+    }
+    const sync = async (): Promise<void> => shared.sync();
+    const { takeoverMs } = plan;
+    const consumers = log.positions && new LeasedConsumers({ parts, log, takeoverMs, sync, isOfSubscription });
+    await consumers?.load();
+    // Upgrade and rebuild. Only the elected writer can, so `SharedWriter.prepare` does both whenever it is elected.
+    const { writer, shared, election } = createWriters(recovery, logParts);
+    await joinElection(parts, shared, election, logParts);
+    await closeOnError(shared, async () => {
+      if (needsUpgrade) await waitForUpgrades(shared, election, plan);
+      // Check the data.
+      await checkLateWrites(recovery, log);
+      await settings.codecCheck.checkAtOpening(parts);
+      // Record. The release comes first, because that marks its upgrades as done for the batches that follow.
+      await shared.recordRelease();
+      if (log.mayWrite) await nameLog(parts, shared);
+    });
+    // Start.
+    parts.projectionGuard.reset();
+    catchUpBeforeReads(parts, sync);
+    writer.start();
+    void consumers?.run();
+    const effects = startSharedEffects(parts, shared, { log, plan, election });
+    const project: SharedStoreParts['project'] = (...args) => followStore(parts, shared, ...args);
+    return new SharedLogStore<Tables, Events>({
+      parts,
+      writer: shared,
+      election,
+      consumers,
+      effects,
+      openFork,
+      project,
+    });
+  });
+}
+
+interface LogParts {
+  readonly log: BlockLog;
+  readonly plan: SharedLogPlan;
+  readonly turns: AppendTurns;
+  readonly schedule: SnapshotSchedule;
+  readonly appendedLog: AppendedLog;
+}
+
+/** Appends the first block, which has the lineage of the log and its first release. */
+async function beginLog(log: BlockLog, writers: Writers, settings: FullSettings): Promise<void> {
+  const { schema } = batchFormatFor(settings.codec, currentSchema(settings));
+  try {
+    await log.claim(writers === 'many' ? ANY_PROCESS : log.process, schema);
+  } catch (error) {
+    // Another process was first.
+    if (!(error instanceof LogMoved)) throw error;
+    await log.refresh();
+  }
+}
+
+/**
+ * Both phases read the log, so both are retried if another process deletes entries meanwhile. `streamsAsState` is left
+ * to each transaction to check, since another process can enable it at any time.
+ */
+async function recoverAndCheck(settings: FullSettings, { log, schedule }: LogParts, queueOptions: QueueOptions) {
+  const commits = commitToQueue(settings, queueOptions);
+  for (let left = ATTEMPTS; ; left--) {
+    try {
+      await loadHistory(settings.releases, log);
+      const history = defaultWindow(settings, log);
+      const recovery = await recoverStore(settings, log, { ...commits, history, schedule });
+      await checkFolds(recovery);
+      await checkNewRelease(recovery.parts, log);
+      return recovery;
+    } catch (error) {
+      if (left === 1 || !isOutdatedRead(error)) throw error;
+      await log.refresh();
+    }
+  }
+}
+
+function createWriters({ parts, archive, committer: queue }: Recovery<CommitQueue>, logParts: LogParts) {
+  const { log, plan } = logParts;
+  prepareForWrites(parts);
+  const writer = new DurableWriter({ ...logParts, parts, archive, queue, durableLog: log });
+  const prepare = async (): Promise<void> => shared.prepare();
+  const election = new WriterElection({ log, plan, prepare, onError: parts.settings.onError });
+  const shared = new SharedWriter({ ...logParts, parts, queue, writer, election });
+  parts.streams.ancestry = log.ancestry;
+  archive.whenStable = () => shared.whenStable();
+  return { writer, shared, election };
+}
+
+/** Starts to receive the blocks of other processes, and becomes the writer if there is none. */
+async function joinElection(parts: FullParts, shared: SharedWriter, election: WriterElection, { log, plan }: LogParts) {
+  parts.projectionGuard.activate();
+  const keeper = keepProjections({ parts, log, writer: shared, election, plan });
+  shared.start();
+  try {
+    await election.start();
+  } catch (error) {
+    keeper?.end();
+    throw error;
+  }
+}
+
+/** A writer of an older release cannot run the upgrades, so this process takes over if they are not done in time. */
+async function waitForUpgrades(shared: SharedWriter, election: WriterElection, plan: SharedLogPlan): Promise<void> {
+  const upgraded = shared.whenUpgraded();
+  // It is awaited below, unless the takeover fails.
+  ignoreRejection(upgraded);
+  while (!(await settlesWithin(plan.takeoverMs, upgraded))) await election.takeOver();
+  await upgraded;
+}
+
+/** @param recovered returns the parts of the store, which exist before the first append */
+function sharingOf(
+  { log, plan, turns, appendedLog }: LogParts,
+  whenNamesStored: () => Promise<unknown> | undefined,
+  recovered: () => FullParts,
+): LogSharing {
+  return {
+    async turn() {
+      if (log.writer === ANY_PROCESS) await turns.next();
+      const storing = whenNamesStored();
+      // If the database does not answer, the append reports that to the callers.
+      if (storing !== undefined) await settlesWithin(plan.timeoutMs, storing);
+    },
+    revert: (batches) => {
+      turns.recordConflict();
+      appendedLog.revertFrom(batches[0]!.offset);
+      revertPending(recovered(), batches);
+    },
+    readAgain: (cause) => log.markOutdated(new MemoirError('LineageChanged', 'the log may have changed', { cause })),
+    isSeparate: (offset) => appendedLog.isErasure(offset),
+    lastFailure: () => log.lastFailure,
+    timeoutMs: plan.timeoutMs,
+  };
+}
+
+/** Reverts transactions that were not in the log when another process appended to it. */
+function revertPending(
+  { engine, transactions, allMetadata, projector, gaps, committer }: FullParts,
+  batches: Parameters<LogSharing['revert']>[0],
+): void {
+  transactions.forbidDuring(() => {
+    for (const batch of batches.toReversed()) revertBatch(engine, batch);
+  });
+  allMetadata.at(-1)!.revert(batches, committer.pendingBatches);
+  projector?.goBack(committer.head);
+  gaps.goBack(committer.head);
+}

@@ -1,0 +1,60 @@
+// The steps that several kinds of store share when they open. ../README.md lists the phases that they belong to.
+
+import { StoredMetadata } from '../../features/encoding/stored-metadata.js';
+import { dropSnapshotsAfterHead } from '../../features/snapshots/newest-snapshot.js';
+import { LateWrites } from '../../features/upgrades/late-writes.js';
+import type { ByteLog, LogPlan } from '../../log/byte-log.js';
+import { platform } from '../../platform/platform.js';
+import { reportChangedFolds } from '../../projections/changed-folds.js';
+import { CommitQueue, type CommitQueueParts } from '../../txn/commit/commit-queue.js';
+import { recordRetention } from '../archive/recorded-retention.js';
+import type { CommitterParts } from '../full-parts.js';
+import type { FullSettings } from '../full-settings.js';
+import { recentBatches } from '../recovery/recent-batches.js';
+import type { Recovery } from '../recovery/recover-store.js';
+import { initializeLog } from './initialize-log.js';
+
+/** Closes a resource if the phases fail. The caller gets their error, even if closing fails, too. */
+export async function closeOnError<A>(resource: { close(): Promise<void> }, phases: () => Promise<A>): Promise<A> {
+  try {
+    return await phases();
+  } catch (error) {
+    await resource.close().catch(() => undefined);
+    throw error;
+  }
+}
+
+/** Prepares a log for a store that writes to it. Returns the settings, adjusted to what the log retains. */
+export async function prepareLog(given: FullSettings, log: ByteLog, plan: LogPlan): Promise<FullSettings> {
+  const settings = recordRetention(given, log, plan);
+  if (log.warning !== undefined) settings.onError(log.warning);
+  if (settings.snapshot !== undefined) await initializeLog(settings.snapshot, settings, log);
+  return settings;
+}
+
+/** Also deletes snapshots after the head. In a shared log, they may be from a process that is further ahead. */
+export async function prepareExclusiveLog(given: FullSettings, log: ByteLog, plan: LogPlan): Promise<FullSettings> {
+  const settings = await prepareLog(given, log, plan);
+  await dropSnapshotsAfterHead(log);
+  return settings;
+}
+
+export type QueueOptions = Omit<CommitQueueParts, keyof CommitterParts | 'randomId'>;
+
+/** The options of `recoverStore` for a store whose batches are pending until the log has them. */
+export function commitToQueue({ idWindow }: FullSettings, options: QueueOptions) {
+  return {
+    createCommitter: (parts: CommitterParts) => new CommitQueue({ ...parts, ...options, randomId: platform.lineage }),
+    createPending: (durable: StoredMetadata) => new StoredMetadata(idWindow, false, durable),
+  };
+}
+
+/** Warns of folds that were changed without their version. Call it before anything else uses the store. */
+export function checkFolds({ parts, archive, schemas }: Recovery): Promise<void> {
+  return reportChangedFolds(parts, recentBatches(parts, archive, schemas));
+}
+
+/** Warns of rows that an older release has written after an upgrade. Call it when the upgrades have run. */
+export function checkLateWrites({ parts, schemas, snapshotHead }: Recovery, log: ByteLog): Promise<void> {
+  return new LateWrites(parts).checkLog(log, schemas.list(snapshotHead));
+}

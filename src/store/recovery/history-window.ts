@@ -1,0 +1,69 @@
+import type { NamedConsumers } from '../../features/consumers/named-consumers.js';
+import type { StoredMetadata } from '../../features/encoding/stored-metadata.js';
+import type { LoadedState } from '../../features/snapshots/snapshot-loader.js';
+import { DEFAULT_KEEP } from '../../log/retention-options.js';
+import { platform } from '../../platform/platform.js';
+import type { ArchivedLog } from '../archive/log-archive.js';
+import { retentionOf, type LogDefaults } from '../archive/retention-limit.js';
+import type { FullParts } from '../full-parts.js';
+import type { FullSettings } from '../full-settings.js';
+
+/** Decides which batches recovery keeps in memory. */
+export interface HistoryWindow {
+  /** The offset of the oldest one. Recovery raises it to the floor of the log. */
+  readonly firstOffset: (snapshot: LoadedState | undefined, metadata: StoredMetadata) => number;
+  /** Tells retention which batches must stay in memory. Called before any are added. */
+  readonly attach?: (parts: FullParts) => void;
+}
+
+/** True if old batches can be read synchronously when they are needed, so that recovery need not load them. */
+export function readsOnDemand({ retain }: FullSettings, log: ArchivedLog): boolean {
+  return retain !== 'window' && log.canIndex === true;
+}
+
+/** All that `keep` allows. @param defaultBatches applies if `keep` limits only the age or the size */
+export function fullWindow({ keep }: FullSettings, log: ArchivedLog, defaultBatches = Infinity): HistoryWindow {
+  const batches = keep === 'all' ? Infinity : (keep.batches ?? defaultBatches);
+  return { firstOffset: () => log.head + 1 - batches };
+}
+
+/** What `keep` allows, except the batches before the snapshot if they can be read on demand. */
+export function defaultWindow(settings: FullSettings, log: ArchivedLog): HistoryWindow {
+  // A log with a retention of its own may be much longer than a limit of age or size allows.
+  const full = fullWindow(settings, log, settings.retain === 'window' ? Infinity : DEFAULT_KEEP.batches);
+  if (!readsOnDemand(settings, log)) return full;
+  return {
+    firstOffset(snapshot, metadata) {
+      const first = full.firstOffset(snapshot, metadata);
+      if (snapshot === undefined) return first;
+      // If a wrong clock has dated the newest batch in the future, loading it corrects its time.
+      return Math.max(first, snapshot.at > platform.clock() ? snapshot.head : snapshot.head + 1);
+    },
+    attach({ retention }) {
+      retention.isLogReadable = true;
+    },
+  };
+}
+
+/** The default window, and the batches that named consumers still need, unless the log can always supply them. */
+export function consumersWindow(settings: FullSettings, from: LogDefaults, consumers?: NamedConsumers): HistoryWindow {
+  const base = defaultWindow(settings, from.log);
+  const isLogComplete = (metadata: StoredMetadata): boolean =>
+    readsOnDemand(settings, from.log) && retentionOf(settings, metadata, from) === 'all';
+  return {
+    firstOffset(snapshot, metadata) {
+      const first = base.firstOffset(snapshot, metadata);
+      return consumers === undefined || isLogComplete(metadata) ? first : Math.min(first, consumers.oldestHeld);
+    },
+    attach(parts) {
+      base.attach?.(parts);
+      parts.retention.isLogComplete = isLogComplete(parts.metadata);
+      consumers?.attach(parts);
+    },
+  };
+}
+
+/** The same window, but it starts empty: recovery reads only what the current state needs. */
+export function startingEmpty(base: HistoryWindow, log: ArchivedLog): HistoryWindow {
+  return { ...base, firstOffset: () => log.head + 1 };
+}
