@@ -1,5 +1,5 @@
 // A log records what it was set to retain, so that an option that is about memory does not delete its history.
-// - `retain` and `keep: 'all'` replace the record. Other options only give one to a log that has none.
+// - `retain` and `keep: 'all'` replace the record. Other options only set it if the log has none.
 // - Without them, a process never deletes batches that the record retains.
 // docs/adr/059-recorded-retention.md has the reasons.
 

@@ -23,7 +23,7 @@ export async function checkNewRelease(parts: FullParts, log: ReadableLog): Promi
   report(parts.settings, await withoutEmptyTables(found, mapping, log, parts.settings.codec));
 }
 
-/** Of an upgrade that has left the list, the log knows only the tables. */
+/** For an upgrade that was removed from `upgrades`, the log knows only the tables that it read, not the fields. */
 async function pastReleases({ settings, allMetadata }: FullParts, log: ReadableLog): Promise<PastReleases> {
   const { upgrades } = settings;
   const unlisted = upgradedTables(allMetadata.at(-1)!.sequences).filter(
@@ -73,8 +73,8 @@ function report(settings: FullSettings, found: readonly ReleaseWarning[]): void 
 }
 
 /**
- * How a release relates to the one before it, and the history without it. That one has written the log last. In a set
- * of stores, it is the listed release that this one follows.
+ * Maps the previous release to this one, and returns the history before this one. The previous release is the last
+ * writer of the log or, in a set of stores, the predecessor in the list of releases.
  */
 export function comparisonOf(settings: FullSettings, written: StoreSchema) {
   const { found } = settings.releases!;

@@ -6,20 +6,20 @@ import { platform } from '../../platform/platform.js';
 /** A process that has not appended for this time no longer has a turn, in ms. */
 const ACTIVE_MS = 500;
 
-/** Turns are taken for this time after the last sign that processes compete, in ms. */
+/** How long processes keep taking turns after the last sign of contention, in ms. */
 const CONTENDED_MS = 1000;
 
-/** Lost appends in a row that show competition. One only shows that the process had not read the newest block. */
+/** Consecutive conflicts that indicate contention. A single one only means that the process was a block behind. */
 export const LOSSES_MIN = 2;
 
 /** Turns end when this many in a row were left unfinished: the processes have little to write. */
 const UNFINISHED_MAX = 2;
 
-/** An append that takes longer no longer holds transactions back, in ms. */
+/** The longest time that new transactions wait for the last append of a turn, in ms. */
 const APPEND_MS_MAX = 1000;
 
 /**
- * The time in which each process has a turn, in ms. Turns of several appends are faster than those of one: the next
+ * The length of a round, with one turn for each process, in ms. Several appends in a turn are faster than one: the next
  * process first has to apply what the others have written, and to run its transactions again.
  */
 const ROUND_MS = 60;
@@ -27,23 +27,23 @@ const ROUND_MS = 60;
 /** A process that takes longer to begin its turn was not waiting for it, in ms. */
 const HANDOVER_MS_MAX = 100;
 
-/** How often a process that appends looks whether another one asks for a turn, in ms. */
-const REQUESTS_MS = 40;
+/** How often an appending process polls for turn requests, in ms. */
+const POLL_MS = 40;
 
-/** A process has this many times the usual time to begin its turn, and half of it to continue. */
-const PATIENCE = 4;
+/** A turn is skipped after this multiple of the average handover or append time; once begun, after half of that. */
+const TURN_TIMEOUT_FACTOR = 4;
 
 /** The longest wait for a process that has reserved the next append, in ms. */
 const RESERVED_MS_MAX = 20_000;
 
-/** The weight of the newest time in the average. */
+/** The weight of the newest sample in the moving averages. */
 const WEIGHT = 1 / 4;
 
 /**
  * Lets processes that write to one log append in turn, in the order of their ids. Without turns, the process that has
  * just appended is usually first again, and the transactions of the others run in vain. The last block of a turn says
  * so. A process may have nothing to write when it is its turn, so the next one goes on after a while. As long as
- * processes rarely meet, nobody waits. Turns only save work: the log itself decides.
+ * conflicts are rare, nobody waits. Turns only save work: correctness rests on compare-and-append.
  *
  * In a handover, one process finishes its turn, and the next in order appends. Only handovers are timed, and only they
  * prolong the turns. Any other pause between two blocks includes a wait that this class has caused.
@@ -53,18 +53,18 @@ export class AppendTurns {
   /** When each process last appended, or asked for a turn. */
   readonly #active = new Map<string, number>();
   /** The process that has appended the newest entries, and when. */
-  #last = '';
+  #lastWriter = '';
   #lastAt = -Infinity;
   /** When its turn began, and whether it is over. */
   #turnAt = -Infinity;
-  #isOver = false;
+  #isTurnOver = false;
   /** When processes were last seen to compete. */
   #contendedAt = -Infinity;
   /** The appends that this process has lost since its last block. */
   #losses = 0;
   /** The turns in a row that were left unfinished. */
   #unfinished = 0;
-  /** When the append of this process began that is in progress, and whether its turn ends with it. */
+  /** When the current append of this process began, and whether it is the last of its turn. */
   #appendingAt = -Infinity;
   #isEnding = false;
   /** The average time of a handover, in ms. */
@@ -72,12 +72,12 @@ export class AppendTurns {
   /** The average time of an append of this process, in ms. */
   #appendMs = 5;
   #isAsking = false;
-  /** When this process last looked for a request, and the id of the one that it found. */
-  #lookedAt = -Infinity;
-  #found: string | undefined;
+  /** When this process last polled for a turn request, and the id of the one that it found. */
+  #polledAt = -Infinity;
+  #requestId: string | undefined;
   /** The process that has reserved the next append, which may be this one. */
   #reserved: { readonly process: string; readonly until: number } | undefined;
-  /** Exists while something waits. */
+  /** Wakes the waiting calls. Undefined if there are none. */
   #changed: Cancellation | undefined;
   #waiting: Promise<void> | undefined;
 
@@ -94,22 +94,22 @@ export class AppendTurns {
     this.#active.set(process, now);
     if (process === this.#reserved?.process && process !== this.#log.process) this.#reserved = undefined;
     if (process === this.#log.process) this.#losses = 0;
-    if (process !== this.#last || this.#isOver) this.#recordTurn(process, now);
-    this.#last = process;
+    if (process !== this.#lastWriter || this.#isTurnOver) this.#recordTurn(process, now);
+    this.#lastWriter = process;
     this.#lastAt = now;
     this.#appendingAt = -Infinity;
-    this.#isOver = endsTurn === true;
+    this.#isTurnOver = endsTurn === true;
     this.#notify();
   }
 
   /** Must be called when transactions are reverted because another process was first. */
   recordConflict(): void {
     if (++this.#losses >= LOSSES_MIN) this.#contendedAt = platform.elapsed();
-    // They wait for the block of that process.
+    // Holds the reverted transactions back until the block of that process arrives.
     this.#isEnding = true;
   }
 
-  /** Lets the others wait for this process, unless they do so already. Call when they keep it from appending. */
+  /** Requests a turn, unless this process is already in the round. Call it when others keep it from appending. */
   ask(): void {
     const { process } = this.#log;
     if (this.#isAsking || platform.elapsed() - (this.#active.get(process) ?? -Infinity) < ACTIVE_MS / 2) return;
@@ -126,7 +126,7 @@ export class AppendTurns {
    */
   async reserve(attemptMs: number): Promise<void> {
     this.#reserved = { process: this.#log.process, until: 0 };
-    await this.#log.askForTurn(Math.ceil(3 * (attemptMs + REQUESTS_MS))).catch(this.#log.report);
+    await this.#log.askForTurn(Math.ceil(3 * (attemptMs + POLL_MS))).catch(this.#log.report);
   }
 
   /** Withdraws a reservation, so that no process finds it later. */
@@ -145,8 +145,8 @@ export class AppendTurns {
 
   /** Resolves when it is this process's turn. */
   async next(): Promise<void> {
-    // The answer only counts for later appends. In a log that is this quiet, it would be out of date by then.
-    if (platform.elapsed() - this.#lastAt < RESERVED_MS_MAX) void this.#look();
+    // A poll only affects later appends. If the log is idle, its result would be out of date by then.
+    if (platform.elapsed() - this.#lastAt < RESERVED_MS_MAX) void this.#pollRequest();
     await this.#wait(() => this.#turnInMs());
   }
 
@@ -155,7 +155,7 @@ export class AppendTurns {
     const now = platform.elapsed();
     this.#appendingAt = now;
     const turnMs = ROUND_MS / this.#ring().length;
-    const isFirst = this.#last !== this.#log.process || this.#isOver;
+    const isFirst = this.#lastWriter !== this.#log.process || this.#isTurnOver;
     const endsAt = (isFirst ? now + this.#appendMs : this.#turnAt) + turnMs;
     this.#isEnding = this.#isContended() && now + 2 * this.#appendMs > endsAt;
     return this.#isEnding;
@@ -165,12 +165,12 @@ export class AppendTurns {
   #recordTurn(process: string, now: number): void {
     this.#turnAt = now;
     const isContended = this.#isContended();
-    this.#unfinished = isContended && !this.#isOver ? this.#unfinished + 1 : 0;
+    this.#unfinished = isContended && !this.#isTurnOver ? this.#unfinished + 1 : 0;
     if (!isContended) return;
     const pauseMs = now - this.#lastAt;
-    if (!this.#isOver) {
+    if (!this.#isTurnOver) {
       if (this.#unfinished >= UNFINISHED_MAX && this.#losses < LOSSES_MIN) this.#contendedAt = -Infinity;
-    } else if (process === this.#last) {
+    } else if (process === this.#lastWriter) {
       // The others have missed their turns, perhaps because their connections are slow.
       if (this.#placeOf(process) > 0) this.#handoverMs = Math.min(HANDOVER_MS_MAX, 2 * this.#handoverMs);
     } else if (this.#placeOf(process) === 0 && pauseMs < HANDOVER_MS_MAX) {
@@ -180,23 +180,23 @@ export class AppendTurns {
   }
 
   /** Gives a turn to a process that has asked for one. */
-  async #look(): Promise<void> {
-    if (platform.elapsed() - this.#lookedAt <= REQUESTS_MS) return;
-    this.#lookedAt = Infinity;
+  async #pollRequest(): Promise<void> {
+    if (platform.elapsed() - this.#polledAt <= POLL_MS) return;
+    this.#polledAt = Infinity;
     // A database that does not answer will not accept appends either.
     const request = await this.#log.readTurnRequest().catch(this.#log.report);
-    this.#lookedAt = platform.elapsed();
-    if (request === undefined || request.id === this.#found) return;
-    this.#found = request.id;
+    this.#polledAt = platform.elapsed();
+    if (request === undefined || request.id === this.#requestId) return;
+    this.#requestId = request.id;
     if (request.process === this.#log.process) return;
-    this.#active.set(request.process, this.#lookedAt);
-    this.#contendedAt = this.#lookedAt;
+    this.#active.set(request.process, this.#polledAt);
+    this.#contendedAt = this.#polledAt;
     if (request.process === this.#reserved?.process) this.#reserved = undefined;
     // Of two processes that reserve, the faster one appends.
     if (request.reservedMs > 0 && this.#reserved?.process !== this.#log.process)
       this.#reserved = {
         process: request.process,
-        until: this.#lookedAt + Math.min(request.reservedMs, RESERVED_MS_MAX),
+        until: this.#polledAt + Math.min(request.reservedMs, RESERVED_MS_MAX),
       };
     this.#notify();
   }
@@ -210,7 +210,7 @@ export class AppendTurns {
     const start = platform.elapsed();
     for (let ms = remainingMs(); ms > 0; ms = remainingMs()) {
       // The reservation may have been withdrawn.
-      if (this.#reserved !== undefined) void this.#look();
+      if (this.#reserved !== undefined) void this.#pollRequest();
       // After a whole round, the others may not know that this process waits.
       else if (platform.elapsed() - start > ROUND_MS) this.ask();
       this.#changed ??= new Cancellation();
@@ -220,27 +220,27 @@ export class AppendTurns {
 
   #readyInMs(): number {
     if (!this.#isContended()) return 0;
-    // What runs during the last append of a turn would be in the next one, after the turns of the others.
+    // A transaction that runs during the last append of a turn would conflict with the turns of the others.
     const answeredInMs = this.#isEnding ? this.#appendingAt + APPEND_MS_MAX - platform.elapsed() : 0;
     return Math.max(this.#turnInMs(), answeredInMs);
   }
 
   #turnInMs(): number {
     const reservedMs = (this.#reserved?.until ?? 0) - platform.elapsed();
-    if (reservedMs > 0) return Math.min(reservedMs, REQUESTS_MS);
+    if (reservedMs > 0) return Math.min(reservedMs, POLL_MS);
     if (!this.#isContended()) return 0;
     const { process } = this.#log;
-    const isMine = this.#last === process && !this.#isOver;
+    const isMine = this.#lastWriter === process && !this.#isTurnOver;
     if (isMine) return 0;
     const place = this.#placeOf(process);
-    const turns = this.#isOver ? place : place + 1 / 2;
-    return this.#lastAt + turns * PATIENCE * Math.max(this.#handoverMs, this.#appendMs) - platform.elapsed();
+    const turns = this.#isTurnOver ? place : place + 1 / 2;
+    return this.#lastAt + turns * TURN_TIMEOUT_FACTOR * Math.max(this.#handoverMs, this.#appendMs) - platform.elapsed();
   }
 
   /** The number of processes whose turns come between the newest turn and that of an active process. */
   #placeOf(process: string): number {
     const ring = this.#ring();
-    const after = ring.filter((other) => other > this.#last);
+    const after = ring.filter((other) => other > this.#lastWriter);
     return [...after, ...ring.slice(0, ring.length - after.length)].indexOf(process);
   }
 

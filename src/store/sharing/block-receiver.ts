@@ -28,10 +28,10 @@ import type { SnapshotSchedule } from '../writers/snapshot-schedule.js';
 import type { WriterElection } from './writer-election.js';
 import { schemaInNotes } from '../../log/format/schema-notes.js';
 
-/** The wait before a log is followed again that the database has refused to read, in ms. */
+/** The retry delay after the database has refused a read, in ms. */
 const RETRY_MS = 100;
 
-/** Blocks that are applied in one step with a state that was read again after an erasure. */
+/** After an erasure, up to this many blocks are applied in the same step as the reloaded state. */
 const BLOCKS_AHEAD = 1000;
 
 /** True for errors about entries and snapshots that were removed or replaced, perhaps while they were read. */
@@ -58,7 +58,7 @@ export class BlockReceiver {
   readonly #hasCalls: () => boolean;
   readonly #applier: BatchApplier;
   readonly #lateWrites: LateWrites;
-  readonly #ends = new AbortController();
+  readonly #stopped = new AbortController();
   /** Called when blocks have been accepted, and when batches have been appended or applied. */
   #waiting = new Set<() => void>();
   /** Decodes the blocks of other processes, as long as the number of tables is the same. */
@@ -81,31 +81,31 @@ export class BlockReceiver {
     this.#hasCalls = hasCalls;
     this.#applier = new BatchApplier({ engine, committer, allMetadata, transactions });
     this.#lateWrites = new LateWrites(receiver.parts);
-    receiver.queue.onConflict = () => void this.#limitConflict();
+    receiver.queue.onConflict = () => void this.#timeOutConflict();
   }
 
   stop(): void {
-    this.#ends.abort();
+    this.#stopped.abort();
     this.#conflict?.abort();
-    this.advanced();
+    this.notifyProgress();
   }
 
-  /** @throws `LogRefused` or `StoreClosed` if this has ended: nothing would resume the queue after a conflict */
+  /** @throws `LogRefused` or `StoreClosed` once stopped, since nothing would resume the queue after a conflict */
   checkReceiving(): void {
     if (this.#failure !== undefined) throw unreadableError(this.#failure.cause);
-    if (this.#isOver()) throw new MemoirError('StoreClosed', 'the store is closed; it can only be read');
+    if (this.#isStopped()) throw new MemoirError('StoreClosed', 'the store is closed; it can only be read');
   }
 
   /** Resolves when the blocks that have stopped the queue are applied. @throws (rejects) `LogRefused` if none comes */
   async whenResumed(): Promise<void> {
     const earlier = this.#timeout;
-    while (this.#parts.queue.isSuspended && !this.#isOver()) await this.nextAdvance();
+    while (this.#parts.queue.isSuspended && !this.#isStopped()) await this.nextProgress();
     if (this.#timeout !== earlier) throw this.#timeout!;
   }
 
   /** Rejects the waiting transactions if no block arrives after a conflict. Later ones try to append again. */
-  async #limitConflict(): Promise<void> {
-    if (this.#isOver()) return;
+  async #timeOutConflict(): Promise<void> {
+    if (this.#isStopped()) return;
     const { queue, plan } = this.#parts;
     const conflict = new Cancellation();
     this.#conflict = conflict;
@@ -115,10 +115,10 @@ export class BlockReceiver {
     this.#timeout = error;
     queue.takeBack(() => error);
     this.#resume();
-    this.advanced();
+    this.notifyProgress();
   }
 
-  /** From here on, the queue waits for this receiver, which resumes it however its work ends. */
+  /** Stops appends. The receiver always resumes them, even after an error. */
   #suspend(): Promise<void> {
     this.#conflict?.abort();
     return this.#parts.queue.suspend();
@@ -129,17 +129,17 @@ export class BlockReceiver {
     this.#parts.queue.resume();
   }
 
-  /** Resolves when an erasure that a read has met in the log is applied. */
+  /** If a read has found a newer erasure in the log, resolves when this store has applied it. */
   async whenErased(): Promise<void> {
-    while (this.#parts.log.isBehindErasure && !this.#isOver()) await this.nextAdvance();
+    while (this.#parts.log.isBehindErasure && !this.#isStopped()) await this.nextProgress();
   }
 
   /** Runs until the store is closed or the log cannot be read any more, which is reported. */
   async run(): Promise<void> {
     let isOutdated = false;
-    while (!this.#isOver()) {
+    while (!this.#isStopped()) {
       const ending = new AbortController();
-      const stopListening = onAbort(this.#ends.signal, () => ending.abort());
+      const stopListening = onAbort(this.#stopped.signal, () => ending.abort());
       try {
         if (isOutdated) await this.#reload();
         isOutdated = false;
@@ -148,34 +148,34 @@ export class BlockReceiver {
         this.#disconnect(new MemoirError('StoreClosed', 'the connection to the database is closed'));
       } catch (error) {
         const code = error instanceof MemoirError ? error.code : '';
-        if (this.#isOver()) return;
+        if (this.#isStopped()) return;
         if (code === 'StoreClosed') this.#disconnect(error);
         else if (isOutdatedRead(error)) isOutdated = true;
         else if (code !== 'LogRefused') this.#fail(error);
         else {
           this.#parts.log.report(error);
-          await platform.wait(RETRY_MS, this.#ends.signal);
+          await platform.wait(RETRY_MS, this.#stopped.signal);
         }
       } finally {
         stopListening();
         ending.abort();
         // Until the state is up to date, the log refuses appends, and transactions run again.
         this.#resume();
-        this.advanced();
+        this.notifyProgress();
       }
     }
   }
 
   /** Refuses further transactions. The program has closed the connection itself, so this is not reported. */
   #disconnect(cause: unknown): void {
-    if (this.#isOver()) return;
+    if (this.#isStopped()) return;
     this.#failure = { cause };
     this.stop();
   }
 
-  /** Ends the store, because the log cannot be read any more. */
+  /** Closes the store, because the log cannot be read any more. */
   #fail(error: unknown): void {
-    if (this.#isOver()) return;
+    if (this.#isStopped()) return;
     const { parts, queue, election } = this.#parts;
     this.#failure = { cause: error };
     this.stop();
@@ -202,14 +202,14 @@ export class BlockReceiver {
         // While further blocks are waiting, an append would be refused.
         const mayAppend = this.#hasCalls() && block.endsTurn !== true;
         if (queue.isSuspended && !(mayAppend && (await settlesWithin(1, next)))) this.#resume();
-        this.advanced();
+        this.notifyProgress();
       }
     }
   }
 
   /** A method, so that the compiler does not assume that it is unchanged after an await. */
-  #isOver(): boolean {
-    return this.#ends.signal.aborted;
+  #isStopped(): boolean {
+    return this.#stopped.signal.aborted;
   }
 
   async #receive(block: Block): Promise<void> {
@@ -226,7 +226,7 @@ export class BlockReceiver {
       await queue.whenAppended();
       if (block.index <= log.newest!.index) return;
     }
-    // Before a later marker, the answer to an own append is missing.
+    // A gap before a marker means that an append of this process is still unacknowledged.
     if (isMarker(block, newest) && block.index === newest.index + 1) return log.accept(block);
     await this.#suspend();
     const { index } = log.newest!;
@@ -305,7 +305,7 @@ export class BlockReceiver {
     end?.(true);
     this.reloads++;
     this.#resume();
-    this.advanced();
+    this.notifyProgress();
     if (newest.epoch === before.epoch) election.update();
     else {
       election.prepareAgain();
@@ -315,7 +315,7 @@ export class BlockReceiver {
   }
 
   /**
-   * Replaces the state and the history by the same ones without what another process has erased, so that streams go on.
+   * Reloads the state and the history after another process has erased values, without resetting streams.
    * The log does not say which values those were. Returns false if the log has changed in other ways, too.
    */
   async #reloadErased(latest: BlockReader): Promise<boolean> {
@@ -323,7 +323,7 @@ export class BlockReceiver {
     if (log.isOutdated || latest.erasure === log.erasure || !continues(latest.newest!, log.newest!)) return false;
     const same = await readHistory(parts, latest);
     if (same === undefined) return false;
-    // Projections lack some rows until the batch of the erasure, so readers should not get a turn before it.
+    // Projections lack some rows until the batch of the erasure, so apply it before any reader runs.
     const next: (readonly [Block, readonly LogEntry[]])[] = [];
     for await (const block of latest.readBlocks(log.newest!.index + 1))
       if (next.push([block, await latest.entries(block)]) === BLOCKS_AHEAD) break;
@@ -335,7 +335,7 @@ export class BlockReceiver {
     this.reloads++;
     for (const [block, entries] of next) if (block.index > log.newest!.index) this.#apply(block, entries);
     this.#resume();
-    this.advanced();
+    this.notifyProgress();
     return true;
   }
 
@@ -346,15 +346,15 @@ export class BlockReceiver {
     while (this.reloads === reloads && isBehind()) {
       parts.streams.checkOpen();
       this.checkReceiving();
-      await this.nextAdvance();
+      await this.nextProgress();
     }
   }
 
-  async nextAdvance(): Promise<void> {
+  async nextProgress(): Promise<void> {
     await new Promise<void>((resolve) => this.#waiting.add(resolve));
   }
 
-  advanced(): void {
+  notifyProgress(): void {
     const waiting = this.#waiting;
     this.#waiting = new Set();
     for (const resolve of waiting) resolve();

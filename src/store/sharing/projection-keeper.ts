@@ -17,7 +17,7 @@ import type { FullParts } from '../full-parts.js';
 import type { SharedWriter } from './shared-writer.js';
 import type { WriterElection } from './writer-election.js';
 
-/** Heartbeats and checks within the time after which a process takes a projection back. */
+/** Heartbeats sent, and checked, within `takeoverMs`. */
 const CHECKS = 6;
 
 /** After a rebuild, the process pauses for this many times as long as it took. */
@@ -44,14 +44,14 @@ export function keepProjections(given: Omit<ProjectionKeeperParts, 'projector'>)
   return keeper;
 }
 
-/** The last heartbeat of the release that has a projection. */
-interface Sign {
+/** The last heartbeat of the release that owns a projection. */
+interface Heartbeat {
   readonly text: string;
   /** The number of checks that have found the same one since. */
   readonly silentChecks: number;
 }
 
-const NO_SIGN: Sign = { text: '', silentChecks: 0 };
+const NO_HEARTBEAT: Heartbeat = { text: '', silentChecks: 0 };
 
 /**
  * Rebuilds stale projections while all processes write to the log. A projection belongs to the release that has rebuilt
@@ -62,10 +62,10 @@ class ProjectionKeeper implements Listener {
   readonly #parts: ProjectionKeeperParts;
   readonly #closed = new AbortController();
   /** The projections for which this process sends heartbeats: another release may wait for them. */
-  readonly #held = new Set<string>();
+  readonly #owned = new Set<string>();
   /** The projections that belong to another release. */
-  readonly #yielded = new Map<string, Sign>();
-  /** When a projection whose rebuild has failed is tried again, and the pause before that. */
+  readonly #foreign = new Map<string, Heartbeat>();
+  /** When a projection whose rebuild has failed is tried again, and how often it has failed. */
   readonly #retries = new Map<string, { readonly at: number; readonly failures: number }>();
   #running: { readonly projection: string; readonly stopping: AbortController } | undefined;
 
@@ -113,11 +113,11 @@ class ProjectionKeeper implements Listener {
   #setOwner({ name, version }: ProjectionDefinition, storedVersion: number): void {
     this.#retries.delete(name);
     if (storedVersion === version && !this.#hasOtherDependencies(name)) {
-      this.#held.add(name);
-      this.#yielded.delete(name);
+      this.#owned.add(name);
+      this.#foreign.delete(name);
     } else {
-      this.#held.delete(name);
-      this.#yielded.set(name, NO_SIGN);
+      this.#owned.delete(name);
+      this.#foreign.set(name, NO_HEARTBEAT);
     }
   }
 
@@ -130,23 +130,23 @@ class ProjectionKeeper implements Listener {
     const { log, plan } = this.#parts;
     while (!this.#isClosed()) {
       try {
-        await Promise.all(Array.from(this.#held, (name) => log.sendHeartbeat(heartbeatOf(name))));
-        await Promise.all(Array.from(this.#yielded, ([name, last]) => this.#checkHeartbeat(name, last)));
+        await Promise.all(Array.from(this.#owned, (name) => log.sendHeartbeat(heartbeatOf(name))));
+        await Promise.all(Array.from(this.#foreign, ([name, last]) => this.#checkHeartbeat(name, last)));
       } catch (error) {
         // The database does not answer, so the other processes may be alive.
-        for (const name of this.#yielded.keys()) this.#yielded.set(name, NO_SIGN);
+        for (const name of this.#foreign.keys()) this.#foreign.set(name, NO_HEARTBEAT);
         if (!this.#isClosed()) log.report(error);
       }
       await log.tick(plan.takeoverMs / CHECKS, this.#closed.signal);
     }
   }
 
-  async #checkHeartbeat(name: string, last: Sign): Promise<void> {
+  async #checkHeartbeat(name: string, last: Heartbeat): Promise<void> {
     const text = await this.#parts.log.readHeartbeat(heartbeatOf(name));
-    if (this.#yielded.get(name) !== last) return;
+    if (this.#foreign.get(name) !== last) return;
     const silentChecks = text === last.text ? last.silentChecks + 1 : 0;
-    if (silentChecks > CHECKS) this.#yielded.delete(name);
-    else this.#yielded.set(name, { text, silentChecks });
+    if (silentChecks > CHECKS) this.#foreign.delete(name);
+    else this.#foreign.set(name, { text, silentChecks });
   }
 
   async #rebuildWhenStale(): Promise<void> {
@@ -165,7 +165,7 @@ class ProjectionKeeper implements Listener {
     const { projectionGuard: guard, log } = parts;
     const { name } = definition;
     if (this.#isClosed() || election.current.role !== 'writer' || log.head === 0) return false;
-    if (this.#yielded.has(name) || platform.elapsed() < (this.#retries.get(name)?.at ?? 0)) return false;
+    if (this.#foreign.has(name) || platform.elapsed() < (this.#retries.get(name)?.at ?? 0)) return false;
     // Only a rebuild shows whether other defaults, indexes or callbacks have made a difference.
     if (!guard.isStale(definition) && !(this.#hasOtherDependencies(name) && canBuild(parts, writer, definition)))
       return false;
@@ -180,7 +180,7 @@ class ProjectionKeeper implements Listener {
     const { name } = definition;
     const stopping = new AbortController();
     this.#running = { projection: name, stopping };
-    this.#held.add(name);
+    this.#owned.add(name);
     try {
       await new ProjectionRebuilder(parts, writer).repair(definition, stopping.signal);
     } catch (error) {
@@ -191,7 +191,7 @@ class ProjectionKeeper implements Listener {
       const pauseMs = backoffMs({ firstMs: plan.takeoverMs, maxMs: Math.max(plan.takeoverMs, RETRY_MS_MAX) }, earlier);
       this.#retries.set(name, { at: platform.elapsed() + pauseMs, failures: earlier + 1 });
       // Another release may be able to build it.
-      this.#held.delete(name);
+      this.#owned.delete(name);
       if (earlier === 0) parts.settings.onError(rebuildError(name, error));
     } finally {
       this.#running = undefined;

@@ -10,7 +10,7 @@ const ATTEMPTS = 20;
 export interface SharedErasureParts {
   readonly blocks: BlockLog;
   readonly receiver: BlockReceiver;
-  /** Runs a step that commits again until no other process was first. */
+  /** Runs a step that commits, and retries it after each conflict. */
   readonly repeat: <A>(step: () => Promise<A>) => Promise<A>;
   readonly sync: () => Promise<void>;
 }
@@ -24,12 +24,12 @@ export function sharedErasureLog(log: ErasureLog, parts: SharedErasureParts): Er
   let reloads = 0;
   const attempts = async <A>(work: () => Promise<A>): Promise<A> => {
     for (let left = ATTEMPTS; ; left--) {
-      // It must find a row that another process has just written.
+      // The erasure must find a row that another process has just written.
       await sync();
       ({ reloads } = receiver);
       const { erasure } = blocks;
       const working = work();
-      // Once it is committed, it changes the history in memory step by step, which must not be replaced meanwhile.
+      // A committed erasure changes the history in memory step by step, so a reload must wait for it.
       const isCommitted = (): boolean => receiver.reloads === reloads && blocks.erasure > erasure;
       receiver.beforeReload = async () => void (isCommitted() && (await Promise.allSettled([working])));
       try {

@@ -35,7 +35,7 @@ export class SharedLogStore<S extends Tables, E extends Events>
     return this.#parts.election.current.role;
   }
 
-  /** The body may wait for its turn, or run again, after the caller has changed the options. */
+  /** Copies the options, since the caller may change them before the body runs, or runs again. */
   override transact<A>(body: Body<S, A, E>, options?: AnyTransactOptions): Promise<Appended<S, A, E>> {
     return super.transact(body, copyGraph(options));
   }
@@ -45,7 +45,7 @@ export class SharedLogStore<S extends Tables, E extends Events>
     return this.#afterSync(() => super.fireTimers());
   }
 
-  /** A range is read before its transaction, and a dry run is not compared with the log. */
+  /** Syncs first where no conflict would reveal a stale state: a range is read early, and a dry run never appends. */
   override undo(target: number | Position | UndoRange, options?: object): never {
     const run = () => super.undo(target, options);
     return isRange(target) || isDryRun(options) ? (this.#afterSync(run) as never) : run();

@@ -38,8 +38,8 @@ export class SharedWriter implements FullWriter {
   readonly #markers = new SerialQueue();
   readonly #loneCommits = new SerialQueue();
   #nextMarker: Promise<void> | undefined;
-  /** Resolves when the call has ended that the others wait for. */
-  #alone: Promise<unknown> | undefined;
+  /** Resolves when the current exclusive call ends. Other calls wait for it. */
+  #exclusiveCall: Promise<unknown> | undefined;
   #upgradeFailure: { readonly error: unknown } | undefined;
 
   constructor(shared: SharedWriterParts) {
@@ -49,15 +49,15 @@ export class SharedWriter implements FullWriter {
     const { onAppended } = queue;
     log.onAccepted = (block) => {
       shared.turns.record(block);
-      this.#receiver.advanced();
+      this.#receiver.notifyProgress();
     };
     queue.onAppended = (batches, bytes) => {
       onAppended(batches, bytes);
-      this.#receiver.advanced();
+      this.#receiver.notifyProgress();
     };
   }
 
-  /** Resolves when no restore or erasure is under way that can have made a read of the log fail. */
+  /** Resolves when no restore or erasure is running. Either can make a read of the log fail. */
   async whenStable(): Promise<void> {
     await this.#parts.writer.whenStable();
     await this.#receiver.whenErased();
@@ -74,24 +74,24 @@ export class SharedWriter implements FullWriter {
   async prepare(): Promise<void> {
     const { parts, writer, log, schedule } = this.#parts;
     try {
-      await runUpgrades({ parts, writer, log, schedule, repeat: (attempt) => this.#attempts(attempt) });
+      await runUpgrades({ parts, writer, log, schedule, repeat: (attempt) => this.#retryConflicts(attempt) });
     } catch (error) {
       this.#upgradeFailure = { error };
-      this.#receiver.advanced();
+      this.#receiver.notifyProgress();
       throw error;
     }
-    const commit = <A>(append: () => A): Promise<A> => this.#attempts(() => writer.commit(append));
+    const commit = <A>(append: () => A): Promise<A> => this.#retryConflicts(() => writer.commit(append));
     await new ProjectionRebuilder(parts, { commit, readOlder: (last) => writer.readOlder(last) }).rebuildStale();
   }
 
-  /** Resolves when this or another process has run the upgrades. @throws (rejects) what one of them has thrown here */
+  /** Resolves when this or another process has run the upgrades. @throws (rejects) if one fails in this process */
   async whenUpgraded(): Promise<void> {
     const { parts } = this.#parts;
     const { settings, log, metadata } = parts;
     while (missingUpgrades(settings.upgrades, { head: log.head, sequences: metadata.sequences }).length > 0) {
       if (this.#upgradeFailure !== undefined) throw this.#upgradeFailure.error;
       parts.streams.checkOpen();
-      await this.#receiver.nextAdvance();
+      await this.#receiver.nextProgress();
     }
   }
 
@@ -137,7 +137,7 @@ export class SharedWriter implements FullWriter {
       return value;
     } catch (error) {
       parts.writes.countError(error);
-      // A caller that tries again at once must let the log answer, or another process give up writing.
+      // Yield to the event loop, so that a caller's retry loop cannot starve the I/O that would end the refusal.
       if (error instanceof MemoirError && error.code === 'LogRefused') await platform.pause();
       throw error;
     }
@@ -152,7 +152,7 @@ export class SharedWriter implements FullWriter {
     return this.#repeat(() => this.#parts.writer.commit(append));
   }
 
-  /** As `commit`, when no other batch of this process is pending. */
+  /** Like `commit`, but first waits until no other batch of this process is pending. */
   async commitAlone<A>(append: () => A): Promise<A> {
     return this.#loneCommits.run(() => this.#repeatAlone(() => this.#parts.writer.commit(append)));
   }
@@ -186,7 +186,7 @@ export class SharedWriter implements FullWriter {
     return this.#nextMarker;
   }
 
-  /** Appends a block without entries, again if another process was first. */
+  /** Appends a block without entries, and retries after a conflict. */
   async #untilAppended(append: () => Promise<void>): Promise<void> {
     const { log } = this.#parts;
     for (;;) {
@@ -224,7 +224,7 @@ export class SharedWriter implements FullWriter {
     } finally {
       await this.#following;
       // Calls that wait find out that the store is closed.
-      this.#receiver.advanced();
+      this.#receiver.notifyProgress();
     }
   }
 
@@ -232,10 +232,10 @@ export class SharedWriter implements FullWriter {
     while (this.#calls.size > 0) await Promise.allSettled(this.#calls);
   }
 
-  /** Runs a transaction again until no other process was first. @throws `LogRefused` if another process writes alone */
+  /** Runs a transaction, and retries after each conflict. @throws `LogRefused` if another process writes alone */
   #repeat<A>(attempt: () => Promise<A>, isAlone = false): Promise<A> {
     const { election } = this.#parts;
-    const call = this.#attempts(() => {
+    const call = this.#retryConflicts(() => {
       election.checkWriter();
       return attempt();
     }, isAlone);
@@ -245,31 +245,31 @@ export class SharedWriter implements FullWriter {
     return call;
   }
 
-  /** Like `#repeat`, for an attempt that takes long. Other calls wait, and after a conflict, other processes do. */
+  /** Like `#repeat`, for a slow attempt. Other calls wait for it. After a conflict, other processes wait, too. */
   async #repeatAlone<A>(attempt: () => Promise<A>): Promise<A> {
     // Closing does not wait for calls that begin after it.
     if (this.#closed !== undefined) throw new MemoirError('StoreClosed', 'the store is closed');
     const { queue, turns, log } = this.#parts;
-    let lostMs: number | undefined;
+    let lastAttemptMs: number | undefined;
     const call = this.#repeat(async () => {
-      if (lostMs !== undefined && log.writer === ANY_PROCESS) await turns.reserve(lostMs);
+      if (lastAttemptMs !== undefined && log.writer === ANY_PROCESS) await turns.reserve(lastAttemptMs);
       await queue.waitForPending(false);
       const start = platform.elapsed();
-      return attempt().finally(() => (lostMs = platform.elapsed() - start));
+      return attempt().finally(() => (lastAttemptMs = platform.elapsed() - start));
     }, true);
-    this.#alone = Promise.allSettled([call]).finally(() => {
-      this.#alone = undefined;
+    this.#exclusiveCall = Promise.allSettled([call]).finally(() => {
+      this.#exclusiveCall = undefined;
       turns.release();
     });
     return call;
   }
 
-  async #attempts<A>(attempt: () => Promise<A>, isAlone = false): Promise<A> {
+  async #retryConflicts<A>(attempt: () => Promise<A>, isAlone = false): Promise<A> {
     const { turns, log } = this.#parts;
     for (let attempts = 1; ; attempts++) {
       if (log.writer === ANY_PROCESS) await turns.ready();
       const { epoch } = log;
-      if (this.#alone !== undefined && !isAlone) await this.#alone;
+      if (this.#exclusiveCall !== undefined && !isAlone) await this.#exclusiveCall;
       this.#receiver.checkReceiving();
       try {
         return await attempt();
@@ -283,7 +283,7 @@ export class SharedWriter implements FullWriter {
   }
 }
 
-/** The transaction does not run again by itself: its caller may rely on others that are gone. */
+/** Such a transaction is not retried, since it may depend on earlier ones that the log has lost. */
 function rewoundRefusal(): MemoirError {
   const message =
     'the database may have lost the end of the log, so this transaction was not committed: repeat it if it applies';

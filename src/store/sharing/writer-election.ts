@@ -9,7 +9,7 @@ import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import type { WriterInfo } from '../types/shared-store.js';
 
-/** Heartbeats that the writer sends within the time after which another process takes over. */
+/** Heartbeats that the writer sends within `takeoverMs`. */
 const HEARTBEATS = 3;
 
 export interface WriterElectionParts {
@@ -55,7 +55,7 @@ export class WriterElection {
     this.#running = this.#run();
   }
 
-  /** Tries to become the writer although another process is. Resolves when the store is prepared, if that succeeds. */
+  /** Tries to replace the current writer. If that succeeds, waits until the store is prepared. */
   async takeOver(): Promise<void> {
     if (!this.#parts.log.mayWrite) await this.#claim();
     await this.#preparing;
@@ -131,7 +131,7 @@ export class WriterElection {
           if (log.writer === log.process) await log.sendHeartbeat();
           continue;
         }
-        // New blocks are no sign of life: every process appends one when it waits for the others.
+        // New blocks do not prove that the writer is alive: any process can append a marker in `sync`.
         const sign = log.writer === '' ? '' : `${log.writer} ${await log.readHeartbeat()}`;
         silence.noteRound(platform.elapsed() - before);
         if (silence.check('writer', sign) || log.writer === '') await this.#claim();

@@ -19,7 +19,7 @@ import type { FullWriter } from './full-writer.js';
 import type { SnapshotSchedule } from './snapshot-schedule.js';
 import { snapshotLayoutFor } from '../../features/encoding/encoding-feature.js';
 
-/** What a writer needs of the way of its batches to the log. */
+/** The queue through which the batches of a writer reach the log. */
 export interface LogQueue extends Pick<CommitQueue, QueueMember> {
   /** If batches are visible before the log has them: resolves when it has those up to now. */
   flush?(): Promise<void>;
@@ -106,7 +106,7 @@ export class DurableWriter implements FullWriter {
     });
   }
 
-  /** As in `StoredBatches`. */
+  /** Resolves when no snapshot, restore or erasure is running. */
   whenStable(): Promise<void> {
     return this.#logWork.whenIdle();
   }
