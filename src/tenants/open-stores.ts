@@ -6,6 +6,7 @@ import type { NoTables, OptionalTables } from '../store/types/options.js';
 import type { SharedStore } from '../store/types/shared-store.js';
 import type { DurableStore } from '../store/types/writable-store.js';
 import { detached } from '../platform/async/async-context.js';
+import { closeOnError } from '../store/opening/phases.js';
 import { NamedStores } from './named-stores.js';
 import { readOnlyCatalog } from './read-only-catalog.js';
 import { ReleaseList } from './release-list.js';
@@ -69,14 +70,10 @@ export async function openStores(options: object): Promise<unknown> {
   return detached(async () => {
     const { logs, readOnly } = settings;
     const catalog = readOnly ? readOnlyCatalog(await logs.read()) : await logs.open();
-    try {
+    return closeOnError(catalog, async () => {
       const releases = new ReleaseList(catalog.releases, settings.release);
       await releases.join(settings);
       return new NamedStores(catalog, { ...settings, releases });
-    } catch (error) {
-      // The caller gets the first error.
-      await catalog.close().catch(() => undefined);
-      throw error;
-    }
+    });
   });
 }

@@ -74,7 +74,7 @@ export async function openNodeStore(options: Options, own: NodeStoreOptions): Pr
     // Check the definitions.
     await checkFolds(recovery);
     parts.streamState.checkOption();
-    // Rebuild.
+    // Rebuild: a node must not need one.
     const writer = new DurableWriter({ ...recovery, queue, durableLog: log, plan });
     refuseStaleProjections(parts, writer);
     // Record. Readers and backups look for the history of the schema in the newest segment.

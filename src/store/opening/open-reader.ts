@@ -22,7 +22,7 @@ export async function openReader(settings: FullSettings, plan: LogPlan): Promise
   const follower = await recoverAndFollow(settings, plan);
   const { parts, archive } = follower;
   return closeOnError(follower, async () => {
-    // Upgrade.
+    // Upgrade: only a writer can.
     const advice = 'open it once without `readOnly`, which runs the upgrade';
     refuseMissingUpgrades(pendingUpgrades(parts), 'this log', advice, 'readOnly');
     // Check the data.

@@ -76,9 +76,8 @@ class AppliedReplica<S extends Tables, E extends Events> implements Replica<S, E
     // The lineage is empty until the replica follows a log.
     const lineage = snapshot instanceof VerifiedSnapshotFile ? snapshot.lineage : '';
     const parts = createMemoryParts(resolveStoreOptions(options, true), options.lineage ?? lineage);
-    const { engine, committer, allMetadata, transactions } = parts;
     this.#parts = parts;
-    this.#applier = new BatchApplier({ engine, committer, allMetadata, transactions });
+    this.#applier = new BatchApplier(parts);
     this.store = readOnlyStore(parts, () => this.close());
   }
 

@@ -16,11 +16,10 @@ import { settlesWithin } from '../../platform/async/settles-within.js';
 import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import { timedOutError, unansweredError } from '../../txn/commit/commit-errors.js';
 import type { CommitQueue } from '../../txn/commit/commit-queue.js';
-import { MemoryCommitter } from '../../txn/commit/committer.js';
 import { FOREIGN_ERASURE } from '../../features/erasure/targets/erasure-plan.js';
 import { entryDecoder, logReadOptions } from '../../features/encoding/stored-batches.js';
 import { LateWrites } from '../../features/upgrades/late-writes.js';
-import type { FullParts } from '../full-parts.js';
+import { commitToMemory, type FullParts } from '../full-parts.js';
 import { replaceHistory, replaceState } from '../restore.js';
 import { BatchApplier } from '../replication/batch-applier.js';
 import { readHistory, readReplacement } from '../../features/snapshots/read-state.js';
@@ -75,11 +74,9 @@ export class BlockReceiver {
 
   /** @param hasCalls whether this process has transactions that have not ended */
   constructor(receiver: BlockReceiverParts, hasCalls: () => boolean) {
-    const { log, feed, retention, engine, allMetadata, transactions } = receiver.parts;
-    const committer = new MemoryCommitter(log, feed, retention);
     this.#parts = receiver;
     this.#hasCalls = hasCalls;
-    this.#applier = new BatchApplier({ engine, committer, allMetadata, transactions });
+    this.#applier = new BatchApplier({ ...receiver.parts, committer: commitToMemory(receiver.parts) });
     this.#lateWrites = new LateWrites(receiver.parts);
     receiver.queue.onConflict = () => void this.#timeOutConflict();
   }
