@@ -32,3 +32,16 @@ it('many checks of the same batches each find the first conflict, also after a r
     }
   }
 });
+
+it('finds a conflict in a block of batches that has too many keys to cache', () => {
+  const store = createStore({ tables: { notes } });
+  for (let id = 0; id < 16; id++) {
+    store.transact((tx) => {
+      tx.notes.put({ id, rank: id });
+      if (id === 9) for (let i = 0; i < 2 ** 16; i++) tx.notes.put({ id: 100 + i, rank: 100 });
+    });
+  }
+  const check = () => store.transact(() => undefined, { expect: { since: 0, query: (db) => db.notes.get(12) } });
+  // The cache is used only for blocks that were checked several times.
+  for (let i = 0; i < 12; i++) expect(check).toThrow(expect.objectContaining({ code: 'Conflict', offset: 13 }));
+});
