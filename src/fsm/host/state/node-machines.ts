@@ -66,10 +66,6 @@ export class NodeMachines implements Machines {
     return this.#current;
   }
 
-  get hasFolder(): boolean {
-    return this.#parts.folder !== undefined;
-  }
-
   async #open(): Promise<void> {
     const { releases, folder } = this.#parts;
     if (folder === undefined) {
