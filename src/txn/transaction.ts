@@ -1,3 +1,4 @@
+import { isReserved, RESERVED_PREFIX } from '../log/system-catalog/sequences.js';
 import { checkOptions, MemoirError, showOutline } from '../platform/errors.js';
 import type { Warn } from '../platform/warnings.js';
 import { stackFull } from '../platform/runtime/stack-guard.js';
@@ -5,7 +6,6 @@ import type { AnyEvent, Meta } from '../log/batch.js';
 import { INSPECT } from '../engine/views/summary.js';
 import type { Engine } from '../engine/tables/engine.js';
 import { tablesSummary, UntypedTableReader } from '../engine/views/table-reader.js';
-import { RESERVED_PREFIX } from './metadata/reserved-sequences.js';
 import { seededRandom } from './seeded-random.js';
 import type { BatchEvents, TransactionHooks } from './transaction-hooks.js';
 import { UntypedTableWriter } from './writes/table-writer.js';
@@ -173,7 +173,7 @@ export class OpenTransaction implements WriteContext {
 
   nextId(name: string, options?: unknown): number {
     this.assertOpen();
-    if (typeof name !== 'string' || name === '' || !name.isWellFormed() || name.startsWith(RESERVED_PREFIX)) {
+    if (typeof name !== 'string' || name === '' || !name.isWellFormed() || isReserved(name)) {
       throw new MemoirError(
         'OptionInvalid',
         `nextId needs the name of a sequence, which must not begin with "${RESERVED_PREFIX}", got ${showOutline(name)}`,

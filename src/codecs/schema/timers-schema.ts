@@ -3,9 +3,6 @@
 
 import { systemTable, type KeyedTable } from './table-roles.js';
 
-/** Counts how often a timer was set. A state without this sequence has never had a timer. */
-export const TIMERS_SEQUENCE = 'memoir.timers';
-
 export function isTimersTable(table: KeyedTable): boolean {
   return systemTable(table)?.role.owner === 'timers';
 }

@@ -15,6 +15,7 @@ import { isObject } from '../../codecs/values/codec.js';
 import { copyGraph } from '../../codecs/values/copy-graph.js';
 import { batchFormat, type BatchFormat } from '../../log/format/batch-schema.js';
 import { SnapshotLayout } from '../../log/format/snapshot-layout.js';
+import { usesTimers } from '../../log/system-catalog/timers.js';
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { definitionsOf } from '../../engine/tables/engine-definitions.js';
@@ -32,7 +33,7 @@ import type { TableHistory } from '../../codecs/definitions/table-history.js';
 import { addRelease } from '../../codecs/schema-history/add-release.js';
 import { emptyHistory, type SchemaRecord } from '../../codecs/schema-history/schema-history.js';
 import { tableHistory } from '../../codecs/schema-history/table-history.js';
-import { TIMERS_SEQUENCE, withoutTimers } from '../../codecs/schema/timers-schema.js';
+import { withoutTimers } from '../../codecs/schema/timers-schema.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 
@@ -154,13 +155,13 @@ export function createEncodings(settings: EncodingSettings, engine: Engine, pend
   }));
   const written = (next?: AnyBatch): BatchFormat => {
     const { schema, formats } = cache();
-    const hasTimers = pending.sequences.has(TIMERS_SEQUENCE) || next?.sequences?.[TIMERS_SEQUENCE] !== undefined;
+    const hasTimers = usesTimers(pending.sequences) || usesTimers(next?.sequences);
     return getOrInsert(formats, hasTimers, () => batchFormatFor(codec, schema, hasTimers));
   };
   const snapshotLayout = (content: LayoutContent = { ...ONLY_ROWS, sequences: pending.sequences }): SnapshotLayout => {
     const { schema, layouts } = cache();
     const create = (): SnapshotLayout => snapshotLayoutFor(settings, schema, content);
-    const variant = [content.streams.size > 0, content.sequences.has(TIMERS_SEQUENCE)].join();
+    const variant = [content.streams.size > 0, usesTimers(content.sequences)].join();
     return content.unknown.isEmpty ? getOrInsert(layouts, variant, create) : create();
   };
   return { written, snapshotLayout };
@@ -180,7 +181,7 @@ export function snapshotLayoutFor(
   today: CurrentSchema,
   content: LayoutContent,
 ): SnapshotLayout {
-  const { tables, events, record } = storedSchema(today, content.sequences.has(TIMERS_SEQUENCE));
+  const { tables, events, record } = storedSchema(today, usesTimers(content.sequences));
   const kept = content.unknown.schemas();
   const withIds = kept.filter(({ ids }) => Object.keys(ids).length > 0);
   const ids = Object.fromEntries(withIds.map((table) => [`tables.${table.schema.name}`, table.ids]));

@@ -5,8 +5,8 @@ import { NO_EVENTS } from '../../log/format/batch-coder.js';
 import { omittedFrom } from '../../log/format/event-coder.js';
 import { tableLabel, type StateHash } from '../../codecs/values/state-hash.js';
 import type { AnyBatch, Meta, RememberedId } from '../../log/batch.js';
-import { hashedSequences, isHashedSequence } from '../../log/format/dependency-sequences.js';
-import { SETTING_PREFIX } from '../../log/format/snapshot-layout.js';
+import { hashedSequences } from '../../log/format/dependency-sequences.js';
+import { isHashedSequence, isSetting } from '../../log/system-catalog/sequences.js';
 import { inputDigestOf } from '../../txn/metadata/input-digest.js';
 import { RecentTransactionIds } from '../../txn/metadata/recent-transaction-ids.js';
 import { currentProjections, streamPrefixesIn } from '../../txn/metadata/reserved-sequences.js';
@@ -91,7 +91,7 @@ export class StoredMetadata extends StoreMetadata {
     this.#unknown = unknown;
     this.#unknownCaptured = true;
     this.storedProjections = currentProjections(sequences);
-    this.#useSettings([...sequences].filter(([name]) => name.startsWith(SETTING_PREFIX)));
+    this.#useSettings([...sequences].filter(([name]) => isSetting(name)));
     this.ids = new RecentTransactionIds(this.#durable === undefined ? ids : []);
     this.ids.forgetUpTo(head - this.idWindow);
     this.#generated = new RecentTransactionIds();
@@ -202,7 +202,7 @@ export class StoredMetadata extends StoreMetadata {
     if (this.hash !== undefined && isHashedSequence(name))
       this.hash.replace('sequence', before === undefined ? undefined : [name, before], [name, last]);
     this.lastValues.set(name, last);
-    if (name.startsWith(SETTING_PREFIX)) this.#useSettings([...this.settings, [name, last]]);
+    if (isSetting(name)) this.#useSettings([...this.settings, [name, last]]);
   }
 
   #useSettings(settings: Iterable<readonly [string, number]>): void {

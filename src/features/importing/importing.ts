@@ -1,7 +1,7 @@
 // A batch that is dated today ends an import for good, since the time of a log never goes back. So a store that would
 // make such batches by itself refuses `at` before that can happen, and a store with `importing` makes none.
 
-import { TIMERS_SEQUENCE } from '../../codecs/schema/timers-schema.js';
+import { usesTimers } from '../../log/system-catalog/timers.js';
 import type { EffectParts } from '../effects/effects-feature.js';
 import type { ExpiryParts } from '../expiry/expiry-feature.js';
 import type { TimerParts } from '../timers/timers-feature.js';
@@ -51,7 +51,7 @@ function ownWork({ settings, expirer }: Needed, tx: OpenTransaction): string | u
   const hasEffects = settings.outbox !== undefined || (settings.releases?.newerEffects().size ?? 0) > 0;
   if (hasEffects) return 'run its effects for old events, and record that';
   if (expirer.isActive && settings.expiry === 'timer') return 'delete expired rows';
-  if (settings.timers === 'automatic' && tx.changedSequences?.has(TIMERS_SEQUENCE) === true) return 'fire timers';
+  if (settings.timers === 'automatic' && usesTimers(tx.changedSequences)) return 'fire timers';
   return undefined;
 }
 

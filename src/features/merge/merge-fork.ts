@@ -1,10 +1,10 @@
 import { isPlainObject } from '../../codecs/values/plain-data.js';
 import { roleOf } from '../../codecs/schema/table-roles.js';
 import type { Position } from '../../log/position.js';
+import { isReserved } from '../../log/system-catalog/sequences.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { StoreWriter } from '../../core/store-writer.js';
-import { RESERVED_PREFIX } from '../../txn/metadata/reserved-sequences.js';
 import { PublicTransaction, type OpenTransaction } from '../../txn/transaction.js';
 import type { EventParts } from '../events/events-feature.js';
 import { eventsOf } from '../events/transaction-events.js';
@@ -97,7 +97,7 @@ function mergeOf(call: MergeCall, theirs: ForkChanges): Merge {
     },
     finish(facade) {
       const tx = PublicTransaction.openOf(facade);
-      for (const [name, last] of sequences) if (!name.startsWith(RESERVED_PREFIX)) raiseSequence(tx, name, last);
+      for (const [name, last] of sequences) if (!isReserved(name)) raiseSequence(tx, name, last);
       for (const { type, data, stream } of events) eventsOf(tx).emitted.emit(type, data, { stream }, 'normalize');
       if (theirs.events.length > 0) warnIfLeftOut(call, 'events');
       if (!link.hasFiredTimers && timers.some(changesTimer)) warnIfLeftOut(call, 'timers');

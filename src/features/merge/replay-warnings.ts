@@ -1,6 +1,6 @@
+import { RESERVED_PREFIX } from '../../log/system-catalog/sequences.js';
 import { groupBy } from '../../platform/collections/maps.js';
 import { MemoirError } from '../../platform/errors.js';
-import { RESERVED_PREFIX } from '../../txn/metadata/reserved-sequences.js';
 import type { ForkLink } from './fork-link.js';
 import type { ReplayWarning } from './merge-types.js';
 

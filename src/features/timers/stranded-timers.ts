@@ -1,9 +1,9 @@
 // A release without `events` has no table of timers. It keeps their rows as it does those of any table that it does not
 // define, so it can neither fire nor park them.
 
-import { TIMERS_SEQUENCE } from '../../codecs/schema/timers-schema.js';
 import { TIMER_KEY, TIMERS_TABLE } from '../../codecs/schema/table-roles.js';
 import { withUnknownFields } from '../../codecs/values/unknown-fields.js';
+import { TIMERS_SEQUENCE } from '../../log/system-catalog/timers.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import type { StoredMetadata } from '../encoding/stored-metadata.js';
 import type { TimerParts } from './timers-feature.js';

@@ -1,6 +1,6 @@
-import { TIMERS_SEQUENCE } from '../../codecs/schema/timers-schema.js';
 import { TIMERS_TABLE } from '../../codecs/schema/table-roles.js';
 import type { StoreParts } from '../../core/store-parts.js';
+import { usesTimers } from '../../log/system-catalog/timers.js';
 import { ExpiringTable } from '../expiry/expiring-table.js';
 import { WAITING_INDEX, type TimerRow } from './timer-row.js';
 import { timerTableIn } from './timer-table.js';
@@ -19,7 +19,7 @@ export class TimerQueue {
   /** False until the first timer is set. */
   get isUsed(): boolean {
     const { engine, pending } = this.#parts;
-    return pending.sequences.has(TIMERS_SEQUENCE) && timerTableIn(engine.tables) !== undefined;
+    return usesTimers(pending.sequences) && timerTableIn(engine.tables) !== undefined;
   }
 
   /** When the first timer is due, in ms since 1970; Infinity if none waits. Call between transactions. */

@@ -1,7 +1,7 @@
-import { TIMERS_SEQUENCE } from '../../codecs/schema/timers-schema.js';
 import { TIMERS_TABLE } from '../../codecs/schema/table-roles.js';
 import { sizeOf } from '../../codecs/values/plain-data.js';
 import { unknownFieldsOf } from '../../codecs/values/unknown-fields.js';
+import { TIMERS_SEQUENCE } from '../../log/system-catalog/timers.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { TIMER_STATEMENTS, type HasTimerStatements, type TimerStatements } from './timer-statements.js';
 import { PublicTransaction, type OpenTransaction } from '../../txn/transaction.js';

@@ -1,6 +1,7 @@
 import { ValueError } from '../../codecs/bytes/value-error.js';
 import { isPlainObject } from '../../codecs/values/plain-data.js';
 import { parseOrUndefined } from '../../codecs/values/plain-json.js';
+import { isHashedSequence, type Sequences } from '../system-catalog/sequences.js';
 
 /**
  * Sequences with this prefix record what projections and upgrades depend on. They are not part of the state hash.
@@ -10,12 +11,6 @@ export const DEPENDENCY_PREFIX = 'memoir.dependency.';
 
 /** The name of that field of the header. */
 export const DEPENDENCIES_NOTE = 'memoir.dependencies';
-
-type Sequences = ReadonlyMap<string, number>;
-
-export function isHashedSequence(name: string): boolean {
-  return !name.startsWith(DEPENDENCY_PREFIX);
-}
 
 export function hashedSequences(sequences: Sequences): Sequences {
   return new Map([...sequences].filter(([name]) => isHashedSequence(name)));

@@ -6,9 +6,10 @@ import { tableLabel, StateHash } from '../../codecs/values/state-hash.js';
 import { withUnknownFields } from '../../codecs/values/unknown-fields.js';
 import type { RowCoder } from '../../codecs/schema/byte-codec.js';
 import type { AnyBatch, RememberedId } from '../batch.js';
+import { isSetting } from '../system-catalog/sequences.js';
 import { writeSequences } from './batch-coder.js';
 import { dependencyNotes, hashedSequences } from './dependency-sequences.js';
-import { SETTING_PREFIX, type SnapshotLayout } from './snapshot-layout.js';
+import type { SnapshotLayout } from './snapshot-layout.js';
 import type { UnknownTables } from './unknown-tables.js';
 import { needsHistory } from '../../codecs/evolution/unknown-fields.js';
 import { withoutRecording } from '../command-record.js';
@@ -257,6 +258,6 @@ function fitsFormat1({ ids, newest }: SnapshotState): boolean {
 
 /** The oldest format that can hold a state, so that as many versions of memoir as possible can read it. */
 function oldestFormatFor(state: SnapshotState): number {
-  for (const name of state.sequences.keys()) if (name.startsWith(SETTING_PREFIX)) return 4;
+  for (const name of state.sequences.keys()) if (isSetting(name)) return 4;
   return fitsFormat1(state) ? 1 : 2;
 }

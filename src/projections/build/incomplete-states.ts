@@ -1,7 +1,7 @@
+import { RESERVED_PREFIX } from '../../log/system-catalog/sequences.js';
 import { MemoirError } from '../../platform/errors.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
-import { RESERVED_PREFIX } from '../../txn/metadata/reserved-sequences.js';
 import type { HistoryStamp } from '../../log/history-stamp.js';
 
 /** The offset of the newest batch that has recorded a range. */

@@ -1,11 +1,11 @@
 // A state shortly before the present is reached sooner by taking back the last batches than from an older snapshot.
 
+import { isCounter } from '../../log/system-catalog/timers.js';
 import type { Steps } from '../../platform/async/steps.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import { EntryCursor } from '../archive/entry-cursor.js';
 import { LogArchive } from '../archive/log-archive.js';
 import type { FullParts } from '../full-parts.js';
-import { isCounter } from './past-metadata.js';
 
 /** About how many batches can be taken back in the time that loading the rows of a snapshot takes. */
 export function reachOf({ engine }: FullParts): number {

@@ -1,13 +1,12 @@
-import { TIMERS_SEQUENCE } from '../../codecs/schema/timers-schema.js';
 import type { MetadataContent } from '../../features/encoding/stored-metadata.js';
 import { offsetsIn, type BatchToUndo, type OffsetRange } from '../../log/archive.js';
 import type { RememberedId } from '../../log/batch.js';
 import { revertStreams } from '../../log/forgotten-streams.js';
 import type { UnknownTables } from '../../log/format/unknown-tables.js';
+import { isCounter } from '../../log/system-catalog/timers.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import type { Steps } from '../../platform/async/steps.js';
-import { RESERVED_PREFIX } from '../../txn/metadata/reserved-sequences.js';
 import { EntryCursor } from '../archive/entry-cursor.js';
 import { LogArchive } from '../archive/log-archive.js';
 import type { FullParts } from '../full-parts.js';
@@ -69,11 +68,6 @@ export function* batchToUndo({ retained, metadata }: FullParts, offset: number, 
   const batch = retained.memory.find(offset);
   if (batch === undefined) return yield* retained.archive!.batchToUndo(offset, pacer);
   return { batch, isPartial: metadata.partial.has(offset) };
-}
-
-/** True for the sequences of `nextId`, and for the serial numbers of timers. */
-export function isCounter(sequence: string): boolean {
-  return sequence === TIMERS_SEQUENCE || !sequence.startsWith(RESERVED_PREFIX);
 }
 
 /** The ids that have left the window between an offset and the head, as far as their batches are retained. */

@@ -1,10 +1,10 @@
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
-import { TIMERS_SEQUENCE } from '../../codecs/schema/timers-schema.js';
 import { batchFormatFor } from '../../features/encoding/encoding-feature.js';
 import { SlicedRead } from '../../features/past-states/sliced-read.js';
 import { offsetsIn, type OffsetRange } from '../../log/archive.js';
 import type { ByteLog, LogPlan } from '../../log/byte-log.js';
 import { lineageOfCopy } from '../../log/lineage.js';
+import { usesTimers } from '../../log/system-catalog/timers.js';
 import { invalidDefinition as invalid, MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import { platform } from '../../platform/platform.js';
@@ -70,7 +70,7 @@ function* writeHistory(parts: FullParts, target: Target, head: number, pacer: Pa
 function* writeBatches(parts: FullParts, { log, codec }: Target, range: OffsetRange, pacer: Pacer): Steps<void> {
   const { settings, engine, metadata, retained } = parts;
   const today = currentSchema({ ...settings, definitions: definitionsOf(engine) });
-  const { encoder, schema } = batchFormatFor(codec, today, metadata.sequences.has(TIMERS_SEQUENCE));
+  const { encoder, schema } = batchFormatFor(codec, today, usesTimers(metadata.sequences));
   const batches = retained.reader(pacer);
   let group: Uint8Array[] = [];
   let bytes = 0;

@@ -1,9 +1,7 @@
-import { DEPENDENCY_PREFIX, isHashedSequence } from '../../log/format/dependency-sequences.js';
+import { DEPENDENCY_PREFIX } from '../../log/format/dependency-sequences.js';
 import { SETTING_PREFIX } from '../../log/format/snapshot-layout.js';
+import { isHashedSequence, RESERVED_PREFIX } from '../../log/system-catalog/sequences.js';
 import { UPGRADE_FACT_PREFIX } from './upgrade-sequences.js';
-
-/** Sequences with this prefix hold internal state; `nextId` refuses them. */
-export const RESERVED_PREFIX = 'memoir.';
 
 const VERSION_PREFIX = `${RESERVED_PREFIX}projection.`;
 const PARKED_PREFIX = `${RESERVED_PREFIX}parked.`;

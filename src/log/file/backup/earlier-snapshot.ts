@@ -11,7 +11,6 @@ import { json } from '../../../codecs/json/json-codec.js';
 import { Releases } from '../../../codecs/schema-history/releases.js';
 import { idsOf } from '../../../codecs/schema-history/schema-history.js';
 import { schemaText, type StoreSchema, type TableSchema } from '../../../codecs/schema/store-schema.js';
-import { TIMERS_SEQUENCE } from '../../../codecs/schema/timers-schema.js';
 import { getOrInsert } from '../../../platform/collections/maps.js';
 import type { AnyBatch, RememberedId } from '../../batch.js';
 import type { LogEntry, ReadableLog } from '../../byte-log.js';
@@ -23,9 +22,9 @@ import { decodeSnapshot, readSnapshotHeader, type SnapshotFile } from '../../for
 import { encodeSnapshot } from '../../format/snapshot-encoder.js';
 import { SnapshotLayout } from '../../format/snapshot-layout.js';
 import { UnknownTables } from '../../format/unknown-tables.js';
+import { isCounter } from '../../system-catalog/timers.js';
 import { readIntactSnapshot } from './verify-contents.js';
 
-const RESERVED_PREFIX = 'memoir.';
 const VERSION_PREFIX = 'memoir.projection.';
 const REPLACED_PREFIX = `${DEPENDENCY_PREFIX}replaced.`;
 
@@ -113,8 +112,7 @@ class EarlierState {
   #takeBackSequences({ sequences = {}, changes }: AnyBatch): void {
     for (const [name, after] of Object.entries(sequences)) {
       // Unless `recall` finds its value, a counter gets the highest that it can have had, so that no id is used twice.
-      const isCounter = name === TIMERS_SEQUENCE || !name.startsWith(RESERVED_PREFIX);
-      if (isCounter && after > 1) this.#sequences.set(name, after - 1);
+      if (isCounter(name) && after > 1) this.#sequences.set(name, after - 1);
       else this.#sequences.delete(name);
       this.#uncertain.add(name);
       if (!name.startsWith(VERSION_PREFIX)) continue;

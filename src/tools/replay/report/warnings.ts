@@ -2,7 +2,6 @@
 
 import type { Tables } from '../../../codecs/definitions/table-types.js';
 import { TIMERS_TABLE } from '../../../codecs/schema/table-roles.js';
-import { TIMERS_SEQUENCE } from '../../../codecs/schema/timers-schema.js';
 import { equalPlain } from '../../../codecs/values/equality.js';
 import { Rejection } from '../../../commands/rejection.js';
 import { GENERATED_KEY } from '../../../features/merge/fork-timers.js';
@@ -10,6 +9,7 @@ import type { ReplayWarning } from '../../../features/merge/merge-types.js';
 import { outcomeOf } from '../../../features/recorded-commands/recorded-command.js';
 import { isFiring } from '../../../features/timers/fire-timer.js';
 import { tupleOf, type AnyBatch, type AnyChange } from '../../../log/batch.js';
+import { TIMERS_SEQUENCE } from '../../../log/system-catalog/timers.js';
 import { show } from '../../../platform/errors.js';
 import { lastErasure } from '../../../txn/metadata/erases.js';
 import type { ReplayDifference } from '../replay-types.js';

@@ -4,11 +4,11 @@ import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { freezePlain } from '../../../codecs/values/plain-data.js';
 import { roleOf, type RoleSource } from '../../../codecs/schema/table-roles.js';
 import { tupleOf, type AnyBatch } from '../../../log/batch.js';
-import { SETTING_PREFIX } from '../../../log/format/snapshot-layout.js';
+import { isSetting } from '../../../log/system-catalog/sequences.js';
+import { isCounter } from '../../../log/system-catalog/timers.js';
 import { upgradeSequence, UPGRADES_BASE } from '../../../txn/metadata/reserved-sequences.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';
 import { REPLAYED_SEQUENCE } from '../../../features/merge/replay-warnings.js';
-import { isCounter } from '../../../store/forks/past-metadata.js';
 
 export function copyBookkeeping(parts: RoleSource, tx: OpenTransaction, { changes, sequences }: AnyBatch): void {
   for (const { table, key, after } of changes)
@@ -23,7 +23,7 @@ export function copyBookkeeping(parts: RoleSource, tx: OpenTransaction, { change
 
 /** The other reserved sequences are about projections, effects and erasures, which the fork records by itself. */
 function isLoggedSetting(name: string): boolean {
-  return name.startsWith(SETTING_PREFIX) || name.startsWith(upgradeSequence('')) || name === UPGRADES_BASE;
+  return isSetting(name) || name.startsWith(upgradeSequence('')) || name === UPGRADES_BASE;
 }
 
 /** Puts or deletes a row of a system table, if the fork has the table. The store already validated the row. */

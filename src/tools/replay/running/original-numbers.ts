@@ -1,11 +1,11 @@
 // Later commands refer to rows by their original `nextId` values, so each replayed command gets its original numbers.
 // If it needs more, it gets spare numbers, which are higher than any that the store has used.
 
-import { TIMERS_SEQUENCE } from '../../../codecs/schema/timers-schema.js';
 import type { AnyBatch } from '../../../log/batch.js';
+import { isReserved } from '../../../log/system-catalog/sequences.js';
+import { TIMERS_SEQUENCE } from '../../../log/system-catalog/timers.js';
 import { getOrInsert } from '../../../platform/collections/maps.js';
 import { getOwn } from '../../../codecs/values/plain-data.js';
-import { RESERVED_PREFIX } from '../../../txn/metadata/reserved-sequences.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';
 
 /** Spare timer numbers can be far above the store's, because a merge renumbers timers. */
@@ -48,7 +48,7 @@ export class OriginalNumbers {
   usedByBoth({ sequences = {} }: AnyBatch, fork: ReadonlyMap<string, number>): string | undefined {
     return Object.keys(sequences).find((name) => {
       const last = this.#replayed.get(name) ?? 0;
-      if (name.startsWith(RESERVED_PREFIX) || (fork.get(name) ?? 0) <= last) return false;
+      if (isReserved(name) || (fork.get(name) ?? 0) <= last) return false;
       const [firstOwn = last + 1] = this.#detours.get(name)?.spares ?? [];
       return firstOwn <= sequences[name]!;
     });
@@ -77,7 +77,7 @@ export class OriginalNumbers {
   /** Finds a `nextId` sequence from which the batch and its replay both took numbers, but not equally many. */
   drawnOtherwise({ sequences = {} }: AnyBatch): string | undefined {
     for (const [name, { original }] of this.#drawn)
-      if (!name.startsWith(RESERVED_PREFIX) && (getOwn(sequences, name) ?? original) !== original) return name;
+      if (!isReserved(name) && (getOwn(sequences, name) ?? original) !== original) return name;
     return undefined;
   }
 

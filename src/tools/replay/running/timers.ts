@@ -1,10 +1,10 @@
-import { TIMERS_SEQUENCE } from '../../../codecs/schema/timers-schema.js';
 import { TIMERS_TABLE } from '../../../codecs/schema/table-roles.js';
 import type { EventDefinitions } from '../../../features/events/emitted-events.js';
 import { changedFields, withFields } from '../../../features/merge/merge-fields.js';
 import { fireTimer } from '../../../features/timers/fire-timer.js';
 import type { TimerRow } from '../../../features/timers/timer-row.js';
 import type { AnyChange } from '../../../log/batch.js';
+import { TIMERS_SEQUENCE } from '../../../log/system-catalog/timers.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';
 import { changeOf } from '../../../txn/writes/row-change.js';
 import { copyRow } from './bookkeeping.js';

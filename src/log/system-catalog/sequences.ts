@@ -1,0 +1,51 @@
+/** The last value of each sequence in a state. */
+export type Sequences = ReadonlyMap<string, number>;
+
+/** The sequences that a batch sets. */
+export type BatchSequences = Readonly<Record<string, number>>;
+
+/** Those of a state or of a batch, which may have none. */
+export type AnySequences = Sequences | BatchSequences | undefined;
+
+export type SequenceEntry = readonly [name: string, value: number];
+
+/** The part of `OpenTransaction` that writes the catalog. */
+export interface CatalogWriter {
+  readonly offset: number;
+  readonly storedSequences: Sequences;
+  setSequence(name: string, value: number): void;
+  recordSequence(name: string, value: number): void;
+}
+
+export const RESERVED_PREFIX = 'memoir.';
+
+/** True for the sequences of the catalog, which `nextId` refuses. */
+export function isReserved(name: string): boolean {
+  return name.startsWith(RESERVED_PREFIX);
+}
+
+/** True for settings, which every writer must adhere to. A snapshot with one needs format 4. */
+export function isSetting(name: string): boolean {
+  return name.startsWith('memoir.setting.');
+}
+
+/** True if the state hash covers a sequence. */
+export function isHashedSequence(name: string): boolean {
+  return !name.startsWith('memoir.dependency.');
+}
+
+export function valueIn(sequences: AnySequences, name: string): number | undefined {
+  return isMap(sequences) ? sequences.get(name) : sequences?.[name];
+}
+
+/** The sequences with a prefix, each by the rest of its name. */
+export function entriesUnder(sequences: AnySequences, prefix: string): SequenceEntry[] {
+  const entries: SequenceEntry[] = [];
+  for (const name of isMap(sequences) ? sequences.keys() : Object.keys(sequences ?? {}))
+    if (name.startsWith(prefix)) entries.push([name.slice(prefix.length), valueIn(sequences, name)!]);
+  return entries;
+}
+
+function isMap(sequences: AnySequences): sequences is Sequences {
+  return sequences instanceof Map;
+}
