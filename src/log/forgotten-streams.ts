@@ -3,13 +3,11 @@
 import { EVENTS_TABLE, STREAMS_TABLE } from '../codecs/schema/table-roles.js';
 import type { AnyBatch } from './batch.js';
 import { omittedFrom, takeBackEvents } from './format/event-coder.js';
-
-/** Each batch that forgets a stream has this sequence, with its offset. */
-export const FORGET_SEQUENCE = 'memoir.forgotten-streams';
+import { hasForgottenStream } from './system-catalog/streams.js';
 
 /** The streams that a batch forgets. @param prefixes those of the streams that are state */
 export function forgottenStreams({ sequences, changes, events }: AnyBatch, prefixes: readonly string[]): string[] {
-  if (sequences?.[FORGET_SEQUENCE] === undefined) return [];
+  if (!hasForgottenStream(sequences)) return [];
   // A stream that begins and is forgotten in the same batch leaves no change.
   const forgotten = new Set<string>();
   for (const { stream, position } of [...events, ...(omittedFrom(events)?.skipped ?? [])])

@@ -70,13 +70,11 @@ export {
 export { isInHistory } from '../features/subscriptions/copy-validity.js';
 export type { StoreEffects } from '../features/effects/control-types.js';
 export type { Keep } from '../log/retention-options.js';
-export { releaseSequences, type ActiveRelease, type Digests } from '../features/state-machines/active-release.js';
-export {
-  DELETED_BEFORE,
-  DELETED_OFFSET,
-  type HostedState,
-  type InternalWrites,
-} from '../features/state-machines/hosted-state.js';
+export { releaseSequences, type ActiveRelease, type Digests } from '../log/system-catalog/active-release.js';
+export { deletionSequences } from '../log/system-catalog/deleted-history.js';
+export { recoverySequences } from '../log/system-catalog/recoveries.js';
+export { adoptedOffset, listedOffset, startEntries } from '../log/system-catalog/subscription-starts.js';
+export type { HostedState, InternalWrites } from '../features/state-machines/hosted-state.js';
 export { summarizeSnapshot, type SnapshotSummary } from '../features/state-machines/snapshot-summary.js';
 export { asChunks } from '../codecs/bytes/byte-arrays.js';
 export type { NodeLog, StagedHistory } from '../log/node-log.js';
@@ -87,7 +85,6 @@ export type { OpenFolder } from './node/open-folder.js';
 export { SUBSCRIPTIONS_TABLE } from '../codecs/schema/table-roles.js';
 export type { ConsumerPosition } from '../log/byte-log.js';
 export { schemaInNotes } from '../log/format/schema-notes.js';
-export { SETTING_PREFIX } from '../log/format/snapshot-layout.js';
 export type {
   ConsumerClaim,
   ConsumerRequest,
@@ -95,6 +92,5 @@ export type {
   HoldLimit,
   PositionEdit,
 } from '../features/consumers/consumer-registry.js';
-export { recoverySequence } from '../features/state-machines/recoveries.js';
 export { readCheckpoint, writeCheckpoint } from '../features/subscriptions/checkpoint.js';
 export { REGISTRY } from '../features/subscriptions/subscription.js';

@@ -8,43 +8,11 @@ import { definitionDigest, digestOf } from '../../codecs/schema-history/digests.
 import { systemTable } from '../../codecs/schema/table-roles.js';
 import { shapeOf } from '../../codecs/shapes/shape-from-codec.js';
 import type { Codec } from '../../codecs/values/codec.js';
-import { SETTING_PREFIX } from '../../log/format/snapshot-layout.js';
+import type { Digests } from '../../log/system-catalog/active-release.js';
 import type { EffectParts } from '../effects/effects-feature.js';
 import type { EventParts } from '../events/events-feature.js';
 import type { ProjectionSettings } from '../../projections/projections-feature.js';
 import type { ReferenceSettings } from '../references/references-feature.js';
-
-/** A digest for each definition of a release, by names such as `table.tasks` and `command.add`. */
-export type Digests = Readonly<Record<string, number>>;
-
-export interface ActiveRelease {
-  /** 0 if none has been activated. */
-  readonly number: number;
-  /** The index of the entry that has activated it; 0 if no command came before that. */
-  readonly since: number;
-  readonly digests: Digests;
-}
-
-const NUMBER = `${SETTING_PREFIX}release`;
-const SINCE = `${SETTING_PREFIX}release-since`;
-const DIGEST_PREFIX = `${SETTING_PREFIX}release.`;
-
-/** The value for a definition that an earlier release had, since a sequence cannot be deleted. */
-const REMOVED = 0;
-
-export function activeReleaseIn(sequences: ReadonlyMap<string, number>): ActiveRelease {
-  const digests = [...sequences]
-    .filter(([name, digest]) => name.startsWith(DIGEST_PREFIX) && digest !== REMOVED)
-    .map(([name, digest]) => [name.slice(DIGEST_PREFIX.length), digest] as const);
-  return { number: sequences.get(NUMBER) ?? 0, since: sequences.get(SINCE) ?? 0, digests: Object.fromEntries(digests) };
-}
-
-/** The sequences that replace one active release by another. */
-export function releaseSequences(before: ActiveRelease, after: ActiveRelease): Readonly<Record<string, number>> {
-  const names = Object.keys({ ...before.digests, ...after.digests }).sort();
-  const digests = names.map((name) => [DIGEST_PREFIX + name, after.digests[name] ?? REMOVED] as const);
-  return { [NUMBER]: after.number, [SINCE]: after.since, ...Object.fromEntries(digests) };
-}
 
 /** What a release defines beside the options of its store. */
 export interface DigestedDefinitions {
@@ -93,7 +61,7 @@ function shapeDigest(codec: Codec, version = 1): string {
   return definitionDigest({ name: '', version, row: shapeOf(codec) });
 }
 
-/** 48 bits, and never `REMOVED`. */
+/** 48 bits, and positive. */
 function numberOf(description: unknown): number {
   return Number.parseInt(digestOf(JSON.stringify(description)).slice(0, 12), 16) + 1;
 }

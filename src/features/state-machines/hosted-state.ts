@@ -3,7 +3,9 @@ import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { releaseDigests } from '../../codecs/schema-history/add-release.js';
 import type { AnyBatch, Meta } from '../../log/batch.js';
 import { schemaInNotes } from '../../log/format/schema-notes.js';
-import { SETTING_PREFIX } from '../../log/format/snapshot-layout.js';
+import { activeReleaseIn, type ActiveRelease, type Digests } from '../../log/system-catalog/active-release.js';
+import { deletedBeforeIn, deletedOffsetIn } from '../../log/system-catalog/deleted-history.js';
+import { endOfLineage } from '../../log/system-catalog/recoveries.js';
 import { dependencySequence } from '../../txn/metadata/reserved-sequences.js';
 import { changeOf } from '../../txn/writes/row-change.js';
 import { isNamed, sequencesToName } from '../effects/environment.js';
@@ -14,24 +16,10 @@ import { writeStall } from '../memory-budget/write-stall.js';
 import { checkReferencesInSlices } from '../references/check-stored-references.js';
 import type { ReleaseWarning } from '../schema-changes/name-warnings.js';
 import { releaseWarnings } from '../schema-changes/release-warnings.js';
-import {
-  activeReleaseIn,
-  digestsOf,
-  type ActiveRelease,
-  type DigestedDefinitions,
-  type DigestedSettings,
-  type Digests,
-} from './active-release.js';
+import { digestsOf, type DigestedDefinitions, type DigestedSettings } from './active-release.js';
 import { droppedParts, type DroppedPart } from './dropped-data.js';
-import { endOfLineage } from './recoveries.js';
 
 export type HostedParts = EventParts & ExpiryParts & { readonly settings: DigestedSettings };
-
-/** The sequence with the index before which all nodes delete their history. */
-export const DELETED_BEFORE = `${SETTING_PREFIX}deleted-before`;
-
-/** The sequence with the offset of the state at that index; −1 if the proposing node did not know it. */
-export const DELETED_OFFSET = `${SETTING_PREFIX}deleted-offset`;
 
 /** The content of a batch that a node makes for itself. */
 export interface InternalWrites {
@@ -56,11 +44,11 @@ export class HostedState {
   }
 
   get deletedBefore(): number {
-    return this.#parts.metadata.settings.get(DELETED_BEFORE) ?? 0;
+    return deletedBeforeIn(this.settings);
   }
 
   get deletedOffset(): number {
-    return this.#parts.metadata.settings.get(DELETED_OFFSET) ?? -1;
+    return deletedOffsetIn(this.settings);
   }
 
   /** The sequences that are settings. */

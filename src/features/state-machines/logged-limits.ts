@@ -1,22 +1,10 @@
 import { measureRows } from '../../engine/tables/row-size.js';
-import { limitSequence } from '../../txn/metadata/reserved-sequences.js';
+import { limitsIn, replaceLimits, type NamedLimits } from '../../log/system-catalog/limits.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
 import type { QuotaParts } from '../quotas/quotas-feature.js';
 
-/**
- * The limits that can decide the outcome of a transaction, by name: those of `Limits`, `filterRows`, `rows` and `bytes`
- * of the store, and `rows.<table>` and `bytes.<table>`. What has no limit is absent.
- */
-export type NamedLimits = Readonly<Record<string, number>>;
-
 type LimitParts = EncodingParts & QuotaParts;
-
-/** The value of the sequence of a limit that was lifted. */
-const NO_LIMIT = -1;
-
-/** Always recorded, so it tells whether the log has limits. */
-const FIRST = 'rowBytesMax';
 
 /** Makes the transactions of a store adhere to the limits in its log, and to those of its options until it has some. */
 export class LoggedLimits {
@@ -38,17 +26,12 @@ export class LoggedLimits {
 
   /** Those in the log; undefined if it has none. */
   get logged(): NamedLimits | undefined {
-    const { settings } = this.#parts.metadata;
-    if (!settings.has(limitSequence(FIRST))) return undefined;
-    const prefix = limitSequence('');
-    const limits = [...settings].filter(([name, limit]) => name.startsWith(prefix) && limit >= 0);
-    return Object.fromEntries(limits.map(([name, limit]) => [name.slice(prefix.length), limit]));
+    return limitsIn(this.#parts.metadata.settings);
   }
 
   /** Replaces the limits in the log. They apply from the next transaction on. */
   record(tx: OpenTransaction, limits: NamedLimits): void {
-    for (const name of Object.keys({ [FIRST]: 0, ...this.logged, ...limits }))
-      tx.setSequence(limitSequence(name), limits[name] ?? NO_LIMIT);
+    replaceLimits(tx, this.logged, limits);
   }
 
   /** Call before each transaction. */

@@ -1,6 +1,7 @@
 import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import type { AnyBatch } from '../../log/batch.js';
+import type { NamedLimits } from '../../log/system-catalog/limits.js';
 import { runStepsNow } from '../../platform/async/steps.js';
 import { SYNC } from '../../platform/scheduling/pacer.js';
 import { Checkpoint } from '../past-states/checkpoints.js';
@@ -15,7 +16,7 @@ import { rowsOf, streamRow, type EventRow } from '../events/stream-state/stream-
 import { addOlderEvents, type OlderEvents } from '../events/stream-state/stream-writes.js';
 import { PublicTransaction } from '../../txn/transaction.js';
 import type { QuotaParts } from '../quotas/quotas-feature.js';
-import { LoggedLimits, type NamedLimits } from './logged-limits.js';
+import { LoggedLimits } from './logged-limits.js';
 import type { TimerParts } from '../timers/timers-feature.js';
 import { HostedState, type HostedParts } from './hosted-state.js';
 import type { EffectParts } from '../effects/effects-feature.js';

@@ -8,9 +8,6 @@ import { schemaNotes } from './schema-notes.js';
 /** The newest format of snapshots. Older formats stay readable. */
 export const SNAPSHOT_FORMAT = 6;
 
-/** Sequences with this prefix are settings that every writer must adhere to. They need format 4. */
-export const SETTING_PREFIX = 'memoir.setting.';
-
 /**
  * The entries of a snapshot, as branches of one Avro union: the state without its rows, the rows of each table in the
  * order of the tables' names, the newest batch, the remembered ids, and the footer. Format 1 has no ids: their batches

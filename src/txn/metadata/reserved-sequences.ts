@@ -1,5 +1,4 @@
 import { DEPENDENCY_PREFIX } from '../../log/format/dependency-sequences.js';
-import { SETTING_PREFIX } from '../../log/format/snapshot-layout.js';
 import { isHashedSequence, RESERVED_PREFIX } from '../../log/system-catalog/sequences.js';
 import { UPGRADE_FACT_PREFIX } from './upgrade-sequences.js';
 
@@ -32,22 +31,6 @@ export const UPGRADES_BASE = `${RESERVED_PREFIX}upgrades-base`;
  */
 export function upgradeSequence(upgrade: string): string {
   return UPGRADE_PREFIX + upgrade;
-}
-
-/** The sequence whose value is the offset from which the streams with a prefix are part of the state. */
-export function streamsSequence(prefix: string): string {
-  return `${SETTING_PREFIX}streams.${prefix}`;
-}
-
-/** The prefixes that have a `streamsSequence`. */
-export function streamPrefixesIn(sequences: ReadonlyMap<string, number>): readonly string[] {
-  const start = streamsSequence('');
-  return [...sequences.keys()].filter((name) => name.startsWith(start)).map((name) => name.slice(start.length));
-}
-
-/** The sequence whose value is a limit of a state machine. */
-export function limitSequence(name: string): string {
-  return `${SETTING_PREFIX}limit.${name}`;
 }
 
 /**

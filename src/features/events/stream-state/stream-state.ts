@@ -1,11 +1,10 @@
 import { EVENTS_TABLE } from '../../../codecs/schema/table-roles.js';
 import type { AnyChange } from '../../../log/batch.js';
 import type { AnyStreamEvent } from '../../../log/event-stream-types.js';
-import { FORGET_SEQUENCE } from '../../../log/forgotten-streams.js';
+import { hasForgottenStream, recordStreamPrefix } from '../../../log/system-catalog/streams.js';
 import type { StoredMetadata } from '../../encoding/stored-metadata.js';
 import { streamEvent } from '../event-stream.js';
 import type { EventDefinitions } from '../emitted-events.js';
-import { streamsSequence } from '../../../txn/metadata/reserved-sequences.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';
 import { changeOf } from '../../../txn/writes/row-change.js';
 import { forgottenBy, truncationsOf } from '../transaction-events.js';
@@ -66,7 +65,7 @@ export class StreamState implements StreamReader {
     // The offset of its last event, or where a deleted stream starts, tells it from a later one of the same name.
     const identity = (): unknown => rows(EVENTS_TABLE, [name, head])?.['offset'] ?? -streamRow(rows, name, head).start;
     const opened = identity();
-    const isGone = (): boolean => this.#metadata.sequences.has(FORGET_SEQUENCE) && identity() !== opened;
+    const isGone = (): boolean => hasForgottenStream(this.#metadata.sequences) && identity() !== opened;
     const source = { name, head, events, skippedEvents, rows, isGone };
     return new StateStream({ ...source, older: logged, own: [], truncated: () => 1 });
   }
@@ -86,8 +85,7 @@ export class StreamState implements StreamReader {
   recordPrefixes(tx: OpenTransaction, prefixes = this.#own): void {
     this.checkOption();
     const recorded = this.#metadata.streamPrefixes;
-    for (const prefix of prefixes)
-      if (!recorded.includes(prefix)) tx.recordSequence(streamsSequence(prefix), tx.offset);
+    for (const prefix of prefixes) if (!recorded.includes(prefix)) recordStreamPrefix(tx, prefix);
   }
 
   /** Stores the events and truncations of a transaction. Returns the given changes, followed by those that it made. */

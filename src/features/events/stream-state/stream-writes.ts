@@ -1,4 +1,4 @@
-import { FORGET_SEQUENCE } from '../../../log/forgotten-streams.js';
+import { recordForgottenStream } from '../../../log/system-catalog/streams.js';
 import { show } from '../../../platform/errors.js';
 import { toMemoirError } from '../../../codecs/bytes/value-error.js';
 import type { Row } from '../../../codecs/definitions/index-definition.js';
@@ -56,7 +56,7 @@ export function truncateStream(tx: OpenTransaction, stream: string, before: numb
 export function removeStream(tx: OpenTransaction, stream: string): void {
   const table = tx.engine.tables.get(STREAMS_TABLE)!;
   tx.engine.remove(table, table.slotOf([stream]));
-  tx.recordSequence(FORGET_SEQUENCE, tx.offset);
+  recordForgottenStream(tx);
 }
 
 /** The first stream that changes have truncated, deleted or forgotten. */

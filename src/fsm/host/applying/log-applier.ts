@@ -1,5 +1,5 @@
 import { MemoirError } from '../../../core/facade.js';
-import { DELETED_BEFORE, DELETED_OFFSET } from '../../../store/facade.js';
+import { deletionSequences } from '../../../store/facade.js';
 import { GROUP_MAX, HALTED, readAll } from '../../replicated-fsm.js';
 import type { Answer, Entry, FsmSnapshot } from '../../types.js';
 import {
@@ -153,7 +153,7 @@ export class LogApplier {
         const { before, offset } = control;
         // After a restore, the index may not be applied.
         const isNew = before > fsm.setup.hosted.deletedBefore && before <= fsm.appliedIndex;
-        const sequences = isNew ? { [DELETED_BEFORE]: before, [DELETED_OFFSET]: offset } : {};
+        const sequences = isNew ? deletionSequences(before, offset) : {};
         return accept(fsm.record(meta, 0, { sequences }));
       }
       default:

@@ -1,5 +1,5 @@
 import { lineageAfterCrash, platform } from '../../../core/facade.js';
-import { recoverySequence } from '../../../store/facade.js';
+import { recoverySequences } from '../../../store/facade.js';
 import type { ReplicatedFsm } from '../../replicated-fsm.js';
 import type { Entry } from '../../types.js';
 import { encodeUnbound, type Recover } from '../envelope.js';
@@ -27,7 +27,7 @@ export function isRecoveryDue({ appliedIndex, store, setup }: ReplicatedFsm, { i
 export async function applyRecovery(machines: NodeMachines, { index, term }: Entry, { random }: Recover) {
   const { fsm, release } = machines.current;
   const { lineage, head } = fsm.store;
-  const sequences = { [recoverySequence(lineage)]: head + 1 };
+  const sequences = recoverySequences(lineage, head + 1);
   if (index > fsm.appliedIndex)
     fsm.record({ command: 'memoir.recover', index, term, outcome: 'accepted' }, 0, { sequences });
   const next = await machines.convert(release, { lineage: lineageAfterCrash(lineage, random) });

@@ -4,8 +4,10 @@ import * as t from 'io-ts';
 
 import { getOwn, table, type Tables } from '../../../core/facade.js';
 import {
+  adoptedOffset,
+  listedOffset,
   readCheckpoint,
-  SETTING_PREFIX,
+  startEntries,
   SUBSCRIPTIONS_TABLE,
   writeCheckpoint,
   type ConsumerPosition,
@@ -52,12 +54,6 @@ export interface PositionChanges {
   readonly changes: readonly PositionChange[];
 }
 
-/** Prefix of the setting that holds the offset just before the activation that listed a subscription. */
-const LISTED_PREFIX = `${SETTING_PREFIX}subscription-listed.`;
-
-/** Prefix of the setting that holds the offset adopted from a local subscription of that name; -1 if there was none. */
-const ADOPTED_PREFIX = `${SETTING_PREFIX}subscription-adopted.`;
-
 let tables: Tables | undefined;
 
 export function subscriptionTables(): Tables {
@@ -81,10 +77,7 @@ export function startSequences(
 ) {
   const added = names.filter((name) => !(digestName(name) in setup.hosted.release.digests));
   return Object.fromEntries(
-    added.flatMap((name): [string, number][] => [
-      [LISTED_PREFIX + name, store.head],
-      [ADOPTED_PREFIX + name, (getOwn(adopted, name) as number | undefined) ?? -1],
-    ]),
+    added.flatMap((name) => startEntries(name, store.head, getOwn(adopted, name) as number | undefined)),
   );
 }
 
@@ -92,11 +85,11 @@ export function startSequences(
 export function rowOf(fsm: ReplicatedFsm, name: string): PositionRow {
   const { store, setup } = fsm;
   const stored = store.read((db) => db[SUBSCRIPTIONS_TABLE]?.get(name as never)) as PositionRow | undefined;
-  const listedAt = setup.hosted.settings.get(LISTED_PREFIX + name) ?? 0;
+  const listedAt = listedOffset(setup.hosted.settings, name);
   if (stored?.listedAt === listedAt) return stored;
-  const adopted = setup.hosted.settings.get(ADOPTED_PREFIX + name) ?? -1;
-  const isNew = adopted < 0;
-  const offset = isNew ? listedAt : adopted;
+  const adopted = adoptedOffset(setup.hosted.settings, name);
+  const isNew = adopted === undefined;
+  const offset = adopted ?? listedAt;
   const unclaimed = { owner: null, token: '', checkpoint: null, hasAfter: false, lateAcks: 0 };
   return { subscription: name, listedAt, lineage: store.lineage, offset, isNew, ...unclaimed };
 }

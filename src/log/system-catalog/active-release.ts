@@ -1,0 +1,31 @@
+import { entriesUnder, type BatchSequences, type Sequences } from './sequences.js';
+
+/** A positive digest for each definition of a release, by names such as `table.tasks` and `command.add`. */
+export type Digests = Readonly<Record<string, number>>;
+
+export interface ActiveRelease {
+  /** 0 if none has been activated. */
+  readonly number: number;
+  /** The index of the entry that has activated it; 0 if no command came before that. */
+  readonly since: number;
+  readonly digests: Digests;
+}
+
+const NUMBER = 'memoir.setting.release';
+const SINCE = 'memoir.setting.release-since';
+const DIGEST_PREFIX = 'memoir.setting.release.';
+
+/** The value for a definition that an earlier release had, since a sequence cannot be deleted. */
+const REMOVED = 0;
+
+export function activeReleaseIn(sequences: Sequences): ActiveRelease {
+  const digests = entriesUnder(sequences, DIGEST_PREFIX).filter(([, digest]) => digest !== REMOVED);
+  return { number: sequences.get(NUMBER) ?? 0, since: sequences.get(SINCE) ?? 0, digests: Object.fromEntries(digests) };
+}
+
+/** The sequences that replace one active release by another. */
+export function releaseSequences(before: ActiveRelease, after: ActiveRelease): BatchSequences {
+  const names = Object.keys({ ...before.digests, ...after.digests }).sort();
+  const digests = names.map((name) => [DIGEST_PREFIX + name, after.digests[name] ?? REMOVED] as const);
+  return { [NUMBER]: after.number, [SINCE]: after.since, ...Object.fromEntries(digests) };
+}

@@ -1,0 +1,15 @@
+import { isSameLog } from '../lineage.js';
+import type { BatchSequences, Sequences } from './sequences.js';
+
+const PREFIX = 'memoir.setting.recovered.';
+
+/** Records the offset at which a recovery of the cluster ends a lineage. */
+export function recoverySequences(lineage: string, offset: number): BatchSequences {
+  return { [PREFIX + lineage]: offset };
+}
+
+/** The last offset that an earlier lineage shares with the current one; undefined unless a recovery has ended it. */
+export function endOfLineage(earlier: string, current: string, sequences: Sequences): number | undefined {
+  // A restored backup has the sequences, but not the history.
+  return isSameLog(earlier, current) ? sequences.get(PREFIX + earlier) : undefined;
+}

@@ -1,0 +1,21 @@
+import { entriesUnder, valueIn, type AnySequences, type CatalogWriter, type Sequences } from './sequences.js';
+
+const STATE_PREFIX = 'memoir.setting.streams.';
+const FORGOTTEN = 'memoir.forgotten-streams';
+
+/** The prefixes of the streams that are part of the state. */
+export function streamPrefixesIn(sequences: Sequences): readonly string[] {
+  return entriesUnder(sequences, STATE_PREFIX).map(([prefix]) => prefix);
+}
+
+export function recordStreamPrefix(tx: CatalogWriter, prefix: string): void {
+  tx.recordSequence(STATE_PREFIX + prefix, tx.offset);
+}
+
+export function hasForgottenStream(sequences: AnySequences): boolean {
+  return valueIn(sequences, FORGOTTEN) !== undefined;
+}
+
+export function recordForgottenStream(tx: CatalogWriter): void {
+  tx.recordSequence(FORGOTTEN, tx.offset);
+}
