@@ -8,13 +8,13 @@ import { LEFT_PREFIX } from '../features/timers/left-timers.js';
 import type { TimerRow } from '../features/timers/timer-row.js';
 import { timersTable } from '../features/timers/timer-table.js';
 import type { FollowedLog, LogPlan } from '../log/byte-log.js';
+import { effectsWithMissedEvents } from '../log/system-catalog/missed-events.js';
 import { commitToMemory, type FullParts } from '../store/full-parts.js';
 import type { FullSettings } from '../store/full-settings.js';
 import { settingsWith } from '../store/opening/open-log.js';
 import { defaultWindow, startingEmpty } from '../store/recovery/history-window.js';
 import { replayLog } from '../store/recovery/recover-store.js';
 import { attemptRead } from '../store/replication/log-follower.js';
-import { effectsWithMissedEvents } from '../txn/metadata/reserved-sequences.js';
 
 /** What the log of one of many stores says about its release, and about work that does not go on by itself. */
 export interface StoreStatus {

@@ -1,5 +1,6 @@
 import type { AnyBatch } from '../../log/batch.js';
 import type { HistoryStamp } from '../../log/history-stamp.js';
+import { firstMissed, hasMissedMark, setFirstMissed } from '../../log/system-catalog/missed-events.js';
 import { detached } from '../../platform/async/async-context.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
@@ -32,7 +33,7 @@ export interface EffectCatchUpParts {
 }
 
 interface OpenMark extends MissedMark {
-  /** The value of its sequence. */
+  /** The first batch whose deliveries are missing. */
   readonly from: number;
 }
 
@@ -62,16 +63,13 @@ export class EffectCatchUp {
   get missedFrom(): number {
     const { sequences } = this.#parts.parts.metadata;
     let first = Infinity;
-    for (const { sequence } of this.#marks) {
-      const from = sequences.get(sequence) ?? 0;
-      if (from > 0) first = Math.min(first, from);
-    }
+    for (const { key } of this.#marks) first = Math.min(first, firstMissed(sequences, key));
     return first;
   }
 
   /** True if a batch of an older release has marked events for the effect, or if a batch has added their deliveries. */
   concerns({ sequences }: AnyBatch): boolean {
-    return sequences !== undefined && this.#marks.some(({ sequence }) => sequence in sequences);
+    return sequences !== undefined && this.#marks.some(({ key }) => hasMissedMark(sequences, key));
   }
 
   /** Begins in another turn of the event loop, if there is something to do. */
@@ -117,8 +115,8 @@ export class EffectCatchUp {
     const { parts, writer, definition } = this.#parts;
     const { retained, metadata, settings } = parts;
     const marks = this.#marks
-      .map((mark) => ({ ...mark, from: metadata.sequences.get(mark.sequence) ?? 0 }))
-      .filter(({ from }) => from > 0);
+      .map((mark) => ({ ...mark, from: firstMissed(metadata.sequences, mark.key) }))
+      .filter(({ from }) => from < Infinity);
     const from = this.missedFrom;
     const start = Math.max(from, retained.retainedFrom);
     const portion: Portion = { marks, batches: [], next: start, stamp: retained.stamp() };
@@ -146,19 +144,20 @@ export class EffectCatchUp {
     const { marks, batches } = portion;
     // What was read may have values that are erased now.
     const isReplaced = !portion.stamp.isValid || retained.isErasing;
-    if (isReplaced || marks.some(({ sequence, from }) => tx.storedSequences.get(sequence) !== from))
+    if (isReplaced || marks.some(({ key, from }) => firstMissed(tx.storedSequences, key) !== from))
       throw new MemoirError('Conflict', `the log has changed while the effect ${definition.name} was catching up`);
     while (portion.next >= log.floor && portion.next <= log.head && batches.length < this.#portionMax)
       this.#take(portion, log.at(portion.next));
     for (const batch of batches) outbox.addMissed(tx, definition.name, batch, missedTypes(batch, marks));
     // Pending batches are those of this process, which has the handlers.
     const isComplete = portion.next > log.head;
-    for (const { sequence, from } of marks) tx.setSequence(sequence, isComplete ? 0 : Math.max(from, portion.next));
+    for (const { key, from } of marks) setFirstMissed(tx, key, isComplete ? Infinity : Math.max(from, portion.next));
   }
 }
 
 function missedTypes({ offset, sequences = {} }: AnyBatch, marks: readonly OpenMark[]): ReadonlySet<string> {
-  return new Set(marks.filter(({ sequence, from }) => offset >= from && sequence in sequences).map(({ type }) => type));
+  const missed = marks.filter(({ key, from }) => offset >= from && hasMissedMark(sequences, key));
+  return new Set(missed.map(({ type }) => type));
 }
 
 function lostError(effect: string, requested: number, floor: number): MemoirError {

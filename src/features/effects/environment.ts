@@ -5,23 +5,22 @@ import type { StoreParts } from '../../core/store-parts.js';
 import type { StoreWriter } from '../../core/store-writer.js';
 import { derivedCopy, isSameLog } from '../../log/lineage.js';
 import type { Position } from '../../log/position.js';
+import {
+  environmentChangedAt,
+  environmentIn,
+  isForeign,
+  isNamed,
+  sequencesToName,
+} from '../../log/system-catalog/environment.js';
+import type { Sequences } from '../../log/system-catalog/sequences.js';
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
-import { ENVIRONMENT_PREFIX } from '../../txn/metadata/reserved-sequences.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
-
-/** The offset of the batch that has recorded the present name; 0 if the log has none. */
-const SINCE = `${ENVIRONMENT_PREFIX}since`;
-/** Followed by a name: the offset of the last batch that has recorded it. */
-const NAME_PREFIX = `${ENVIRONMENT_PREFIX}name.`;
-/** The offset of the last batch that has replaced a name. */
-const CHANGED = `${ENVIRONMENT_PREFIX}changed`;
 
 export interface EnvironmentSettings {
   /** Undefined if the program names none. */
   readonly environment: string | undefined;
 }
 
-type Sequences = ReadonlyMap<string, number>;
 type Needed = Pick<StoreParts, 'transactions' | 'metadata' | 'log'> & {
   readonly settings: EnvironmentSettings & { readonly machine?: unknown };
 };
@@ -61,17 +60,10 @@ export async function confirmEnvironment(parts: Needed, writer: Pick<StoreWriter
   await writer.commit(() => transactions.append(replace, { environment: environment ?? null }));
 }
 
-/** True if the log has a name, and the program has another one or none. */
-export function isForeign(environment: string | undefined, sequences: Sequences): boolean {
-  if (!isNamed(sequences)) return false;
-  return environment === undefined || sequences.get(NAME_PREFIX + environment) !== sequences.get(SINCE);
-}
-
 /** Says why effects and mirrors wait, and what to do. Undefined unless the log is foreign. */
 export function environmentMismatch(environment: string | undefined, sequences: Sequences): string | undefined {
   if (!isForeign(environment, sequences)) return undefined;
-  const [sequence] = [...sequences].find(([name, at]) => name.startsWith(NAME_PREFIX) && at === sequences.get(SINCE))!;
-  const recorded = show(sequence.slice(NAME_PREFIX.length));
+  const recorded = show(environmentIn(sequences));
   const own = environment === undefined ? 'none' : show(environment);
   return (
     `the log belongs to the environment ${recorded}, and this process names ${own}. If it runs there, pass ` +
@@ -84,33 +76,13 @@ export function environmentMismatch(environment: string | undefined, sequences: 
  * copy, so that what was due before waits for `resume`.
  */
 export function effectLineage(lineage: string, sequences: Sequences): string {
-  const changedAt = sequences.get(CHANGED);
+  const changedAt = environmentChangedAt(sequences);
   return changedAt === undefined ? lineage : derivedCopy(lineage, changedAt);
 }
 
 /** True if the log has become a copy after a position, so that the effects of that time wait for `resume`. */
 export function isCopySince(position: Position, lineage: string, sequences: Sequences): boolean {
-  return !isSameLog(position.lineage, lineage) || (sequences.get(CHANGED) ?? 0) > position.offset;
-}
-
-/** True for the sequences of a batch that records a name. */
-export function recordsEnvironment(sequences: Readonly<Record<string, number>> | undefined): boolean {
-  return sequences?.[SINCE] !== undefined;
-}
-
-export function isNamed(sequences: Sequences): boolean {
-  return (sequences.get(SINCE) ?? 0) > 0;
-}
-
-/** What the batch at an offset records to give the log a name. Nothing if it has that one: effects may be resumed. */
-export function sequencesToName(environment: string | undefined, sequences: Sequences, offset: number) {
-  const isChange = isForeign(environment, sequences);
-  if (!isChange && (environment === undefined || isNamed(sequences))) return {};
-  return {
-    [SINCE]: environment === undefined ? 0 : offset,
-    ...(environment !== undefined && { [NAME_PREFIX + environment]: offset }),
-    ...(isChange && { [CHANGED]: offset }),
-  } as Readonly<Record<string, number>>;
+  return !isSameLog(position.lineage, lineage) || (environmentChangedAt(sequences) ?? 0) > position.offset;
 }
 
 function record(tx: OpenTransaction, environment: string | undefined): void {

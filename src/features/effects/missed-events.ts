@@ -1,12 +1,12 @@
 import { rootIdentityOf, rootIdOf } from '../../codecs/schema-history/placed-definition.js';
 import type { SchemaRecord } from '../../codecs/schema-history/schema-history.js';
 import type { AnyEvent } from '../../log/batch.js';
-import { missedSequence } from '../../txn/metadata/reserved-sequences.js';
+import { missedKey, recordMissedEvent, type MissedKey } from '../../log/system-catalog/missed-events.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { EffectDefinition } from './effect.js';
 
 // An older release cannot store a delivery for a handler that it lacks: it may have no outbox at all. So each of its
-// batches with such an event has a `missedSequence`, and the newer release adds the deliveries from the log.
+// batches with such an event has a mark in the system catalog, and the newer release adds the deliveries from the log.
 
 /** By effect, the event types that only newer releases handle. */
 export type NewerEffects = ReadonlyMap<string, ReadonlySet<string>>;
@@ -17,9 +17,9 @@ export interface EffectReleases {
   newerEffects(): NewerEffects;
 }
 
-/** A sequence by which older releases mark the events of a type that an effect has missed. */
+/** How older releases mark the events of a type that an effect has missed. */
 export interface MissedMark {
-  readonly sequence: string;
+  readonly key: MissedKey;
   /** The name of the type in this release. */
   readonly type: string;
 }
@@ -27,12 +27,8 @@ export interface MissedMark {
 /** Marks a batch whose events only newer releases handle. */
 export function markMissedEvents(tx: OpenTransaction, events: readonly AnyEvent[], releases: EffectReleases): void {
   for (const [effect, types] of releases.newerEffects()) {
-    for (const { type } of events) {
-      if (!types.has(type)) continue;
-      const sequence = missedSequence(effect, rootIdOf(type, 'events', releases.of().ids));
-      const first = tx.storedSequences.get(sequence) ?? 0;
-      tx.recordSequence(sequence, first > 0 ? first : tx.offset);
-    }
+    for (const { type } of events)
+      if (types.has(type)) recordMissedEvent(tx, missedKey(effect, rootIdOf(type, 'events', releases.of().ids)));
   }
 }
 
@@ -40,6 +36,6 @@ export function markMissedEvents(tx: OpenTransaction, events: readonly AnyEvent[
 export function marksOf({ name, handlers }: EffectDefinition, record: SchemaRecord | undefined): readonly MissedMark[] {
   return [...handlers.keys()].flatMap((type) => {
     const ids = (record && rootIdentityOf(type, 'events', record))?.ids ?? [];
-    return ids.map((id) => ({ sequence: missedSequence(name, id), type }));
+    return ids.map((id) => ({ key: missedKey(name, id), type }));
   });
 }

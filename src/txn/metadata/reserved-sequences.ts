@@ -1,14 +1,11 @@
 import { DEPENDENCY_PREFIX } from '../../log/format/dependency-sequences.js';
+import { ENVIRONMENT_PREFIX } from '../../log/system-catalog/environment.js';
 import { isHashedSequence, RESERVED_PREFIX } from '../../log/system-catalog/sequences.js';
 import { UPGRADE_FACT_PREFIX } from './upgrade-sequences.js';
 
 const VERSION_PREFIX = `${RESERVED_PREFIX}projection.`;
 const PARKED_PREFIX = `${RESERVED_PREFIX}parked.`;
-const MISSED_PREFIX = `${RESERVED_PREFIX}missed.`;
 const UPGRADE_PREFIX = `${RESERVED_PREFIX}upgrade.`;
-
-/** Sequences with this prefix record the environment. They are outside the state hash, and version 0.4 keeps them. */
-export const ENVIRONMENT_PREFIX = `${DEPENDENCY_PREFIX}environment.`;
 
 /** The offset of the batch with which a projection that follows a store has last removed erased values. Not hashed. */
 export const CORRECTION_SEQUENCE = `${DEPENDENCY_PREFIX}corrected`;
@@ -31,20 +28,6 @@ export const UPGRADES_BASE = `${RESERVED_PREFIX}upgrades-base`;
  */
 export function upgradeSequence(upgrade: string): string {
   return UPGRADE_PREFIX + upgrade;
-}
-
-/**
- * The sequence that is in each batch with events of a type that only a newer release's effect handles. Its value is the
- * offset from which the deliveries for these batches are missing, or 0 if none is.
- */
-export function missedSequence(effect: string, type: string): string {
-  return MISSED_PREFIX + JSON.stringify([effect, type]);
-}
-
-/** The effect of each `missedSequence` that is not 0. */
-export function effectsWithMissedEvents(sequences: ReadonlyMap<string, number>): readonly string[] {
-  const marks = [...sequences].filter(([name, offset]) => name.startsWith(MISSED_PREFIX) && offset > 0);
-  return marks.map(([name]) => (JSON.parse(name.slice(MISSED_PREFIX.length)) as [string])[0]);
 }
 
 /**

@@ -1,0 +1,44 @@
+import { entriesUnder, type BatchSequences, type Sequences } from './sequences.js';
+
+export const ENVIRONMENT_PREFIX = 'memoir.dependency.environment.';
+
+/** The offset of the batch that has recorded the present name; 0 if the log has none. */
+const SINCE = `${ENVIRONMENT_PREFIX}since`;
+/** Followed by a name: the offset of the last batch that has recorded it. */
+const NAME_PREFIX = `${ENVIRONMENT_PREFIX}name.`;
+const CHANGED = `${ENVIRONMENT_PREFIX}changed`;
+
+export function environmentIn(sequences: Sequences): string | undefined {
+  return entriesUnder(sequences, NAME_PREFIX).find(([, offset]) => offset === sequences.get(SINCE))?.[0];
+}
+
+/** The offset of the last batch that has replaced a name. */
+export function environmentChangedAt(sequences: Sequences): number | undefined {
+  return sequences.get(CHANGED);
+}
+
+export function isNamed(sequences: Sequences): boolean {
+  return (sequences.get(SINCE) ?? 0) > 0;
+}
+
+/** True if the log has a name, and the program has another one or none. */
+export function isForeign(environment: string | undefined, sequences: Sequences): boolean {
+  if (!isNamed(sequences)) return false;
+  return environment === undefined || sequences.get(NAME_PREFIX + environment) !== sequences.get(SINCE);
+}
+
+/** True for the sequences of a batch that records a name. */
+export function recordsEnvironment(sequences: BatchSequences | undefined): boolean {
+  return sequences?.[SINCE] !== undefined;
+}
+
+/** What the batch at an offset records to give the log a name. Nothing if it has that one: effects may be resumed. */
+export function sequencesToName(environment: string | undefined, sequences: Sequences, offset: number): BatchSequences {
+  const isChange = isForeign(environment, sequences);
+  if (!isChange && (environment === undefined || isNamed(sequences))) return {};
+  return {
+    [SINCE]: environment === undefined ? 0 : offset,
+    ...(environment !== undefined && { [NAME_PREFIX + environment]: offset }),
+    ...(isChange && { [CHANGED]: offset }),
+  };
+}
