@@ -1,6 +1,6 @@
 import { shapeToJson } from '../../codecs/shapes/shape-json.js';
+import { upgradesIn, upgradeStatus } from '../../log/system-catalog/upgrade-progress.js';
 import { MemoirError, type ErrorFields } from '../../platform/errors.js';
-import { upgradeSequence } from '../../txn/metadata/reserved-sequences.js';
 import type { EventParts } from '../events/events-feature.js';
 import type { ForkChanges, ForkLink } from './fork-link.js';
 
@@ -16,10 +16,8 @@ export function checkDefinitions(
     if (eventVersion(parent, event) !== eventVersion(parts, event))
       throw refusal(`defines the event ${event} otherwise`, { event });
   // The parent would run the upgrade again, on the upgraded rows.
-  const prefix = upgradeSequence('');
-  for (const [name] of sequences)
-    if (name.startsWith(prefix) && !parent.pending.sequences.has(name))
-      throw refusal(`has run the upgrade ${name.slice(prefix.length)}`);
+  for (const name of upgradesIn(new Map(sequences)))
+    if (upgradeStatus(parent.pending.sequences, name) === undefined) throw refusal(`has run the upgrade ${name}`);
 }
 
 function tableVersion({ engine, settings }: EventParts, name: string): string | undefined {

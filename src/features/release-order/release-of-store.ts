@@ -1,5 +1,5 @@
 import type { SchemaHistory } from '../../codecs/schema-history/schema-history.js';
-import { UPGRADED, upgradeSequence } from '../../txn/metadata/reserved-sequences.js';
+import { upgradeStatus } from '../../log/system-catalog/upgrade-progress.js';
 import { digestsOf, digestText, type ListedRelease } from './listed-release.js';
 import { newestIn } from './release-order.js';
 
@@ -13,7 +13,7 @@ export function releaseOfStore(
   if (reached === undefined) return undefined;
   // Releases that differ only in code look the same in the history, so the completed upgrades decide.
   const known = new Set(history.releases.map(digestText));
-  const hasRun = (upgrade: string): boolean => sequences.get(upgradeSequence(upgrade)) === UPGRADED;
+  const hasRun = (upgrade: string): boolean => upgradeStatus(sequences, upgrade) === 'done';
   for (const next of listed.slice(listed.indexOf(reached) + 1)) {
     if (!known.has(digestsOf(next)[0]) || !next.upgrades.every(hasRun)) break;
     reached = next;

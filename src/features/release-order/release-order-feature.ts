@@ -1,7 +1,7 @@
 import type { StoreParts } from '../../core/store-parts.js';
+import { setUpgradeStatus, upgradeStatus } from '../../log/system-catalog/upgrade-progress.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import type { Warn } from '../../platform/warnings.js';
-import { UPGRADED, UPGRADE_NOT_MISSED, upgradeSequence } from '../../txn/metadata/reserved-sequences.js';
 import { describeRelease, digestsOf, type ListedRelease, type ReleaseSettings } from './listed-release.js';
 import { ReleaseOrder } from './release-order.js';
 
@@ -40,8 +40,8 @@ export function addReleaseOrder({ transactions, settings }: StoreParts & { reado
     for (const name of new Set(order.listed.flatMap(({ upgrades }) => upgrades))) {
       if (order.own.upgrades.includes(name)) continue;
       const release = order.listed.find(({ upgrades }) => upgrades.includes(name))!;
-      if (release.number <= order.number) tx.setSequence(upgradeSequence(name), UPGRADED);
-      else if (differsOnlyInCode(release, order)) tx.setSequence(upgradeSequence(name), UPGRADE_NOT_MISSED);
+      if (release.number <= order.number) setUpgradeStatus(tx, name, 'done');
+      else if (differsOnlyInCode(release, order)) setUpgradeStatus(tx, name, 'notMissed');
     }
   });
 }
@@ -53,8 +53,7 @@ export function checkMissedUpgrades(
 ): void {
   if (order === undefined) return;
   const isLacking = (name: string): boolean =>
-    !order.own.upgrades.includes(name) &&
-    ![UPGRADED, UPGRADE_NOT_MISSED].includes(sequences.get(upgradeSequence(name))!);
+    !order.own.upgrades.includes(name) && [undefined, 'running'].includes(upgradeStatus(sequences, name));
   const describe = (name: string): string =>
     `the store has not run the upgrade ${show(name)} of release ${order.releaseOf(name)}, which this release lacks`;
   const advice = 'Keep it in `upgrades` until all stores have run it. If none needs it, let its `run` do nothing';

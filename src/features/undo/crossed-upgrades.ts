@@ -1,9 +1,9 @@
 import { rootIdentityOf } from '../../codecs/schema-history/placed-definition.js';
 import { hasName } from '../../codecs/schema-history/schema-history.js';
 import type { AnyBatch } from '../../log/batch.js';
+import { upgradedTables } from '../../log/system-catalog/upgrade-facts.js';
+import { upgradeStatus } from '../../log/system-catalog/upgrade-progress.js';
 import { MemoirError } from '../../platform/errors.js';
-import { upgradeSequence } from '../../txn/metadata/reserved-sequences.js';
-import { upgradedTables } from '../../txn/metadata/upgrade-sequences.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
 
@@ -36,7 +36,7 @@ export function refuseCrossedUpgrade(
 
 /** The upgrade would still count as done. A program can also use the name `upgrade` in its own metadata. */
 function refuseUpgradeBatch(tx: OpenTransaction, offset: number, upgrade: unknown): void {
-  if (typeof upgrade !== 'string' || !tx.storedSequences.has(upgradeSequence(upgrade))) return;
+  if (typeof upgrade !== 'string' || upgradeStatus(tx.storedSequences, upgrade) === undefined) return;
   const message =
     `batch ${offset} cannot be undone, because the upgrade ${upgrade} wrote it, and would not run again: ` +
     'write the rows that you want back in a transaction';

@@ -8,13 +8,14 @@ import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { LogEntry, ReadableLog } from '../../log/byte-log.js';
 import { BatchDecoder } from '../../log/format/batch-coder.js';
 import { codecOf, schemaInNotes } from '../../log/format/schema-notes.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
 import {
+  addLateWrites,
+  lateWritesIn,
   upgradedTables,
-  upgradedTableSequence,
-  upgradeReleaseSequence,
+  upgradeRelease,
   type UpgradedTable,
-} from '../../txn/metadata/upgrade-sequences.js';
+} from '../../log/system-catalog/upgrade-facts.js';
+import { getOrInsert } from '../../platform/collections/maps.js';
 import type { UpgradeParts } from './upgrades-feature.js';
 
 /** The schema of a snapshot that recovery has loaded, or of the batches that it has read from an offset on. */
@@ -71,8 +72,8 @@ export class LateWrites {
     const { sequences } = this.#parts.metadata;
     const release = schema.record?.release ?? 0;
     // Releases with the same definitions differ only in their lists of upgrades, and a snapshot has none.
-    if (isSnapshot && release === sequences.get(upgradeReleaseSequence('release', upgrade))) return false;
-    const isOlder = release < sequences.get(upgradeReleaseSequence('known', upgrade))!;
+    if (isSnapshot && release === upgradeRelease(sequences, upgrade, 'release')) return false;
+    const isOlder = release < upgradeRelease(sequences, upgrade, 'known')!;
     return offset > upgradedAt && isOlder && schema.writer?.upgrades.includes(upgrade) !== true;
   }
 
@@ -90,19 +91,13 @@ export class LateWrites {
   }
 
   /** Snapshots keep the range, so it is still reported when recovery no longer reads these batches. */
-  #note({ upgrade, table }: UpgradedTable, from: number, to: number): void {
-    const first = upgradedTableSequence('firstLate', upgrade, table);
-    const last = upgradedTableSequence('lastLate', upgrade, table);
-    for (const metadata of this.#parts.allMetadata) {
-      metadata.setSequence(first, Math.min(from, metadata.sequences.get(first) ?? from));
-      metadata.setSequence(last, Math.max(to, metadata.sequences.get(last) ?? to));
-    }
+  #note(upgraded: UpgradedTable, from: number, to: number): void {
+    for (const metadata of this.#parts.allMetadata) addLateWrites(metadata, upgraded, from, to);
   }
 
   #report({ upgrade, table }: UpgradedTable): void {
     const { settings, metadata } = this.#parts;
-    const first = metadata.sequences.get(upgradedTableSequence('firstLate', upgrade, table));
-    const last = metadata.sequences.get(upgradedTableSequence('lastLate', upgrade, table));
+    const { first, last } = lateWritesIn(metadata.sequences, upgrade, table);
     if (first === undefined) return;
     const batches = first === last ? `batch ${first}` : `batches ${first} to ${last}`;
     const message =

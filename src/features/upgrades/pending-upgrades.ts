@@ -1,5 +1,5 @@
+import { upgradeStatus } from '../../log/system-catalog/upgrade-progress.js';
 import { MemoirError } from '../../platform/errors.js';
-import { UPGRADED, upgradeSequence } from '../../txn/metadata/reserved-sequences.js';
 import type { UpgradeParts } from './upgrades-feature.js';
 import type { UpgradeDefinition } from './upgrade.js';
 
@@ -18,7 +18,7 @@ export function missingUpgrades(
   { head, sequences }: { readonly head: number; readonly sequences: ReadonlyMap<string, number> },
 ): readonly UpgradeDefinition[] {
   if (head === 0) return [];
-  return upgrades.filter(({ name }) => sequences.get(upgradeSequence(name)) !== UPGRADED);
+  return upgrades.filter(({ name }) => upgradeStatus(sequences, name) !== 'done');
 }
 
 /** @param path the option that prevents the upgrades from running @throws `SchemaIncompatible` if there are any */

@@ -1,7 +1,7 @@
 import type { ReadableLog } from '../../log/byte-log.js';
 import { prepareForWrites } from '../../core/store-parts.js';
+import { upgradesBase } from '../../log/system-catalog/upgrade-progress.js';
 import type { VerifiedSnapshotFile } from '../snapshots/verified-snapshot.js';
-import { UPGRADES_BASE } from '../../txn/metadata/reserved-sequences.js';
 import { ProjectionRebuilder } from '../../projections/projection-rebuilder.js';
 import type { StoreWriter } from '../../core/store-writer.js';
 import { loadOldState, readOldState, type OldView } from './old-state.js';
@@ -107,7 +107,7 @@ async function runAll(
  */
 async function startOf({ committer, allMetadata }: UpgradeParts, log: ReadableLog): Promise<UpgradeStart> {
   const { head } = committer;
-  const base = allMetadata.at(-1)!.newest?.sequences?.[UPGRADES_BASE] ?? 0;
+  const base = upgradesBase(allMetadata.at(-1)!.newest?.sequences);
   const isResumed = base > 0 && (await canRead(log, base));
   return { base: isResumed ? base : head, head, isResumed };
 }

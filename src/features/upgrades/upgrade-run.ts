@@ -1,9 +1,9 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
+import { recordPortion, upgradedRows } from '../../log/system-catalog/upgrade-progress.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 import { cloneData } from '../../codecs/values/plain-data.js';
 import { MemoirError } from '../../platform/errors.js';
 import { isThenable } from '../../platform/async/promises.js';
-import { UPGRADED, UPGRADES_BASE, upgradeSequence } from '../../txn/metadata/reserved-sequences.js';
 import { PublicTransaction } from '../../txn/transaction.js';
 import { NO_OPTIONS, type AnyBody, type AnyTransactOptions } from '../../txn/transaction-runner.js';
 import { checkStoredReferences } from '../references/check-stored-references.js';
@@ -27,10 +27,10 @@ export interface UpgradeStart {
   readonly isResumed: boolean;
 }
 
-/** Some rows for an upgrade, and the value of its sequence after them. */
+/** Some rows for an upgrade, and how many it has covered after them. */
 interface Portion {
   readonly rows: readonly Row[];
-  readonly state: number;
+  readonly state: number | 'done';
 }
 
 /** Runs pending upgrades of a store, one after the other. */
@@ -57,7 +57,7 @@ export class UpgradeRun {
       this.#current = upgrade;
       left--;
       for (const portion of this.#portions(upgrade, old)) {
-        const isLast = left === 0 && portion.state === UPGRADED;
+        const isLast = left === 0 && portion.state === 'done';
         const body = this.#bodyOf(upgrade, old, portion, isLast);
         yield { body, options: { expect: this.#head++, meta: { upgrade: upgrade.name } } };
       }
@@ -122,18 +122,17 @@ export class UpgradeRun {
   }
 
   *#portions({ name, portions }: UpgradeDefinition, { view }: OldView): Generator<Portion> {
-    if (portions === undefined) return yield { rows: [], state: UPGRADED };
+    if (portions === undefined) return yield { rows: [], state: 'done' };
     const table = view.reader(portions.of);
     const rows = table.scan()[Symbol.iterator]();
-    const reached = this.#parts.allMetadata.at(-1)!.sequences.get(upgradeSequence(name)) ?? 0;
-    let done = this.#start.isResumed ? Math.abs(reached) : 0;
+    let done = this.#start.isResumed ? upgradedRows(this.#parts.allMetadata.at(-1)!.sequences, name) : 0;
     for (let i = 0; i < done; i++) rows.next();
     do {
       const portion: Row[] = [];
       while (portion.length < portions.rows && done + portion.length < table.size)
         portion.push(cloneData(rows.next().value));
       done += portion.length;
-      yield { rows: portion, state: done < table.size ? -done : UPGRADED };
+      yield { rows: portion, state: done < table.size ? done : 'done' };
     } while (done < table.size);
   }
 
@@ -146,9 +145,8 @@ export class UpgradeRun {
       // It is refused, since a transaction is synchronous.
       if (isThenable(result)) return result;
       const open = PublicTransaction.openOf(tx);
-      open.recordSequence(upgradeSequence(name), state);
-      open.recordSequence(UPGRADES_BASE, isLast ? 0 : this.#start.base);
-      if (state === UPGRADED) recordUpgrade(open, upgrade, settings.releases!);
+      recordPortion(open, name, state, isLast ? 0 : this.#start.base);
+      if (state === 'done') recordUpgrade(open, upgrade, settings.releases!);
       // Rows that break a reference would prevent the store from opening, so they must not be committed.
       if (isLast) for (const _ of checkStoredReferences(engine.tables, settings.references, () => {}));
       return undefined;

@@ -1,7 +1,7 @@
 import type { Releases } from '../../codecs/schema-history/releases.js';
 import type { StoreParts } from '../../core/store-parts.js';
-import { UPGRADED, upgradeSequence } from '../../txn/metadata/reserved-sequences.js';
-import { upgradedTableSequence, upgradeReleaseSequence } from '../../txn/metadata/upgrade-sequences.js';
+import { recordUpgradeFacts } from '../../log/system-catalog/upgrade-facts.js';
+import { setUpgradeStatus } from '../../log/system-catalog/upgrade-progress.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { ExpiryParts } from '../expiry/expiry-feature.js';
 import type { ProjectionParts } from '../../projections/projections-feature.js';
@@ -26,7 +26,7 @@ export function addUpgrades({ transactions, settings: { upgrades, releases } }: 
     if (tx.offset !== 1) return;
     const hasEarlierReleases = (releases!.toStore()?.release ?? 0) > 0;
     for (const upgrade of upgrades) {
-      tx.setSequence(upgradeSequence(upgrade.name), UPGRADED);
+      setUpgradeStatus(tx, upgrade.name, 'done');
       if (hasEarlierReleases) recordUpgrade(tx, upgrade, releases!);
     }
   });
@@ -35,8 +35,6 @@ export function addUpgrades({ transactions, settings: { upgrades, releases } }: 
 /** Adds to the last batch of an upgrade what it has read, and which releases may lack it. */
 export function recordUpgrade(tx: OpenTransaction, { name, from }: UpgradeDefinition, releases: Releases): void {
   const release = releases.toStore()?.release ?? 0;
-  for (const table of from.keys()) tx.recordSequence(upgradedTableSequence('read', name, table), tx.offset);
-  tx.recordSequence(upgradeReleaseSequence('release', name), release);
   // Those that the log has missed come before this release, but are not stored yet.
-  tx.recordSequence(upgradeReleaseSequence('known', name), Math.max(release, releases.storedCount));
+  recordUpgradeFacts(tx, name, [...from.keys()], { release, known: Math.max(release, releases.storedCount) });
 }

@@ -1,8 +1,8 @@
 import { hasName, type Identity } from '../../codecs/schema-history/schema-history.js';
 import type { Shape } from '../../codecs/shapes/shape.js';
 import type { UpgradeDefinition } from '../../features/upgrades/upgrade.js';
+import { upgradeStatus } from '../../log/system-catalog/upgrade-progress.js';
 import { MemoirError } from '../../platform/errors.js';
-import { UPGRADED, upgradeSequence } from '../../txn/metadata/reserved-sequences.js';
 import type { FullParts } from '../full-parts.js';
 
 /**
@@ -12,7 +12,7 @@ import type { FullParts } from '../full-parts.js';
  */
 export function checkRepeatedUpgrades({ settings, metadata }: FullParts, missing: readonly UpgradeDefinition[]): void {
   for (const { name, from } of missing) {
-    if (metadata.sequences.get(upgradeSequence(name)) !== UPGRADED) continue;
+    if (upgradeStatus(metadata.sequences, name) !== 'done') continue;
     const recorded = settings.releases?.of().history.tables ?? [];
     for (const [table, { shape }] of from) {
       if (!recorded.some((one) => hasName(one, table) && lacksPartOf(one, shape))) continue;

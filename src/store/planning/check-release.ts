@@ -8,8 +8,8 @@ import { releaseWarnings, type PastReleases } from '../../features/schema-change
 import { pendingUpgrades } from '../../features/upgrades/pending-upgrades.js';
 import type { UpgradeDefinition } from '../../features/upgrades/upgrade.js';
 import type { ReadableLog } from '../../log/byte-log.js';
+import { upgradedTables } from '../../log/system-catalog/upgrade-facts.js';
 import { MemoirError } from '../../platform/errors.js';
-import { upgradedTables } from '../../txn/metadata/upgrade-sequences.js';
 import type { FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
 

@@ -1,34 +1,13 @@
 import { DEPENDENCY_PREFIX } from '../../log/format/dependency-sequences.js';
 import { ENVIRONMENT_PREFIX } from '../../log/system-catalog/environment.js';
 import { isHashedSequence, RESERVED_PREFIX } from '../../log/system-catalog/sequences.js';
-import { UPGRADE_FACT_PREFIX } from './upgrade-sequences.js';
+import { UPGRADE_FACT_PREFIX } from '../../log/system-catalog/upgrade-facts.js';
 
 const VERSION_PREFIX = `${RESERVED_PREFIX}projection.`;
 const PARKED_PREFIX = `${RESERVED_PREFIX}parked.`;
-const UPGRADE_PREFIX = `${RESERVED_PREFIX}upgrade.`;
 
 /** The offset of the batch with which a projection that follows a store has last removed erased values. Not hashed. */
 export const CORRECTION_SEQUENCE = `${DEPENDENCY_PREFIX}corrected`;
-
-/** The value of an `upgradeSequence` whose upgrade is complete. */
-export const UPGRADED = 1;
-
-/** The value in a store that was created after the upgrade was either removed or rolled back. It runs if it returns. */
-export const UPGRADE_NOT_MISSED = 0;
-
-/**
- * While upgrades are in progress, each of their batches has this sequence: the offset of the state before the first of
- * them. It is 0 in the last batch.
- */
-export const UPGRADES_BASE = `${RESERVED_PREFIX}upgrades-base`;
-
-/**
- * The sequence that records an upgrade. It is `UPGRADED` when the upgrade is complete; before, its absolute value is
- * the number of rows that the portions in the log have covered.
- */
-export function upgradeSequence(upgrade: string): string {
-  return UPGRADE_PREFIX + upgrade;
-}
 
 /**
  * The sequence whose value is the version of the folds that a projection's tables were made by. It is negative if

@@ -7,10 +7,8 @@ import type { ReadableLog, WrittenSchema } from '../../byte-log.js';
 import { schemaInNotes } from '../../format/schema-notes.js';
 import { readSnapshotHeader } from '../../format/snapshot-decoder.js';
 import { entryAt, sequencesOf } from '../../format/stored-entries.js';
+import { upgradesIn } from '../../system-catalog/upgrade-progress.js';
 import { readIntactSnapshot } from './verify-contents.js';
-
-/** The sequence that each batch of an upgrade sets. */
-const UPGRADE = /^memoir\.upgrade\.(.+)$/s;
 
 /**
  * The schema that tells a log which ends at an offset of the later releases; undefined if it is to know none. Either
@@ -86,14 +84,12 @@ async function schemaAt(log: ReadableLog, offset: number): Promise<StoreSchema> 
 /** It has to run again, and would not find what its own release or a later one has dropped. */
 async function refuseLaterUpgrade(log: ReadableLog, offset: number): Promise<void> {
   for await (const entry of log.read(offset + 1)) {
-    for (const [sequence] of sequencesOf(entry)) {
-      const [, name] = UPGRADE.exec(sequence) ?? [];
-      if (name === undefined) continue;
-      const message =
-        `the releases after offset ${offset} cannot be kept, since the upgrade ${show(name)} has to run again: set ` +
-        'laterReleases (--later-releases) to "forget". Then use the program of that moment, or open the log with ' +
-        'each later release in turn';
-      throw new MemoirError('OptionInvalid', message, { offset });
-    }
+    const [name] = upgradesIn(new Map(sequencesOf(entry)));
+    if (name === undefined) continue;
+    const message =
+      `the releases after offset ${offset} cannot be kept, since the upgrade ${show(name)} has to run again: set ` +
+      'laterReleases (--later-releases) to "forget". Then use the program of that moment, or open the log with ' +
+      'each later release in turn';
+    throw new MemoirError('OptionInvalid', message, { offset });
   }
 }

@@ -11,8 +11,8 @@ import type { AnyBatch, Meta } from '../../../log/batch.js';
 import { withoutRecording } from '../../../log/command-record.js';
 import { erasesOf } from '../../../log/erasure-batch.js';
 import { isCompacted } from '../../../log/position.js';
+import { upgradeStatus } from '../../../log/system-catalog/upgrade-progress.js';
 import { MemoirError, type ErrorCode } from '../../../platform/errors.js';
-import { UPGRADED, upgradeSequence } from '../../../txn/metadata/reserved-sequences.js';
 import type { AnyBody } from '../../../txn/transaction-runner.js';
 import { PublicTransaction } from '../../../txn/transaction.js';
 import { watchValues } from '../../../web/server/commands/impure-commands.js';
@@ -125,7 +125,7 @@ export class BatchReplayer {
 
   #hasUpgraded({ upgrade }: Meta): boolean {
     const { sequences } = this.#target.parts.metadata;
-    return typeof upgrade === 'string' && sequences.get(upgradeSequence(upgrade)) === UPGRADED;
+    return typeof upgrade === 'string' && upgradeStatus(sequences, upgrade) === 'done';
   }
 }
 

@@ -6,7 +6,7 @@ import { roleOf, type RoleSource } from '../../../codecs/schema/table-roles.js';
 import { tupleOf, type AnyBatch } from '../../../log/batch.js';
 import { isSetting } from '../../../log/system-catalog/sequences.js';
 import { isCounter } from '../../../log/system-catalog/timers.js';
-import { upgradeSequence, UPGRADES_BASE } from '../../../txn/metadata/reserved-sequences.js';
+import { isUpgradeProgress } from '../../../log/system-catalog/upgrade-progress.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';
 import { REPLAYED_SEQUENCE } from '../../../features/merge/replay-warnings.js';
 
@@ -23,7 +23,7 @@ export function copyBookkeeping(parts: RoleSource, tx: OpenTransaction, { change
 
 /** The other reserved sequences are about projections, effects and erasures, which the fork records by itself. */
 function isLoggedSetting(name: string): boolean {
-  return isSetting(name) || name.startsWith(upgradeSequence('')) || name === UPGRADES_BASE;
+  return isSetting(name) || isUpgradeProgress(name);
 }
 
 /** Puts or deletes a row of a system table, if the fork has the table. The store already validated the row. */

@@ -1,9 +1,9 @@
 import { changesOfBody, isExpired } from '../../../features/merge/expired-changes.js';
 import { relatedTables } from '../../../features/merge/expired-rows.js';
+import { upgradeStatus } from '../../../log/system-catalog/upgrade-progress.js';
 import type { FullParts } from '../../../store/full-parts.js';
 import { kindOf, type AnyBatch, type AnyChange } from '../../../log/batch.js';
 import { erasesOf } from '../../../log/erasure-batch.js';
-import { upgradeSequence } from '../../../txn/metadata/reserved-sequences.js';
 import { roleOf } from '../../../codecs/schema/table-roles.js';
 
 /** True for the tables of the fork that the program writes, and for its timers. */
@@ -24,7 +24,7 @@ export function isBookkeeping(parts: FullParts, { changes, events }: AnyBatch): 
 }
 
 export function isUpgrade({ meta: { upgrade }, sequences }: AnyBatch): boolean {
-  return typeof upgrade === 'string' && sequences?.[upgradeSequence(upgrade)] !== undefined;
+  return typeof upgrade === 'string' && upgradeStatus(sequences, upgrade) !== undefined;
 }
 
 /** True for erasures and upgrades. They delete no expired rows first, and can change them like any others. */

@@ -1,0 +1,68 @@
+import type { CatalogWriter, Sequences } from './sequences.js';
+
+export const UPGRADE_FACT_PREFIX = 'memoir.dependency.upgrade.';
+const READ_PREFIX = `${UPGRADE_FACT_PREFIX}read.`;
+
+/** A table that an upgrade has read. */
+export interface UpgradedTable {
+  readonly upgrade: string;
+  /** Its name in `from`. */
+  readonly table: string;
+  /** That of the upgrade's last batch. */
+  readonly offset: number;
+}
+
+export interface UpgradeReleases {
+  /** The index of the release that has run an upgrade. */
+  readonly release: number;
+  /** How many releases the log had then. */
+  readonly known: number;
+}
+
+type Metadata = Pick<CatalogWriter, 'setSequence'> & { readonly sequences: Sequences };
+
+/** Call in the last batch of an upgrade, with the tables that it has read. */
+export function recordUpgradeFacts(tx: CatalogWriter, upgrade: string, tables: string[], by: UpgradeReleases): void {
+  for (const table of tables) tx.recordSequence(tableFact('read', upgrade, table), tx.offset);
+  tx.recordSequence(fact('release', upgrade), by.release);
+  tx.recordSequence(fact('known', upgrade), by.known);
+}
+
+export function upgradeRelease(sequences: Sequences, upgrade: string, kind: keyof UpgradeReleases): number | undefined {
+  return sequences.get(fact(kind, upgrade));
+}
+
+/** Each table that upgrades have read, with the last one that has. */
+export function upgradedTables(sequences: Sequences): UpgradedTable[] {
+  const byTable = new Map<string, UpgradedTable>();
+  for (const [name, offset] of sequences) {
+    if (!name.startsWith(READ_PREFIX)) continue;
+    const [upgrade, table] = JSON.parse(name.slice(READ_PREFIX.length)) as [string, string];
+    if (offset > (byTable.get(table)?.offset ?? 0)) byTable.set(table, { upgrade, table, offset });
+  }
+  return [...byTable.values()];
+}
+
+/** The range of the batches in which older releases have changed a table since its upgrade. */
+export function lateWritesIn(sequences: Sequences, upgrade: string, table: string) {
+  return {
+    first: sequences.get(tableFact('firstLate', upgrade, table)),
+    last: sequences.get(tableFact('lastLate', upgrade, table)),
+  };
+}
+
+/** Extends that range in the metadata of a store. No batch records it. */
+export function addLateWrites(metadata: Metadata, { upgrade, table }: UpgradedTable, from: number, to: number): void {
+  const first = tableFact('firstLate', upgrade, table);
+  const last = tableFact('lastLate', upgrade, table);
+  metadata.setSequence(first, Math.min(from, metadata.sequences.get(first) ?? from));
+  metadata.setSequence(last, Math.max(to, metadata.sequences.get(last) ?? to));
+}
+
+function tableFact(kind: 'read' | 'firstLate' | 'lastLate', upgrade: string, table: string): string {
+  return fact(kind, JSON.stringify([upgrade, table]));
+}
+
+function fact(kind: string, subject: string): string {
+  return `${UPGRADE_FACT_PREFIX}${kind}.${subject}`;
+}
