@@ -1,11 +1,12 @@
 import { isPlainObject } from '../../codecs/values/plain-data.js';
 import { roleOf } from '../../codecs/schema/table-roles.js';
 import type { Position } from '../../log/position.js';
-import { isReserved } from '../../log/system-catalog/sequences.js';
+import { recordReplay } from '../../log/system-catalog/replays.js';
+import { isReserved, raiseSequence } from '../../log/system-catalog/sequences.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { StoreWriter } from '../../core/store-writer.js';
-import { PublicTransaction, type OpenTransaction } from '../../txn/transaction.js';
+import { PublicTransaction } from '../../txn/transaction.js';
 import type { EventParts } from '../events/events-feature.js';
 import { eventsOf } from '../events/transaction-events.js';
 import { checkDefinitions } from './check-definitions.js';
@@ -16,7 +17,7 @@ import { changesTimer, firedTimersError, renumberTimers } from './fork-timers.js
 import { afterLaterBatches } from './later-batches.js';
 import { MergeAttempts } from './merge-attempts.js';
 import { mergeSettings, type AnyMergeOptions, type MergeSettings } from './merge-settings.js';
-import { byKind, REPLAYED_SEQUENCE, warningsError, warningsOf } from './replay-warnings.js';
+import { byKind, warningsError, warningsOf } from './replay-warnings.js';
 import { commitMerge, previewMerge, type Merge } from './run-merge.js';
 
 type Parts = MergeParts & EventParts;
@@ -92,7 +93,7 @@ function mergeOf(call: MergeCall, theirs: ForkChanges): Merge {
       const warnings = warningsOf(link.parent, theirs, origin).filter(call.refuses);
       if (dryRun) tx.violations.push(...byKind(warnings).map(warningsError));
       else if (warnings.length > 0) throw warningsError(warnings);
-      if (base > origin && changes.length + events.length > 0) raiseSequence(tx, REPLAYED_SEQUENCE, base);
+      if (base > origin && changes.length + events.length > 0) recordReplay(tx, base);
       return call.timers === true ? [...rows, ...renumberTimers(tx, timers)] : rows;
     },
     finish(facade) {
@@ -138,8 +139,4 @@ function checkMergeable(link: ForkLink<Parts>, attempts: MergeAttempts): void {
 /** Leaves out the tables that the parent maintains by itself. */
 function mergeable({ parts }: ForkLink<Parts>, theirs: ForkChanges): ForkChanges {
   return { ...theirs, changes: theirs.changes.filter(({ table }) => roleOf(parts, table).merge !== 'skip') };
-}
-
-function raiseSequence(tx: OpenTransaction, name: string, last: number): void {
-  if (last > (tx.changedSequences?.get(name) ?? tx.storedSequences.get(name) ?? 0)) tx.recordSequence(name, last);
 }

@@ -1,11 +1,8 @@
-import { RESERVED_PREFIX } from '../../log/system-catalog/sequences.js';
+import { replayedUpTo } from '../../log/system-catalog/replays.js';
 import { groupBy } from '../../platform/collections/maps.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { ForkLink } from './fork-link.js';
 import type { ReplayWarning } from './merge-types.js';
-
-/** The highest offset up to which a merged fork has replayed. */
-export const REPLAYED_SEQUENCE = `${RESERVED_PREFIX}replayed`;
 
 /** The warnings of a fork's replays. Another correction can be merged at any time, so that is looked up now. */
 export function warningsOf(
@@ -13,7 +10,7 @@ export function warningsOf(
   { base, warnings }: { readonly base: number; readonly warnings: readonly ReplayWarning[] },
   origin: number,
 ): readonly ReplayWarning[] {
-  const offset = parent.pending.sequences.get(REPLAYED_SEQUENCE) ?? 0;
+  const offset = replayedUpTo(parent.pending.sequences);
   if (base === origin || offset <= origin) return warnings;
   const message =
     `a replay up to batch ${offset} is already merged, so its correction may count twice: ` +

@@ -1,12 +1,12 @@
 import { cloneData } from '../../codecs/values/plain-data.js';
 import { equalRows } from '../../codecs/values/unknown-fields.js';
 import type { AnyChange } from '../../log/batch.js';
+import { replayedUpTo } from '../../log/system-catalog/replays.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { invertChange } from '../../engine/tables/diff.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { MergeParts } from '../merge/expired-rows.js';
 import { versionsOf } from '../merge/merge-changes.js';
-import { REPLAYED_SEQUENCE } from '../merge/replay-warnings.js';
 import type { Versions } from '../merge/row-merger.js';
 
 /** @throws `Conflict` unless the rows are as these changes of the batch at `offset` have left them */
@@ -16,7 +16,7 @@ export function refuseChangedRows(
   changes: readonly AnyChange[],
   offset: number,
 ): void {
-  if (offset <= (tx.storedSequences.get(REPLAYED_SEQUENCE) ?? 0)) throw correctedError(offset);
+  if (offset <= replayedUpTo(tx.storedSequences)) throw correctedError(offset);
   const changed = versionsOf(parts, tx, changes.map(invertChange)).filter(({ base, ours }) => !equalRows(base, ours));
   if (changed.length > 0) throw changedSinceError(offset, changed);
 }

@@ -13,6 +13,7 @@ export type SequenceEntry = readonly [name: string, value: number];
 export interface CatalogWriter {
   readonly offset: number;
   readonly storedSequences: Sequences;
+  readonly changedSequences: Sequences | undefined;
   setSequence(name: string, value: number): void;
   recordSequence(name: string, value: number): void;
 }
@@ -44,6 +45,11 @@ export function entriesUnder(sequences: AnySequences, prefix: string): SequenceE
   for (const name of isMap(sequences) ? sequences.keys() : Object.keys(sequences ?? {}))
     if (name.startsWith(prefix)) entries.push([name.slice(prefix.length), valueIn(sequences, name)!]);
   return entries;
+}
+
+/** Sets a sequence that must never decrease. */
+export function raiseSequence(tx: CatalogWriter, name: string, value: number): void {
+  if (value > (tx.changedSequences?.get(name) ?? tx.storedSequences.get(name) ?? 0)) tx.recordSequence(name, value);
 }
 
 function isMap(sequences: AnySequences): sequences is Sequences {

@@ -4,26 +4,21 @@ import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { freezePlain } from '../../../codecs/values/plain-data.js';
 import { roleOf, type RoleSource } from '../../../codecs/schema/table-roles.js';
 import { tupleOf, type AnyBatch } from '../../../log/batch.js';
-import { isSetting } from '../../../log/system-catalog/sequences.js';
+import { isReplayMark } from '../../../log/system-catalog/replays.js';
+import { isSetting, raiseSequence } from '../../../log/system-catalog/sequences.js';
 import { isCounter } from '../../../log/system-catalog/timers.js';
 import { isUpgradeProgress } from '../../../log/system-catalog/upgrade-progress.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';
-import { REPLAYED_SEQUENCE } from '../../../features/merge/replay-warnings.js';
 
 export function copyBookkeeping(parts: RoleSource, tx: OpenTransaction, { changes, sequences }: AnyBatch): void {
   for (const { table, key, after } of changes)
     if (roleOf(parts, table).replay === 'copy') copyRow(tx, table, key, after);
   if (sequences === undefined) return;
+  // The fork makes its own records of projections, effects and erasures.
   for (const [name, value] of Object.entries(sequences)) {
-    const ours = tx.changedSequences?.get(name) ?? tx.storedSequences.get(name) ?? 0;
-    if (isCounter(name) || name === REPLAYED_SEQUENCE ? value > ours : isLoggedSetting(name))
-      tx.recordSequence(name, value);
+    if (isCounter(name) || isReplayMark(name)) raiseSequence(tx, name, value);
+    else if (isSetting(name) || isUpgradeProgress(name)) tx.recordSequence(name, value);
   }
-}
-
-/** The other reserved sequences are about projections, effects and erasures, which the fork records by itself. */
-function isLoggedSetting(name: string): boolean {
-  return isSetting(name) || isUpgradeProgress(name);
 }
 
 /** Puts or deletes a row of a system table, if the fork has the table. The store already validated the row. */
