@@ -65,6 +65,7 @@ export { skippedField, type Skipped } from '../log/skipped.js';
 export type { ByteLog, LogEntry, LogPlan, WrittenSchema } from '../log/byte-log.js';
 export { RECORDING, withoutRecording } from '../log/command-record.js';
 export { isCopiedLog, isSameLog, lineageAfterCrash, lineageOfCopy } from '../log/lineage.js';
+export { erasesOf } from '../log/erasure-batch.js';
 export { isLogPool } from '../log/log-pools.js';
 export type { Position } from '../log/position.js';
 export { GuardedObservable } from '../log/streams/guarded-observable.js';

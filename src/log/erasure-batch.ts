@@ -1,7 +1,5 @@
 import type { AnyBatch } from './batch.js';
-
-/** The reserved sequence with the offset of the newest batch that has erased a row. */
-export const ERASURE_SEQUENCE = 'memoir.erasure';
+import { erasureOffset } from './system-catalog/erasures.js';
 
 /** The `meta.erases` of a batch that has erased a row. */
 export interface Erases {
@@ -23,7 +21,7 @@ export function erasesOf({
   sequences,
   meta,
 }: Pick<AnyBatch, 'offset' | 'sequences' | 'meta'>): Erases | undefined {
-  return sequences?.[ERASURE_SEQUENCE] === offset ? (meta['erases'] as Erases) : undefined;
+  return erasureOffset(sequences) === offset ? (meta['erases'] as Erases) : undefined;
 }
 
 /** The tables that an erasure has changed, now or in the past; none for other batches. */

@@ -4,11 +4,11 @@ import { isPlainObject } from '../codecs/values/plain-data.js';
 import type { AnyBatch } from '../log/batch.js';
 import type { RetainedLog } from '../log/retained-log.js';
 import type { Skipped } from '../log/skipped.js';
+import { erasureOffset } from '../log/system-catalog/erasures.js';
 import { MemoirError, show } from '../platform/errors.js';
 import { withScope, type ProjectionDefinition } from './definition/projection.js';
 import { UntypedTableReader } from '../engine/views/table-reader.js';
 import type { TableState } from '../engine/tables/table-state.js';
-import { ERASURE_SEQUENCE } from '../log/erasure-batch.js';
 import { insertBatches, tablesForRebuild, type StandaloneProjection } from './build/standalone-projection.js';
 import { HEAD_SCOPE } from './build/table-replacement.js';
 import { emptyState } from './new-build.js';
@@ -43,7 +43,7 @@ export function checkProjection(
   const compare = (batches: Iterable<AnyBatch>): Difference | undefined =>
     source.transactions.forbidDuring(() => compareWithFold(definition, owner, batches));
   const compareWithLog = (): Difference | undefined => compare(log.read(1, owner.log.head));
-  const isErased = metadata.sequences.has(ERASURE_SEQUENCE);
+  const isErased = erasureOffset(metadata.sequences) !== undefined;
   if (definition.from === 'rows') {
     // Inserts cannot reveal what a pipeline remembers about a row, since each row occurs once.
     if (definition.pipeline !== undefined && log.floor === 1 && !isErased) compareWithLog();

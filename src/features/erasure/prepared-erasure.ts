@@ -2,7 +2,7 @@ import { equalPlain } from '../../codecs/values/equality.js';
 import { freezePlain } from '../../codecs/values/plain-data.js';
 import { SYSTEM_TABLES, systemTableOf } from '../../codecs/schema/table-roles.js';
 import { createBatch, type AnyBatch, type AnyChange, type Meta } from '../../log/batch.js';
-import { ERASURE_SEQUENCE } from '../../log/erasure-batch.js';
+import { recordErasureOffset } from '../../log/system-catalog/erasures.js';
 import { deferredError } from '../references/check-references.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import { changeOf } from '../../txn/writes/row-change.js';
@@ -205,7 +205,7 @@ export class PreparedErasure {
       if (systemTableOf(engine.tables.get(name))?.copies !== undefined) eraseCopies(tx, name, scrubber);
     const exceeded = parts.quotas.error();
     if (exceeded !== undefined) throw exceeded;
-    tx.recordSequence(ERASURE_SEQUENCE, offset);
+    recordErasureOffset(tx, offset);
     scrubber.checkWith(undefined);
     return correctingChanges(tx, scrubber.patches.all);
   }

@@ -1,11 +1,11 @@
-import { ERASURE_SEQUENCE } from '../../log/erasure-batch.js';
 import { isSameLog } from '../../log/lineage.js';
 import type { Position } from '../../log/position.js';
+import { erasureOffset } from '../../log/system-catalog/erasures.js';
 import type { ErasureParts } from './erasure-parts.js';
 
 /** Call before a snapshot replaces the state, after which the store no longer knows of its later erasures. */
 export function warnOfUndoneErasure({ log, metadata, settings }: ErasureParts, snapshot: Position): void {
-  const offset = metadata.sequences.get(ERASURE_SEQUENCE) ?? 0;
+  const offset = erasureOffset(metadata.sequences) ?? 0;
   if (offset <= snapshot.offset || !isSameLog(snapshot.lineage, log.lineage)) return;
   const message = (): string =>
     `the restored snapshot of offset ${snapshot.offset} is older than the erasure in batch ${offset}, so erased ` +

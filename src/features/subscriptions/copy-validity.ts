@@ -13,10 +13,10 @@ import type { StoreParts } from '../../core/store-parts.js';
 import { tupleOf, type AnyBatch, type AnyChange } from '../../log/batch.js';
 import { erasedTables } from '../../log/erasure-batch.js';
 import { isCompacted, type Position } from '../../log/position.js';
+import { correctionOffset } from '../../log/system-catalog/erasures.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 import { platform } from '../../platform/platform.js';
 import { definitionsOf } from '../../engine/tables/engine-definitions.js';
-import { CORRECTION_SEQUENCE } from '../../txn/metadata/reserved-sequences.js';
 import { DependencyRecord } from '../../projections/build/dependency-record.js';
 import { derivedTablesOf, rebuiltBy, withReaders } from '../../projections/build/projection-versions.js';
 import { codeOf } from '../../projections/definition/fold-indexes.js';
@@ -100,7 +100,7 @@ export function tablesOutdatedBy(parts: ProjectionParts, batch: AnyBatch): reado
   const erased = erasedTables(batch);
   // Another release may know a table under another name.
   const isUnknown = (name: string): boolean => !tables.has(name) && !name.startsWith('memoir.');
-  if (CORRECTION_SEQUENCE in batch.sequences || erased.some(isUnknown)) return [...tables.keys()];
+  if (correctionOffset(batch.sequences) !== undefined || erased.some(isUnknown)) return [...tables.keys()];
   const rebuilt = rebuiltBy(batch);
   if (rebuilt === undefined) return erased;
   const projections = withReaders(projectionsOf(parts), ({ name }) => name === rebuilt);

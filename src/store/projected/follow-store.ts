@@ -2,6 +2,7 @@ import type { Tables } from '../../codecs/definitions/table-types.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { copyGraph } from '../../codecs/values/copy-graph.js';
 import { StoredMetadata } from '../../features/encoding/stored-metadata.js';
+import { correctionOffset, erasureOffset } from '../../log/system-catalog/erasures.js';
 import { DependencyRecord } from '../../projections/build/dependency-record.js';
 import { buildAborted } from '../../projections/build/online-build.js';
 import { refuseOutdated } from '../../projections/build/projection-versions.js';
@@ -24,8 +25,7 @@ import { definitionsOf, type EngineDefinitions } from '../../engine/tables/engin
 import { Engine } from '../../engine/tables/engine.js';
 import { checkKeep, limitOrDefault } from '../../core/store-settings.js';
 import { MemoryCommitter, type Committer } from '../../txn/commit/committer.js';
-import { ERASURE_SEQUENCE } from '../../log/erasure-batch.js';
-import { CORRECTION_SEQUENCE, parkedOffsets } from '../../txn/metadata/reserved-sequences.js';
+import { parkedOffsets } from '../../txn/metadata/reserved-sequences.js';
 import { createFullParts, createLog, type FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
 import { LogArchive } from '../archive/log-archive.js';
@@ -205,7 +205,7 @@ async function loadState(
 function wasErasedAfter(source: FullParts, offset: number): boolean {
   return withSources(source).some(
     ({ erasures, metadata: { sequences } }) =>
-      erasures.isRunning || [ERASURE_SEQUENCE, CORRECTION_SEQUENCE].some((name) => offset < (sequences.get(name) ?? 0)),
+      erasures.isRunning || offset < Math.max(erasureOffset(sequences) ?? 0, correctionOffset(sequences) ?? 0),
   );
 }
 

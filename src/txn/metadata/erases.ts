@@ -1,5 +1,6 @@
 import { createBatch, type AnyBatch } from '../../log/batch.js';
-import { erasedTables, erasesOf, ERASURE_SEQUENCE } from '../../log/erasure-batch.js';
+import { erasedTables, erasesOf } from '../../log/erasure-batch.js';
+import { erasureOffset } from '../../log/system-catalog/erasures.js';
 import type { BatchSource } from './find-batch.js';
 
 /** A batch as it is given to a log. What replicas have to erase can be far larger than an entry may be. */
@@ -19,7 +20,7 @@ export interface ErasureSource {
 
 /** The offset of the newest erasure; 0 if there has been none. */
 export function lastErasure({ metadata }: Pick<ErasureSource, 'metadata'>): number {
-  return metadata.sequences.get(ERASURE_SEQUENCE) ?? 0;
+  return erasureOffset(metadata.sequences) ?? 0;
 }
 
 /**

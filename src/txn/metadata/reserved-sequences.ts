@@ -6,9 +6,6 @@ import { UPGRADE_FACT_PREFIX } from '../../log/system-catalog/upgrade-facts.js';
 const VERSION_PREFIX = `${RESERVED_PREFIX}projection.`;
 const PARKED_PREFIX = `${RESERVED_PREFIX}parked.`;
 
-/** The offset of the batch with which a projection that follows a store has last removed erased values. Not hashed. */
-export const CORRECTION_SEQUENCE = `${DEPENDENCY_PREFIX}corrected`;
-
 /**
  * The sequence whose value is the version of the folds that a projection's tables were made by. It is negative if
  * batches were written since by a program without the projection, or with another version of it.

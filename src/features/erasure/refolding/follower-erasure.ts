@@ -1,13 +1,13 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { kindOf, type AnyBatch, type AnyChange } from '../../../log/batch.js';
 import { compactedError } from '../../../log/position.js';
+import { correctionSequences } from '../../../log/system-catalog/erasures.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { platform } from '../../../platform/platform.js';
 import type { ProjectionDefinition } from '../../../projections/definition/projection.js';
 import type { Engine } from '../../../engine/tables/engine.js';
 import type { ErasuresSince } from '../../../log/erasures.js';
 import type { Revision } from '../../../projections/build/standalone-projection.js';
-import { CORRECTION_SEQUENCE } from '../../../txn/metadata/reserved-sequences.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';
 import { changeOf } from '../../../txn/writes/row-change.js';
 import { canBuild } from '../../../projections/new-build.js';
@@ -89,7 +89,7 @@ export class FollowerErasures {
     const later = source.erasures.fromNow();
     const end = parts.erasures.begin(erasureOf(scrubbers));
     try {
-      const sequences = () => ({ ...correction!.sequences?.(), [CORRECTION_SEQUENCE]: offset });
+      const sequences = () => ({ ...correction!.sequences?.(), ...correctionSequences(offset) });
       await fold(correction && { ...correction, sequences });
       if (parts.log.head < offset) return undefined;
       this.#since = later;

@@ -1,5 +1,4 @@
-import type { AnyBatch, TableDefinition } from '../../../core/facade.js';
-import { erasesOf } from '../reads/erasure-batches.js';
+import { erasesOf, type AnyBatch, type TableDefinition } from '../../../core/facade.js';
 import { historyOf } from '../releases/served-definitions.js';
 import type { Policy } from './policy.js';
 import type { TableNeeds } from './table-timeline.js';

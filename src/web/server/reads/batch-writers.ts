@@ -1,4 +1,4 @@
-import { sizeOf, type AnyBatch, type Steps, type Tables, type View } from '../../../core/facade.js';
+import { erasesOf, sizeOf, type AnyBatch, type Steps, type Tables, type View } from '../../../core/facade.js';
 import { compileTest, retried, Run, type RunMeter } from '../../../query/facade.js';
 import { toWire } from '../../protocol/wire-values.js';
 import { PastRights, visibleChange } from '../access/past-rights.js';
@@ -8,7 +8,6 @@ import type { Versions } from '../access/table-timeline.js';
 import type { RequestContext } from '../request-context.js';
 import type { Charge } from '../resources/memory-account.js';
 import type { Output } from '../resources/output.js';
-import { erasesOf } from './erasure-batches.js';
 import type { BatchWriter } from './follow-log.js';
 import { untimedMeter } from './log-reads.js';
 import type { ReadParts } from './read-parts.js';

@@ -1,9 +1,8 @@
 import type { Subscription } from 'rxjs';
 
-import type { AnyBatch } from '../../../core/facade.js';
+import { erasesOf, type AnyBatch } from '../../../core/facade.js';
 import { host } from '../host.js';
 import { StoreStates, type ServedStore, type StateListener } from '../resources/store-states.js';
-import { erasesOf } from './erasure-batches.js';
 
 /** A stream that follows the log. */
 export interface Watcher {

@@ -1,0 +1,22 @@
+import { valueIn, type AnySequences, type BatchSequences, type CatalogWriter } from './sequences.js';
+
+const ERASURE = 'memoir.erasure';
+const CORRECTION = 'memoir.dependency.corrected';
+
+/** The offset of the newest batch that has erased a row. */
+export function erasureOffset(sequences: AnySequences): number | undefined {
+  return valueIn(sequences, ERASURE);
+}
+
+export function recordErasureOffset(tx: CatalogWriter, offset: number): void {
+  tx.recordSequence(ERASURE, offset);
+}
+
+/** The offset of the batch with which a projection that follows a store has last removed erased values. */
+export function correctionOffset(sequences: AnySequences): number | undefined {
+  return valueIn(sequences, CORRECTION);
+}
+
+export function correctionSequences(offset: number): BatchSequences {
+  return { [CORRECTION]: offset };
+}
