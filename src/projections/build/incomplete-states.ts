@@ -1,19 +1,13 @@
-import { RESERVED_PREFIX } from '../../log/system-catalog/sequences.js';
+import {
+  incompleteRanges,
+  newestRangeOffset,
+  rangeSequences,
+  type IncompleteRange,
+} from '../../log/system-catalog/incomplete-ranges.js';
 import { MemoirError } from '../../platform/errors.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
+import { groupBy } from '../../platform/collections/maps.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
 import type { HistoryStamp } from '../../log/history-stamp.js';
-
-/** The offset of the newest batch that has recorded a range. */
-const NEWEST = `${RESERVED_PREFIX}incomplete`;
-
-/** The sequence `memoir.incomplete.<first offset>.<projection>` has the last offset of a range. */
-const RANGE = /^memoir\.incomplete\.(\d+)\.(.+)$/s;
-
-interface Range {
-  readonly from: number;
-  readonly to: number;
-}
 
 /** Throws if a table cannot be read at an offset. */
 type CheckTable = (table: string, offset: number) => void;
@@ -34,7 +28,7 @@ export class IncompleteStates {
   readonly #parts: IncompleteStatesParts;
   #stamp: HistoryStamp | undefined;
   #newest: number | undefined;
-  #ranges: ReadonlyMap<string, readonly Range[]> = new Map();
+  #ranges: ReadonlyMap<string, readonly IncompleteRange[]> = new Map();
   #check: CheckTable;
 
   constructor(parts: IncompleteStatesParts) {
@@ -62,19 +56,19 @@ export class IncompleteStates {
     this.#update();
     const ranges = Array.from(since, ([projection, first]) => {
       const from = rangeAt(this.#ranges.get(projection), first)?.from ?? first;
-      return [`${NEWEST}.${from}.${projection}`, offset - 1] as const;
+      return { projection, from, to: offset - 1 };
     });
-    return ranges.length === 0 ? undefined : Object.fromEntries([...ranges, [NEWEST, offset]]);
+    return ranges.length === 0 ? undefined : rangeSequences(ranges, offset);
   }
 
   #update(): void {
     const { log, metadata, projections, check } = this.#parts;
     if (projections.length === 0) return;
-    const newest = metadata.sequences.get(NEWEST);
+    const newest = newestRangeOffset(metadata.sequences);
     if (newest === this.#newest && this.#stamp?.wasRestored === false) return;
     this.#newest = newest;
     this.#stamp = log.stamp();
-    const ranges = newest === undefined ? new Map<string, Range[]>() : rangesIn(metadata.sequences);
+    const ranges = newest === undefined ? new Map<string, IncompleteRange[]>() : rangesIn(metadata.sequences);
     this.#ranges = ranges;
     this.#check = (table, offset) => {
       check(table, offset);
@@ -89,7 +83,7 @@ export class IncompleteStates {
 /** The projections that lack rows at an offset, each with the first offset at which it has them all again. */
 export function incompleteAt(sequences: ReadonlyMap<string, number>, offset: number): ReadonlyMap<string, number> {
   const found = new Map<string, number>();
-  if (offset >= (sequences.get(NEWEST) ?? 0)) return found;
+  if (offset >= (newestRangeOffset(sequences) ?? 0)) return found;
   for (const [projection, ranges] of rangesIn(sequences)) {
     const range = rangeAt(ranges, offset);
     if (range !== undefined) found.set(projection, range.to + 1);
@@ -97,23 +91,18 @@ export function incompleteAt(sequences: ReadonlyMap<string, number>, offset: num
   return found;
 }
 
-function rangesIn(sequences: ReadonlyMap<string, number>): ReadonlyMap<string, readonly Range[]> {
-  const ranges = new Map<string, Range[]>();
-  for (const [name, to] of sequences) {
-    const [, from, projection] = RANGE.exec(name) ?? [];
-    if (projection === undefined) continue;
-    getOrInsert(ranges, projection, () => []).push({ from: Number(from), to });
-  }
+function rangesIn(sequences: ReadonlyMap<string, number>): ReadonlyMap<string, readonly IncompleteRange[]> {
+  const ranges = groupBy(incompleteRanges(sequences), ({ projection }) => projection);
   // Of those that overlap, the one that ends last is found.
   for (const list of ranges.values()) list.sort((a, b) => b.to - a.to);
   return ranges;
 }
 
-function rangeAt(ranges: readonly Range[] | undefined, offset: number): Range | undefined {
+function rangeAt(ranges: readonly IncompleteRange[] | undefined, offset: number): IncompleteRange | undefined {
   return ranges?.find(({ from, to }) => from <= offset && offset <= to);
 }
 
-function incompleteError(table: string, projection: string, offset: number, { to }: Range): MemoirError {
+function incompleteError(table: string, projection: string, offset: number, { to }: IncompleteRange): MemoirError {
   const message =
     `table ${table} is incomplete at offset ${offset}, because rows of the projection ${projection} were made from ` +
     `values that have been erased: read it at offset ${to + 1} or later`;

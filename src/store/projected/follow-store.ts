@@ -3,6 +3,7 @@ import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { copyGraph } from '../../codecs/values/copy-graph.js';
 import { StoredMetadata } from '../../features/encoding/stored-metadata.js';
 import { correctionOffset, erasureOffset } from '../../log/system-catalog/erasures.js';
+import { parkedOffsets } from '../../log/system-catalog/parked-batches.js';
 import { DependencyRecord } from '../../projections/build/dependency-record.js';
 import { buildAborted } from '../../projections/build/online-build.js';
 import { refuseOutdated } from '../../projections/build/projection-versions.js';
@@ -25,7 +26,6 @@ import { definitionsOf, type EngineDefinitions } from '../../engine/tables/engin
 import { Engine } from '../../engine/tables/engine.js';
 import { checkKeep, limitOrDefault } from '../../core/store-settings.js';
 import { MemoryCommitter, type Committer } from '../../txn/commit/committer.js';
-import { parkedOffsets } from '../../txn/metadata/reserved-sequences.js';
 import { createFullParts, createLog, type FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
 import { LogArchive } from '../archive/log-archive.js';

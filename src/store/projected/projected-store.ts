@@ -1,5 +1,6 @@
 import type { NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
+import { parkedSequences } from '../../log/system-catalog/parked-batches.js';
 import { detached } from '../../platform/async/async-context.js';
 import type { Abort } from '../../platform/async/abort.js';
 import { checkOptions, MemoirError } from '../../platform/errors.js';
@@ -38,7 +39,6 @@ import { withParked, type Parked } from '../../projections/build/parked-batches.
 import { retry, foldError } from '../../projections/build/fold-retry.js';
 import type { StandaloneProjection } from '../../projections/build/standalone-projection.js';
 import { approximateBytes } from '../../features/encoding/stored-batches.js';
-import { parkedSequences } from '../../txn/metadata/reserved-sequences.js';
 import { projectedBatch } from '../../projections/projected-batch.js';
 
 /** Starts a projection of the store with these parts. */

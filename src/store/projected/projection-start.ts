@@ -1,6 +1,7 @@
 import type { StateHash } from '../../codecs/values/state-hash.js';
 import type { MetadataStart } from '../../features/encoding/stored-metadata.js';
 import { UnknownTables } from '../../log/format/unknown-tables.js';
+import { parkedSequences } from '../../log/system-catalog/parked-batches.js';
 import { DependencyRecord, type DependencySources } from '../../projections/build/dependency-record.js';
 import type { RetryPolicy } from '../../projections/build/fold-retry.js';
 import type { Parked } from '../../projections/build/parked-batches.js';
@@ -8,7 +9,7 @@ import type { StandaloneProjection } from '../../projections/build/standalone-pr
 import type { ProjectionDefinition } from '../../projections/definition/projection.js';
 import type { OlderBatches } from '../../projections/refolded-batches.js';
 import type { Committer } from '../../txn/commit/committer.js';
-import { parkedSequences, versionSequence } from '../../txn/metadata/reserved-sequences.js';
+import { versionSequence } from '../../txn/metadata/reserved-sequences.js';
 import type { FullParts } from '../full-parts.js';
 import { FINGERPRINT_SEQUENCE } from './fingerprint.js';
 

@@ -4,7 +4,6 @@ import { isHashedSequence, RESERVED_PREFIX } from '../../log/system-catalog/sequ
 import { UPGRADE_FACT_PREFIX } from '../../log/system-catalog/upgrade-facts.js';
 
 const VERSION_PREFIX = `${RESERVED_PREFIX}projection.`;
-const PARKED_PREFIX = `${RESERVED_PREFIX}parked.`;
 
 /**
  * The sequence whose value is the version of the folds that a projection's tables were made by. It is negative if
@@ -68,15 +67,4 @@ export function withoutUnknownProjections(
     name.startsWith(VERSION_PREFIX) ||
     !(isHashedSequence(name) || name.startsWith(UPGRADE_FACT_PREFIX) || name.startsWith(ENVIRONMENT_PREFIX));
   return new Map([...sequences].filter(([name]) => known.has(name) || !isOfProjection(name)));
-}
-
-/** The sequences that record which batches a projection has parked, by their offsets. */
-export function parkedSequences(offsets: readonly number[]): Readonly<Record<string, number>> {
-  return Object.fromEntries(offsets.map((offset) => [`${PARKED_PREFIX}${offset}`, offset]));
-}
-
-/** The offsets that `parkedSequences` recorded, ascending. */
-export function parkedOffsets(sequences: ReadonlyMap<string, number>): readonly number[] {
-  const parked = [...sequences].filter(([name]) => name.startsWith(PARKED_PREFIX));
-  return parked.map(([, offset]) => offset).sort((a, b) => a - b);
 }

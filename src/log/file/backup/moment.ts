@@ -2,6 +2,7 @@ import { MemoirError, show } from '../../../platform/errors.js';
 import type { ReadableLog } from '../../byte-log.js';
 import { offsetAtTime, sequencesOf } from '../../format/stored-entries.js';
 import { inFutureError } from '../../position.js';
+import { incompleteRanges } from '../../system-catalog/incomplete-ranges.js';
 import type { FrozenLog } from './copy-contents.js';
 import { earlierSnapshot } from './earlier-snapshot.js';
 import { hasLostValues, isLogOfNode, schemaToKeep, snapshotsUpTo } from './later-releases.js';
@@ -12,9 +13,6 @@ export interface LogUntil extends FrozenLog {
   /** The projections from whose tables at that moment a later erasure has removed rows. */
   readonly staleProjections: readonly string[];
 }
-
-/** The sequence with the first offset of such states, and the projection. Its value is the last offset. */
-const INCOMPLETE = /^memoir\.incomplete\.(\d+)\.(.+)$/s;
 
 /** @throws (rejects) `OffsetInvalid`, `OffsetCompacted`, `OffsetInFuture`, `OptionInvalid`, `Damaged` */
 export async function logUntil(
@@ -96,10 +94,8 @@ async function stateBefore(log: ReadableLog, oldest: number, offset: number, cho
 async function staleProjectionsAt(log: ReadableLog, offset: number): Promise<readonly string[]> {
   const names = new Set<string>();
   for await (const entry of log.read(offset + 1)) {
-    for (const [sequence, last] of sequencesOf(entry)) {
-      const [, first, name] = INCOMPLETE.exec(sequence) ?? [];
-      if (name !== undefined && Number(first) <= offset && offset <= last) names.add(name);
-    }
+    for (const { projection, from, to } of incompleteRanges(sequencesOf(entry)))
+      if (from <= offset && offset <= to) names.add(projection);
   }
   return [...names];
 }
