@@ -25,6 +25,7 @@ export { erasesOf } from '../log/erasure-batch.js';
 export { offsetAtTime, sequencesOf, timeOfHead } from '../log/format/stored-entries.js';
 export { isLogPool } from '../log/log-pools.js';
 export { skippedBefore, skippedField } from '../log/skipped.js';
+export { catalogChanges } from '../log/system-catalog/kinds.js';
 export { onAbort, unlessAborted } from '../platform/async/abort.js';
 export { detached } from '../platform/async/async-context.js';
 export { binarySearch } from '../platform/collections/binary-search.js';

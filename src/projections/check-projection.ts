@@ -5,6 +5,7 @@ import type { AnyBatch } from '../log/batch.js';
 import type { RetainedLog } from '../log/retained-log.js';
 import type { Skipped } from '../log/skipped.js';
 import { erasureOffset } from '../log/system-catalog/erasures.js';
+import { lacksBackfill } from '../log/system-catalog/projection-dependencies.js';
 import { MemoirError, show } from '../platform/errors.js';
 import { withScope, type ProjectionDefinition } from './definition/projection.js';
 import { UntypedTableReader } from '../engine/views/table-reader.js';
@@ -13,7 +14,6 @@ import { insertBatches, tablesForRebuild, type StandaloneProjection } from './bu
 import { HEAD_SCOPE } from './build/table-replacement.js';
 import { emptyState } from './new-build.js';
 import type { ProjectionParts } from './projections-feature.js';
-import { dependencySequence } from '../txn/metadata/reserved-sequences.js';
 
 /** Sums of fractions depend on the order of their terms, which differs between the log and the rows. */
 const RELATIVE_ERROR_MAX = 1e-9;
@@ -52,7 +52,7 @@ export function checkProjection(
     if (difference === undefined || (log.floor === 1 && !isErased && compareWithLog() === undefined)) return undefined;
     throw differenceError(name, difference);
   }
-  if (owner.metadata.sequences.get(dependencySequence(name, 'partial')) === 1)
+  if (lacksBackfill(owner.metadata.sequences, name))
     return skippedProjection(name, 'NoBackfill', 'which `skipBackfill` has applied only to later batches');
   if (log.floor > 1) return skippedForBatches(name, log);
   if (isErased) return checkAfterErasure(name, compareWithLog);

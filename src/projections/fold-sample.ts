@@ -5,7 +5,7 @@ import type { Kind } from '../codecs/schema-history/schema-history.js';
 import type { RowSchema } from '../codecs/schema/store-schema.js';
 import type { AnyBatch } from '../log/batch.js';
 import { erasesOf } from '../log/erasure-batch.js';
-import { projectionSequences } from '../txn/metadata/reserved-sequences.js';
+import { recordsProjection } from '../log/system-catalog/kinds.js';
 import type { AnyFold, ProjectionDefinition } from './definition/projection.js';
 
 /** The number of batches that each fold is tried on. */
@@ -82,7 +82,7 @@ function isBoundary(batch: AnyBatch, { name }: ProjectionDefinition): boolean {
   const { offset, sequences } = batch;
   if (sequences === undefined) return false;
   if (erasesOf(batch) !== undefined) return true;
-  return offset > 1 && projectionSequences(name).some((sequence) => sequence in sequences);
+  return offset > 1 && recordsProjection(sequences, name);
 }
 
 /** What reading does to the rows and events of a stored schema that the folds read and write. */

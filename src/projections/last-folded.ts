@@ -1,4 +1,4 @@
-import { versionSequence } from '../txn/metadata/reserved-sequences.js';
+import { storedVersion } from '../log/system-catalog/projection-versions.js';
 import type { StandaloneProjection } from './build/standalone-projection.js';
 import type { ProjectionParts } from './projections-feature.js';
 import { copyRows } from '../engine/tables/copy-rows.js';
@@ -16,8 +16,8 @@ export function loadLastFolded(
   const { gaps, retention, reconstruction, allMetadata } = parts;
   const { name, version } = definition;
   const offset = gaps.openSince(name) - 1;
-  const found = allMetadata.at(-1)!.sequences.get(versionSequence(name)) ?? 0;
-  if (Math.abs(found) !== version || !(offset > 0) || offset < parts.retained.floor - 1) return undefined;
+  const found = storedVersion(allMetadata.at(-1)!.sequences, name);
+  if (found !== version || !(offset > 0) || offset < parts.retained.floor - 1) return undefined;
   const past =
     offset >= retention.oldestInMemory
       ? { tables: parts.engine.tables, version: retention.versions.at(offset) }

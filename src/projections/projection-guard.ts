@@ -1,6 +1,8 @@
 import type { AnyBatch } from '../log/batch.js';
 import type { Feed } from '../log/memory/feed.js';
-import { dependencySequence, projectionsIn, versionSequence } from '../txn/metadata/reserved-sequences.js';
+import { validSince } from '../log/system-catalog/projection-dependencies.js';
+import { isCurrentIn, projectionsIn, projectionStatus } from '../log/system-catalog/projection-versions.js';
+import type { Sequences } from '../log/system-catalog/sequences.js';
 import type { TransactionHooks } from '../txn/transaction-hooks.js';
 import type { OpenTransaction } from '../txn/transaction.js';
 import type { ProjectionGaps } from './build/projection-gaps.js';
@@ -8,8 +10,6 @@ import { rebuiltBy, withReaders } from './build/projection-versions.js';
 import { StaleRanges } from './build/stale-ranges.js';
 import type { ProjectionDefinition } from './definition/projection.js';
 import type { Projector } from './projector.js';
-
-type Sequences = ReadonlyMap<string, number>;
 
 export interface ProjectionGuardParts {
   readonly log: { readonly head: number };
@@ -23,7 +23,7 @@ export interface ProjectionGuardParts {
 
 /**
  * Keeps a process on a shared log from reading or folding the rows of a projection that another version has made, or
- * that have missed batches. The batches of this process then make the stored version negative, so that all processes
+ * that have missed batches. The batches of this process then mark the stored version, so that all processes
  * know that the rows have missed them.
  */
 export class ProjectionGuard {
@@ -70,8 +70,7 @@ export class ProjectionGuard {
   addBatch(batch: AnyBatch): void {
     if (!this.#isActive) return;
     const { offset, sequences } = batch;
-    for (const name of projectionsIn(Object.keys(sequences ?? {})))
-      if (this.#parts.projector?.has(name) !== true) this.#unknown.add(name);
+    for (const name of projectionsIn(sequences)) if (this.#parts.projector?.has(name) !== true) this.#unknown.add(name);
     for (const { name } of this.#definitions) this.#addVersion(name, batch);
     this.update(offset);
   }
@@ -84,9 +83,10 @@ export class ProjectionGuard {
   }
 
   /** True if the rows need a rebuild, whatever is the case with the projections that they are made from. */
-  isStale({ name, version }: ProjectionDefinition): boolean {
+  isStale(definition: ProjectionDefinition): boolean {
+    const { name } = definition;
     const { pending, projector, gaps } = this.#parts;
-    if (pending.sequences.get(versionSequence(name)) !== version || gaps.isOpen(name)) return true;
+    if (!isCurrentIn(pending.sequences, definition) || gaps.isOpen(name)) return true;
     const change = projector!.changeOf(name, pending.sequences);
     return change !== undefined && (change.forbidsUse || this.#diverged.has(name));
   }
@@ -108,7 +108,7 @@ export class ProjectionGuard {
    */
   isCatchingUp(tx: OpenTransaction): boolean {
     const name = this.#isActive ? this.#rebuiltIn(tx) : undefined;
-    return name !== undefined && (tx.storedSequences.get(versionSequence(name)) ?? 0) < 0;
+    return name !== undefined && projectionStatus(tx.storedSequences, name) === 'missed';
   }
 
   /** Also gets the batches of other processes, for which it changes nothing more. */
@@ -116,9 +116,9 @@ export class ProjectionGuard {
     if (batch.sequences === undefined) return;
     const { pending, projector, gaps } = this.#parts;
     for (const { name } of this.#definitions) {
-      const sequence = versionSequence(name);
-      if (batch.sequences[sequence] === undefined) continue;
-      if (batch.sequences[sequence] < 0 && pending.sequences.get(sequence)! < 0) gaps.open(name, batch.offset);
+      const status = projectionStatus(batch.sequences, name);
+      if (status === undefined) continue;
+      if (status === 'missed' && projectionStatus(pending.sequences, name) === 'missed') gaps.open(name, batch.offset);
       if (rebuiltBy(batch) === name && projector!.changeOf(name, pending.sequences) === undefined)
         this.#diverged.delete(name);
     }
@@ -131,12 +131,12 @@ export class ProjectionGuard {
   #addVersion(name: string, batch: AnyBatch): void {
     const { pending, projector, gaps } = this.#parts;
     const { offset, sequences = {} } = batch;
-    if ((sequences[versionSequence(name)] ?? 0) <= 0 || offset === 1) return;
+    if (projectionStatus(sequences, name) !== 'current' || offset === 1) return;
     // Older versions of memoir fold into any rows, and then record their own version.
     if (rebuiltBy(batch) !== name) return gaps.open(name, offset);
     // A rebuild that this process had begun may have failed.
     projector!.resume(name);
-    const hasChangedRows = sequences[dependencySequence(name, 'since')] !== undefined;
+    const hasChangedRows = validSince(sequences, name) !== undefined;
     if (hasChangedRows && projector!.changeOf(name, pending.sequences) !== undefined) this.#diverged.add(name);
   }
 

@@ -1,4 +1,6 @@
 import type { Tables } from '../codecs/definitions/table-types.js';
+import { validSinceEntry } from '../log/system-catalog/projection-dependencies.js';
+import { isCurrentIn, reportedVersion, storedVersion } from '../log/system-catalog/projection-versions.js';
 import type { Abort } from '../platform/async/abort.js';
 import { checkOptions, MemoirError, show } from '../platform/errors.js';
 import { ignoreRejection, isThenable } from '../platform/async/promises.js';
@@ -8,7 +10,6 @@ import { SLICE_MS } from '../platform/scheduling/time-slices.js';
 import { definitionsOf } from '../engine/tables/engine-definitions.js';
 import { checkIndexes, checkSources, sortByDependency, checkSameTables } from './definition/projection-dependencies.js';
 import { projectionOf, withScope, type ProjectionDefinition } from './definition/projection.js';
-import { dependencySequence, versionSequence } from '../txn/metadata/reserved-sequences.js';
 import { tablesForRebuild, SourceCopyNeeded, type StandaloneProjection } from './build/standalone-projection.js';
 import { withReplaced, replaceTables } from './build/table-replacement.js';
 import { DependencyRecord, type DependencyChange } from './build/dependency-record.js';
@@ -99,11 +100,11 @@ export class ProjectionRebuilder {
     const sequences = this.#sequences;
     const changed = projector.definitions.filter((one) => this.#needsRebuildForDependencies(one));
     const isStale = (one: ProjectionDefinition): boolean =>
-      sequences.get(versionSequence(one.name)) !== one.version || gaps.isOpen(one.name) || changed.includes(one);
+      !isCurrentIn(sequences, one) || gaps.isOpen(one.name) || changed.includes(one);
     const stale = projector.definitions.filter(isStale);
     gaps.addState(sequences);
     for (const { name } of stale) {
-      if (!sequences.has(versionSequence(name))) gaps.open(name, log.head);
+      if (storedVersion(sequences, name) === undefined) gaps.open(name, log.head);
       projector.suspend(name);
     }
     return stale;
@@ -119,10 +120,10 @@ export class ProjectionRebuilder {
     if (change === undefined) return false;
     if (canBuild(this.#parts, this.#writer, definition)) {
       if (change.kind === 'migrations' && change.forbidsUse) gaps.startMigration(name);
-      if (sequences.get(versionSequence(name)) === version) this.#changes.set(name, change);
+      if (isCurrentIn(sequences, definition)) this.#changes.set(name, change);
       return true;
     }
-    if (projector!.isHandled(name) || Math.abs(sequences.get(versionSequence(name)) ?? 0) !== version) return false;
+    if (projector!.isHandled(name) || storedVersion(sequences, name) !== version) return false;
     record.keepOrRefuse(name, sequences, settings.onError);
     projector!.adopt(name);
     gaps.endMigration(name, log.head);
@@ -152,7 +153,7 @@ export class ProjectionRebuilder {
     try {
       await build.begin();
       await build.catchUp();
-      const from = this.#sequences.get(versionSequence(next.name));
+      const from = reportedVersion(this.#sequences, next.name);
       const append = (): AnyBatch => {
         build.finish(committer.pendingBatches);
         return this.#swap(build.state, accept);
@@ -177,7 +178,7 @@ export class ProjectionRebuilder {
     const restore = projector!.replace(ordered, committer.head + 1, log.head);
     const swap = (tx: OpenTransaction): readonly AnyChange[] => {
       const changes = replaceTables(tx, state, projector!);
-      if (this.#outdatesPast(name, changes)) tx.setSequence(dependencySequence(name, 'since'), tx.offset);
+      if (this.#outdatesPast(name, changes)) tx.setSequence(...validSinceEntry(name, tx.offset));
       if (accept !== undefined) checkAccepted(name, accept(this.#changesOf(definition, changes)));
       return changes;
     };
@@ -186,7 +187,7 @@ export class ProjectionRebuilder {
       projector!.resume(name);
       gaps.close(name, batch.offset);
       gaps.endMigration(name, batch.offset);
-      gaps.addRebuilds((sequence) => batch.sequences?.[sequence]);
+      gaps.addRebuilds(batch.sequences);
       projectionGuard.update(batch.offset);
       return batch;
     } catch (error) {

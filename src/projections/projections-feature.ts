@@ -1,8 +1,8 @@
+import { markMissed } from '../log/system-catalog/projection-versions.js';
 import { invalidDefinition as invalid, show } from '../platform/errors.js';
 import { isCount } from '../core/store-settings.js';
 import { IncompleteStates } from './build/incomplete-states.js';
 import { ProjectionGaps } from './build/projection-gaps.js';
-import { markMissed } from './build/projection-versions.js';
 import type { ProjectionDefinition } from './definition/projection.js';
 import { reportPendingFolds } from './pending-folds.js';
 import { ProjectionGuard } from './projection-guard.js';
@@ -30,7 +30,7 @@ interface Projections {
 /** What projections need of a store. */
 type Needed = StoreParts & {
   readonly settings: ProjectionSettings & ProjectorSettings;
-  readonly pending: { readonly storedProjections: readonly (readonly [name: string, version: number])[] };
+  readonly pending: { readonly storedProjections: readonly string[] };
   /** Rebuilds states that have left the memory. */
   readonly reconstruction: { stateAt(offset: number): PinnedState };
 };
@@ -62,7 +62,7 @@ export function addProjections(parts: Omit<Needed, 'reconstruction'>, known: Pro
   // Marks the projections as outdated that the state has and this store does not define, even if it defines none.
   hooks.add('stamp', (tx) => {
     if (guard.isCatchingUp(tx)) return;
-    for (const [name] of pending.storedProjections) if (projector?.has(name) !== true) markMissed(tx, name);
+    for (const name of pending.storedProjections) if (projector?.has(name) !== true) markMissed(tx, name);
     if (guard.unknown.size > 0) for (const name of guard.unknown) markMissed(tx, name);
   });
   views.tableCheck = () => incomplete.tableCheck();

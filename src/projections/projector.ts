@@ -1,13 +1,15 @@
 import type { IndexDefinition } from '../codecs/definitions/index-definition.js';
 import { equalPlain } from '../codecs/values/equality.js';
 import type { AnyChange, AnyEvent } from '../log/batch.js';
+import { backfillEntry, lacksBackfill } from '../log/system-catalog/projection-dependencies.js';
+import { isCurrentIn, markMissed } from '../log/system-catalog/projection-versions.js';
+import { differsFrom, type Sequences } from '../log/system-catalog/sequences.js';
 import { MemoirError, show } from '../platform/errors.js';
 import { withoutIntervals } from '../platform/runtime/purity-guard.js';
-import { dependencySequence } from '../txn/metadata/reserved-sequences.js';
 import type { OpenTransaction } from '../txn/transaction.js';
 import { changeOf } from '../txn/writes/row-change.js';
-import { MIXED, type DependencyChange, type DependencySources } from './build/dependency-record.js';
-import { markMissed, withReaders } from './build/projection-versions.js';
+import type { DependencyChange, DependencySources } from './build/dependency-record.js';
+import { withReaders } from './build/projection-versions.js';
 import type { PipelineRun } from './definition/pipeline-contract.js';
 import type { ProjectionDefinition } from './definition/projection.js';
 import { foldGuarded, foldOne, runnable, type Runnable } from './run-folds.js';
@@ -118,7 +120,7 @@ export class Projector {
   }
 
   /** How the dependencies of a projection differ from those that a state records. */
-  changeOf(name: string, sequences: ReadonlyMap<string, number>): DependencyChange | undefined {
+  changeOf(name: string, sequences: Sequences): DependencyChange | undefined {
     return this.#named(name).record.changeSince(sequences);
   }
 
@@ -211,38 +213,33 @@ export class Projector {
   }
 
   #recordVersion(one: Runnable, tx: OpenTransaction): void {
-    const { name, version } = one.definition;
-    const isSuspended = this.#suspended.has(name);
-    if (!isSuspended) tx.setSequence(one.versionSequence, version);
+    const isSuspended = this.#suspended.has(one.definition.name);
+    if (!isSuspended) tx.setSequence(one.version[0], one.version[1]);
     if (!isSuspended && this.#fitsState(one, tx.storedSequences)) recordDependencies(one, tx);
-    else tx.setSequence(dependencySequence(name, 'definitions'), MIXED);
+    else one.record.markMixed(tx);
   }
 
   /** False if another process on the same log has folded with other definitions. */
-  #fitsState(
-    { definition, record, versionSequence: sequence }: Runnable,
-    stored: ReadonlyMap<string, number>,
-  ): boolean {
-    const { name, version } = definition;
+  #fitsState({ definition: { name }, record, version }: Runnable, stored: Sequences): boolean {
     if (record.changeSince(stored) !== undefined) return this.#adopted.has(name);
     if (this.#adopted.size > 0) this.#adopted.delete(name);
-    return (stored.get(sequence) ?? version) === version;
+    return !differsFrom(stored, version);
   }
 
   /** The projections whose tables are missing from a state, or were made with other folds or dependencies. */
-  stale(sequences: ReadonlyMap<string, number>): readonly ProjectionDefinition[] {
-    const isStale = ({ definition, record, versionSequence: sequence }: Runnable): boolean =>
-      sequences.get(sequence) !== definition.version || record.changeSince(sequences) !== undefined;
+  stale(sequences: Sequences): readonly ProjectionDefinition[] {
+    const isStale = ({ definition, record }: Runnable): boolean =>
+      !isCurrentIn(sequences, definition) || record.changeSince(sequences) !== undefined;
     return this.#all.filter(isStale).map(({ definition }) => definition);
   }
 }
 
 function recordRebuild(one: Runnable, tx: OpenTransaction): void {
   // Recorded even if it is the same: it says that this batch has the rebuilt tables.
-  tx.recordSequence(one.versionSequence, one.definition.version);
+  tx.recordSequence(...one.version);
   recordDependencies(one, tx);
-  const partial = dependencySequence(one.definition.name, 'partial');
-  if (tx.storedSequences.has(partial)) tx.setSequence(partial, 0);
+  const { name } = one.definition;
+  if (lacksBackfill(tx.storedSequences, name)) tx.setSequence(...backfillEntry(name, 'done'));
 }
 
 function recordDependencies({ record }: Runnable, tx: OpenTransaction): void {

@@ -2,13 +2,14 @@ import type { IndexDefinition } from '../codecs/definitions/index-definition.js'
 import { cloneData } from '../codecs/values/plain-data.js';
 import { protect, protectWatched } from '../codecs/values/protect.js';
 import { tupleOf, type AnyBatch, type AnyChange, type AnyEvent } from '../log/batch.js';
+import { versionEntry } from '../log/system-catalog/projection-versions.js';
+import type { SequenceEntry } from '../log/system-catalog/sequences.js';
 import { messageOf } from '../platform/error-message.js';
 import { MemoirError, show } from '../platform/errors.js';
 import { ignoreRejection, isThenable } from '../platform/async/promises.js';
 import { purely } from '../platform/runtime/purity-guard.js';
 import { withProtectedTables } from '../engine/views/protected-table.js';
 import type { UntypedTableReader } from '../engine/views/table-reader.js';
-import { versionSequence } from '../txn/metadata/reserved-sequences.js';
 import { seededRandom } from '../txn/seeded-random.js';
 import type { OpenTransaction } from '../txn/transaction.js';
 import type { UntypedTableWriter } from '../txn/writes/table-writer.js';
@@ -68,7 +69,7 @@ export interface Runnable {
   readonly Context: typeof FoldContext;
   /** What errors call a fold of it. */
   readonly label: string;
-  readonly versionSequence: string;
+  readonly version: SequenceEntry;
   readonly record: DependencyRecord;
   /** The indexes that its folds have read so far. */
   readonly indexesRead: Set<IndexDefinition>;
@@ -90,7 +91,7 @@ export function runnable(
     definition,
     Context: settings.development ? withProtectedTables(Context, names) : Context,
     label: `${definition.pipeline === undefined ? 'a fold of' : 'the pipeline'} ${definition.name}`,
-    versionSequence: versionSequence(definition.name),
+    version: versionEntry(definition),
     get record() {
       if (known.version !== history?.version) known = newRecord();
       return known.record;

@@ -1,6 +1,7 @@
 import { equalPlain } from '../codecs/values/equality.js';
 import { checkEngine } from '../features/consistency/check-engine.js';
 import { streamIndexOf } from '../features/events/stream-index.js';
+import { isCurrentIn } from '../log/system-catalog/projection-versions.js';
 import { checkProjection, skippedProjection } from '../projections/check-projection.js';
 import { forgottenStreams } from '../log/forgotten-streams.js';
 import { skippedField, type Skipped } from '../log/skipped.js';
@@ -9,7 +10,6 @@ import { checkOptions } from '../platform/errors.js';
 import { loadBatch } from '../engine/tables/apply-batch.js';
 import { Engine } from '../engine/tables/engine.js';
 import type { TableState } from '../engine/tables/table-state.js';
-import { versionSequence } from '../txn/metadata/reserved-sequences.js';
 import type { FullParts } from './full-parts.js';
 import type { CheckOptions, CheckReport } from './types/readable-store.js';
 
@@ -51,9 +51,9 @@ export function checkOwnProjections(parts: FullParts): readonly Skipped[] {
   // The first batch records the versions of the projections.
   if (log.head === 0) return [];
   return (projector?.definitionsAt(log.head) ?? []).flatMap((definition) => {
-    const { name, version } = definition;
+    const { name } = definition;
     // A store that only reads may have other folds than the one that writes.
-    if (metadata.sequences.get(versionSequence(name)) !== version || !gaps.isUpToDate(name))
+    if (!isCurrentIn(metadata.sequences, definition) || !gaps.isUpToDate(name))
       return skippedProjection(name, 'Stale', 'whose tables were not written by these folds');
     return checkProjection(definition, parts) ?? [];
   });

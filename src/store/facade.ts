@@ -30,7 +30,7 @@ export { MACHINE, type MachineSettings } from '../features/state-machines/machin
 export type { IndexStats, StoreStats, TableStats } from '../features/statistics/stats.js';
 export type { CommandStacks, StackTop, UndoStep } from '../features/undo/command-stacks.js';
 export type { UndoRange } from '../features/undo/undo-types.js';
-export { projectionsIn } from '../txn/metadata/reserved-sequences.js';
+export { projectionsIn } from '../log/system-catalog/projection-versions.js';
 export { createStore } from './create-store.js';
 export { readAt, timeline, workOnPast } from './past-functions.js';
 export { openStore } from './open-store.js';

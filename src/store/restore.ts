@@ -1,6 +1,7 @@
 import type { StoreSchema } from '../codecs/schema/store-schema.js';
 import { currentSchema, type CurrentSchema } from '../codecs/evolution/current-schema.js';
 import type { ReplacementState } from '../features/snapshots/read-state.js';
+import { withoutUnknownProjections } from '../log/system-catalog/kinds.js';
 import { streamPrefixesIn } from '../log/system-catalog/streams.js';
 import { checkFlag, checkOptions, MemoirError, show } from '../platform/errors.js';
 import { definitionsOf, hasSameDefinitions } from '../engine/tables/engine-definitions.js';
@@ -21,7 +22,6 @@ import { missingUpgrades, refuseMissingUpgrades } from '../features/upgrades/pen
 import { rebuildOutdated } from '../projections/build/offline-build.js';
 import type { FullParts } from './full-parts.js';
 import type { RestoreOptions } from './types/options.js';
-import { withoutUnknownProjections } from '../txn/metadata/reserved-sequences.js';
 import { DependencyRecord } from '../projections/build/dependency-record.js';
 import { refuseOutdated } from '../projections/build/projection-versions.js';
 import { adoptProjections } from '../projections/build/stored-projections.js';
@@ -283,7 +283,7 @@ function replaceContent(parts: FullParts, state: ReplacementState, replaceLog: (
   parts.reconstruction.forget();
   for (const metadata of allMetadata) metadata.reset(state);
   // The states before a rebuild can still be read if the same log was read again.
-  gaps.addRebuilds((name) => parts.metadata.sequences.get(name));
+  gaps.addRebuilds(parts.metadata.sequences);
   parts.projectionGuard.reset();
   feed.reset();
   retention.trim();

@@ -1,15 +1,10 @@
 // Schemas do not say which tables belong to a projection. But a log has the batches that build a projection, those that
 // mark it as missed, and the schemas in which its tables come and go.
 import type { Batch, Events, Tables } from 'memoir';
-import { rebuiltBy, sequencesOf } from 'memoir/internal';
+import { catalogChanges, rebuiltBy, sequencesOf } from 'memoir/internal';
 import type { LogEntry, ReadableLog } from 'memoir/log';
 
 import { parseSchema } from './schema.js';
-
-const VERSION_PREFIX = 'memoir.projection.';
-
-/** The sequences of the batches that a release writes when it opens a log: upgrades, settings and builds. */
-const OPENING = /^memoir\.(upgrade|setting\.|dependency\.|projection\.)/;
 
 /** A process on a shared log may write some batches between the mark of another one and its own rebuild. */
 const BATCHES_BEFORE = 1000;
@@ -23,8 +18,8 @@ export interface Transition {
   readonly tables: readonly string[];
   /** The tables that the last change of the schema has added or removed. */
   readonly moved: readonly string[];
-  /** By projection; negative if it has missed the batch. */
-  readonly versions: ReadonlyMap<string, number>;
+  /** By projection: whether its tables are up to date in the batch, or have missed it. */
+  readonly statuses: ReadonlyMap<string, 'current' | 'missed'>;
   /** `from` is the first batch that the release has written while it opened the log. */
   readonly build?: { readonly projection: string; readonly from: number; readonly changed: readonly string[] };
 }
@@ -45,7 +40,7 @@ export class ProjectionHistory {
       const defined = this.#tablesIn(entry);
       if (!tables.every((table) => defined.includes(table))) return true;
       if (entry.offset >= from && isOfOpening(entry)) return true;
-      if ([...versionsIn(entry).values()].some((version) => version < 0)) return true;
+      if ([...catalogChanges(sequencesOf(entry)).projections.values()].includes('missed')) return true;
     }
     return false;
   }
@@ -64,15 +59,15 @@ export class ProjectionHistory {
   async #add(entry: LogEntry, batchAt: BatchAt): Promise<void> {
     const { offset } = entry;
     const tables = this.#tablesIn(entry);
-    const versions = versionsIn(entry);
-    if (this.transitions.length === 0) this.transitions.push({ offset: 0, tables, moved: [], versions: new Map() });
+    const statuses = catalogChanges(sequencesOf(entry)).projections;
+    if (this.transitions.length === 0) this.transitions.push({ offset: 0, tables, moved: [], statuses: new Map() });
     const last = this.transitions.at(-1)!;
-    if (tables === last.tables && versions.size === 0) return;
+    if (tables === last.tables && statuses.size === 0) return;
     const moved =
       tables === last.tables ? last.moved : [...without(tables, last.tables), ...without(last.tables, tables)];
-    const batch = [...versions.values()].some((version) => version > 0) ? await batchAt(offset) : undefined;
+    const batch = [...statuses.values()].includes('current') ? await batchAt(offset) : undefined;
     const projection = batch && rebuiltBy(batch);
-    const transition = { offset, tables, moved, versions };
+    const transition = { offset, tables, moved, statuses };
     if (projection === undefined) return void this.transitions.push(transition);
     const changed = [...new Set(batch!.changes.map(({ table }) => table))];
     this.transitions.push({ ...transition, build: { projection, from: this.#openingFrom, changed } });
@@ -87,13 +82,8 @@ export class ProjectionHistory {
   }
 }
 
-function versionsIn(entry: LogEntry): ReadonlyMap<string, number> {
-  const versions = sequencesOf(entry).filter(([name]) => name.startsWith(VERSION_PREFIX));
-  return new Map(versions.map(([name, version]) => [name.slice(VERSION_PREFIX.length), version]));
-}
-
 function isOfOpening(entry: LogEntry): boolean {
-  return entry.offset > 1 && sequencesOf(entry).some(([name]) => OPENING.test(name));
+  return entry.offset > 1 && catalogChanges(sequencesOf(entry)).isOfOpening;
 }
 
 function without(names: readonly string[], others: readonly string[]): readonly string[] {

@@ -60,10 +60,10 @@ function gapsOf(transitions: readonly Transition[], table: string, owner: Owner)
   const gaps: Gap[] = [];
   let from: number | undefined;
   let builtAt = -1;
-  for (const { offset, tables, versions, build } of transitions) {
-    const version = versions.get(owner.projection) ?? 0;
-    if (version < 0 || !tables.includes(table)) from ??= offset;
-    else if (version > 0) {
+  for (const { offset, tables, statuses, build } of transitions) {
+    const status = statuses.get(owner.projection);
+    if (status === 'missed' || !tables.includes(table)) from ??= offset;
+    else if (status === 'current') {
       if (build?.projection === owner.projection && build.from > builtAt) from ??= build.from;
       if (from !== undefined && from < offset) gaps.push({ ...owner, table, from, to: offset - 1 });
       from = undefined;
@@ -76,17 +76,18 @@ function gapsOf(transitions: readonly Transition[], table: string, owner: Owner)
 function ownersIn(transitions: readonly Transition[], defined: DefinedOwners): ReadonlyMap<string, Owner> {
   const all = new Set(transitions.flatMap(({ tables }) => tables));
   const known = new Map<string, string | null>();
-  for (const { versions, build } of transitions) {
-    for (const name of versions.keys()) if (all.has(name)) known.set(name, name);
+  for (const { statuses, build } of transitions) {
+    for (const name of statuses.keys()) if (all.has(name)) known.set(name, name);
     for (const table of build?.changed ?? []) if (!known.has(table)) known.set(table, build!.projection);
   }
   for (const [table, projection] of defined) known.set(table, projection);
   const owners = new Map<string, Owner>();
   for (const transition of transitions)
-    for (const [projection, version] of transition.versions) {
-      if (version > 0 && !isAddedBy(transition, projection, transitions)) continue;
+    for (const [projection, status] of transition.statuses) {
+      const isCurrent = status === 'current';
+      if (isCurrent && !isAddedBy(transition, projection, transitions)) continue;
       // Its tables have come with its build, or have gone with the batch that it has missed.
-      const moved = transition.moved.filter((table) => transition.tables.includes(table) === version > 0);
+      const moved = transition.moved.filter((table) => transition.tables.includes(table) === isCurrent);
       const unknown = moved.filter((table) => !known.has(table));
       const isGuess = unknown.length > 1 || [...known.values()].includes(projection);
       for (const table of unknown) if (owners.get(table)?.isGuess !== false) owners.set(table, { projection, isGuess });
@@ -98,7 +99,7 @@ function ownersIn(transitions: readonly Transition[], defined: DefinedOwners): R
 /** True if a batch builds a projection that the state before it lacks. */
 function isAddedBy({ offset, build }: Transition, projection: string, transitions: readonly Transition[]): boolean {
   const before = transitions.findLast(
-    (transition) => transition.offset < offset && transition.versions.has(projection),
+    (transition) => transition.offset < offset && transition.statuses.has(projection),
   );
-  return build?.projection === projection && (before?.versions.get(projection) ?? 0) <= 0;
+  return build?.projection === projection && before?.statuses.get(projection) !== 'current';
 }

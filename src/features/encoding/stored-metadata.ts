@@ -6,11 +6,11 @@ import { omittedFrom } from '../../log/format/event-coder.js';
 import { tableLabel, type StateHash } from '../../codecs/values/state-hash.js';
 import type { AnyBatch, Meta, RememberedId } from '../../log/batch.js';
 import { hashedSequences } from '../../log/format/dependency-sequences.js';
+import { currentProjections } from '../../log/system-catalog/projection-versions.js';
 import { isHashedSequence, isSetting } from '../../log/system-catalog/sequences.js';
 import { streamPrefixesIn } from '../../log/system-catalog/streams.js';
 import { inputDigestOf } from '../../txn/metadata/input-digest.js';
 import { RecentTransactionIds } from '../../txn/metadata/recent-transaction-ids.js';
-import { currentProjections } from '../../txn/metadata/reserved-sequences.js';
 import { StoreMetadata } from '../../txn/metadata/store-metadata.js';
 import { StateHashHistory } from '../state-hashes/state-hash-history.js';
 import { UnknownTables } from '../../log/format/unknown-tables.js';
@@ -61,8 +61,8 @@ export class StoredMetadata extends StoreMetadata {
   lastPartial = 0;
   /** The readable batches that did so: their changes are incomplete. */
   readonly partial = new Set<number>();
-  /** The projections in the state that this began with, with their versions. */
-  storedProjections: readonly (readonly [string, number])[] = [];
+  /** The projections that were up to date in the state that this began with. */
+  storedProjections: readonly string[] = [];
   /** The sequences that are settings. The map is replaced when one of them changes. */
   settings: ReadonlyMap<string, number> = new Map();
   /** The prefixes of the streams that are part of the state. */

@@ -3,13 +3,13 @@ import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import type { SnapshotSink } from '../../log/format/snapshot-decoder.js';
 import type { RetainedLog } from '../../log/retained-log.js';
+import { rebuildsIn } from '../../log/system-catalog/projection-dependencies.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import { settled, type Steps } from '../../platform/async/steps.js';
 import { definitionsOf, type EngineDefinitions } from '../../engine/tables/engine-definitions.js';
 import { LoadedState, type EncodedState } from '../snapshots/snapshot-loader.js';
 import type { Engine } from '../../engine/tables/engine.js';
-import { rebuildsIn } from '../../txn/metadata/reserved-sequences.js';
 import { Checkpoint } from './checkpoints.js';
 import { LoadedRows } from './loaded-rows.js';
 import type { ReplayedRange } from './replayed-range.js';
@@ -77,7 +77,7 @@ export function* stateSources(
  * the way must not begin before a rebuild.
  */
 export function oldestSource({ retained, metadata }: StateSourceParts, offset: number, pacer: Pacer): number {
-  const rebuilds = rebuildsIn(metadata.sequences).filter((since) => since <= offset);
+  const rebuilds = rebuildsIn(metadata.sequences).flatMap(([, since]) => (since <= offset ? since : []));
   return Math.max(retained.floorFor(pacer) - 1, ...rebuilds);
 }
 

@@ -3,7 +3,7 @@ import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import type { Identity } from '../../codecs/schema-history/schema-history.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import { systemTable } from '../../codecs/schema/table-roles.js';
-import { projectionsIn } from '../../txn/metadata/reserved-sequences.js';
+import { projectionsIn } from '../../log/system-catalog/projection-versions.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
 
 /** A table, or a field of one, that a restore leaves out of the state. */
@@ -19,7 +19,7 @@ export function warnOfDroppedData(
   sequences: ReadonlyMap<string, number>,
 ): void {
   // A snapshot does not say which tables belong to projections, but most have the name of theirs.
-  const projections = projectionsIn([...sequences.keys()]);
+  const projections = projectionsIn(sequences);
   for (const part of droppedParts(settings, written).filter(({ table }) => !projections.includes(table))) {
     const what = part.path === undefined ? `the table ${part.table}` : `the field ${part.path} of ${part.table}`;
     const message = (): string =>

@@ -6,8 +6,8 @@ import { schemaInNotes } from '../../log/format/schema-notes.js';
 import { activeReleaseIn, type ActiveRelease, type Digests } from '../../log/system-catalog/active-release.js';
 import { deletedBeforeIn, deletedOffsetIn } from '../../log/system-catalog/deleted-history.js';
 import { isNamed, sequencesToName } from '../../log/system-catalog/environment.js';
+import { rebuildsIn, validSinceEntry } from '../../log/system-catalog/projection-dependencies.js';
 import { endOfLineage } from '../../log/system-catalog/recoveries.js';
-import { dependencySequence } from '../../txn/metadata/reserved-sequences.js';
 import { changeOf } from '../../txn/writes/row-change.js';
 import { NO_LIMITS } from '../effects/outbox-change.js';
 import type { ExpiryParts } from '../expiry/expiry-feature.js';
@@ -122,10 +122,8 @@ export class HostedState {
   /** The sequences which say that the projections that a conversion has just built are valid from the next batch on. */
   builtSequences(): Readonly<Record<string, number>> {
     const { metadata, log } = this.#parts;
-    const built = [...metadata.sequences].filter(
-      ([name, since]) => since === log.head && name.startsWith(dependencySequence('', 'since')),
-    );
-    return Object.fromEntries(built.map(([name]) => [name, log.head + 1]));
+    const built = rebuildsIn(metadata.sequences).filter(([, since]) => since === log.head);
+    return Object.fromEntries(built.map(([name]) => validSinceEntry(name, log.head + 1)));
   }
 
   /** A snapshot has the newest batch for its index. Its old rows are no part of the state, and need not convert. */

@@ -3,13 +3,7 @@ import { isPlainObject } from '../../codecs/values/plain-data.js';
 import { parseOrUndefined } from '../../codecs/values/plain-json.js';
 import { isHashedSequence, type Sequences } from '../system-catalog/sequences.js';
 
-/**
- * Sequences with this prefix record what projections and upgrades depend on. They are not part of the state hash.
- * Snapshots have them in their header, because older versions of memoir verify the hash over all sequences in the body.
- */
-export const DEPENDENCY_PREFIX = 'memoir.dependency.';
-
-/** The name of that field of the header. */
+/** The snapshot header's field with the unhashed sequences. Older versions of memoir hash all those in the body. */
 export const DEPENDENCIES_NOTE = 'memoir.dependencies';
 
 export function hashedSequences(sequences: Sequences): Sequences {

@@ -47,6 +47,11 @@ export function entriesUnder(sequences: AnySequences, prefix: string): SequenceE
   return entries;
 }
 
+/** True if a state has another value than an entry. If it has none, that counts as equal. */
+export function differsFrom(sequences: Sequences, entry: SequenceEntry): boolean {
+  return (sequences.get(entry[0]) ?? entry[1]) !== entry[1];
+}
+
 /** Sets a sequence that must never decrease. */
 export function raiseSequence(tx: CatalogWriter, name: string, value: number): void {
   if (value > (tx.changedSequences?.get(name) ?? tx.storedSequences.get(name) ?? 0)) tx.recordSequence(name, value);

@@ -6,10 +6,11 @@ import type { Releases } from '../../codecs/schema-history/releases.js';
 import type { Shape } from '../../codecs/shapes/shape.js';
 import { writeCanonical } from '../../codecs/values/canonical-bytes.js';
 import { getOwn, isPlainObject } from '../../codecs/values/plain-data.js';
+import { DependencyEntries } from '../../log/system-catalog/projection-dependencies.js';
+import type { Sequences } from '../../log/system-catalog/sequences.js';
 import { MemoirError } from '../../platform/errors.js';
 import { codeOf, indexText } from '../definition/fold-indexes.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
-import { dependencySequence, type DependencyKind } from '../../txn/metadata/reserved-sequences.js';
 
 /** The settings of a store that the results of its projections depend on. */
 export interface DependencySources {
@@ -19,9 +20,6 @@ export interface DependencySources {
   readonly releases?: Releases | undefined;
 }
 
-/** Returns the value of a sequence in some state. */
-export type StoredSequences = Pick<ReadonlyMap<string, number>, 'get'>;
-
 /** Why stored tables of a projection do not fit the present definitions. */
 export interface DependencyChange {
   readonly kind: 'options' | 'migrations' | 'definitions';
@@ -30,60 +28,34 @@ export interface DependencyChange {
   readonly forbidsUse: boolean;
 }
 
-/** A value of the sequence `definitions`: batches were written under other definitions than those of the record. */
-export const MIXED = -1;
-
-/** Another one: the tables are from a version of memoir whose measures counted nulls. */
-export const COUNTED_NULLS = -2;
-
-const CAUSES = new Map([
-  [MIXED, 'its tables were written under other definitions'],
-  [COUNTED_NULLS, 'its measures now skip nulls, which stored results have counted'],
-]);
-
-type Entry = readonly [sequence: string, value: number];
+const CAUSES = {
+  migrations: 'its input was migrated',
+  options: 'its options have changed',
+  definitions: 'a source, a default, an index or an option of it has changed',
+  mixed: 'its tables were written under other definitions',
+  countedNulls: 'its measures now skip nulls, which stored results have counted',
+};
 
 /** What the tables of a projection depend on, as the sequences that record it in a state. See ADR 023. */
-export class DependencyRecord {
-  readonly entries: readonly Entry[];
-  /** A digest of the options of a ready-made fold. */
-  readonly #options: Entry;
-  /** The number of migration steps of the sources and events, which can only grow. */
-  readonly #migrations: Entry;
-  /** A digest of what may change the result: defaults, indexes, callbacks, and the names of the input. */
-  readonly #definitions: Entry;
-  /** The number of migration steps of the projection's own tables. */
-  readonly #conversions: Entry;
-
+export class DependencyRecord extends DependencyEntries {
   constructor(projection: ProjectionDefinition, store: DependencySources) {
     const { name, tables, sources, events, parameters } = projection;
     const eventSteps = [...events.keys()].map((type) => store.events.get(type)?.migrations.length ?? 0);
-    const entry = (kind: DependencyKind, value: number): Entry => [dependencySequence(name, kind), value];
-    this.#options = entry('options', digestOf(parameters.options));
-    this.#migrations = entry('migrations', sum([...stepsOf(sources, store), ...eventSteps]));
-    this.#definitions = entry('definitions', digestOf(describeInput(projection, store)));
-    this.#conversions = entry('conversions', sum(stepsOf(tables, store)));
-    this.entries = [this.#options, this.#migrations, this.#definitions, this.#conversions];
+    super(name, {
+      options: digestOf(parameters.options),
+      migrations: sum([...stepsOf(sources, store), ...eventSteps]),
+      definitions: digestOf(describeInput(projection, store)),
+      conversions: sum(stepsOf(tables, store)),
+    });
   }
 
   /** Compares with the record in a state. What the state does not record counts as equal. */
-  changeSince(stored: StoredSequences): DependencyChange | undefined {
-    if (differs(this.#migrations, stored)) return this.#certain('migrations', 'its input was migrated', stored);
-    if (differs(this.#options, stored)) return this.#certain('options', 'its options have changed', stored);
-    if (!differs(this.#definitions, stored)) return undefined;
-    const cause =
-      CAUSES.get(stored.get(this.#definitions[0])!) ?? 'a source, a default, an index or an option of it has changed';
+  changeSince(stored: Sequences): DependencyChange | undefined {
+    const kind = this.differenceFrom(stored);
+    if (kind === undefined) return undefined;
+    const cause = CAUSES[kind];
+    if (kind === 'migrations' || kind === 'options') return { kind, cause, forbidsUse: !this.isConverted(stored) };
     return { kind: 'definitions', cause, forbidsUse: false };
-  }
-
-  /** True if `migrate` converts the stored tables of the projection itself. */
-  isConverted(stored: StoredSequences): boolean {
-    const [sequence, steps] = this.#conversions;
-    return steps > (stored.get(sequence) ?? Infinity);
-  }
-
-  #certain(kind: DependencyChange['kind'], cause: string, stored: StoredSequences): DependencyChange {
-    return { kind, cause, forbidsUse: !this.isConverted(stored) };
   }
 
   /**
@@ -92,12 +64,7 @@ export class DependencyRecord {
    * @param option where the program can add a migration step
    * @throws `ProjectionStale`
    */
-  keepOrRefuse(
-    projection: string,
-    stored: StoredSequences,
-    onError: (error: unknown) => void,
-    option = '`migrate`',
-  ): void {
+  keepOrRefuse(projection: string, stored: Sequences, onError: (error: unknown) => void, option = '`migrate`'): void {
     const change = this.changeSince(stored);
     if (change === undefined || this.isConverted(stored)) return;
     const problem = `${change.cause}, and it cannot be rebuilt without the first batches of the log`;
@@ -109,10 +76,6 @@ export class DependencyRecord {
     if (change.forbidsUse) throw error;
     onError(error);
   }
-}
-
-function differs([sequence, value]: Entry, stored: StoredSequences): boolean {
-  return (stored.get(sequence) ?? value) !== value;
 }
 
 function stepsOf(tables: ReadonlyMap<string, unknown>, { migrate = {} }: DependencySources): readonly number[] {

@@ -1,10 +1,10 @@
 import { Engine } from '../../engine/tables/engine.js';
+import { validSinceEntry } from '../../log/system-catalog/projection-dependencies.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
 import { UntypedTableReader } from '../../engine/views/table-reader.js';
 import { tableLabel, type StateHash } from '../../codecs/values/state-hash.js';
 import { Projector } from '../projector.js';
 import { OpenTransaction } from '../../txn/transaction.js';
-import { dependencySequence } from '../../txn/metadata/reserved-sequences.js';
 import { DependencyRecord } from './dependency-record.js';
 import { refuseOutdated } from './projection-versions.js';
 import { insertBatches, StandaloneProjection, tablesForRebuild } from './standalone-projection.js';
@@ -61,7 +61,7 @@ export function* rebuildOutdated(
     }
     replaceIn(loaded, projection, projector, settings);
     if (settings.machine?.isHosted === true)
-      loaded.sequences = new Map(loaded.sequences).set(dependencySequence(definition.name, 'since'), loaded.head);
+      loaded.sequences = new Map([...loaded.sequences, validSinceEntry(definition.name, loaded.head)]);
     projector.resume(definition.name);
   }
 }

@@ -3,10 +3,12 @@ import { canReadTable } from '../../codecs/evolution/incompatibilities.js';
 import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { AnyBatch } from '../../log/batch.js';
+import { validSince } from '../../log/system-catalog/projection-dependencies.js';
+import { isCurrentIn, projectionStatus } from '../../log/system-catalog/projection-versions.js';
+import type { AnySequences } from '../../log/system-catalog/sequences.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 import { MemoirError } from '../../platform/errors.js';
 import { hasInput, type ProjectionDefinition } from '../definition/projection.js';
-import { dependencySequence, versionSequence } from '../../txn/metadata/reserved-sequences.js';
 import { derivedTablesOf } from './projection-versions.js';
 import { hasMigratedInput, type Schemas } from './stored-projections.js';
 
@@ -107,9 +109,9 @@ export class ProjectionGaps {
   }
 
   /** Adds the rebuilds after changes of dependencies that a state or a batch records. */
-  addRebuilds(valueOf: (sequence: string) => number | undefined): void {
+  addRebuilds(sequences: AnySequences): void {
     for (const { name } of this.#projections) {
-      const since = valueOf(dependencySequence(name, 'since'));
+      const since = validSince(sequences, name);
       if (since !== undefined) this.#validFrom.set(name, Math.max(since, this.#validFrom.get(name) ?? 0));
     }
   }
@@ -117,25 +119,25 @@ export class ProjectionGaps {
   /** Closes the gaps that end with a rebuild without a batch, as when a node converts its state. */
   addConversions(sequences: ReadonlyMap<string, number>): void {
     for (const { name, version } of this.#projections) {
-      const since = sequences.get(dependencySequence(name, 'since')) ?? -1;
-      if (sequences.get(versionSequence(name)) !== version) continue;
+      const since = validSince(sequences, name) ?? -1;
+      if (!isCurrentIn(sequences, { name, version })) continue;
       // The state has the new schema one offset before the batches have it.
       if (since > 0 && this.#validFrom.get(name) === since + 1) this.#validFrom.set(name, since);
       if (since >= (this.#lastMissing.get(name) ?? Infinity)) this.close(name, since);
     }
   }
 
-  /** A batch that has the version of a projection also has its rebuilt tables, unless the version is negative. */
+  /** A batch that has the version of a projection also has its rebuilt tables, unless it marks them as missed. */
   addBatch(batch: AnyBatch): void {
     const { offset, sequences } = batch;
     if (sequences === undefined && this.#missing.length === 0) return;
-    this.addRebuilds((name) => sequences?.[name]);
+    this.addRebuilds(sequences);
     for (const projection of this.#projections) {
       const { name } = projection;
-      const version = sequences?.[versionSequence(name)];
+      const status = sequences && projectionStatus(sequences, name);
       const isMissing = this.#missing.includes(name);
-      if (version !== undefined) {
-        if (version < 0 || isMissing) this.open(name, offset);
+      if (status !== undefined) {
+        if (status === 'missed' || isMissing) this.open(name, offset);
         else this.close(name, offset);
       } else if (isMissing) {
         if (hasInput(projection, batch)) this.open(name, offset);
@@ -150,7 +152,7 @@ export class ProjectionGaps {
     this.#isFirst = false;
     // The first batch that it has missed is unknown.
     for (const { name } of this.#projections)
-      if ((sequences.get(versionSequence(name)) ?? 0) < 0 && !this.isOpen(name)) this.open(name, 0);
+      if (projectionStatus(sequences, name) === 'missed' && !this.isOpen(name)) this.open(name, 0);
   }
 
   /** Opens the gaps again that were closed after an offset, because those batches were discarded. */

@@ -1,12 +1,19 @@
 import type { AnyBatch } from '../../log/batch.js';
+import { takeReplaced } from '../../log/system-catalog/projection-dependencies.js';
+import {
+  forgetVersion,
+  isCurrentIn,
+  projectionStatus,
+  reportedVersion,
+  versionEntry,
+} from '../../log/system-catalog/projection-versions.js';
+import type { Sequences } from '../../log/system-catalog/sequences.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
-import { dependencySequence, versionSequence } from '../../txn/metadata/reserved-sequences.js';
-import type { OpenTransaction } from '../../txn/transaction.js';
 
 /** What a snapshot says about projections. */
 export interface SnapshotVersions {
-  sequences: ReadonlyMap<string, number>;
+  sequences: Sequences;
   /** The tables that it contains. */
   readonly tables: ReadonlySet<string>;
 }
@@ -40,13 +47,6 @@ function reads({ sources }: ProjectionDefinition, { tables }: ProjectionDefiniti
   return [...tables.keys()].some((name) => sources.has(name));
 }
 
-/** Records that the stored tables of a projection miss the batch of a transaction. */
-export function markMissed(tx: OpenTransaction, projection: string): void {
-  const sequence = versionSequence(projection);
-  const version = tx.storedSequences.get(sequence) ?? 0;
-  if (version > 0) tx.recordSequence(sequence, -version);
-}
-
 /**
  * The projection whose rebuilt tables a batch has; undefined for other batches.
  *
@@ -58,7 +58,7 @@ export function markMissed(tx: OpenTransaction, projection: string): void {
 export function rebuiltBy({ meta, sequences }: Pick<AnyBatch, 'meta' | 'sequences'>): string | undefined {
   if (sequences === undefined) return undefined;
   const name = meta['projection'];
-  return typeof name === 'string' && (sequences[versionSequence(name)] ?? 0) > 0 ? name : undefined;
+  return typeof name === 'string' && projectionStatus(sequences, name) === 'current' ? name : undefined;
 }
 
 /** Makes the versions in a loaded snapshot say which tables these projections can go on with. */
@@ -76,8 +76,9 @@ function forgetMissingTables(state: SnapshotVersions, projections: readonly Proj
     derivedTablesOf(one, projections).some((name) => !state.tables.has(name)),
   );
   if (missing.length === 0) return;
-  const names = new Set(missing.map(({ name }) => versionSequence(name)));
-  state.sequences = new Map([...state.sequences].filter(([name]) => !names.has(name)));
+  const sequences = new Map(state.sequences);
+  for (const { name } of missing) forgetVersion(sequences, name);
+  state.sequences = sequences;
 }
 
 /**
@@ -85,23 +86,20 @@ function forgetMissingTables(state: SnapshotVersions, projections: readonly Proj
  * takes them as its own, if it could not be rebuilt: such a log lacks its first batches.
  */
 function adoptReplacedTables(state: SnapshotVersions, projections: readonly ProjectionDefinition[]): void {
-  const adopted = projections
-    .filter(({ name, version }) => version < (state.sequences.get(dependencySequence(name, 'replaced')) ?? 0))
-    .filter(({ from }) => from === 'log')
-    .map(({ name, version }) => [versionSequence(name), version] as const);
   // The marks hold only for this state, and must not reach later snapshots.
-  const others = [...state.sequences].filter(([name]) => !name.startsWith(dependencySequence('', 'replaced')));
-  if (others.length < state.sequences.size) state.sequences = new Map([...adopted, ...others]);
+  const others = new Map(state.sequences);
+  const replaced = takeReplaced(others);
+  const adopted = projections.filter(
+    ({ name, version, from }) => from === 'log' && version < (replaced.get(name) ?? 0),
+  );
+  if (replaced.size > 0) state.sequences = new Map([...adopted.map(versionEntry), ...others]);
 }
 
 /** Refuses a state that was not made by these versions of the projections. @throws `ProjectionStale` */
-export function refuseOutdated(
-  projections: readonly ProjectionDefinition[],
-  sequences: ReadonlyMap<string, number>,
-): void {
+export function refuseOutdated(projections: readonly ProjectionDefinition[], sequences: Sequences): void {
   for (const { name, version } of projections) {
-    const found = sequences.get(versionSequence(name));
-    if (found === version) continue;
+    if (isCurrentIn(sequences, { name, version })) continue;
+    const found = reportedVersion(sequences, name);
     const what = found === undefined ? 'does not contain' : `contains version ${found} of`;
     throw new MemoirError(
       'ProjectionStale',

@@ -2,8 +2,9 @@
 // or changed one keeps the rows that it has, and applies from the activation of its release on.
 import { canReadTable } from '../../codecs/evolution/incompatibilities.js';
 import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
+import { backfillEntry, validSinceEntry } from '../../log/system-catalog/projection-dependencies.js';
+import { isCurrentIn, versionEntry } from '../../log/system-catalog/projection-versions.js';
 import { MemoirError } from '../../platform/errors.js';
-import { dependencySequence, versionSequence } from '../../txn/metadata/reserved-sequences.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
 import { DependencyRecord, type DependencySources } from './dependency-record.js';
 import type { Schemas } from './stored-projections.js';
@@ -26,16 +27,16 @@ export function skipBackfill(
   names: readonly string[],
 ): void {
   for (const definition of settings.projections) {
-    const { name, version, from } = definition;
-    if (from === 'rows' || state.sequences.get(versionSequence(name)) === version) continue;
+    const { name, from } = definition;
+    if (from === 'rows' || isCurrentIn(state.sequences, definition)) continue;
     if (!names.includes(name)) throw backfillNeeded(definition);
     refuseLostRows(definition, schemas);
     state.sequences = new Map([
       ...state.sequences,
       ...new DependencyRecord(definition, settings).entries,
-      [versionSequence(name), version],
-      [dependencySequence(name, 'since'), state.head],
-      [dependencySequence(name, 'partial'), 1],
+      versionEntry(definition),
+      validSinceEntry(name, state.head),
+      backfillEntry(name, 'skipped'),
     ]);
   }
 }

@@ -1,9 +1,11 @@
 import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
 import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import type { RowSchema, StoreSchema } from '../../codecs/schema/store-schema.js';
+import { hasDependencies, outdatedEntry } from '../../log/system-catalog/projection-dependencies.js';
+import { storedVersion } from '../../log/system-catalog/projection-versions.js';
+import type { SequenceEntry } from '../../log/system-catalog/sequences.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
-import { dependencySequence, versionSequence } from '../../txn/metadata/reserved-sequences.js';
-import { COUNTED_NULLS, DependencyRecord, MIXED, type DependencySources } from './dependency-record.js';
+import { DependencyRecord, type DependencySources } from './dependency-record.js';
 import { settleVersions, type SnapshotVersions } from './projection-versions.js';
 
 /** The schema that data were written with, and the one that they are read with. */
@@ -41,12 +43,12 @@ export function knownChanges(
   projections: readonly ProjectionDefinition[],
   sequences: ReadonlyMap<string, number>,
   schemas: Schemas,
-): readonly (readonly [string, number])[] {
-  return projections.flatMap((projection): [string, number][] => {
-    const sequence = dependencySequence(projection.name, 'definitions');
-    if (sequences.has(sequence) || !sequences.has(versionSequence(projection.name))) return [];
-    if (hasMigratedInput(projection, schemas)) return [[sequence, MIXED]];
-    return projection.parameters.skipsNull === true ? [[sequence, COUNTED_NULLS]] : [];
+): readonly SequenceEntry[] {
+  return projections.flatMap((projection) => {
+    const { name } = projection;
+    if (hasDependencies(sequences, name) || storedVersion(sequences, name) === undefined) return [];
+    if (hasMigratedInput(projection, schemas)) return [outdatedEntry(name, 'mixed')];
+    return projection.parameters.skipsNull === true ? [outdatedEntry(name, 'countedNulls')] : [];
   });
 }
 
@@ -59,7 +61,7 @@ export function adoptProjections(
   const { projections } = settings;
   settleVersions(state, projections);
   const { sequences } = state;
-  const stored = projections.filter(({ name }) => sequences.has(versionSequence(name)));
+  const stored = projections.filter(({ name }) => storedVersion(sequences, name) !== undefined);
   const adopted = stored.flatMap((projection) => new DependencyRecord(projection, settings).entries);
   state.sequences = new Map([...adopted, ...sequences, ...knownChanges(stored, sequences, schemas)]);
 }

@@ -7,6 +7,7 @@ import { isUnreadable, paced } from '../../features/past-states/state-sources.js
 import { readState } from '../../features/snapshots/read-state.js';
 import { Snapshot } from '../../features/snapshots/snapshot.js';
 import type { ReadableLog } from '../../log/byte-log.js';
+import { forgetVersion } from '../../log/system-catalog/projection-versions.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import { platform } from '../../platform/platform.js';
@@ -17,7 +18,6 @@ import { trackDuplicates } from '../../engine/tables/duplicate-keys.js';
 import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import { Engine } from '../../engine/tables/engine.js';
 import { PinnedView, type PinnedState } from '../../engine/views/view.js';
-import { versionSequence } from '../../txn/metadata/reserved-sequences.js';
 import { LogArchive } from '../archive/log-archive.js';
 import type { FullParts } from '../full-parts.js';
 import { canTakeBack, reachOf } from './near-past.js';
@@ -141,7 +141,7 @@ function withoutStaleProjections({ settings, views }: FullParts, state: WholeSta
       for (const table of tables.keys()) check(table, state.pinned.offset);
     } catch (error) {
       if (!(error instanceof MemoirError) || error.code !== 'ProjectionStale') throw error;
-      sequences.delete(versionSequence(name));
+      forgetVersion(sequences, name);
     }
   }
   return sequences;

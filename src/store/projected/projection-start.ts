@@ -2,6 +2,8 @@ import type { StateHash } from '../../codecs/values/state-hash.js';
 import type { MetadataStart } from '../../features/encoding/stored-metadata.js';
 import { UnknownTables } from '../../log/format/unknown-tables.js';
 import { parkedSequences } from '../../log/system-catalog/parked-batches.js';
+import { versionEntry } from '../../log/system-catalog/projection-versions.js';
+import type { SequenceEntry } from '../../log/system-catalog/sequences.js';
 import { DependencyRecord, type DependencySources } from '../../projections/build/dependency-record.js';
 import type { RetryPolicy } from '../../projections/build/fold-retry.js';
 import type { Parked } from '../../projections/build/parked-batches.js';
@@ -9,7 +11,6 @@ import type { StandaloneProjection } from '../../projections/build/standalone-pr
 import type { ProjectionDefinition } from '../../projections/definition/projection.js';
 import type { OlderBatches } from '../../projections/refolded-batches.js';
 import type { Committer } from '../../txn/commit/committer.js';
-import { versionSequence } from '../../txn/metadata/reserved-sequences.js';
 import type { FullParts } from '../full-parts.js';
 import { FINGERPRINT_SEQUENCE } from './fingerprint.js';
 
@@ -87,14 +88,13 @@ export function projectionMetadata(
   { state, rows, parked, fingerprint }: ProjectionState,
   source: DependencySources,
 ): Omit<MetadataStart, 'head'> {
-  const { name, version } = state.definition;
-  const all = {
-    [versionSequence(name)]: version,
-    [FINGERPRINT_SEQUENCE]: fingerprint,
-    ...parkedSequences(parked.map(({ offset }) => offset)),
-  };
+  const all: SequenceEntry[] = [
+    versionEntry(state.definition),
+    [FINGERPRINT_SEQUENCE, fingerprint],
+    ...Object.entries(parkedSequences(parked.map(({ offset }) => offset))),
+  ];
   return {
-    sequences: new Map([...Object.entries(all), ...new DependencyRecord(state.definition, source).entries]),
+    sequences: new Map([...all, ...new DependencyRecord(state.definition, source).entries]),
     streams: new Map(),
     unknown: new UnknownTables(),
     ids: [],

@@ -139,7 +139,7 @@ function markChangedProjections({ parts, schemas, snapshotHead }: Recovery): voi
   // Before the first batch, there is nothing to rebuild.
   if (written === undefined || log.head === 0) return;
   gaps.addMigrations({ written, today }, log.head);
-  gaps.addRebuilds((name) => metadata.sequences.get(name));
+  gaps.addRebuilds(metadata.sequences);
   gaps.addConversions(metadata.sequences);
   for (const [sequence, value] of knownChanges(settings.projections, metadata.sequences, { written, today }))
     metadata.setSequence(sequence, value);

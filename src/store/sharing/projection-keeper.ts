@@ -1,4 +1,5 @@
 import { crc32c } from '../../codecs/bytes/crc32c.js';
+import { storedVersion } from '../../log/system-catalog/projection-versions.js';
 import { rebuiltBy, withReaders } from '../../projections/build/projection-versions.js';
 import type { ProjectionDefinition } from '../../projections/definition/projection.js';
 import { canBuild } from '../../projections/new-build.js';
@@ -12,7 +13,6 @@ import { messageOf } from '../../platform/error-message.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { backoffMs } from '../../platform/scheduling/backoff.js';
-import { versionSequence } from '../../txn/metadata/reserved-sequences.js';
 import type { FullParts } from '../full-parts.js';
 import type { SharedWriter } from './shared-writer.js';
 import type { WriterElection } from './writer-election.js';
@@ -85,14 +85,14 @@ class ProjectionKeeper implements Listener {
     const definition = name === undefined ? undefined : this.#definitions.find((one) => one.name === name);
     if (definition === undefined) return;
     if (this.#running?.projection === name) this.#running!.stopping.abort();
-    this.#setOwner(definition, batch.sequences![versionSequence(definition.name)]!);
+    this.#setOwner(definition, storedVersion(batch.sequences, definition.name)!);
   }
 
   reset(): void {
     const { sequences } = this.#parts.parts.metadata;
     for (const definition of this.#definitions) {
-      const version = sequences.get(versionSequence(definition.name));
-      if (version !== undefined) this.#setOwner(definition, Math.abs(version));
+      const version = storedVersion(sequences, definition.name);
+      if (version !== undefined) this.#setOwner(definition, version);
     }
   }
 
@@ -110,9 +110,9 @@ class ProjectionKeeper implements Listener {
     return this.#closed.signal.aborted;
   }
 
-  #setOwner({ name, version }: ProjectionDefinition, storedVersion: number): void {
+  #setOwner({ name, version }: ProjectionDefinition, stored: number): void {
     this.#retries.delete(name);
-    if (storedVersion === version && !this.#hasOtherDependencies(name)) {
+    if (stored === version && !this.#hasOtherDependencies(name)) {
       this.#owned.add(name);
       this.#foreign.delete(name);
     } else {

@@ -3,8 +3,8 @@ import { unknownValuesOf, withUnknownValues } from '../../../codecs/evolution/un
 import { withUnknownFields } from '../../../codecs/values/unknown-fields.js';
 import { systemTableOfRow } from '../../../codecs/schema/table-roles.js';
 import { nameOfId } from '../../../codecs/schema-history/schema-history.js';
+import { projectionsIn } from '../../../log/system-catalog/projection-versions.js';
 import { MemoirError } from '../../../platform/errors.js';
-import { projectionsIn } from '../../../txn/metadata/reserved-sequences.js';
 import type { ErasureParts } from '../erasure-parts.js';
 import { isEventCopy } from './event-copies.js';
 import type { Findings } from '../findings.js';
@@ -32,7 +32,7 @@ export class UndefinedTables {
   constructor({ metadata, projector }: ErasureParts, scrubber: RowScrubber) {
     this.#metadata = metadata;
     this.#scrubber = scrubber;
-    this.projection = projectionsIn([...metadata.sequences.keys()]).find((name) => projector?.has(name) !== true);
+    this.projection = projectionsIn(metadata.sequences).find((name) => projector?.has(name) !== true);
   }
 
   /** A store has the present rows even if it has no stored log. @throws `SchemaIncompatible` */

@@ -1,6 +1,7 @@
 import { roleOf } from '../../../codecs/schema/table-roles.js';
 import type { BatchReader } from '../../../log/archive.js';
 import type { AnyBatch } from '../../../log/batch.js';
+import { projectionsIn } from '../../../log/system-catalog/projection-versions.js';
 import { settled, type Steps } from '../../../platform/async/steps.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
 import { ConflictCheck } from '../../../engine/views/live/conflict-check.js';
@@ -8,7 +9,6 @@ import type { ResultSource } from '../../../engine/views/live/last-result.js';
 import type { OpenTracked } from '../../../engine/views/live/live-queries.js';
 import { tablesOf } from '../../../engine/views/read-set.js';
 import type { PinnedState } from '../../../engine/views/view.js';
-import { projectionsIn } from '../../../txn/metadata/reserved-sequences.js';
 import { LoadedRows } from '../loaded-rows.js';
 import type { PastStateParts } from '../past-states-feature.js';
 import { PartialState } from './partial-state.js';
@@ -97,7 +97,7 @@ export class StateWalk {
       const batch = yield* isWatching ? this.#allBatches.at(this.offset + 1) : this.#next(last);
       if (batch === undefined) break;
       // A shared log learns only in this way that a release has lacked a projection.
-      if (isWatching && archive !== undefined && projectionsIn(Object.keys(batch.sequences ?? {})).length > 0)
+      if (isWatching && archive !== undefined && projectionsIn(batch.sequences).length > 0)
         yield* archive.inspectState(batch.offset, this.#pacer);
       this.#pass(batch);
       if (this.#reads.firstConflict(batch) !== undefined) return batch;

@@ -15,18 +15,23 @@ import { getOrInsert } from '../../../platform/collections/maps.js';
 import type { AnyBatch, RememberedId } from '../../batch.js';
 import type { LogEntry, ReadableLog } from '../../byte-log.js';
 import { BatchDecoder, readBatchHead } from '../../format/batch-coder.js';
-import { DEPENDENCY_PREFIX } from '../../format/dependency-sequences.js';
 import { revertStreams } from '../../forgotten-streams.js';
 import { codecOf, schemaInNotes } from '../../format/schema-notes.js';
 import { decodeSnapshot, readSnapshotHeader, type SnapshotFile } from '../../format/snapshot-decoder.js';
 import { encodeSnapshot } from '../../format/snapshot-encoder.js';
 import { SnapshotLayout } from '../../format/snapshot-layout.js';
 import { UnknownTables } from '../../format/unknown-tables.js';
+import { replacedEntry } from '../../system-catalog/projection-dependencies.js';
+import {
+  currentProjections,
+  forgetVersion,
+  projectionsIn,
+  projectionStatus,
+  storedVersion,
+  versionEntry,
+} from '../../system-catalog/projection-versions.js';
 import { isCounter } from '../../system-catalog/timers.js';
 import { readIntactSnapshot } from './verify-contents.js';
-
-const VERSION_PREFIX = 'memoir.projection.';
-const REPLACED_PREFIX = `${DEPENDENCY_PREFIX}replaced.`;
 
 export interface EarlierSnapshot {
   readonly bytes: Uint8Array;
@@ -67,7 +72,7 @@ class EarlierState {
   #at = -Infinity;
   /** The sequences that later batches have set. A batch does not say what they were before. */
   readonly #uncertain = new Set<string>();
-  /** By version sequence. */
+  /** By projection. */
   readonly #rebuilt = new Map<string, Rebuilds>();
   /** That of the batch nearest to the state. */
   #schema: StoreSchema;
@@ -115,13 +120,15 @@ class EarlierState {
       if (isCounter(name) && after > 1) this.#sequences.set(name, after - 1);
       else this.#sequences.delete(name);
       this.#uncertain.add(name);
-      if (!name.startsWith(VERSION_PREFIX)) continue;
-      if (after > 0) {
+    }
+    for (const name of projectionsIn(sequences)) {
+      const version = storedVersion(sequences, name)!;
+      if (projectionStatus(sequences, name) === 'current') {
         const written = this.#schema.tables.filter((one) => changes.some(({ table }) => table === one.name));
-        this.#rebuilt.set(name, { version: after, tables: [...written, ...(this.#rebuilt.get(name)?.tables ?? [])] });
-      } else if (after < 0 && !this.#rebuilt.has(name)) {
-        // A program without the projection has negated its version.
-        this.#sequences.set(name, -after);
+        this.#rebuilt.set(name, { version, tables: [...written, ...(this.#rebuilt.get(name)?.tables ?? [])] });
+      } else if (!this.#rebuilt.has(name)) {
+        // The tables were up to date until this batch.
+        this.#sequences.set(...versionEntry({ name, version }));
       }
     }
   }
@@ -132,11 +139,11 @@ class EarlierState {
     this.#at = at;
     this.#schema = schemaInNotes(schema.notes);
     if (id !== undefined && !hasGeneratedId) this.#ids.set(id, { id, offset, at });
-    for (const [name, last] of Object.entries(sequences)) {
-      // A rebuild by another release may lack the rows that it replaced. Without a version, they are rebuilt.
-      const mayLackRows = last > 0 && this.#rebuilt.has(name) && !this.#isSameRelease(this.#schema);
-      if (this.#uncertain.has(name) && !mayLackRows) this.#sequences.set(name, last);
-    }
+    const recalled = new Map(Object.entries(sequences));
+    // A rebuild by another release may lack the rows that it replaced. Without a version, they are rebuilt.
+    for (const name of currentProjections(sequences))
+      if (this.#rebuilt.has(name) && !this.#isSameRelease(this.#schema)) forgetVersion(recalled, name);
+    for (const [name, last] of recalled) if (this.#uncertain.has(name)) this.#sequences.set(name, last);
   }
 
   /**
@@ -148,11 +155,10 @@ class EarlierState {
     const hadOtherForm = (later: TableSchema): boolean =>
       this.#schema.tables.some((table) => table.name === later.name && textOf(table) !== textOf(later));
     const lost: string[] = [];
-    for (const [sequence, { version, tables }] of this.#rebuilt) {
-      if (this.#sequences.has(sequence)) continue;
-      const projection = sequence.slice(VERSION_PREFIX.length);
+    for (const [projection, { version, tables }] of this.#rebuilt) {
+      if (storedVersion(this.#sequences, projection) !== undefined) continue;
       if (tables.some(hadOtherForm)) lost.push(projection);
-      else this.#sequences.set(REPLACED_PREFIX + projection, version);
+      else this.#sequences.set(...replacedEntry(projection, version));
     }
     return lost;
   }

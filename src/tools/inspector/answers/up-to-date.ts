@@ -11,7 +11,7 @@ export function ignoreStale(error: unknown): undefined {
 
 /** True if a batch builds a projection, or is the first that one has missed. */
 export function affectsProjections({ sequences }: AnyBatch): boolean {
-  return sequences !== undefined && projectionsIn(Object.keys(sequences)).length > 0;
+  return sequences !== undefined && projectionsIn(sequences).length > 0;
 }
 
 export async function canRead(source: Source, offset: number, read: (moment: Moment) => unknown): Promise<boolean> {

@@ -1,4 +1,5 @@
 import { erasesOf, type AnyBatch, type TableDefinition } from '../../../core/facade.js';
+import { projectionsIn } from '../../../store/facade.js';
 import { historyOf } from '../releases/served-definitions.js';
 import type { Policy } from './policy.js';
 import type { TableNeeds } from './table-timeline.js';
@@ -29,8 +30,8 @@ export function erasureIn(batch: AnyBatch, { allTables }: Policy, needs: Readonl
 }
 
 /** A projection is rebuilt if its earlier rows are missing or out of date, which counts like an erasure of them. */
-function rebuildIn({ offset, sequences = {} }: AnyBatch, all: Policy['allTables']): Erasure[] {
-  if (!Object.keys(sequences).some((name) => name.startsWith('memoir.projection.'))) return [];
+function rebuildIn({ offset, sequences }: AnyBatch, all: Policy['allTables']): Erasure[] {
+  if (projectionsIn(sequences).length === 0) return [];
   const tables = [...all].flatMap(([name, { isDerived }]) => (isDerived === true ? name : []));
   return [{ offset, isOfRow: false, target: undefined, tables }];
 }

@@ -1,0 +1,60 @@
+// The system catalog is what memoir records about a store in reserved sequences. Each kind has one module, which alone
+// knows its names and encoding; both are stored data. This file has the rules that span kinds. See ADR 084.
+//
+//   active-release.ts           the release that a cluster runs
+//   deleted-history.ts          how much history all nodes delete
+//   environment.ts              the environment that a log belongs to
+//   erasures.ts                 the newest erasure
+//   incomplete-ranges.ts        the states from which erasures have removed rows of a projection
+//   limits.ts                   the limits of a state machine
+//   missed-events.ts            the events for which an older release has stored no delivery
+//   parked-batches.ts           the batches that a projection has parked
+//   projection-dependencies.ts  what the tables of a projection were made with
+//   projection-versions.ts      which version made them, and whether they have missed batches
+//   recoveries.ts               where recoveries of a cluster have ended lineages
+//   replays.ts                  how far merged forks have replayed
+//   streams.ts                  which event streams are state, and whether one was forgotten
+//   subscription-starts.ts      where the subscriptions of a cluster begin
+//   timers.ts                   the serial numbers of timers
+//   upgrade-facts.ts            what a finished upgrade has read, and which release ran it
+//   upgrade-progress.ts         which upgrades have run, and how far
+
+import { ENVIRONMENT_PREFIX } from './environment.js';
+import { dependencySequences } from './projection-dependencies.js';
+import { projectionsIn, projectionStatus, VERSION_PREFIX } from './projection-versions.js';
+import { isHashedSequence, isSetting, type BatchSequences, type SequenceEntry, type Sequences } from './sequences.js';
+import { UPGRADE_FACT_PREFIX } from './upgrade-facts.js';
+import { isUpgradeProgress } from './upgrade-progress.js';
+
+/** True if a batch records the version or a dependency of a projection. */
+export function recordsProjection(sequences: BatchSequences, projection: string): boolean {
+  return projectionSequences(projection).some((name) => name in sequences);
+}
+
+/** Drops the versions and dependencies of all projections but these. */
+export function withoutUnknownProjections(sequences: Sequences, projections: readonly { name: string }[]): Sequences {
+  const known = new Set(projections.flatMap(({ name }) => projectionSequences(name)));
+  const isOfProjection = (name: string): boolean =>
+    name.startsWith(VERSION_PREFIX) ||
+    !(isHashedSequence(name) || name.startsWith(UPGRADE_FACT_PREFIX) || name.startsWith(ENVIRONMENT_PREFIX));
+  return new Map([...sequences].filter(([name]) => known.has(name) || !isOfProjection(name)));
+}
+
+/**
+ * What a stored batch records: the status of projections, and whether it has a kind that releases write at opening.
+ *
+ * @example
+ * ```ts ignore it needs a log
+ * const { projections, isOfOpening } = catalogChanges(sequencesOf(entry));
+ * ```
+ */
+export function catalogChanges(entries: readonly SequenceEntry[]) {
+  const sequences = new Map(entries);
+  const projections = new Map(projectionsIn(sequences).map((name) => [name, projectionStatus(sequences, name)!]));
+  const hasOthers = entries.some(([name]) => isUpgradeProgress(name) || isSetting(name) || !isHashedSequence(name));
+  return { projections, isOfOpening: projections.size > 0 || hasOthers };
+}
+
+function projectionSequences(projection: string): readonly string[] {
+  return [VERSION_PREFIX + projection, ...dependencySequences(projection)];
+}

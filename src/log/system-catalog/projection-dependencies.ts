@@ -1,0 +1,119 @@
+import {
+  differsFrom,
+  entriesUnder,
+  valueIn,
+  type AnySequences,
+  type CatalogWriter,
+  type SequenceEntry,
+  type Sequences,
+} from './sequences.js';
+
+export interface Dependencies {
+  /** A digest of the options of a ready-made fold. */
+  readonly options: number;
+  /** The number of migration steps of the sources and events, which can only grow. */
+  readonly migrations: number;
+  /** A digest of what may change the result: defaults, indexes, callbacks, and the names of the input. */
+  readonly definitions: number;
+  /** The number of migration steps of the projection's own tables. */
+  readonly conversions: number;
+}
+
+const KINDS = ['options', 'migrations', 'definitions', 'conversions', 'since', 'replaced', 'partial'] as const;
+
+/**
+ * Values of `definitions` that match no digest. `mixed`: batches were written under other definitions. `countedNulls`:
+ * the tables are from a version of memoir whose measures counted nulls.
+ */
+const MARKS = { mixed: -1, countedNulls: -2 };
+
+type Mark = keyof typeof MARKS;
+
+/** The dependencies of one projection. The names are built once, because every transaction compares and sets them. */
+export class DependencyEntries {
+  readonly entries: readonly SequenceEntry[];
+  readonly #options: SequenceEntry;
+  readonly #migrations: SequenceEntry;
+  readonly #definitions: SequenceEntry;
+  readonly #conversions: SequenceEntry;
+
+  constructor(projection: string, values: Dependencies) {
+    const entry = (kind: keyof Dependencies): SequenceEntry => [nameOf(kind, projection), values[kind]];
+    this.#options = entry('options');
+    this.#migrations = entry('migrations');
+    this.#definitions = entry('definitions');
+    this.#conversions = entry('conversions');
+    this.entries = [this.#options, this.#migrations, this.#definitions, this.#conversions];
+  }
+
+  /** The most serious difference from a state. */
+  differenceFrom(stored: Sequences): 'migrations' | 'options' | 'definitions' | Mark | undefined {
+    if (differsFrom(stored, this.#migrations)) return 'migrations';
+    if (differsFrom(stored, this.#options)) return 'options';
+    if (!differsFrom(stored, this.#definitions)) return undefined;
+    const value = stored.get(this.#definitions[0]);
+    if (value === MARKS.mixed) return 'mixed';
+    return value === MARKS.countedNulls ? 'countedNulls' : 'definitions';
+  }
+
+  /** True if `migrate` converts the stored tables of the projection itself. */
+  isConverted(stored: Sequences): boolean {
+    const [sequence, steps] = this.#conversions;
+    return steps > (stored.get(sequence) ?? Infinity);
+  }
+
+  markMixed(tx: CatalogWriter): void {
+    tx.setSequence(this.#definitions[0], MARKS.mixed);
+  }
+}
+
+export function hasDependencies(sequences: Sequences, projection: string): boolean {
+  return sequences.has(nameOf('definitions', projection));
+}
+
+export function outdatedEntry(projection: string, mark: Mark): SequenceEntry {
+  return [nameOf('definitions', projection), MARKS[mark]];
+}
+
+/** The offset of the last rebuild that has outdated the tables of earlier states. */
+export function validSince(sequences: AnySequences, projection: string): number | undefined {
+  return sequences && valueIn(sequences, nameOf('since', projection));
+}
+
+/** Each projection that has a `validSince`. */
+export function rebuildsIn(sequences: Sequences): readonly (readonly [projection: string, since: number])[] {
+  return entriesUnder(sequences, nameOf('since', ''));
+}
+
+export function validSinceEntry(projection: string, offset: number): SequenceEntry {
+  return [nameOf('since', projection), offset];
+}
+
+/** Records the version of a rebuild that a restore has reverted. */
+export function replacedEntry(projection: string, version: number): SequenceEntry {
+  return [nameOf('replaced', projection), version];
+}
+
+/** Removes each `replacedEntry`, and returns their versions by projection. */
+export function takeReplaced(sequences: Map<string, number>): ReadonlyMap<string, number> {
+  const replaced = new Map(entriesUnder(sequences, nameOf('replaced', '')));
+  for (const projection of replaced.keys()) sequences.delete(nameOf('replaced', projection));
+  return replaced;
+}
+
+/** True after `skipBackfill`, until the next rebuild. */
+export function lacksBackfill(sequences: Sequences, projection: string): boolean {
+  return sequences.get(nameOf('partial', projection)) === 1;
+}
+
+export function backfillEntry(projection: string, backfill: 'skipped' | 'done'): SequenceEntry {
+  return [nameOf('partial', projection), backfill === 'skipped' ? 1 : 0];
+}
+
+export function dependencySequences(projection: string): readonly string[] {
+  return KINDS.map((kind) => nameOf(kind, projection));
+}
+
+function nameOf(kind: (typeof KINDS)[number], projection: string): string {
+  return `memoir.dependency.${kind}.${projection}`;
+}
