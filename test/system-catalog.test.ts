@@ -32,11 +32,12 @@ it('only the system catalog spells the names of reserved sequences', () => {
   const found = others.flatMap(({ path, code }) =>
     [...new Set(namespacesIn(code))].filter((word) => reserved.has(word)).map((word) => `${path}: ${word}`),
   );
-  // A system table and a field of a segment's header have the same names as sequences.
+  // A system table, a field of a segment's header and some metrics are named like sequences.
   expect(found).toEqual([
     'src/codecs/schema/table-roles.ts: timers',
     'src/features/merge/merge-types.ts: timers',
     'src/log/file/segments/segment-header.ts: erasure',
+    'src/tools/metrics/projection-definitions.ts: projection',
   ]);
 });
 

@@ -5,6 +5,7 @@
 //   deleted-history.ts          how much history all nodes delete
 //   environment.ts              the environment that a log belongs to
 //   erasures.ts                 the newest erasure
+//   fingerprints.ts             the last batch in the snapshot of a background projection
 //   incomplete-ranges.ts        the states from which erasures have removed rows of a projection
 //   limits.ts                   the limits of a state machine
 //   missed-events.ts            the events for which an older release has stored no delivery

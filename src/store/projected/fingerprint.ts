@@ -6,19 +6,14 @@ import { toHex } from '../../codecs/bytes/hex.js';
 import { SlicedRead } from '../../features/past-states/sliced-read.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { VerifiedSnapshotFile } from '../../features/snapshots/verified-snapshot.js';
+import { fingerprintIn, NO_FINGERPRINT } from '../../log/system-catalog/fingerprints.js';
 import { MemoirError } from '../../platform/errors.js';
-import { DEPENDENCY_PREFIX } from '../../log/format/dependency-sequences.js';
 import { ParentArchive } from '../forks/parent-archive.js';
 import type { FullParts } from '../full-parts.js';
 import { wasRestoredTo } from '../restore.js';
 
-export const FINGERPRINT_SEQUENCE = `${DEPENDENCY_PREFIX}fingerprint`;
-
 /** 52 bits, since a sequence is a safe integer. */
 const HEX_DIGITS = 13;
-
-/** The fingerprint of a batch that is unknown, or has no id. */
-export const NO_FINGERPRINT = 0;
 
 /** Leaves out rows and events, which migrations and erasures change. */
 export function fingerprintOf(batch: AnyBatch | undefined): number {
@@ -47,7 +42,7 @@ interface Origin {
 export async function checkOrigin(source: FullParts, snapshot: VerifiedSnapshotFile): Promise<Origin> {
   const { lineage, archive } = source.retained;
   const isSameLineage = snapshot.lineage === lineage || wasRestoredTo(source, snapshot);
-  const fingerprint = snapshot.dependencies.get(FINGERPRINT_SEQUENCE) ?? NO_FINGERPRINT;
+  const fingerprint = fingerprintIn(snapshot.dependencies);
   // A replay in a fork gives other batches the ids and times of the original ones.
   const batch = archive instanceof ParentArchive ? undefined : await batchAt(source, snapshot.offset);
   const found = fingerprintOf(batch);

@@ -5,11 +5,12 @@ import { copyRows } from '../../engine/tables/copy-rows.js';
 import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import { Engine } from '../../engine/tables/engine.js';
 import { hashRows } from '../../features/state-hashes/rows-hash.js';
+import { NO_FINGERPRINT } from '../../log/system-catalog/fingerprints.js';
 import { platform } from '../../platform/platform.js';
 import { StandaloneProjection } from '../../projections/build/standalone-projection.js';
 import type { ProjectionDefinition } from '../../projections/definition/projection.js';
 import type { FullParts } from '../full-parts.js';
-import { fingerprintOf, NO_FINGERPRINT } from './fingerprint.js';
+import { fingerprintOf } from './fingerprint.js';
 import type { ProjectedStart, ProjectionState } from './projection-start.js';
 
 /** The state before the first batch. */

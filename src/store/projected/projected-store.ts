@@ -1,5 +1,6 @@
 import type { NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
+import { fingerprintEntry } from '../../log/system-catalog/fingerprints.js';
 import { parkedSequences } from '../../log/system-catalog/parked-batches.js';
 import { detached } from '../../platform/async/async-context.js';
 import type { Abort } from '../../platform/async/abort.js';
@@ -30,7 +31,7 @@ import {
   type ProjectionState,
   type StartState,
 } from './projection-start.js';
-import { FINGERPRINT_SEQUENCE, fingerprintOf } from './fingerprint.js';
+import { fingerprintOf } from './fingerprint.js';
 import { Progress } from './progress.js';
 import { earlierState, clearedState } from './own-states.js';
 import type { Snapshot } from '../../features/snapshots/snapshot.js';
@@ -119,7 +120,7 @@ export class ProjectionFollower<S extends Tables>
   override snapshot(options?: { readonly label?: string }): Snapshot {
     const { metadata } = this.#parts;
     // Until it folds a batch, the projection keeps the fingerprint that it started with.
-    if (metadata.newest !== undefined) metadata.setSequence(FINGERPRINT_SEQUENCE, fingerprintOf(metadata.newest));
+    if (metadata.newest !== undefined) metadata.setSequence(...fingerprintEntry(fingerprintOf(metadata.newest)));
     return super.snapshot(options);
   }
 

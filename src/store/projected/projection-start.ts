@@ -1,9 +1,9 @@
 import type { StateHash } from '../../codecs/values/state-hash.js';
 import type { MetadataStart } from '../../features/encoding/stored-metadata.js';
 import { UnknownTables } from '../../log/format/unknown-tables.js';
+import { fingerprintEntry } from '../../log/system-catalog/fingerprints.js';
 import { parkedSequences } from '../../log/system-catalog/parked-batches.js';
 import { versionEntry } from '../../log/system-catalog/projection-versions.js';
-import type { SequenceEntry } from '../../log/system-catalog/sequences.js';
 import { DependencyRecord, type DependencySources } from '../../projections/build/dependency-record.js';
 import type { RetryPolicy } from '../../projections/build/fold-retry.js';
 import type { Parked } from '../../projections/build/parked-batches.js';
@@ -12,7 +12,6 @@ import type { ProjectionDefinition } from '../../projections/definition/projecti
 import type { OlderBatches } from '../../projections/refolded-batches.js';
 import type { Committer } from '../../txn/commit/committer.js';
 import type { FullParts } from '../full-parts.js';
-import { FINGERPRINT_SEQUENCE } from './fingerprint.js';
 
 /** The checked options of a projection that follows a store. */
 export interface FollowPlan extends RetryPolicy {
@@ -88,9 +87,9 @@ export function projectionMetadata(
   { state, rows, parked, fingerprint }: ProjectionState,
   source: DependencySources,
 ): Omit<MetadataStart, 'head'> {
-  const all: SequenceEntry[] = [
+  const all = [
     versionEntry(state.definition),
-    [FINGERPRINT_SEQUENCE, fingerprint],
+    fingerprintEntry(fingerprint),
     ...Object.entries(parkedSequences(parked.map(({ offset }) => offset))),
   ];
   return {

@@ -5,6 +5,7 @@ import { activeReleaseIn, releaseSequences } from '../../../src/log/system-catal
 import { deletionSequences } from '../../../src/log/system-catalog/deleted-history.js';
 import { environmentIn, sequencesToName } from '../../../src/log/system-catalog/environment.js';
 import { correctionSequences, recordErasureOffset } from '../../../src/log/system-catalog/erasures.js';
+import { fingerprintEntry, fingerprintIn } from '../../../src/log/system-catalog/fingerprints.js';
 import { incompleteRanges, rangeSequences } from '../../../src/log/system-catalog/incomplete-ranges.js';
 import { withoutUnknownProjections } from '../../../src/log/system-catalog/kinds.js';
 import { limitsIn, replaceLimits } from '../../../src/log/system-catalog/limits.js';
@@ -115,6 +116,11 @@ describe('projections', () => {
     const skipped = expectStored([backfillEntry('p', 'skipped')], { 'memoir.dependency.partial.p': 1 });
     const done = expectStored([backfillEntry('p', 'done')], { 'memoir.dependency.partial.p': 0 });
     expect([skipped, done].map((one) => lacksBackfill(one, 'p'))).toEqual([true, false]);
+  });
+
+  it('store the fingerprint of their last batch, or 0', () => {
+    const stored = expectStored([fingerprintEntry(5)], { 'memoir.dependency.fingerprint': 5 });
+    expect([stored, NONE].map(fingerprintIn)).toEqual([5, 0]);
   });
 
   it('store parked batches by their offsets', () => {
