@@ -26,8 +26,8 @@ interface Difference {
 }
 
 /**
- * Folds a projection again and compares the result with its tables. Returns why, if that cannot tell whether they are
- * right.
+ * Folds a projection again and compares the result with its tables. Returns the reason if the check is skipped or
+ * inconclusive.
  *
  * @param owner the store that has the tables
  * @param source the store whose batches are folded
@@ -61,7 +61,7 @@ export function checkProjection(
   return undefined;
 }
 
-/** @param why continues "the projection, " */
+/** @param why the clause that follows "the projection <name>, " in the message */
 export function skippedProjection(name: string, reason: Skipped['reason'], why: string): Skipped {
   return { reason, message: `the projection ${name}, ${why}`, name };
 }
@@ -75,7 +75,7 @@ function skippedForBatches(name: string, { floor, retainedFrom }: RetainedLog): 
   return { ...skippedProjection(name, isRetained ? 'NotInMemory' : 'NotRetained', why), from: 1, to };
 }
 
-/** An erasure that could only search a projection leaves rows that no fold gives, so only agreement is certain. */
+/** An erasure may have edited the rows instead of folding them again, so a difference does not prove a fault. */
 function checkAfterErasure(name: string, compare: () => Difference | undefined): Skipped | undefined {
   try {
     const difference = compare();
@@ -88,7 +88,7 @@ function checkAfterErasure(name: string, compare: () => Difference | undefined):
   }
 }
 
-/** The rows at the head of the log: the tables also have those of pending batches. */
+/** Reads the rows at the head of the log, without the writes of pending batches. */
 function rowsOf(table: TableState, { retention, log }: ProjectionParts): Iterable<Row> {
   const version = retention.versions.at(log.head);
   return new UntypedTableReader(table, { ...HEAD_SCOPE, version, snapshotVersion: () => version }).scan();

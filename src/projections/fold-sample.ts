@@ -12,22 +12,22 @@ import type { AnyFold, ProjectionDefinition } from './definition/projection.js';
 const TRIES_PER_FOLD = 16;
 
 /**
- * How rows are read. `none`: as they were written, whatever else their type allows. `fields`: the input of the folds
- * has lost or renamed a field. `values`: through a step or with defaults, so that unchanged folds may give other rows.
+ * How reading converts stored rows. `none`: not at all, even if their type is wider now. `fields`: an input field was
+ * removed or renamed. `values`: a migration or a default applies, so unchanged folds may give different rows.
  */
 type Conversion = 'none' | 'fields' | 'values';
 
 interface Step {
   readonly batch: AnyBatch;
-  /** False if it is only reverted, to reach the state of an older one. */
+  /** False if the batch is not folded, but only reverted to reach an older state. */
   readonly isTried: boolean;
   /** True if its input is read with other fields than it was written with. */
   readonly hasOtherFields: boolean;
 }
 
 /**
- * Chooses the batches that the folds of a projection are tried on. It ends at the first batch from which on unchanged
- * folds may give other rows than the stored ones.
+ * Chooses the recent batches on which the folds of a projection are tested. Going backwards, it stops at the first
+ * batch for which even unchanged folds may not reproduce the stored rows.
  */
 export class FoldSample {
   readonly definition: ProjectionDefinition;
@@ -85,7 +85,7 @@ function isBoundary(batch: AnyBatch, { name }: ProjectionDefinition): boolean {
   return offset > 1 && recordsProjection(sequences, name);
 }
 
-/** What reading does to the rows and events of a stored schema that the folds read and write. */
+/** The strongest conversion that applies to the projection's tables, sources and events under a stored schema. */
 function conversionOf(mapping: SchemaMapping, { tables, sources, events }: ProjectionDefinition): Conversion {
   const of = (kind: Kind, name: string): Conversion => {
     const named = (all: readonly RowSchema[] | undefined) => all?.find((one) => one.name === name);

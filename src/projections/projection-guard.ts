@@ -32,8 +32,8 @@ export class ProjectionGuard {
   #isActive = false;
   readonly #unknown = new Set<string>();
   /**
-   * Other defaults, indexes or callbacks rarely change a result, so both releases go on folding. For these projections,
-   * a rebuild by the other release has changed rows.
+   * The projections whose rows changed when a release with different dependencies rebuilt them. Until that happens,
+   * both releases keep folding, because different defaults, indexes or callbacks rarely change a result.
    */
   readonly #diverged = new Set<string>();
 
@@ -57,7 +57,7 @@ export class ProjectionGuard {
     this.reset();
   }
 
-  /** Judges the present state, and forgets earlier ones: those of an older version stay readable. */
+  /** Recomputes which projections are stale. Clears earlier ranges, so states of an older version stay readable. */
   reset(): void {
     if (!this.#isActive) return;
     const { log, pending, gaps } = this.#parts;
@@ -82,7 +82,7 @@ export class ProjectionGuard {
     for (const one of this.#definitions) this.#ranges.set(one, offset, stale.includes(one));
   }
 
-  /** True if the rows need a rebuild, whatever is the case with the projections that they are made from. */
+  /** True if the projection needs a rebuild, ignoring upstream projections. */
   isStale(definition: ProjectionDefinition): boolean {
     const { name } = definition;
     const { pending, projector, gaps } = this.#parts;
@@ -103,15 +103,15 @@ export class ProjectionGuard {
   }
 
   /**
-   * True if a transaction only rebuilds rows that have missed batches. It need not mark other projections: those that
-   * read these rows were marked together with them. If it did, two releases would rebuild in turn without end.
+   * True if a transaction only rebuilds a projection that has missed batches. It must not mark others as stale, or two
+   * releases would rebuild in turn forever. Downstream projections were already marked together with this one.
    */
   isCatchingUp(tx: OpenTransaction): boolean {
     const name = this.#isActive ? this.#rebuiltIn(tx) : undefined;
     return name !== undefined && projectionStatus(tx.storedSequences, name) === 'missed';
   }
 
-  /** Also gets the batches of other processes, for which it changes nothing more. */
+  /** Also receives the batches of other processes, which is harmless: `addBatch` has already handled them. */
   #addOwnBatch(batch: AnyBatch): void {
     if (batch.sequences === undefined) return;
     const { pending, projector, gaps } = this.#parts;
@@ -134,7 +134,7 @@ export class ProjectionGuard {
     if (projectionStatus(sequences, name) !== 'current' || offset === 1) return;
     // Older versions of memoir fold into any rows, and then record their own version.
     if (rebuiltBy(batch) !== name) return gaps.open(name, offset);
-    // A rebuild that this process had begun may have failed.
+    // Another process has rebuilt it. It may still be suspended here, after a failed rebuild.
     projector!.resume(name);
     const hasChangedRows = validSince(sequences, name) !== undefined;
     if (hasChangedRows && projector!.changeOf(name, pending.sequences) !== undefined) this.#diverged.add(name);
@@ -144,7 +144,7 @@ export class ProjectionGuard {
     return changedSequences && rebuiltBy({ meta, sequences: Object.fromEntries(changedSequences) });
   }
 
-  /** Those that are suspended are rebuilt before this process accepts transactions. */
+  /** Skips suspended projections, which are rebuilt before this process accepts transactions. */
   #staleIn(tx: OpenTransaction, rebuilt: string | undefined): readonly ProjectionDefinition[] {
     const { projector } = this.#parts;
     if (tx.offset === 1) return [];

@@ -20,19 +20,19 @@ import type { ProjectionParts } from './projections-feature.js';
 import type { RebuildOptions, Rebuilt } from './rebuild-types.js';
 import { canBuild, emptyState, newBuild, type Pace } from './new-build.js';
 
-/** Decides, given the rows that differ, whether a rebuilt projection replaces the present one. */
+/** Decides, given the rows that differ, whether a rebuilt projection replaces the current one. */
 type Accept = (changes: readonly AnyChange[]) => unknown;
 
 interface RebuildWriter extends Pick<StoreWriter, 'commit' | 'readOlder'> {
-  /** On a shared log: as `commit`, while no other batch is pending. A build cannot undo a reverted batch. */
+  /** On a shared log: like `commit`, but with no other batch pending, since a build cannot undo a reverted batch. */
   commitAlone?<A>(append: () => A): Promise<A>;
 }
 
-/** Rebuilds the projections that a store folds within its transactions, beside their present tables. */
+/** Rebuilds a store's own projections in separate tables, and then swaps the rows in. */
 export class ProjectionRebuilder {
   readonly #parts: ProjectionParts;
   readonly #writer: RebuildWriter;
-  /** By projection: the change of its dependencies that it is rebuilt for, if its version has stayed the same. */
+  /** The dependency change behind each projection's rebuild, unless its version has changed too. */
   readonly #changes = new Map<string, DependencyChange>();
 
   constructor(parts: ProjectionParts, writer: RebuildWriter) {
@@ -51,8 +51,8 @@ export class ProjectionRebuilder {
     const { projector } = this.#parts;
     const next = withScope(projectionOf('projection', given), 'batch');
     const { name } = next;
-    const present = projector?.definitions.find((one) => one.name === name);
-    if (present === undefined)
+    const current = projector?.definitions.find((one) => one.name === name);
+    if (current === undefined)
       throw new MemoirError(
         'OptionInvalid',
         `the store has no projection ${show(name)}: open it with that projection`,
@@ -60,7 +60,7 @@ export class ProjectionRebuilder {
           projection: name,
         },
       );
-    checkSameTables(present, next);
+    checkSameTables(current, next);
     return this.#rebuild(next, { sliceMs, signal }, accept as Accept | undefined) as Promise<Rebuilt<O>>;
   }
 
@@ -134,7 +134,7 @@ export class ProjectionRebuilder {
     const { projector, settings, engine } = this.#parts;
     checkSources('projection', next, definitionsOf(engine), new Set(settings.events.keys()));
     checkIndexes('projection', next, definitionsOf(engine));
-    // The swap at the end would refuse a circle of projections; refuse it before the work.
+    // Detect a cycle now, instead of at the swap after all the work.
     sortByDependency(withReplaced(projector!.definitions, next));
     try {
       return await this.#rebuildWith(next, pace, false, accept);
@@ -166,7 +166,7 @@ export class ProjectionRebuilder {
     }
   }
 
-  /** Replaces the tables of a projection by the rebuilt ones, in one batch. What is thrown has changed nothing. */
+  /** Replaces the tables of a projection with the rebuilt ones, in one batch. If it throws, nothing has changed. */
   #swap(state: StandaloneProjection, accept?: Accept): AnyBatch {
     const { projector, transactions, committer, log, gaps, projectionGuard } = this.#parts;
     const { definition } = state;
@@ -178,7 +178,7 @@ export class ProjectionRebuilder {
     const restore = projector!.replace(ordered, committer.head + 1, log.head);
     const swap = (tx: OpenTransaction): readonly AnyChange[] => {
       const changes = replaceTables(tx, state, projector!);
-      if (this.#outdatesPast(name, changes)) tx.setSequence(...validSinceEntry(name, tx.offset));
+      if (this.#invalidatesPast(name, changes)) tx.setSequence(...validSinceEntry(name, tx.offset));
       if (accept !== undefined) checkAccepted(name, accept(this.#changesOf(definition, changes)));
       return changes;
     };
@@ -197,10 +197,10 @@ export class ProjectionRebuilder {
   }
 
   /**
-   * True if the states before a rebuild must no longer be read. Those of an older version stay readable, and so do
-   * those before a change that has turned out to make no difference.
+   * True if a rebuild makes the earlier states unreadable. They stay readable after a mere change of version, and after
+   * a change of dependencies that made no difference.
    */
-  #outdatesPast(name: string, changes: readonly AnyChange[]): boolean {
+  #invalidatesPast(name: string, changes: readonly AnyChange[]): boolean {
     if (this.#parts.gaps.isMigrating(name)) return true;
     const change = this.#changes.get(name);
     return change !== undefined && (change.forbidsUse || changes.length > 0);
@@ -212,7 +212,7 @@ export class ProjectionRebuilder {
   }
 }
 
-/** Says what to do where the log refuses the batch of a swap as too large: unlike a transaction, it cannot be split. */
+/** Replaces the advice of `BatchTooLarge`: unlike a transaction, the batch of a rebuild cannot be split. */
 function explainTooLarge(error: unknown, projection: string): unknown {
   if (!(error instanceof MemoirError) || error.code !== 'BatchTooLarge') return error;
   const { limit, actual } = error;

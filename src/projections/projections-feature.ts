@@ -59,7 +59,7 @@ export function addProjections(parts: Omit<Needed, 'reconstruction'>, known: Pro
         reportPendingFolds(settings.warn, projector.definitions, table, writes),
       );
   }
-  // Marks the projections as outdated that the state has and this store does not define, even if it defines none.
+  // Marks stored projections that this store does not define as stale. This also applies if it defines none.
   hooks.add('stamp', (tx) => {
     if (guard.isCatchingUp(tx)) return;
     for (const name of pending.storedProjections) if (projector?.has(name) !== true) markMissed(tx, name);

@@ -34,7 +34,7 @@ export class Projector {
   readonly #onRead: () => void;
   #all: readonly Runnable[];
   readonly #suspended = new Set<string>();
-  /** The projections whose stored tables are kept although their record differs, until a batch has the new one. */
+  /** Projections whose tables are kept despite changed dependencies, until a batch records the new dependencies. */
   readonly #adopted = new Set<string>();
   /** Ascending by offset. */
   #replacements: readonly Replacement[] = [];
@@ -169,10 +169,10 @@ export class Projector {
   /** Folds changes into one projection, and not into those that read its tables. */
   foldInto(name: string, tx: OpenTransaction, changes: readonly AnyChange[]): void {
     const one = this.#named(name);
-    if (this.#folds(one)) foldOne(one, tx, changes, []);
+    if (this.#isActive(one)) foldOne(one, tx, changes, []);
   }
 
-  #folds({ definition }: Runnable): boolean {
+  #isActive({ definition }: Runnable): boolean {
     return !this.#suspended.has(definition.name) && !this.#stale.includes(definition);
   }
 
@@ -180,7 +180,7 @@ export class Projector {
     const { engine } = tx;
     let changes = own;
     for (const one of this.#all) {
-      if (!this.#folds(one)) continue;
+      if (!this.#isActive(one)) continue;
       const { savepoint } = engine;
       tx.indexesRead = one.indexesRead;
       if (this.#settings.development) foldGuarded(one, tx, changes, events);
@@ -200,7 +200,7 @@ export class Projector {
    */
   recordVersions(tx: OpenTransaction, rebuilt?: string): void {
     if (this.findStale !== undefined) this.#stale = this.findStale(tx, rebuilt);
-    // A mark on a projection that the batch does not affect would make another process rebuild it, and mark this one.
+    // A rebuild marks only the projections that it affects. Otherwise two releases would rebuild in turn forever.
     const isLimited = this.findStale !== undefined && rebuilt !== undefined;
     const affected = isLimited ? withReaders(this.definitions, ({ name }) => name === rebuilt) : undefined;
     for (const one of this.#all) {
@@ -235,7 +235,7 @@ export class Projector {
 }
 
 function recordRebuild(one: Runnable, tx: OpenTransaction): void {
-  // Recorded even if it is the same: it says that this batch has the rebuilt tables.
+  // Record even an unchanged version: that identifies the batch as a rebuild.
   tx.recordSequence(...one.version);
   recordDependencies(one, tx);
   const { name } = one.definition;

@@ -19,7 +19,7 @@ import type { FoldedBatch } from './definition/projection-types.js';
 import { hasInput, type AnyFold, type ProjectionDefinition } from './definition/projection.js';
 import { withoutRecording } from '../log/command-record.js';
 
-/** The `tx` that a fold gets: a getter per table, and what else is the same whenever the batch is folded. */
+/** The `tx` that a fold gets: a getter per table, and deterministic `at` and `random`. */
 class FoldContext {
   readonly #tx: OpenTransaction;
   readonly #projection: string;
@@ -67,7 +67,7 @@ class FoldContext {
 export interface Runnable {
   readonly definition: ProjectionDefinition;
   readonly Context: typeof FoldContext;
-  /** What errors call a fold of it. */
+  /** Names the projection's folds in error messages. */
   readonly label: string;
   readonly version: SequenceEntry;
   readonly record: DependencyRecord;
@@ -159,7 +159,7 @@ function foldItems(
   }
 }
 
-/** In production, only folds get the stored `meta` and events. So their copies are not those that other callers get. */
+/** Folds get copies of their own, watched for mutation, because in production they get the stored objects. */
 function watchedCopy<A extends object>(value: A, { warn }: OpenTransaction, { name }: ProjectionDefinition): A {
   return protectWatched(cloneData(value), { warn, projection: name });
 }

@@ -24,7 +24,7 @@ export interface DependencySources {
 export interface DependencyChange {
   readonly kind: 'options' | 'migrations' | 'definitions';
   readonly cause: string;
-  /** True if the tables must not be used as they are. Otherwise they may be, if they cannot be rebuilt. */
+  /** True if the stored rows are certainly wrong. If false, they may be kept when no rebuild is possible. */
   readonly forbidsUse: boolean;
 }
 
@@ -59,7 +59,7 @@ export class DependencyRecord extends DependencyEntries {
   }
 
   /**
-   * Decides about stored tables that have changed dependencies and cannot be rebuilt. If it returns, they are kept.
+   * Call for tables that cannot be rebuilt. If their dependencies have changed, it throws, or warns and keeps them.
    *
    * @param option where the program can add a migration step
    * @throws `ProjectionStale`
@@ -87,7 +87,7 @@ function sum(numbers: readonly number[]): number {
   return numbers.reduce((a, b) => a + b, 0);
 }
 
-/** Only what changes how stored rows are read or found: a new optional field or an unrelated index does not. */
+/** Describes only what affects how folds read or find rows, so not a new optional field or an unrelated index. */
 function describeInput(projection: ProjectionDefinition, store: DependencySources): unknown {
   const { sources, events, indexes, parameters } = projection;
   const ofTables = [...sources].map(([name, own]) => [name, defaultsOf((store.definitions.get(name) ?? own).shape)]);

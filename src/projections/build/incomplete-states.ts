@@ -16,7 +16,7 @@ export interface IncompleteStatesParts {
   readonly log: { stamp(): HistoryStamp };
   readonly metadata: { readonly sequences: ReadonlyMap<string, number> };
   readonly projections: readonly ProjectionDefinition[];
-  /** Refuses tables for other reasons. */
+  /** The other checks of a table, which run first. */
   readonly check: CheckTable;
 }
 
@@ -93,7 +93,7 @@ export function incompleteAt(sequences: ReadonlyMap<string, number>, offset: num
 
 function rangesIn(sequences: ReadonlyMap<string, number>): ReadonlyMap<string, readonly IncompleteRange[]> {
   const ranges = groupBy(incompleteRanges(sequences), ({ projection }) => projection);
-  // Of those that overlap, the one that ends last is found.
+  // If ranges overlap, `rangeAt` must find the one that ends last.
   for (const list of ranges.values()) list.sort((a, b) => b.to - a.to);
   return ranges;
 }

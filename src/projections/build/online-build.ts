@@ -17,25 +17,25 @@ import type { StandaloneProjection } from './standalone-projection.js';
 const FINISH_MAX = 64;
 
 /**
- * While rows are read, others get this many times the time of a slice. That leaves them half of their usual throughput
- * over the whole build, including the catching up with what they write and the final replacement.
+ * While rows are read, other work gets this many times the duration of each slice. Writers then keep half of their
+ * usual throughput over the whole build, including the catch-up and the final replacement.
  */
 const SHARE_READING = 5;
 
-/** The same while catching up, until the first round has shown how many batches arrive meanwhile. */
+/** The share of other work in the first catch-up round. Later rounds adapt it to the write rate. */
 const SHARE_CATCHING_UP = 1.5;
 
 /**
- * Each round of catching up should leave this fraction of what the round before left; others get as much time as that
- * allows. With a smaller fraction they get at most half of the time; with a larger one the build takes several times as
- * long.
+ * Each catch-up round aims to shrink the backlog to this fraction, and gives other work as much time as that allows.
+ * With a smaller fraction, other work gets at most half of the time; with a larger one, the build takes several times
+ * as long.
  */
 const LEFT_PER_ROUND = 0.6;
 
 /** A round that leaves more than this fraction counts as no progress. */
 const LEFT_WITHOUT_PROGRESS = 0.75;
 
-/** Slices then get this many times longer. When they were doubled, at least three times as many batches arrived. */
+/** Slices grow by this factor after such a round. With 2, at least three times as many batches arrived. */
 const SLICE_GROWTH = 4;
 
 /** What a projection is built from, and how. */
@@ -67,8 +67,8 @@ export interface OnlineBuildPlan {
 }
 
 /**
- * Builds a projection while the store is in use, in slices between other work: `begin` folds what is there, `catchUp`
- * what was written meanwhile, and `finish` the rest, at once.
+ * Builds a projection in time slices while the store is in use. `begin` folds the existing data, `catchUp` the batches
+ * written meanwhile, and `finish` the rest, synchronously.
  */
 export class OnlineBuild {
   readonly state: StandaloneProjection;
@@ -103,7 +103,7 @@ export class OnlineBuild {
   }
 
   /**
-   * Folds what is there.
+   * Folds the existing rows, or the batches that have left memory.
    *
    * @throws (rejects) `OffsetCompacted`, `WaitAborted`, `StoreClosed`, `ProjectionFailed`, `SourceCopyNeeded`; so do
    *   the other methods that fold
@@ -126,12 +126,12 @@ export class OnlineBuild {
     for await (const batch of batches) {
       this.check();
       await this.#runAll(backlog.fold(batch));
-      // The log reads many batches at once; these arrive without a turn in between.
+      // The log reads many batches together, so awaiting one does not always yield to the event loop.
       if (slice.isDue()) await slice.pause();
     }
   }
 
-  /** In rounds with a new view each: a view held for long pins so much history that the store refuses writes. */
+  /** Opens a new view for each round: one long-lived view would pin so much history that writes are refused. */
   async #readRows(): Promise<void> {
     const { log, views, tables, bytesSince, roundBytes } = this.#plan;
     const backlog = this.#rowBacklog();
@@ -182,7 +182,7 @@ export class OnlineBuild {
     }
   }
 
-  /** Folds everything up to the head, so that the state is that after one batch. */
+  /** Folds until the backlog is empty, so that the tables reflect exactly the head of the log. */
   async settle(): Promise<void> {
     do {
       await this.catchUp();
@@ -255,7 +255,7 @@ export function buildAborted(projection: string): MemoirError {
   );
 }
 
-/** The same steps, during each of which transactions are refused. */
+/** Wraps each step so that the store refuses transactions while it runs. */
 function* guardedSteps(work: Iterable<Step>, forbid: OnlineBuildPlan['forbidTransactions']): Generator<Step> {
   const steps = work[Symbol.iterator]();
   const next = (): IteratorResult<Step> => steps.next();

@@ -16,7 +16,7 @@ interface Gap {
   readonly from: number;
   /** Infinity until the projection is rebuilt. */
   to: number;
-  /** True if the states after it have not been looked at, so that it may go on. */
+  /** True if later states have not been inspected, so the gap may extend past `to`. */
   readonly mayBeLonger?: true;
 }
 
@@ -28,7 +28,7 @@ export class ProjectionGaps {
   readonly #projections: readonly ProjectionDefinition[];
   /** By projection, ascending. */
   readonly #gaps = new Map<string, Gap[]>();
-  /** The projections whose tables the present schema lacks. */
+  /** The projections whose tables are missing from the schema of the last `addSchema`. */
   #missing: readonly string[] = [];
   /** By projection: the newest offset at which a schema without its tables begins. */
   readonly #lastMissing = new Map<string, number>();
@@ -50,7 +50,7 @@ export class ProjectionGaps {
     this.addMigrations({ written, today }, offset);
   }
 
-  /** The same for a single batch before those that were recorded: it and all earlier states may lack tables. */
+  /** Records the schema of a batch before all recorded ones. A table that it lacks counts as missing up to there. */
   addOlderSchema(written: StoreSchema, today: CurrentSchema, offset: number): void {
     for (const name of this.#missingIn(written, today)) {
       const others = this.#gaps.get(name)?.filter(({ to }) => to > offset) ?? [];
@@ -77,7 +77,7 @@ export class ProjectionGaps {
       .map(({ name }) => name);
   }
 
-  /** True if the present schema has the tables of a projection again, and no batch so far has rebuilt them. */
+  /** True if the newest schema has the tables of a projection again, but no batch has rebuilt them yet. */
   get awaitsRebuild(): boolean {
     return this.#projections.some(({ name }) => this.isOpen(name) && !this.#missing.includes(name));
   }
@@ -90,7 +90,7 @@ export class ProjectionGaps {
     }
   }
 
-  /** All states so far have tables that were made from input before its migration. */
+  /** Marks all states so far as stale, because their tables were folded from unmigrated input. */
   startMigration(projection: string): void {
     this.#validFrom.set(projection, Infinity);
   }
@@ -108,7 +108,7 @@ export class ProjectionGaps {
     return this.#validFrom.get(projection) === Infinity;
   }
 
-  /** Adds the rebuilds after changes of dependencies that a state or a batch records. */
+  /** Reads from a state or a batch when each projection was last rebuilt for a change of its dependencies. */
   addRebuilds(sequences: AnySequences): void {
     for (const { name } of this.#projections) {
       const since = validSince(sequences, name);
@@ -147,7 +147,7 @@ export class ProjectionGaps {
     }
   }
 
-  /** Records a state that the following batches continue, so that a gap among them begins where it is seen. */
+  /** Records the state before the next batches. A gap in those then starts at its own offset, instead of at 0. */
   addState(sequences: ReadonlyMap<string, number>): void {
     this.#isFirst = false;
     // The first batch that it has missed is unknown.
@@ -155,7 +155,7 @@ export class ProjectionGaps {
       if (projectionStatus(sequences, name) === 'missed' && !this.isOpen(name)) this.open(name, 0);
   }
 
-  /** Opens the gaps again that were closed after an offset, because those batches were discarded. */
+  /** Reopens the gaps that were closed after `head`, because those batches were discarded. */
   goBack(head: number): void {
     for (const gaps of this.#gaps.values()) {
       const first = gaps.findIndex(({ to }) => to >= head);
@@ -170,7 +170,7 @@ export class ProjectionGaps {
     return this.#gaps.get(projection)?.at(-1)?.to === Infinity;
   }
 
-  /** The offset since which they are; NaN if they are up to date. */
+  /** The offset at which the open gap begins; NaN if there is none. */
   openSince(projection: string): number {
     return this.isOpen(projection) ? this.#gaps.get(projection)!.at(-1)!.from : NaN;
   }
@@ -178,7 +178,7 @@ export class ProjectionGaps {
   open(projection: string, from: number): void {
     const gaps = this.#gaps.get(projection) ?? [];
     const last = gaps.at(-1);
-    // Without a state in between whose tables are up to date, it is the same gap.
+    // Merge with the previous gap if no valid state lies between them.
     if (last !== undefined && last.to >= from - 1) last.to = Infinity;
     else this.#gaps.set(projection, [...gaps, { from, to: Infinity }]);
   }

@@ -61,7 +61,7 @@ export function rebuiltBy({ meta, sequences }: Pick<AnyBatch, 'meta' | 'sequence
   return typeof name === 'string' && projectionStatus(sequences, name) === 'current' ? name : undefined;
 }
 
-/** Makes the versions in a loaded snapshot say which tables these projections can go on with. */
+/** Corrects the versions in a loaded snapshot, so that a projection has one only if its stored tables are usable. */
 export function settleVersions(state: SnapshotVersions, projections: readonly ProjectionDefinition[]): void {
   adoptReplacedTables(state, projections);
   forgetMissingTables(state, projections);
@@ -82,8 +82,8 @@ function forgetMissingTables(state: SnapshotVersions, projections: readonly Proj
 }
 
 /**
- * A restore to before a rebuild may know only the version that has replaced the tables. A projection with a lower one
- * takes them as its own, if it could not be rebuilt: such a log lacks its first batches.
+ * After a restore to before a rebuild, the state may record only the version that later replaced the tables. A
+ * projection from the log with a lower version adopts them: the restored log lacks the first batches for a rebuild.
  */
 function adoptReplacedTables(state: SnapshotVersions, projections: readonly ProjectionDefinition[]): void {
   // The marks hold only for this state, and must not reach later snapshots.

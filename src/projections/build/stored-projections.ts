@@ -35,9 +35,9 @@ function migrated(written: readonly RowSchema[], find: (stored: string) => RowSc
 }
 
 /**
- * Data without a record of dependencies adopt the present ones, unless something else shows that they differ.
+ * Finds the stored projections that have no dependency record, but whose dependencies are known to have changed.
  *
- * @returns the sequences that mark the projections for which that is so
+ * @returns the sequences that mark them; all others adopt the current dependencies
  */
 export function knownChanges(
   projections: readonly ProjectionDefinition[],
@@ -52,7 +52,7 @@ export function knownChanges(
   });
 }
 
-/** Completes what a loaded snapshot says about projections, while the schema that it was written with is known. */
+/** Adds missing dependency records to a loaded snapshot. Call it while the snapshot's schema is still known. */
 export function adoptProjections(
   state: SnapshotVersions,
   settings: DependencySources & { readonly projections: readonly ProjectionDefinition[] },
