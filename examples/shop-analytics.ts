@@ -38,7 +38,7 @@ export const traffic = pipeline({
 
 const Session = z.object({ user: z.int(), start: z.number(), end: z.number(), views: z.int() });
 
-/** Sessions: a user's views that are at most `gap` apart. A late view can merge two. Another gap needs a new version. */
+/** Sessions: a user's views that are at most `gap` apart. A late view can merge two. A new gap needs a new version. */
 export const visits = ({ version = 1, gap = 30 * MINUTE } = {}) =>
   pipeline({
     name: 'visits',
