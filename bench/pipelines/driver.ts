@@ -63,17 +63,23 @@ const PROJECTIONS = {
 };
 
 const order = JSON.parse(process.argv[2]!) as PipelineOrder;
-const store = createStore({ events: shared.events, mode: modeOf(order), keep: 'all' });
-let expected = 0;
-for (let from = 0; from < order.rows; from += order.perBatch) {
-  store.transact((tx) => {
-    for (let i = from; i < Math.min(from + order.perBatch, order.rows); i++) {
-      const sum = 1 + (i % 97);
-      tx.emit('Paid', { user: `user-${(i * 7919) % USERS}`, sum });
-      expected += sum;
-    }
-  });
+const sums = Array.from({ length: order.rows }, (_, i) => 1 + (i % 97));
+const expected = sums.reduce((a, b) => a + b);
+
+type Definition = typeof PROJECTIONS.fold;
+
+function storeWithEvents(projections: readonly Definition[]) {
+  const store = createStore({ events: shared.events, projections, mode: modeOf(order), keep: 'all' });
+  for (let from = 0; from < order.rows; from += order.perBatch) {
+    store.transact((tx) => {
+      for (let i = from; i < Math.min(from + order.perBatch, order.rows); i++)
+        tx.emit('Paid', { user: `user-${(i * 7919) % USERS}`, sum: sums[i]! });
+    });
+  }
+  return store;
 }
+
+const source = order.part === 'background' ? storeWithEvents([]) : undefined;
 
 /** Nanoseconds per event. The projections take turns, so that a busy machine slows all of them alike. */
 const figures: Record<string, number> = {};
@@ -81,8 +87,8 @@ for (let pass = 0; pass <= PASSES; pass++) {
   for (const [name, definition] of rotated(Object.entries(PROJECTIONS), pass + 1)) {
     collect();
     const watch = new Stopwatch().start();
-    const projected = await store.project(definition, { catchUp: true });
-    const found = projected.read((db) => [...db.totals.scan('bySum')].reduce((total, { sum }) => total + sum, 0));
+    const projected = (await source?.project(definition, { catchUp: true })) ?? storeWithEvents([definition]);
+    const found = [...projected.now().totals.scan('bySum')].reduce((total, { sum }) => total + sum, 0);
     if (pass > 0) figures[name] = (figures[name] ?? 0) + (watch.stop() * 1e6) / order.rows / PASSES;
     if (found !== expected) throw new Error(`${name} has summed ${found} instead of ${expected}`);
     projected.close();

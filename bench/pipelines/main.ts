@@ -10,17 +10,18 @@ const USAGE = `npm run bench -- pipelines [options]
   --rounds 5         rounds per case
   --smoke            small sizes: only checks that everything runs`;
 
+const PARTS = ['transactions', 'background'];
+
 function report(figures: Figures): string {
-  const rows = figures
-    .orders('build')
-    .map((order) => [
-      String(order['perBatch']),
-      digits(1e9 / figures.median(order, 'fold')!),
-      ...['scanBy', 'groupBy'].map((name) =>
-        shownRatio(ratioOf(figures.byRound(order, name), figures.byRound(order, 'fold'))),
-      ),
-    ]);
-  const head = ['events per batch', 'fold, events per second', '`scanBy`', '`groupBy` and `scan`'];
+  const rows = PARTS.flatMap((part) => figures.orders(part)).map((order) => [
+    order.part,
+    String(order['perBatch']),
+    digits(1e9 / figures.median(order, 'fold')!),
+    ...['scanBy', 'groupBy'].map((name) =>
+      shownRatio(ratioOf(figures.byRound(order, name), figures.byRound(order, 'fold'))),
+    ),
+  ]);
+  const head = ['runs in', 'events per batch', 'fold, events per second', '`scanBy`', '`groupBy` and `scan`'];
   return ['**The rate of a pipeline, relative to the same fold**:', table(head, rows)].join('\n\n');
 }
 
@@ -33,7 +34,7 @@ if (values.help) {
   const { smoke } = values;
   const rows = Number(values.events ?? (smoke ? 1000 : 200_000));
   const rounds = Number(values.rounds ?? (smoke ? 1 : 5));
-  const jobs = [1, 100].map((perBatch) => ({ part: 'build', rounds, rows, heap: 2048, perBatch }));
+  const jobs = PARTS.flatMap((part) => [1, 100].map((perBatch) => ({ part, rounds, rows, heap: 2048, perBatch })));
   build();
   print(run('pipelines', jobs, smoke), report);
 }
