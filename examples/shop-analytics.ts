@@ -48,7 +48,7 @@ export const visits = ({ version = 1, gap = 30 * MINUTE } = {}) =>
     pipe: ({ events: views, saved: { sessions } }) =>
       views.pipe(
         mergeMap(({ data: { user, time } }) => {
-          const latest = sessions.scan('primaryKey', {
+          const latest = sessions.scan({
             prefix: [user],
             lte: [user, time + gap],
             reverse: true,
