@@ -90,7 +90,7 @@ function conversionOf(mapping: SchemaMapping, { tables, sources, events }: Proje
   const of = (kind: Kind, name: string): Conversion => {
     const named = (all: readonly RowSchema[] | undefined) => all?.find((one) => one.name === name);
     const stored = named(mapping.written[kind]);
-    const now = named(mapping.today[kind])!;
+    const now = named(mapping.current[kind])!;
     if (stored !== undefined)
       return rowConversion(mapping.asWritten(stored), mapping.asDefined(now), kind === 'tables' && tables.has(name));
     const isNewEvent = kind === 'events' && !mapping.written.events?.some((old) => mapping.eventOf(old.name) === now);

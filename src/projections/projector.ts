@@ -97,7 +97,7 @@ export class Projector {
   }
 
   /** Undoes the replacements after an offset, because their batches were discarded. */
-  goBack(head: number): void {
+  rollBackTo(head: number): void {
     this.#all = this.#allAt(head);
     this.#replacements = [];
   }

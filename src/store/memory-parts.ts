@@ -16,9 +16,9 @@ export function createMemoryParts(settings: FullSettings, lineage = settings.lin
   const loaded =
     snapshot === undefined
       ? undefined
-      : loadSnapshot(snapshot, engine, { today: currentSchema(settings), development, stateHash });
+      : loadSnapshot(snapshot, engine, { current: currentSchema(settings), development, stateHash });
   if (loaded !== undefined)
-    adoptProjections(loaded, settings, { written: snapshot!.schema, today: currentSchema(settings) });
+    adoptProjections(loaded, settings, { written: snapshot!.schema, current: currentSchema(settings) });
   return memoryPartsWith(settings, lineage, engine, loaded);
 }
 

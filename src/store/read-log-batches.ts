@@ -79,7 +79,7 @@ export async function* readLog<
       development: false,
       stateHash: false,
       onError: settings.onError,
-      today: currentSchema(settings),
+      current: currentSchema(settings),
       scheduler: platform,
     };
     let next = from === undefined ? source.floor : Math.max(1, first);

@@ -160,9 +160,9 @@ function createLoadTarget(
   const { version } = present;
   const definitions = definitionsOf(present);
   const releases = settings.releases?.fork();
-  const today = currentSchema({ ...settings, definitions, releases });
+  const current = currentSchema({ ...settings, definitions, releases });
   const beforeRows = (schema: StoreSchema): void => releases?.startInPlaceOf(settings.releases!, schema);
-  const plan = { development, stateHash, sliceMs: sliceMsOf(options), scheduler: platform, today, beforeRows };
+  const plan = { development, stateHash, sliceMs: sliceMsOf(options), scheduler: platform, current, beforeRows };
   return { engine: new Engine(definitions, filterRows, version), plan };
 }
 
@@ -194,11 +194,11 @@ async function updateProjections(
   const settings = settingsFor(loaded, parts);
   if (loaded.head === 0) return;
   const definitions = projector?.definitionsAt(parts.log.head) ?? [];
-  const schemas = { written: image.schema, today: schemaOfLoaded(loaded, parts) };
-  const current = { ...settings, projections: definitions };
-  adoptProjections(loaded, current, schemas);
+  const schemas = { written: image.schema, current: schemaOfLoaded(loaded, parts) };
+  const withProjections = { ...settings, projections: definitions };
+  adoptProjections(loaded, withProjections, schemas);
   if (settings.machine?.release !== undefined)
-    skipBackfill(loaded, current, schemas, settings.machine.skipBackfill ?? []);
+    skipBackfill(loaded, withProjections, schemas, settings.machine.skipBackfill ?? []);
   if (options.projections === undefined) checkProjectionVersions(loaded, parts);
   // Tables of removed projections are not loaded. With their versions left, they would seem up to date if added again.
   else loaded.sequences = withoutUnknownProjections(loaded.sequences, definitions);
@@ -275,7 +275,7 @@ export function replaceHistory(parts: FullParts, state: ReplacementState, histor
 function replaceContent(parts: FullParts, state: ReplacementState, replaceLog: () => void): void {
   const { transactions, engine, log, retention, allMetadata, feed, projector, gaps } = parts;
   transactions.checkNotNested();
-  projector?.goBack(log.head);
+  projector?.rollBackTo(log.head);
   engine.adopt(state.engine);
   if (state.releases !== undefined) parts.settings.releases?.adopt(state.releases);
   replaceLog();

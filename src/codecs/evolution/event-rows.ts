@@ -22,16 +22,16 @@ type Convert = (row: EventRow, unknown: readonly UnknownValue[]) => ConvertedRow
 
 /** True if the events in rows are the same for their writer and for this release. */
 export function hasSameEvents(mapping: SchemaMapping): boolean {
-  const { written, today, history } = mapping;
+  const { written, current, history } = mapping;
   // Versions of memoir without a record saved deliveries as an earlier release had written them.
-  const mayBeOlder = written.record === undefined && today.releases !== undefined && history.releases.length > 1;
+  const mayBeOlder = written.record === undefined && current.releases !== undefined && history.releases.length > 1;
   if (mayBeOlder && written.tables.some((table) => systemTable(table)?.name === DELIVERIES_TABLE)) return false;
   const isSame = (stored: string, i: number): boolean => {
-    const now = today.events![i]!;
+    const now = current.events![i]!;
     return now.name === stored && isUnchanged(mapping.asWritten(written.events![i]!), mapping.asDefined(now));
   };
   const names = written.events?.map(({ name }) => name) ?? [];
-  return names.length === (today.events?.length ?? 0) && names.every(isSame);
+  return names.length === (current.events?.length ?? 0) && names.every(isSame);
 }
 
 /**

@@ -47,9 +47,9 @@ export function unreadableTables(mapping: SchemaMapping): readonly TableSchema[]
 
 /** True if such a table is refused only when one of its rows is read. */
 export function mayBeEmpty(mapping: SchemaMapping, table: TableSchema): boolean {
-  const { written, today } = mapping;
+  const { written, current } = mapping;
   return (
-    today.releases?.ignoresEmptyTables(written) === true || isInherited(mapping, table, mapping.tableOf(table.name)!)
+    current.releases?.ignoresEmptyTables(written) === true || isInherited(mapping, table, mapping.tableOf(table.name)!)
   );
 }
 
@@ -103,7 +103,7 @@ function rowFaults(mapping: SchemaMapping, written: RowSchema, now: CurrentRowSc
 }
 
 /** Undefined for a state machine: its nodes must refuse the same releases, whatever their version of memoir. */
-function releasesOf({ today: { releases } }: SchemaMapping): Releases | undefined {
+function releasesOf({ current: { releases } }: SchemaMapping): Releases | undefined {
   return releases?.own.nodeRelease === undefined ? releases : undefined;
 }
 
@@ -112,7 +112,7 @@ function isInherited(mapping: SchemaMapping, written: RowSchema, now: CurrentRow
   const stored = { schema: written, placed: mapping.asWritten(written) };
   const patch = { schema: now, placed: mapping.asDefined(now) };
   return (releasesOf(mapping)?.predecessors ?? []).some((predecessor) => {
-    const before = SchemaMapping.of(predecessor, mapping.today);
+    const before = SchemaMapping.of(predecessor, mapping.current);
     const schema = before.storedAs(now);
     if (schema?.version !== now.version || written.version !== now.version) return false;
     const base = { schema, placed: before.asWritten(schema) };

@@ -54,7 +54,7 @@ export function migrator(mapping: SchemaMapping, writer: PlacedDefinition, now: 
     }
     return finish({ row, unknown });
   };
-  const { releases, codecCheck } = mapping.today;
+  const { releases, codecCheck } = mapping.current;
   if (releases === undefined) return (row, unknown, origin) => migrate({ row, unknown }, origin);
   const ambiguity = new AmbiguityCheck(({ version, name }) => codecCheck?.noteAmbiguous(now, version, name));
   return (row, unknown, origin) => {

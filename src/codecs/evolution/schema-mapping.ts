@@ -22,33 +22,33 @@ const mappings = new WeakMap<CurrentSchema, WeakMap<StoreSchema, { version: numb
 /** How the tables and event types of stored data correspond to those that are defined now. */
 export class SchemaMapping {
   readonly written: StoreSchema;
-  readonly today: CurrentSchema;
+  readonly current: CurrentSchema;
   readonly history: SchemaHistory;
   readonly #ofWriter: SchemaRecord;
   readonly #ofReader: SchemaRecord;
   readonly #defined = new Map<RootIdentity | undefined, CurrentRowSchema>();
 
-  private constructor(written: StoreSchema, today: CurrentSchema) {
+  private constructor(written: StoreSchema, current: CurrentSchema) {
     this.written = written;
-    this.today = today;
+    this.current = current;
     // Without a history of its own, a reader knows two releases: the writer and itself.
     this.#ofReader =
-      today.releases?.of(today) ?? addRelease(inferHistory([written]), { ...today, prefersOwnNames: true });
+      current.releases?.of(current) ?? addRelease(inferHistory([written]), { ...current, prefersOwnNames: true });
     this.history = this.#ofReader.history;
     this.#ofWriter = { ids: {}, release: -1, ...written.record, history: this.history };
-    const recorded = { tables: withoutTimers(today.tables), events: today.events ?? [] };
+    const recorded = { tables: withoutTimers(current.tables), events: current.events ?? [] };
     for (const kind of ['tables', 'events'] as const)
       for (const one of recorded[kind]) this.#defined.set(rootIdentityOf(one.name, kind, this.#ofReader), one);
   }
 
   /** @throws `SchemaIncompatible` if the data have a history with which this release cannot go on */
-  static of(written: StoreSchema, today: CurrentSchema): SchemaMapping {
-    today.releases?.learn(written);
-    const version = today.releases?.version ?? 0;
-    const byWritten = getOrInsert(mappings, today, () => new WeakMap());
+  static of(written: StoreSchema, current: CurrentSchema): SchemaMapping {
+    current.releases?.learn(written);
+    const version = current.releases?.version ?? 0;
+    const byWritten = getOrInsert(mappings, current, () => new WeakMap());
     const known = byWritten.get(written);
     if (known?.version === version) return known.mapping;
-    const mapping = new SchemaMapping(written, today);
+    const mapping = new SchemaMapping(written, current);
     byWritten.set(written, { version, mapping });
     return mapping;
   }
@@ -56,7 +56,7 @@ export class SchemaMapping {
   /** The table that has the rows of a stored one now. */
   tableOf(stored: string): CurrentTableSchema | undefined {
     if (this.written.tables.some((table) => table.name === stored && isTimersTable(table)))
-      return this.today.tables.find(({ name }) => name === stored);
+      return this.current.tables.find(({ name }) => name === stored);
     return this.#defined.get(this.identityOf('tables', stored)) as CurrentTableSchema | undefined;
   }
 
@@ -80,7 +80,7 @@ export class SchemaMapping {
     const stored = new Map(this.written.events?.map(({ name, version }) => [this.eventOf(name), version]));
     // Rows can have events of a type that their writer did not define.
     const unknown = this.written.tables.some(systemTable) ? 1 : Infinity;
-    return this.today.events?.some((now) => (stored.get(now) ?? unknown) < now.version) === true;
+    return this.current.events?.some((now) => (stored.get(now) ?? unknown) < now.version) === true;
   }
 
   identityOf(kind: Kind, stored: string): RootIdentity | undefined {
@@ -104,7 +104,7 @@ export class SchemaMapping {
   spareName(kind: Kind, id: string): string {
     const own = findIdentity(this.history[kind], id);
     const isTaken = id === nameOfId(id) && this.history[kind].some((other) => other !== own && hasName(other, id));
-    const isOfTimers = kind === 'tables' && this.today.tables.find(isTimersTable)?.name === id;
+    const isOfTimers = kind === 'tables' && this.current.tables.find(isTimersTable)?.name === id;
     return isTaken || isOfTimers ? numberedId(id, 1) : id;
   }
 

@@ -54,10 +54,10 @@ export interface SchemaReaders {
 export function migratingReaders(
   codec: ByteCodec,
   written: StoreSchema,
-  today: CurrentSchema,
+  current: CurrentSchema,
   what: string,
 ): SchemaReaders {
-  const mapping = SchemaMapping.of(written, today);
+  const mapping = SchemaMapping.of(written, current);
   const empty = new Set(unreadableTables(mapping).filter((table) => mayBeEmpty(mapping, table)));
   checkReadable(mapping, what, (table) => empty.has(table));
   const refusing = (table: TableSchema): TableReader =>
@@ -77,9 +77,9 @@ export function unconvertedReaders(codec: ByteCodec, { tables, events }: StoreSc
 }
 
 /** True if stored data need no conversion. @throws as `SchemaMapping.of` */
-export function isCurrentSchema(written: StoreSchema, today: CurrentSchema): boolean {
-  const mapping = SchemaMapping.of(written, today);
-  const tables = written.tables.some(isTimersTable) ? today.tables : withoutTimers(today.tables);
+export function isCurrentSchema(written: StoreSchema, current: CurrentSchema): boolean {
+  const mapping = SchemaMapping.of(written, current);
+  const tables = written.tables.some(isTimersTable) ? current.tables : withoutTimers(current.tables);
   const isSame = (stored: TableSchema, i: number): boolean => {
     const now = tables[i]!;
     const keyOf = ({ name, primaryKey, bare }: TableSchema): string => JSON.stringify([name, primaryKey, bare]);
@@ -88,7 +88,7 @@ export function isCurrentSchema(written: StoreSchema, today: CurrentSchema): boo
   return (
     written.tables.length === tables.length &&
     written.tables.every(isSame) &&
-    (written.events === undefined) === (today.events === undefined) &&
+    (written.events === undefined) === (current.events === undefined) &&
     hasSameEvents(mapping)
   );
 }
@@ -96,7 +96,7 @@ export function isCurrentSchema(written: StoreSchema, today: CurrentSchema): boo
 function tableReader(codec: ByteCodec, mapping: SchemaMapping, stored: TableSchema): TableReader {
   const { read } = storedRowCoder(codec, stored);
   const now = mapping.tableOf(stored.name);
-  if (mapping.today.loadedTables?.has(now?.name ?? '') === false) return readingOf(undefined, stored, read);
+  if (mapping.current.loadedTables?.has(now?.name ?? '') === false) return readingOf(undefined, stored, read);
   if (now === undefined || isOutdated(mapping, stored, now)) {
     const isKept = now === undefined && !mapping.isDropped('tables', stored.name);
     return { ...readingOf(undefined, stored, read), unknown: isKept ? unknownTable(mapping, stored) : undefined };
@@ -118,7 +118,7 @@ export function tableConverter(
   if (isUnchanged(writer, mapping.asDefined(now)) && (!hasEvents || hasSameEvents(mapping))) return undefined;
   const convert = rowConverter(mapping, writer, now);
   const convertEvent = hasEvents ? eventRowConverter(mapping, now.name) : undefined;
-  const { unknownFields, releases } = mapping.today;
+  const { unknownFields, releases } = mapping.current;
   const keep = ({ row, unknown: all }: ConvertedRow): Row => {
     // Nodes of a state machine with an older version of memoir keep no others, and must have the same state.
     const unknown =

@@ -111,16 +111,16 @@ export function markMigrated(
 /** Lets a server ask the definitions of tables for their former names, and whether they are those of projections. */
 export function withHistory(
   definitions: ReadonlyMap<string, TableDefinition>,
-  today: CurrentSchema,
+  current: CurrentSchema,
   releases: Releases | undefined,
 ): ReadonlyMap<string, TableDefinition> {
-  const record = (): SchemaRecord => releases?.of() ?? addRelease(emptyHistory(), today);
+  const record = (): SchemaRecord => releases?.of() ?? addRelease(emptyHistory(), current);
   const historyOf = (name: string): TableHistory =>
     tableHistory(
-      today.tables.find((one) => one.name === name)!,
+      current.tables.find((one) => one.name === name)!,
       record(),
     );
-  const isDerived = (name: string): boolean => today.tables.some((one) => one.name === name && one.isDerived);
+  const isDerived = (name: string): boolean => current.tables.some((one) => one.name === name && one.isDerived);
   return new Map(
     Array.from(definitions, ([name, one]) => [
       name,
@@ -178,10 +178,10 @@ const ONLY_ROWS = { streams: new Map<string, number>(), unknown: new UnknownTabl
  */
 export function snapshotLayoutFor(
   { codec, sharedCodec = codec, machine }: Pick<EncodingSettings, 'codec' | 'sharedCodec' | 'machine'>,
-  today: CurrentSchema,
+  current: CurrentSchema,
   content: LayoutContent,
 ): SnapshotLayout {
-  const { tables, events, record } = storedSchema(today, usesTimers(content.sequences));
+  const { tables, events, record } = storedSchema(current, usesTimers(content.sequences));
   const kept = content.unknown.schemas();
   const withIds = kept.filter(({ ids }) => Object.keys(ids).length > 0);
   const ids = Object.fromEntries(withIds.map((table) => [`tables.${table.schema.name}`, table.ids]));
@@ -193,15 +193,15 @@ export function snapshotLayoutFor(
   return new SnapshotLayout(sharedCodec, stored, undefined, machine !== undefined);
 }
 
-export function batchFormatFor(codec: ByteCodec, today: CurrentSchema, hasTimers = false): BatchFormat {
-  return batchFormat(codec, { ...storedSchema(today, hasTimers), writer: today.releases?.own.writer });
+export function batchFormatFor(codec: ByteCodec, current: CurrentSchema, hasTimers = false): BatchFormat {
+  return batchFormat(codec, { ...storedSchema(current, hasTimers), writer: current.releases?.own.writer });
 }
 
 /** The schema that a store writes its data with. @param hasTimers true from its first timer on */
-function storedSchema(today: CurrentSchema, hasTimers: boolean): StoreSchema {
-  const { events, unknownFields, releases } = today;
-  const tables = hasTimers ? today.tables : withoutTimers(today.tables);
-  return { tables: unknownFields?.addTo(tables) ?? tables, events, record: releases?.toStore(today) };
+function storedSchema(current: CurrentSchema, hasTimers: boolean): StoreSchema {
+  const { events, unknownFields, releases } = current;
+  const tables = hasTimers ? current.tables : withoutTimers(current.tables);
+  return { tables: unknownFields?.addTo(tables) ?? tables, events, record: releases?.toStore(current) };
 }
 
 /** Caches a value that depends on the schema. It is computed again after the schema or its history has changed. */

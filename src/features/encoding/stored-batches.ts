@@ -18,7 +18,7 @@ import { recordBytes } from '../../log/command-record.js';
 export interface LogReadOptions {
   readonly durableLog: ReadableLog;
   readonly codec: ByteCodec;
-  readonly today: CurrentSchema;
+  readonly current: CurrentSchema;
   readonly development: boolean;
   readonly stateHash: boolean;
   readonly onError: (error: unknown) => void;
@@ -37,12 +37,12 @@ export interface LogReadOptions {
 export function logReadOptions(
   settings: EncodingParts['settings'],
   durableLog: ReadableLog,
-  today: CurrentSchema,
+  current: CurrentSchema,
   unknown?: LogReadOptions['unknown'],
 ): LogReadOptions {
   const { codec, development, onError, stateHash, skippedEvents, codecCheck } = settings;
   const own = { codec, development, stateHash, onError, skippedEvents, codecCheck };
-  return { ...own, durableLog, today, scheduler: platform, unknown };
+  return { ...own, durableLog, current, scheduler: platform, unknown };
 }
 
 /**
@@ -124,7 +124,7 @@ function entryReader(parts: EntryDecoderParts): (entry: LogEntry) => StoredBatch
     const { offset, schema } = entry;
     parts.onEntry?.(entry);
     let reader = readers.get(schema.fingerprint);
-    if (reader === undefined || reader.historyVersion !== parts.today.releases?.version) {
+    if (reader === undefined || reader.historyVersion !== parts.current.releases?.version) {
       reader = createBatchReader(schema, parts);
       readers.set(schema.fingerprint, reader);
     }
@@ -159,7 +159,7 @@ interface BatchReader {
 
 function createBatchReader(
   { notes }: WrittenSchema,
-  { codec, today, unknown, skippedEvents, codecCheck, development, currentRow }: EntryDecoderParts,
+  { codec, current, unknown, skippedEvents, codecCheck, development, currentRow }: EntryDecoderParts,
 ): BatchReader {
   const found = codecOf(notes, codec);
   try {
@@ -168,15 +168,15 @@ function createBatchReader(
       changeUnknown: (...change) => unknown?.changeUnknown(...change),
       skipEvent: ({ stream, position, id }) => id !== undefined && skippedEvents?.add(stream, position, id),
     };
-    const decoder = new BatchDecoder(migratingReaders(found, written, today, 'the log'), sink, currentRow);
-    const isCurrent = found === codec && isCurrentSchema(written, today);
+    const decoder = new BatchDecoder(migratingReaders(found, written, current, 'the log'), sink, currentRow);
+    const isCurrent = found === codec && isCurrentSchema(written, current);
     const decode = (body: Uint8Array, offset: number): AnyBatch => {
       const batch = decodeBatch(decoder, body, offset);
       if (development) for (const part of [...batch.changes, ...batch.events]) freezePlain(part);
       codecCheck?.checkBatch(batch, isCurrent);
       return batch;
     };
-    return { decode, written, isCurrent, historyVersion: today.releases?.version };
+    return { decode, written, isCurrent, historyVersion: current.releases?.version };
   } catch (error) {
     throw toMemoirError(error, 'the header of a log file');
   }

@@ -38,9 +38,9 @@ export class Checkpoint {
   ) {}
 
   /** Passes the rows to `sink`, converted to the current tables, one per step. */
-  decode(today: CurrentSchema, sink: SnapshotSink): Generator<undefined> {
+  decode(current: CurrentSchema, sink: SnapshotSink): Generator<undefined> {
     const file = readSnapshotHeader(this.bytes, [this.codec, json]);
-    return decodeSnapshot(file, migratingReaders(file.codec, file.schema, today, 'a checkpoint'), sink);
+    return decodeSnapshot(file, migratingReaders(file.codec, file.schema, current, 'a checkpoint'), sink);
   }
 }
 

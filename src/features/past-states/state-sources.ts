@@ -125,14 +125,14 @@ function oldestInMemory({ retention }: StateSourceParts, pacer: Pacer): StateSou
 
 function decode(parts: StateSourceParts, from: Checkpoint, to: Engine, pacer: Pacer): Steps<void> {
   const { schema, development, engine } = parts;
-  const options = { today: schema(definitionsOf(to)), development, stateHash: false, allowsDuplicates: true };
+  const options = { current: schema(definitionsOf(to)), development, stateHash: false, allowsDuplicates: true };
   const rows = new LoadedRows(engine);
   const sharing = (sink: SnapshotSink): SnapshotSink => ({
     state: (state) => sink.state(state),
     row: (row, of) => sink.row(rows.row(of.table, row), of),
     rememberedId: () => undefined,
   });
-  const state: EncodedState = { offset: from.offset, decode: (today, sink) => from.decode(today, sharing(sink)) };
+  const state: EncodedState = { offset: from.offset, decode: (current, sink) => from.decode(current, sharing(sink)) };
   return paced(LoadedState.load(state, to, options), pacer);
 }
 

@@ -29,12 +29,12 @@ export function isRefused(
   const releases = new Releases(release);
   releases.catchUpBy(() => ({ history: stored, rollbacks }));
   // The cast is safe, because comparing schemas calls none of the functions of a `CurrentSchema`.
-  const today = { ...release, tableOrder: [], releases } as unknown as CurrentSchema;
+  const current = { ...release, tableOrder: [], releases } as unknown as CurrentSchema;
   const isAccepted = unlessIncompatible(() => {
     const isKnown = releases.of().release < stored.releases.length;
     if (data === undefined) return true;
-    if (schemaIncompatibilities(SchemaMapping.of(data, today)).length > 0) return false;
-    const warnings = isKnown ? [] : releaseWarnings(SchemaMapping.of(written!, today), { stored, upgraded });
+    if (schemaIncompatibilities(SchemaMapping.of(data, current)).length > 0) return false;
+    const warnings = isKnown ? [] : releaseWarnings(SchemaMapping.of(written!, current), { stored, upgraded });
     return warnings.every(({ level }) => level !== 'refusal');
   });
   return isAccepted !== true;

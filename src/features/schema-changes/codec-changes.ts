@@ -45,7 +45,7 @@ function namesIn(shape: Shape): readonly string[] {
  * @param codecs those of the newer release
  */
 export function codecChanges(mapping: SchemaMapping, codecs: readonly CustomCodec[]): ReleaseChange[] {
-  const { written, today } = mapping;
+  const { written, current } = mapping;
   const named = (schema: StoreSchema, { kind, root }: CustomCodec) => schema[kind]?.find(({ name }) => name === root);
   const older = new Map<unknown, string>();
   for (const codec of written.writer?.codecs ?? []) {
@@ -56,7 +56,7 @@ export function codecChanges(mapping: SchemaMapping, codecs: readonly CustomCode
   older.delete(undefined);
   return codecs.flatMap((codec) => {
     const { root, path, name } = codec;
-    const old = older.get(identityAt(mapping.asDefined(named(today, codec)!), codec)) ?? name;
+    const old = older.get(identityAt(mapping.asDefined(named(current, codec)!), codec)) ?? name;
     return old === name
       ? []
       : [changeOf(`changes the codec of ${root}${path} from ${old} to ${name}`, 'limited', NOTE)];

@@ -47,7 +47,7 @@ const SAMPLES_MAX = 1024;
  * Migrated rows are checked with their whole schema, too, unless the log already has the release.
  */
 export class CodecCheck implements StepObserver {
-  readonly #today: CurrentSchema;
+  readonly #current: CurrentSchema;
   /** Without those of projections, whose past a rebuild leaves as it is. */
   readonly #tables: ReadonlyMap<string, TableDefinition>;
   readonly #events: ReadonlyMap<string, EventDefinition>;
@@ -60,8 +60,8 @@ export class CodecCheck implements StepObserver {
   /** The tables with rows that steps have converted, and that are still to be checked. */
   readonly #migrated = new Set<string>();
 
-  constructor(today: CurrentSchema, { definitions, derivedTables, events }: Definitions, warn: Warn) {
-    this.#today = today;
+  constructor(current: CurrentSchema, { definitions, derivedTables, events }: Definitions, warn: Warn) {
+    this.#current = current;
     this.#tables = new Map([...definitions].filter(([name]) => !derivedTables.has(name)));
     this.#events = events;
     this.#warn = warn;
@@ -191,7 +191,7 @@ export class CodecCheck implements StepObserver {
     error: ValueError,
     { offset, projection }: RowOrigin,
   ): void {
-    const step = stepText(this.#today.tables.find(({ name }) => name === table)?.version ?? 1, 'row', error);
+    const step = stepText(this.#current.tables.find(({ name }) => name === table)?.version ?? 1, 'row', error);
     const when = offset === undefined ? '' : ` before batch ${offset}`;
     const example = `the row ${key.map(show).join(', ')} of ${table}${when}`;
     const advice =

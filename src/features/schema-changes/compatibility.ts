@@ -64,10 +64,10 @@ export function checkCompatibility<const S extends Tables>(
   older: string | SchemaSource<Tables>,
   newer: SchemaSource<S>,
 ): readonly string[] {
-  const today = todayOf(newer);
+  const current = todayOf(newer);
   const text = typeof older === 'string' ? older : schemaText(todayOf(older));
   try {
-    return schemaIncompatibilities(SchemaMapping.of(readSchema(text), today));
+    return schemaIncompatibilities(SchemaMapping.of(readSchema(text), current));
   } catch (error) {
     throw toMemoirError(error, 'the older schema');
   }

@@ -53,13 +53,13 @@ function ruleOf({ name, kind, lower, skipsNull, partial }: IndexDefinition): str
  * @param constraints those of the newer release
  */
 export function constraintChanges(mapping: SchemaMapping, constraints: readonly Constraint[]): ReleaseChange[] {
-  const { written, today } = mapping;
+  const { written, current } = mapping;
   if (written.writer === undefined) return [UNKNOWN];
   const older: Side = {
     constraints: written.writer.constraints,
     tables: new Map(written.tables.map((one) => [one.name, mapping.asWritten({ ...one, row: definedPart(one.row) })])),
   };
-  const newer: Side = { constraints, tables: new Map(today.tables.map((one) => [one.name, mapping.asDefined(one)])) };
+  const newer: Side = { constraints, tables: new Map(current.tables.map((one) => [one.name, mapping.asDefined(one)])) };
   return [
     ...violable(newer, older).map((one) => changeOf(`adds ${describe(one)}`, 'limited', ADDED)),
     ...violable(older, newer).map((one) => changeOf(`removes ${describe(one)}`, 'limited', REMOVED)),

@@ -19,29 +19,29 @@ import { withoutRows, type TableSearch } from './row-search.js';
  *
  * @throws `SchemaIncompatible` with the reasons of the tables that had rows
  */
-export async function checkChangedTables(log: ReadableLog, today: CurrentSchema, codec: ByteCodec): Promise<void> {
-  if (today.releases?.isSingleStore !== true || hasOpenedLast(today)) return;
-  const stored = await schemasOfState(log, today);
+export async function checkChangedTables(log: ReadableLog, current: CurrentSchema, codec: ByteCodec): Promise<void> {
+  if (current.releases?.isSingleStore !== true || hasOpenedLast(current)) return;
+  const stored = await schemasOfState(log, current);
   const search: TableSearch = new Map();
   for (const { mapping, to } of stored)
     for (const { name } of unreadableTables(mapping)) search.set(mapping.firstIdOf(name), to);
-  const empty = await withoutRows({ log, today, codec }, search);
+  const empty = await withoutRows({ log, current, codec }, search);
   for (const { mapping, what } of stored)
     checkReadable(mapping, what, ({ name }) => empty.has(mapping.firstIdOf(name)));
 }
 
-function hasOpenedLast(today: CurrentSchema): boolean {
-  const { newest } = today.releases!.found;
+function hasOpenedLast(current: CurrentSchema): boolean {
+  const { newest } = current.releases!.found;
   if (newest === undefined) return true;
   // Releases that differ only in a primary key are one release to the history.
-  const isSameRelease = (newest.record?.release ?? 0) === today.releases!.of().release;
-  return isSameRelease && unreadableTables(SchemaMapping.of(newest, today)).length === 0;
+  const isSameRelease = (newest.record?.release ?? 0) === current.releases!.of().release;
+  return isSameRelease && unreadableTables(SchemaMapping.of(newest, current)).length === 0;
 }
 
 /** Those of the newest snapshot and of the batches after it, each with the last offset that it was used for. */
-async function schemasOfState(log: ReadableLog, today: CurrentSchema) {
+async function schemasOfState(log: ReadableLog, current: CurrentSchema) {
   const use = (schema: StoreSchema, to: number, what: string) => ({
-    mapping: SchemaMapping.of(schema, today),
+    mapping: SchemaMapping.of(schema, current),
     to,
     what,
   });
@@ -54,16 +54,16 @@ async function schemasOfState(log: ReadableLog, today: CurrentSchema) {
 /** Leaves out the refusals of `drop: 'all'` that protect no row. */
 export async function withoutEmptyTables(
   found: readonly ReleaseWarning[],
-  { written, today, history }: SchemaMapping,
+  { written, current, history }: SchemaMapping,
   log: ReadableLog,
   codec: ByteCodec,
 ): Promise<readonly ReleaseWarning[]> {
-  if (!today.releases!.ignoresEmptyTables(written)) return found;
+  if (!current.releases!.ignoresEmptyTables(written)) return found;
   const idsOf = ({ level, fields: { table } }: ReleaseWarning): string[] =>
     level === 'refusal' && table !== undefined
       ? history.tables.filter((one) => hasName(one, table)).map(({ ids }) => ids[0]!)
       : [];
-  const empty = await withoutRows({ log, today, codec }, new Map(found.flatMap(idsOf).map((id) => [id, log.head])));
+  const empty = await withoutRows({ log, current, codec }, new Map(found.flatMap(idsOf).map((id) => [id, log.head])));
   return found.filter((one) => idsOf(one).length === 0 || idsOf(one).some((id) => !empty.has(id)));
 }
 

@@ -10,7 +10,7 @@ import { fieldsOf, type ReleaseWarning } from './name-warnings.js';
 /** Warns of each field whose values the previous release has kept for another one, and that a new step loses. */
 export function lostFieldWarnings(mapping: SchemaMapping): ReleaseWarning[] {
   return (['tables', 'events'] as const).flatMap((kind) =>
-    (mapping.today[kind] ?? []).flatMap((now) =>
+    (mapping.current[kind] ?? []).flatMap((now) =>
       lostFields(mapping, now).map(({ path: field }): ReleaseWarning => {
         const path = now.name + field;
         const message =

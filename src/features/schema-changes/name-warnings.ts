@@ -42,11 +42,11 @@ export function nameWarnings(
   stored: SchemaHistory,
   added: ReadonlySet<string>,
 ): ReleaseWarning[] {
-  const { today, history } = mapping;
+  const { current, history } = mapping;
   const warnings = (['tables', 'events'] as const).flatMap((kind) =>
-    (today[kind] ?? []).flatMap((now) => new NameCheck({ mapping, stored, added }, kind, now).run()),
+    (current[kind] ?? []).flatMap((now) => new NameCheck({ mapping, stored, added }, kind, now).run()),
   );
-  for (const path of today.drop === 'all' ? [] : (today.drop ?? [])) {
+  for (const path of current.drop === 'all' ? [] : (current.drop ?? [])) {
     if (hasPath([...history.tables, ...history.events], path)) continue;
     const message = `${path} in \`drop\` matches nothing in the log`;
     warnings.push({ reason: 'NameSuspicious', level: 'hint', path, fields: { path }, message });
@@ -114,7 +114,7 @@ class NameCheck {
     aliases: readonly string[],
     siblings: readonly Identity[],
   ): void {
-    const { drop } = this.#context.mapping.today;
+    const { drop } = this.#context.mapping.current;
     const what = this.#now.name + path;
     const last = findNamed(siblings, name)?.last ?? Infinity;
     const isDropped = drop !== 'all' && drop?.includes(what) === true;

@@ -80,14 +80,14 @@ export function releaseChanges(
   mapping: SchemaMapping,
   since: number,
 ): { readonly changes: readonly ReleaseChange[]; readonly turnovers: readonly Turnover[] } {
-  const { written, today } = mapping;
+  const { written, current } = mapping;
   const hasStreams = ({ tables }: typeof written): boolean =>
     tables.some((one) => systemTable(one)?.name === EVENTS_TABLE);
   const streams = changeOf('keeps streams as state', 'unsafe', 'a release without `streamsAsState` is refused');
   const comparison = new Comparison(mapping, since);
   comparison.compare('tables', 'table');
   comparison.compare('events', 'event type');
-  if (hasStreams(today) && !hasStreams(written)) comparison.changes.push(streams);
+  if (hasStreams(current) && !hasStreams(written)) comparison.changes.push(streams);
   return comparison;
 }
 
@@ -109,7 +109,7 @@ class Comparison {
     const successorOf = ({ name }: RowSchema) => (kind === 'tables' ? mapping.tableOf(name) : mapping.eventOf(name));
     const stored: readonly RowSchema[] = mapping.written[kind] ?? [];
     const added: Added[] = [];
-    for (const now of (mapping.today[kind] ?? []).filter(isOwn)) {
+    for (const now of (mapping.current[kind] ?? []).filter(isOwn)) {
       const olds = stored.filter((old) => successorOf(old) === now);
       const [old] = olds;
       if (old === undefined) added.push({ ...rootMember(now), hasAliases: now.aliases.length > 0 });

@@ -33,7 +33,7 @@ export function releaseWarnings(mapping: SchemaMapping, { stored, upgraded, past
   const ofNames = nameWarnings(mapping, stored, new Set(addedPaths));
   // An alias that matches nothing may be misspelled, so it does not rule out a rename.
   const unmatchedAlias = (one: Member) => ofNames.find(({ isUnmatched, path }) => isUnmatched && path === pathOf(one));
-  const dropsAll = mapping.today.drop === 'all';
+  const dropsAll = mapping.current.drop === 'all';
   const isExplained = ({ dropped, oldRoot, field, isReadByStep = false }: Removed): boolean =>
     isReadByStep || upgraded.includes(oldRoot + field) || (dropped !== undefined && !(dropsAll && dropped >= since));
   const warnings = new Set(ofNames);
@@ -55,7 +55,7 @@ export function releaseWarnings(mapping: SchemaMapping, { stored, upgraded, past
 
 /** For each earlier release: its removals that are dropped by now, and its additions that are still defined. */
 function pastTurnovers(mapping: SchemaMapping, since: number, { schemas, wasUpgraded }: PastReleases): Turnover[] {
-  const mappings = [...schemas.map((schema) => SchemaMapping.of(schema, mapping.today)), mapping];
+  const mappings = [...schemas.map((schema) => SchemaMapping.of(schema, mapping.current)), mapping];
   const all = mappings.map((one) => releaseChanges(one, since).turnovers);
   return all.slice(0, -1).flatMap((turnovers, i) => {
     const removedLater = new Set(

@@ -24,7 +24,7 @@ export type TableSearch = Map<string, number>;
 
 interface Source {
   readonly log: ReadableLog;
-  readonly today: CurrentSchema;
+  readonly current: CurrentSchema;
   readonly codec: ByteCodec;
 }
 
@@ -40,11 +40,11 @@ export async function withoutRows(source: Source, tables: TableSearch): Promise<
   return left;
 }
 
-async function searchSnapshot({ log, today, codec }: Source, left: TableSearch): Promise<void> {
+async function searchSnapshot({ log, current, codec }: Source, left: TableSearch): Promise<void> {
   const newest = await snapshotSchema(log);
   if (newest === undefined) return;
   const file = readSnapshotHeader(await log.shelf.open(newest.offset), [json, codec]);
-  const idOf = tableIds(file.schema, today);
+  const idOf = tableIds(file.schema, current);
   const sink: SnapshotSink = {
     ...NO_ROWS,
     wants: ({ table }) => left.has(idOf(table!)),
@@ -55,10 +55,10 @@ async function searchSnapshot({ log, today, codec }: Source, left: TableSearch):
 }
 
 /** Reads only the batches whose schema has one of the tables. */
-async function searchBatches({ log, today, codec }: Source, left: TableSearch): Promise<void> {
+async function searchBatches({ log, current, codec }: Source, left: TableSearch): Promise<void> {
   for (const { from, to, schema } of (await schemasAfter(log, 0)).toReversed()) {
     const written = schemaInNotes(schema.notes);
-    const idOf = tableIds(written, today);
+    const idOf = tableIds(written, current);
     const isWanted = (table: string, offset: number): boolean => offset <= (left.get(idOf(table)) ?? 0);
     if (!written.tables.some(({ name }) => isWanted(name, from))) continue;
     const decoder = new BatchDecoder(unconvertedReaders(codecOf(schema.notes, codec), written));
@@ -69,8 +69,8 @@ async function searchBatches({ log, today, codec }: Source, left: TableSearch): 
   }
 }
 
-function tableIds(written: StoreSchema, today: CurrentSchema): (stored: string) => string {
-  const mapping = SchemaMapping.of(written, today);
+function tableIds(written: StoreSchema, current: CurrentSchema): (stored: string) => string {
+  const mapping = SchemaMapping.of(written, current);
   const ids = new Map(written.tables.map(({ name }) => [name, mapping.firstIdOf(name)]));
   return (stored) => ids.get(stored)!;
 }

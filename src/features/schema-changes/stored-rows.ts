@@ -27,14 +27,14 @@ export function storedRows({ metadata, settings, engine }: EncodingParts, name: 
   const { unknown } = metadata.capture();
   if (unknown.isEmpty || engine.tables.has(name)) return { keptAs: undefined, rows: [] };
   const definitions = new Map([...definitionsOf(engine), [name, definitionOf(name, table)]]);
-  const today = currentSchema({ ...settings, definitions });
-  const record = settings.releases?.of(today);
+  const current = currentSchema({ ...settings, definitions });
+  const record = settings.releases?.of(current);
   const keptAs = unknown.nameWithId(record === undefined ? [name] : rootIdentityOf(name, 'tables', record)!.ids);
   if (keptAs === undefined) return { keptAs, rows: [] };
   const { schema, ids } = unknown.schemaOf(keptAs);
   // The history of the store applies; only the ids are the table's own.
   const own = { history: emptyHistory(), ids: { [`tables.${keptAs}`]: ids }, release: -1 };
-  const mapping = SchemaMapping.of({ tables: [schema], events: undefined, record: record && own }, today);
+  const mapping = SchemaMapping.of({ tables: [schema], events: undefined, record: record && own }, current);
   checkReadable(mapping, 'the stored table');
   const convert = tableConverter(mapping, schema, mapping.tableOf(keptAs)!) ?? ((row: Row): Row => row);
   return { keptAs, rows: unknown.rowsOf(keptAs)!.map(convert) };

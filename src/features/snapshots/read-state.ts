@@ -80,9 +80,9 @@ export async function readHistory(
   if (source.floor > 1 && !offsets.some((offset) => offset <= head && offset >= source.floor - 1)) return undefined;
   const state = await readState(parts, upToHead);
   const { settings, engine } = parts;
-  const today = currentSchema({ ...settings, definitions: definitionsOf(engine) });
+  const current = currentSchema({ ...settings, definitions: definitionsOf(engine) });
   const history: AnyBatch[] = [];
-  const options = logReadOptions(settings, upToHead, today);
+  const options = logReadOptions(settings, upToHead, current);
   for await (const batch of readBatches(options, Math.max(floor, source.floor))) history.push(batch);
   return { state, history };
 }

@@ -28,7 +28,7 @@ type Row = Readonly<Record<string, unknown>>;
 
 export interface LoadOptions {
   /** The current tables, to which rows are converted. */
-  readonly today: CurrentSchema;
+  readonly current: CurrentSchema;
   readonly development: boolean;
   /** True to compute the hash of the rows. */
   readonly stateHash: boolean;
@@ -48,7 +48,7 @@ export interface LoadPlan extends LoadOptions {
 export interface EncodedState {
   readonly offset: number;
   /** Passes the content to `sink` step by step, with rows converted to the current tables. */
-  decode(today: CurrentSchema, sink: SnapshotSink): Generator<undefined>;
+  decode(current: CurrentSchema, sink: SnapshotSink): Generator<undefined>;
 }
 
 const ignore = (): void => undefined;
@@ -91,8 +91,8 @@ export class LoadedState implements VerifyingSink, SnapshotMetadata {
   /** The hash of the rows, if wanted. Set when all rows are loaded. */
   rows: StateHash | undefined;
 
-  private constructor(engine: Engine, { today, development, stateHash }: LoadOptions, isVerified = false) {
-    this.releases = today.releases;
+  private constructor(engine: Engine, { current, development, stateHash }: LoadOptions, isVerified = false) {
+    this.releases = current.releases;
     this.engine = engine;
     this.#development = development;
     this.#wantsHash = stateHash;
@@ -104,7 +104,7 @@ export class LoadedState implements VerifyingSink, SnapshotMetadata {
   /** Loads a state into an empty engine step by step, and yields the result in the last step. */
   static *load(encoded: EncodedState, engine: Engine, options: LoadOptions): Generator<LoadedState | undefined> {
     const loaded = new LoadedState(engine, options);
-    yield* encoded.decode(options.today, loaded);
+    yield* encoded.decode(options.current, loaded);
     yield* loaded.#finish(encoded.offset, options.allowsDuplicates);
     yield loaded;
   }
@@ -123,10 +123,10 @@ export class LoadedState implements VerifyingSink, SnapshotMetadata {
     engine: Engine,
     plan: LoadPlan,
   ): Promise<{ readonly image: VerifiedSnapshotFile; readonly loaded: LoadedState }> {
-    const { today, sliceMs, scheduler, stateHash, isOwn = false } = plan;
+    const { current, sliceMs, scheduler, stateHash, isOwn = false } = plan;
     const loaded = new LoadedState(engine, plan, true);
-    const isWhole = today.loadedTables === undefined;
-    const isCurrent = (schema: StoreSchema): boolean => isWhole && isCurrentSchema(schema, today);
+    const isWhole = current.loadedTables === undefined;
+    const isCurrent = (schema: StoreSchema): boolean => isWhole && isCurrentSchema(schema, current);
     const sinkFor = (schema: StoreSchema): VerifyingSink | undefined => {
       plan.beforeRows?.(schema);
       if (!isWhole) return NO_ROWS;

@@ -66,9 +66,9 @@ export class VerifiedSnapshotFile implements VerifiedSnapshot {
   }
 
   /** See `EncodedState`. @throws `SchemaIncompatible` with all reasons, before `sink` receives anything */
-  decode(today: CurrentSchema, sink: SnapshotSink): Generator<undefined> {
+  decode(current: CurrentSchema, sink: SnapshotSink): Generator<undefined> {
     const { codec, schema } = this.#file;
-    return decodeSnapshot(this.#file, migratingReaders(codec, schema, today, 'the snapshot'), sink);
+    return decodeSnapshot(this.#file, migratingReaders(codec, schema, current, 'the snapshot'), sink);
   }
 }
 

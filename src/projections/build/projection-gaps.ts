@@ -41,26 +41,26 @@ export class ProjectionGaps {
   }
 
   /** Records the schema of the batches from an offset on, in the order of their offsets. */
-  addSchema(written: StoreSchema, today: CurrentSchema, offset: number): void {
-    this.#missing = this.#missingIn(written, today);
+  addSchema(written: StoreSchema, current: CurrentSchema, offset: number): void {
+    this.#missing = this.#missingIn(written, current);
     // What came before the oldest batch is unknown, so the gap may be longer.
     for (const name of this.#missing) this.open(name, this.#isFirst ? 0 : offset);
     for (const name of this.#missing) this.#lastMissing.set(name, offset);
     this.#isFirst = false;
-    this.addMigrations({ written, today }, offset);
+    this.addMigrations({ written, current }, offset);
   }
 
   /** Records the schema of a batch before all recorded ones. A table that it lacks counts as missing up to there. */
-  addOlderSchema(written: StoreSchema, today: CurrentSchema, offset: number): void {
-    for (const name of this.#missingIn(written, today)) {
+  addOlderSchema(written: StoreSchema, current: CurrentSchema, offset: number): void {
+    for (const name of this.#missingIn(written, current)) {
       const others = this.#gaps.get(name)?.filter(({ to }) => to > offset) ?? [];
       if (others[0]?.from !== 0) this.#gaps.set(name, [{ from: 0, to: offset }, ...others]);
     }
   }
 
   /** Records the schema of one state before those that were recorded. It says nothing about its neighbours. */
-  addOlderState(written: StoreSchema, today: CurrentSchema, offset: number): void {
-    for (const name of this.#missingIn(written, today)) {
+  addOlderState(written: StoreSchema, current: CurrentSchema, offset: number): void {
+    for (const name of this.#missingIn(written, current)) {
       const gaps = getOrInsert(this.#gaps, name, () => []);
       const place = gaps.findLastIndex(({ from }) => from <= offset);
       const before = gaps[place];
@@ -70,8 +70,8 @@ export class ProjectionGaps {
     }
   }
 
-  #missingIn(written: StoreSchema, today: CurrentSchema): readonly string[] {
-    const mapping = SchemaMapping.of(written, today);
+  #missingIn(written: StoreSchema, current: CurrentSchema): readonly string[] {
+    const mapping = SchemaMapping.of(written, current);
     return this.#projections
       .filter((one) => !derivedTablesOf(one, this.#projections).every((table) => canReadTable(mapping, table)))
       .map(({ name }) => name);
@@ -156,7 +156,7 @@ export class ProjectionGaps {
   }
 
   /** Reopens the gaps that were closed after `head`, because those batches were discarded. */
-  goBack(head: number): void {
+  rollBackTo(head: number): void {
     for (const gaps of this.#gaps.values()) {
       const first = gaps.findIndex(({ to }) => to >= head);
       if (first < 0) continue;

@@ -51,8 +51,8 @@ function backfillNeeded({ name, events }: ProjectionDefinition): MemoirError {
 }
 
 /** Loading skips the stored rows of a projection that do not fit, because a rebuild usually follows. */
-function refuseLostRows({ name, tables }: ProjectionDefinition, { written, today }: Schemas): void {
-  const mapping = SchemaMapping.of(written, today);
+function refuseLostRows({ name, tables }: ProjectionDefinition, { written, current }: Schemas): void {
+  const mapping = SchemaMapping.of(written, current);
   for (const stored of written.tables) {
     const table = mapping.tableOf(stored.name)?.name;
     if (table === undefined || !tables.has(table) || canReadTable(mapping, table)) continue;

@@ -11,15 +11,15 @@ import { settleVersions, type SnapshotVersions } from './projection-versions.js'
 /** The schema that data were written with, and the one that they are read with. */
 export interface Schemas {
   readonly written: StoreSchema;
-  readonly today: CurrentSchema;
+  readonly current: CurrentSchema;
 }
 
 /** True if `migrate` converts stored input of a projection, but none of its own tables. */
 export function hasMigratedInput(
   { tables, sources, events }: ProjectionDefinition,
-  { written, today }: Schemas,
+  { written, current }: Schemas,
 ): boolean {
-  const mapping = SchemaMapping.of(written, today);
+  const mapping = SchemaMapping.of(written, current);
   const migratedTables = migrated(written.tables, (name) => mapping.tableOf(name));
   if (migratedTables.some((name) => tables.has(name))) return false;
   const migratedEvents = migrated(written.events ?? [], (name) => mapping.eventOf(name));

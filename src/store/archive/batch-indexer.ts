@@ -32,7 +32,7 @@ export function batchIndexer(
       return id === undefined ? undefined : { id, collect: (entry, add) => collectChanged(decoders(), entry, add) };
     },
     allMigrated: () => ({
-      id: allMigrationsId(decoders().today),
+      id: allMigrationsId(decoders().current),
       collect(entry, add) {
         const { tables } = decoders().schemaOf(entry.schema);
         if ([...tables.values()].some(({ steps }) => steps.length > 0)) collectChanged(decoders(), entry, add);

@@ -25,7 +25,7 @@ export interface EntrySchema {
 /** Decodes old entries of a log for the tables that a store has now. It changes nothing in the store. */
 export class EntryDecoders {
   /** It does not collect the fields that the definitions lack, which the store would then write. */
-  readonly today: CurrentSchema;
+  readonly current: CurrentSchema;
   /** Converts an entry to the current schema. @throws `SchemaIncompatible`, `FormatUnknown`, `Damaged` */
   readonly decode: (entry: LogEntry) => AnyBatch;
   readonly #settings: FullParts['settings'];
@@ -37,17 +37,22 @@ export class EntryDecoders {
   constructor({ settings, engine }: Pick<FullParts, 'settings' | 'engine'>) {
     this.#settings = settings;
     this.#currentRow = engine.currentRow;
-    this.today = { ...currentSchema({ ...settings, definitions: definitionsOf(engine) }), unknownFields: undefined };
-    this.decode = entryDecoder({ ...settings, today: this.today, scheduler: platform, currentRow: engine.currentRow });
+    this.current = { ...currentSchema({ ...settings, definitions: definitionsOf(engine) }), unknownFields: undefined };
+    this.decode = entryDecoder({
+      ...settings,
+      current: this.current,
+      scheduler: platform,
+      currentRow: engine.currentRow,
+    });
   }
 
   undoDecoder(): (entry: LogEntry) => BatchToUndo {
     let isPartial = false;
     const unknown = { changeUnknown: () => void (isPartial = true) };
-    const today = { ...this.today, unknownFields: this.#settings.unknownFields };
+    const current = { ...this.current, unknownFields: this.#settings.unknownFields };
     const decode = entryDecoder({
       ...this.#settings,
-      today,
+      current,
       scheduler: platform,
       unknown,
       currentRow: this.#currentRow,
@@ -64,7 +69,7 @@ export class EntryDecoders {
     const unknown: Pick<UnknownDataSink, 'changeUnknown'> = {
       changeUnknown: (table, key, _after, _offset, before) => void tables.put(table, key, before),
     };
-    return entryDecoder({ ...this.#settings, today: this.today, scheduler: platform, unknown });
+    return entryDecoder({ ...this.#settings, current: this.current, scheduler: platform, unknown });
   }
 
   /** An entry as it was written, whatever the definitions are now. @throws `FormatUnknown`, `Damaged` */
@@ -80,8 +85,8 @@ export class EntryDecoders {
     let schema = this.#schemas.get(fingerprint);
     if (schema !== undefined) return schema;
     const written = schemaInNotes(notes);
-    const isCurrent = isCurrentSchema(written, this.today);
-    const tables = storedTables(SchemaMapping.of(written, this.today));
+    const isCurrent = isCurrentSchema(written, this.current);
+    const tables = storedTables(SchemaMapping.of(written, this.current));
     schema = { written, tables, isCurrent };
     this.#schemas.set(fingerprint, schema);
     return schema;

@@ -317,7 +317,7 @@ export class LogArchive implements Archive, StoredBatches {
     // The state before the oldest batch is taken to have the schema of that batch.
     const inspected = Math.max(offset, this.floor);
     if (inspected >= log.floor || inspected > offset + 1) return;
-    gaps.addOlderState((yield* this.#schemaAt(inspected, pacer)).written, this.decoders.today, offset);
+    gaps.addOlderState((yield* this.#schemaAt(inspected, pacer)).written, this.decoders.current, offset);
   }
 
   *storedForm(table: string, offset: number, pacer: Pacer): Steps<StoredForm | undefined> {

@@ -27,7 +27,7 @@ export async function addOlderGaps(
   };
   for (const range of log.schemas?.() ?? []) {
     if (range.from >= firstLoaded) return;
-    gaps.addSchema(decoders.schemaOf(range.schema).written, decoders.today, range.from);
+    gaps.addSchema(decoders.schemaOf(range.schema).written, decoders.current, range.from);
     if (!gaps.awaitsRebuild) continue;
     await findRebuilds(range).catch((error: unknown) => {
       // The read that reaches these batches fails, not the opening.

@@ -50,9 +50,9 @@ export function* encodedState(parent: FullParts, state: WholeState): Steps<Verif
 export function* convertedState(image: VerifiedSnapshotFile, settings: FullSettings): Steps<ReplacementState> {
   const { definitions, filterRows, development, stateHash } = settings;
   settings.releases?.start([image.schema]);
-  const today = currentSchema(settings);
-  const plan = { today, development, stateHash, sliceMs: SLICE_MS, scheduler: platform };
+  const current = currentSchema(settings);
+  const plan = { current, development, stateHash, sliceMs: SLICE_MS, scheduler: platform };
   const loaded = yield* settled(LoadedState.loadInSlices(image, new Engine(definitions, filterRows), plan));
-  adoptProjections(loaded, settings, { written: image.schema, today });
+  adoptProjections(loaded, settings, { written: image.schema, current });
   return loaded;
 }

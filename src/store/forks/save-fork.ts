@@ -69,8 +69,8 @@ function* writeHistory(parts: FullParts, target: Target, head: number, pacer: Pa
 
 function* writeBatches(parts: FullParts, { log, codec }: Target, range: OffsetRange, pacer: Pacer): Steps<void> {
   const { settings, engine, metadata, retained } = parts;
-  const today = currentSchema({ ...settings, definitions: definitionsOf(engine) });
-  const { encoder, schema } = batchFormatFor(codec, today, usesTimers(metadata.sequences));
+  const current = currentSchema({ ...settings, definitions: definitionsOf(engine) });
+  const { encoder, schema } = batchFormatFor(codec, current, usesTimers(metadata.sequences));
   const batches = retained.reader(pacer);
   let group: Uint8Array[] = [];
   let bytes = 0;

@@ -54,9 +54,13 @@ export function snapshotOf(
   codec: ByteCodec,
   lineage: string,
 ): Snapshot {
-  const today = currentSchema({ ...settings, definitions: definitionsOf(engine), unknownFields: state.unknownFields });
+  const current = currentSchema({
+    ...settings,
+    definitions: definitionsOf(engine),
+    unknownFields: state.unknownFields,
+  });
   const view = new PinnedView(engine, { ...state.pinned, release: () => undefined }, lineage);
-  return new Snapshot(snapshotLayoutFor({ codec }, today, state), { ...state, view }, platform);
+  return new Snapshot(snapshotLayoutFor({ codec }, current, state), { ...state, view }, platform);
 }
 
 /** The state at the head of `stored`. Recovery does not need the later batches, which may be unreadable. */

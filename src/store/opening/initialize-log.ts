@@ -33,8 +33,8 @@ export async function initializeLog(
     );
   const { definitions, filterRows, development, lineage } = settings;
   settings.releases?.start([image.schema]);
-  const today = currentSchema(settings);
-  const plan = { today, development, stateHash: false, sliceMs: SLICE_MS, scheduler: platform };
+  const current = currentSchema(settings);
+  const plan = { current, development, stateHash: false, sliceMs: SLICE_MS, scheduler: platform };
   const loaded = await LoadedState.loadInSlices(image, new Engine(definitions, filterRows), plan);
   const upgrades = missingUpgrades(settings.upgrades, loaded);
   checkRelease(settings, image.schema, upgrades);
@@ -43,9 +43,9 @@ export async function initializeLog(
     return durableLog.begin({ lineage, offset: upgraded.offset, snapshot: upgraded.chunks() });
   }
   settings.releases?.open();
-  adoptProjections(loaded, settings, { written: image.schema, today });
+  adoptProjections(loaded, settings, { written: image.schema, current });
   await checkReferencesInSlices(loaded.engine, settings);
-  const snapshot = loaded.snapshot(snapshotLayoutFor(settings, today, loaded), lineage, platform);
+  const snapshot = loaded.snapshot(snapshotLayoutFor(settings, current, loaded), lineage, platform);
   await durableLog.begin({ lineage, offset: image.offset, snapshot: snapshot.chunks() });
 }
 

@@ -223,6 +223,6 @@ function revertPending(
     for (const batch of batches.toReversed()) revertBatch(engine, batch);
   });
   allMetadata.at(-1)!.revert(batches, committer.pendingBatches);
-  projector?.goBack(committer.head);
-  gaps.goBack(committer.head);
+  projector?.rollBackTo(committer.head);
+  gaps.rollBackTo(committer.head);
 }

@@ -173,8 +173,8 @@ async function loadState(
   const { offset } = snapshot;
   const { development, filterRows, stateHash } = settings;
   const definitions = tablesForFollower(definition, engine);
-  const today = currentSchema({ definitions, events: new Map(), migrate: migrationsOf(definitions, settings) });
-  const plan = { today, development, stateHash, sliceMs: SLICE_MS, scheduler: platform };
+  const current = currentSchema({ definitions, events: new Map(), migrate: migrationsOf(definitions, settings) });
+  const plan = { current, development, stateHash, sliceMs: SLICE_MS, scheduler: platform };
   const hold = holdBatches(source, definition, () => offset);
   try {
     const { fingerprint, isCertain } = await checkOrigin(source, snapshot);
@@ -182,7 +182,7 @@ async function loadState(
     if (offset > log.head) throw inFutureError(log, offset);
     const image = await LoadedState.loadInSlices(snapshot, new Engine(definitions, filterRows), plan);
     refuseOutdated([definition], image.sequences);
-    adoptProjections(image, { ...settings, projections: [definition] }, { written: snapshot.schema, today });
+    adoptProjections(image, { ...settings, projections: [definition] }, { written: snapshot.schema, current });
     const record = new DependencyRecord(definition, settings);
     const isErased = wasErasedAfter(source, offset);
     const mayDiffer = isErased || !isCertain || record.changeSince(image.sequences) !== undefined;

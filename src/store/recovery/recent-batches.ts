@@ -35,7 +35,7 @@ export async function* recentBatches(
         if (bytes > BYTES_MAX) return;
         const { decoders } = archive;
         const { written } = decoders.schemaOf(entry.schema);
-        yield { batch: decoders.decode(entry), mapping: SchemaMapping.of(written, decoders.today) };
+        yield { batch: decoders.decode(entry), mapping: SchemaMapping.of(written, decoders.current) };
       }
     }
   } catch {

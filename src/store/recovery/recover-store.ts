@@ -89,15 +89,15 @@ export async function replayLog<C extends Committer>(
 ): Promise<Recovery<C>> {
   const metadata = new StoredMetadata(settings.idWindow, settings.stateHash);
   const pending = createPending?.(metadata) ?? metadata;
-  const today = currentSchema(settings);
-  await checkChangedTables(durableLog, today, settings.codec);
-  const schemas = new StoredSchemas(today);
+  const current = currentSchema(settings);
+  await checkChangedTables(durableLog, current, settings.codec);
+  const schemas = new StoredSchemas(current);
   const gaps = new ProjectionGaps(settings.projections);
   const readOptions = {
-    ...logReadOptions(settings, durableLog, today, metadata),
+    ...logReadOptions(settings, durableLog, current, metadata),
     onSchema: (written: StoreSchema, from: number): void => {
       schemas.add(written, from);
-      if (from > 0) gaps.addSchema(written, today, from);
+      if (from > 0) gaps.addSchema(written, current, from);
     },
   };
   const emptyEngine = (): Engine => new Engine(settings.definitions, settings.filterRows);
@@ -135,13 +135,13 @@ export async function replayLog<C extends Committer>(
 function markChangedProjections({ parts, schemas, snapshotHead }: Recovery): void {
   const { settings, metadata, gaps, log } = parts;
   const written = schemas.newest(log.head > snapshotHead);
-  const today = schemas.current;
+  const { current } = schemas;
   // Before the first batch, there is nothing to rebuild.
   if (written === undefined || log.head === 0) return;
-  gaps.addMigrations({ written, today }, log.head);
+  gaps.addMigrations({ written, current }, log.head);
   gaps.addRebuilds(metadata.sequences);
   gaps.addConversions(metadata.sequences);
-  for (const [sequence, value] of knownChanges(settings.projections, metadata.sequences, { written, today }))
+  for (const [sequence, value] of knownChanges(settings.projections, metadata.sequences, { written, current }))
     metadata.setSequence(sequence, value);
 }
 

@@ -159,9 +159,13 @@ export class LogFollower {
   async #applyAll(): Promise<void> {
     const { log, settings, engine, metadata, gaps } = this.parts;
     const source = this.#source;
-    const today = currentSchema({ ...settings, definitions: definitionsOf(engine) });
-    const onSchema = (written: StoreSchema, from: number): void => gaps.addSchema(written, today, from);
-    const recovery = { ...logReadOptions(settings, source, today, metadata), onSchema, currentRow: engine.currentRow };
+    const current = currentSchema({ ...settings, definitions: definitionsOf(engine) });
+    const onSchema = (written: StoreSchema, from: number): void => gaps.addSchema(written, current, from);
+    const recovery = {
+      ...logReadOptions(settings, source, current, metadata),
+      onSchema,
+      currentRow: engine.currentRow,
+    };
     for await (const batch of decodeBatches(recovery, source.follow(log.head + 1))) {
       if (this.#isOver()) return;
       if (log.lineage === '') log.setLineage(source.lineage);

@@ -278,9 +278,13 @@ export class BlockReceiver {
   #createDecoder(): (entry: LogEntry) => AnyBatch {
     const { log, parts } = this.#parts;
     const { settings, engine, metadata, gaps } = parts;
-    const today = currentSchema({ ...settings, definitions: definitionsOf(engine) });
-    const onSchema = (written: StoreSchema, from: number): void => gaps.addSchema(written, today, from);
-    return entryDecoder({ ...logReadOptions(settings, log, today, metadata), onSchema, currentRow: engine.currentRow });
+    const current = currentSchema({ ...settings, definitions: definitionsOf(engine) });
+    const onSchema = (written: StoreSchema, from: number): void => gaps.addSchema(written, current, from);
+    return entryDecoder({
+      ...logReadOptions(settings, log, current, metadata),
+      onSchema,
+      currentRow: engine.currentRow,
+    });
   }
 
   /** Reads the log again and replaces the state: it was restored, has lost its end, or has dropped unread batches. */

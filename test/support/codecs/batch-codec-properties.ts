@@ -220,9 +220,9 @@ export function checkBatchesAfterSchemaChange(codec: ByteCodec): void {
       if (tables === undefined || now === undefined) return;
       const { gone: _, ...kept } = now;
       const schema = schemaOfTables(tables, events);
-      const today = schemaOfTables({ ...kept, zebra: tables['gone']! }, { Happened: rowNow, Zebra: t.strict({}) });
+      const current = schemaOfTables({ ...kept, zebra: tables['gone']! }, { Happened: rowNow, Zebra: t.strict({}) });
       const { encoder } = batchFormat(codec, schema);
-      const readings = migratingReaders(codec, schema, today, 'the log');
+      const readings = migratingReaders(codec, schema, current, 'the log');
       const bare = (of: AnyChange['after']) => of && { id: of['id'] };
       for (const batch of batchesOf(tables, events, one)) {
         const changes = batch.changes

@@ -31,7 +31,7 @@ export class MigrationCheck {
     this.#scrubber = scrubber;
     this.#table = table;
     this.#hasCopies = hasCopies(mapping, table);
-    this.#readers = migratingReaders(codec, mapping.written, mapping.today, 'the log');
+    this.#readers = migratingReaders(codec, mapping.written, mapping.current, 'the log');
     this.#decoder = new BatchDecoder(this.#readers);
   }
 

@@ -87,7 +87,7 @@ export function storedNames(mapping: SchemaMapping): StoredNames {
 /** See `StoredNames`. */
 export function isDroppedAs(mapping: SchemaMapping, stored: string, table: string): boolean {
   if (!mapping.isDropped('tables', stored)) return false;
-  const now = mapping.today.tables.find(({ name }) => name === table);
+  const now = mapping.current.tables.find(({ name }) => name === table);
   return now !== undefined && sharesName(mapping.identityOf('tables', stored)!, mapping.asDefined(now).identity);
 }
 

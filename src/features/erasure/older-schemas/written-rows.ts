@@ -29,19 +29,19 @@ type ReadRows = (body: Uint8Array) => readonly WrittenRow[];
  * Returns a function that finds the rows of a table in an entry, unless it was written with the present schema. They
  * include those of dropped tables that had its name.
  */
-export function writtenRowFinder(table: string, codec: ByteCodec, today: CurrentSchema) {
+export function writtenRowFinder(table: string, codec: ByteCodec, current: CurrentSchema) {
   const readers = new Map<string, ReadRows>();
   return ({ body, schema }: LogEntry): readonly WrittenRow[] => {
-    return getOrInsert(readers, schema.fingerprint, () => readerOf(schema, table, codec, today))(body);
+    return getOrInsert(readers, schema.fingerprint, () => readerOf(schema, table, codec, current))(body);
   };
 }
 
-function readerOf({ notes }: WrittenSchema, table: string, codec: ByteCodec, today: CurrentSchema): ReadRows {
+function readerOf({ notes }: WrittenSchema, table: string, codec: ByteCodec, current: CurrentSchema): ReadRows {
   const written = schemaInNotes(notes);
-  if (isCurrentSchema(written, today)) return () => [];
-  const mapping = SchemaMapping.of(written, today);
+  if (isCurrentSchema(written, current)) return () => [];
+  const mapping = SchemaMapping.of(written, current);
   const decoder = new BatchDecoder(unconvertedReaders(codecOf(notes, codec), written));
-  const now = today.tables.find(({ name }) => name === table)!;
+  const now = current.tables.find(({ name }) => name === table)!;
   const sources = written.tables.flatMap((stored) => {
     const isDropped = isDroppedAs(mapping, stored.name, table);
     if (!isDropped && mapping.tableOf(stored.name)?.name !== table) return [];

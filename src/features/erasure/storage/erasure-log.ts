@@ -128,24 +128,24 @@ export function durableErasureLog(
   { alone, commit }: Pick<ErasureLog, 'alone'> & { readonly commit: (append: () => AnyBatch) => Promise<AnyBatch> },
 ): ErasureLog {
   const { settings, engine, committer } = parts;
-  const today = currentSchema({ ...settings, definitions: definitionsOf(engine) });
+  const current = currentSchema({ ...settings, definitions: definitionsOf(engine) });
   if (durableLog.rewrite === undefined) throw refusedError();
   return {
     alone,
     floor: () => durableLog.floor,
     batches: (from, to, isWanted) =>
       decodeBatches(
-        { ...logReadOptions(settings, durableLog, today), currentRow: engine.currentRow },
-        wantedEntries(durableLog.read(from, to), isWanted, today),
+        { ...logReadOptions(settings, durableLog, current), currentRow: engine.currentRow },
+        wantedEntries(durableLog.read(from, to), isWanted, current),
       ),
     async *writtenRows(table, { floor, head }, isWanted) {
-      const find = writtenRowFinder(table, settings.codec, today);
-      for await (const entry of wantedEntries(durableLog.read(floor, head), isWanted, today)) yield find(entry);
+      const find = writtenRowFinder(table, settings.codec, current);
+      for await (const entry of wantedEntries(durableLog.read(floor, head), isWanted, current)) yield find(entry);
     },
-    rewrite: (erasure) => durableLog.rewrite!(new StoredLogChange(erasure, settings.codec, today)),
+    rewrite: (erasure) => durableLog.rewrite!(new StoredLogChange(erasure, settings.codec, current)),
     async rehearse(erasure) {
       const { floor, head, shelf } = durableLog;
-      const change = new StoredLogChange(erasure, settings.codec, today);
+      const change = new StoredLogChange(erasure, settings.codec, current);
       for (const offset of await shelf.list()) await change.snapshot(await shelf.open(offset));
       if (floor <= head) await forEachInSlices(durableLog.read(floor, head), change.entry);
     },
@@ -156,9 +156,9 @@ export function durableErasureLog(
 async function* wantedEntries(
   entries: AsyncIterable<LogEntry>,
   isWanted: ByteSearch,
-  today: CurrentSchema,
+  current: CurrentSchema,
 ): AsyncGenerator<LogEntry> {
-  const mayHave = entrySearch(today);
+  const mayHave = entrySearch(current);
   for await (const entry of entries) if (mayHave(entry, isWanted)) yield entry;
 }
 

@@ -50,19 +50,19 @@ export class StoredLogChange implements LogChange {
   readonly #table: string;
   readonly #reach: StoredErasure['reach'];
   readonly #codecs: readonly ByteCodec[];
-  readonly #today: CurrentSchema;
+  readonly #current: CurrentSchema;
   readonly #formats = new Map<string, StoredFormat>();
   readonly #mayHave: ReturnType<typeof entrySearch>;
   /** The offsets of the snapshots that stay. */
   readonly #snapshots = new Set<number>();
 
-  constructor({ scrubber, table, reach }: StoredErasure, codec: ByteCodec, today: CurrentSchema) {
+  constructor({ scrubber, table, reach }: StoredErasure, codec: ByteCodec, current: CurrentSchema) {
     this.#reach = reach;
     this.#scrubber = scrubber;
     this.#table = table;
     this.#codecs = [codec, json];
-    this.#today = today;
-    this.#mayHave = entrySearch(today);
+    this.#current = current;
+    this.#mayHave = entrySearch(current);
   }
 
   readonly entry = (entry: LogEntry): Uint8Array | undefined => {
@@ -144,7 +144,7 @@ export class StoredLogChange implements LogChange {
   }
 
   #meaningOf(codec: ByteCodec, written: StoreSchema): Omit<StoredFormat, 'format'> {
-    const mapping = SchemaMapping.of(written, this.#today);
+    const mapping = SchemaMapping.of(written, this.#current);
     return { names: storedNames(mapping), migrations: MigrationCheck.of(codec, mapping, this.#scrubber, this.#table) };
   }
 }

@@ -66,12 +66,12 @@ export function textOfKey({ definition }: TableState, key: unknown): string | un
  * a text of a key was one: literals are encoded as numbers. It also finds those with events from before a migration
  * step, which can compose a text.
  */
-export function entrySearch(today: CurrentSchema): (entry: LogEntry, search: ByteSearch) => boolean {
+export function entrySearch(current: CurrentSchema): (entry: LogEntry, search: ByteSearch) => boolean {
   const searchable = new Map<string, boolean>();
   return ({ body, schema: { fingerprint, notes } }, search) => {
     let hasTexts = searchable.get(fingerprint);
     if (hasTexts === undefined) {
-      const mapping = SchemaMapping.of(schemaInNotes(notes), today);
+      const mapping = SchemaMapping.of(schemaInNotes(notes), current);
       hasTexts = hasTextKeys(mapping) && !mapping.hasEventSteps;
       searchable.set(fingerprint, hasTexts);
     }
