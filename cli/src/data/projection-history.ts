@@ -20,6 +20,8 @@ export interface Transition {
   readonly moved: readonly string[];
   /** By projection: whether its tables are up to date in the batch, or have missed it. */
   readonly statuses: ReadonlyMap<string, 'current' | 'missed'>;
+  /** The projections that a node has built for this batch. Their tables are in a snapshot, and not in its schema. */
+  readonly converted?: readonly string[];
   /** `from` is the first batch that the release has written while it opened the log. */
   readonly build?: { readonly projection: string; readonly from: number; readonly changed: readonly string[] };
 }
@@ -59,15 +61,15 @@ export class ProjectionHistory {
   async #add(entry: LogEntry, batchAt: BatchAt): Promise<void> {
     const { offset } = entry;
     const tables = this.#tablesIn(entry);
-    const statuses = catalogChanges(sequencesOf(entry)).projections;
+    const { projections: statuses, converted } = catalogChanges(sequencesOf(entry));
     if (this.transitions.length === 0) this.transitions.push({ offset: 0, tables, moved: [], statuses: new Map() });
     const last = this.transitions.at(-1)!;
-    if (tables === last.tables && statuses.size === 0) return;
+    if (tables === last.tables && statuses.size + converted.length === 0) return;
     const moved =
       tables === last.tables ? last.moved : [...without(tables, last.tables), ...without(last.tables, tables)];
     const batch = [...statuses.values()].includes('current') ? await batchAt(offset) : undefined;
     const projection = batch && rebuiltBy(batch);
-    const transition = { offset, tables, moved, statuses };
+    const transition = { offset, tables, moved, statuses, converted };
     if (projection === undefined) return void this.transitions.push(transition);
     const changed = [...new Set(batch!.changes.map(({ table }) => table))];
     this.transitions.push({ ...transition, build: { projection, from: this.#openingFrom, changed } });

@@ -60,10 +60,11 @@ function gapsOf(transitions: readonly Transition[], table: string, owner: Owner)
   const gaps: Gap[] = [];
   let from: number | undefined;
   let builtAt = -1;
-  for (const { offset, tables, statuses, build } of transitions) {
+  for (const { offset, tables, statuses, converted = [], build } of transitions) {
     const status = statuses.get(owner.projection);
-    if (status === 'missed' || !tables.includes(table)) from ??= offset;
-    else if (status === 'current') {
+    const isConverted = converted.includes(owner.projection);
+    if (status === 'missed' || !(isConverted || tables.includes(table))) from ??= offset;
+    else if (status === 'current' || isConverted) {
       if (build?.projection === owner.projection && build.from > builtAt) from ??= build.from;
       if (from !== undefined && from < offset) gaps.push({ ...owner, table, from, to: offset - 1 });
       from = undefined;

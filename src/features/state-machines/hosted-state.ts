@@ -18,6 +18,7 @@ import type { ReleaseWarning } from '../schema-changes/name-warnings.js';
 import { releaseWarnings } from '../schema-changes/release-warnings.js';
 import { digestsOf, type DigestedDefinitions, type DigestedSettings } from './active-release.js';
 import { droppedParts, type DroppedPart } from './dropped-data.js';
+import { MemoirError } from '../../platform/errors.js';
 
 export type HostedParts = EventParts & ExpiryParts & { readonly settings: DigestedSettings };
 
@@ -117,6 +118,24 @@ export class HostedState {
       dropped: droppedParts(settings, written),
       likelyRenames: warnings.filter(({ reason, level }) => reason === 'LikelyRename' && level !== 'hint'),
     };
+  }
+
+  /**
+   * Checks that another release names in `drop` the tables that it lacks of projections of the log, which a cluster
+   * cannot build again. Folds only warn, for compatibility. @throws `SchemaIncompatible`
+   */
+  checkRemovedProjections(next: HostedState, drop: readonly string[]): void {
+    const { settings } = this.#parts;
+    const mapping = SchemaMapping.of(currentSchema(settings), currentSchema(next.#parts.settings));
+    for (const { name: projection, from, tables, pipeline } of settings.projections) {
+      const lost = [...tables.keys()].filter((table) => mapping.tableOf(table) === undefined && !drop.includes(table));
+      if (from === 'rows' || lost.length === 0) continue;
+      const message =
+        `the new release removes ${lost.join(', ')} of the projection ${projection}, and a cluster cannot build those ` +
+        `rows again. If that is intended, pass drop: ${JSON.stringify([...drop, ...lost])}`;
+      if (pipeline !== undefined) throw new MemoirError('SchemaIncompatible', message, { projection });
+      settings.warn('SnapshotPartDropped', { projection }, () => message);
+    }
   }
 
   /** The sequences which say that the projections that a conversion has just built are valid from the next batch on. */

@@ -21,7 +21,7 @@
 //   upgrade-progress.ts         which upgrades have run, and how far
 
 import { ENVIRONMENT_PREFIX } from './environment.js';
-import { dependencySequences } from './projection-dependencies.js';
+import { dependencySequences, rebuildsIn } from './projection-dependencies.js';
 import { projectionsIn, projectionStatus, VERSION_PREFIX } from './projection-versions.js';
 import { isHashedSequence, isSetting, type BatchSequences, type SequenceEntry, type Sequences } from './sequences.js';
 import { UPGRADE_FACT_PREFIX } from './upgrade-facts.js';
@@ -42,7 +42,8 @@ export function withoutUnknownProjections(sequences: Sequences, projections: rea
 }
 
 /**
- * What a stored batch records: the status of projections, and whether it has a kind that releases write at opening.
+ * What a stored batch records: the status of projections, those that an activation has converted, and whether it has a
+ * kind that releases write at opening.
  *
  * @example
  * ```ts ignore it needs a log
@@ -53,7 +54,8 @@ export function catalogChanges(entries: readonly SequenceEntry[]) {
   const sequences = new Map(entries);
   const projections = new Map(projectionsIn(sequences).map((name) => [name, projectionStatus(sequences, name)!]));
   const hasOthers = entries.some(([name]) => isUpgradeProgress(name) || isSetting(name) || !isHashedSequence(name));
-  return { projections, isOfOpening: projections.size > 0 || hasOthers };
+  const converted = rebuildsIn(sequences).flatMap(([name]) => (projections.has(name) ? [] : name));
+  return { projections, converted, isOfOpening: projections.size > 0 || hasOthers };
 }
 
 function projectionSequences(projection: string): readonly string[] {

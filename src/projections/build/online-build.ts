@@ -264,15 +264,16 @@ function* guardedSteps(work: Iterable<Step>, forbid: OnlineBuildPlan['forbidTran
 
 function missingLogError(
   log: Parameters<typeof compactedError>[0],
-  { name: projection, pipeline }: StandaloneProjection['definition'],
+  { name: projection, pipeline, events }: StandaloneProjection['definition'],
   hasRetries: boolean,
 ): MemoirError {
   const error = compactedError(log, 1);
   if (error.reason !== undefined) return error;
   const isInBackground = hasRetries || pipeline?.scope === 'build';
+  const alternative = events.size === 0 ? "build it `from: 'rows'`" : 'pass a `snapshot` of it to `store.project`';
   const advice = isInBackground
     ? 'pass a `snapshot` of it to `project`. After a restore, use one taken at the offset of the backup'
-    : "open the log without it or with the version that it was written with, or build it `from: 'rows'`";
+    : `open the log without it or with the version that it was written with, or ${alternative}`;
   const problem = `the projection ${projection} has to be built from the whole log, but batch 1 has been removed`;
   const message = `${problem}: ${advice}`;
   return new MemoirError('OffsetCompacted', message, { requested: 1, floor: log.floor, head: log.head, projection });

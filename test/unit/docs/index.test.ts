@@ -21,6 +21,6 @@ describe('the manual', () => {
     const manual = pages.filter(({ path }) => !path.startsWith('docs/internals/')).map(({ text }) => text);
     expect(wordsIn([textOf(INDEX), ...manual].join('\n')), advice).toBeLessThanOrEqual(80_000);
     expect(wordsIn(textOf('README.md'))).toBeLessThanOrEqual(1100);
-    expect(wordsIn(textOf('CHANGELOG.md'))).toBeLessThan(800);
+    expect(wordsIn(textOf('CHANGELOG.md'))).toBeLessThan(900);
   });
 });

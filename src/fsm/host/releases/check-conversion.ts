@@ -13,9 +13,11 @@ import type { Releases } from './releases.js';
 export async function checkConversion({ newest, previous }: Releases, hosting: Hosting): Promise<void> {
   if (previous === undefined) return;
   const { encoder, tables, options } = previous;
+  const named = typeof newest.options.drop === 'object' ? newest.options.drop : [];
   const compare = async (drop: NonNullable<AnyFsmOptions['drop']>) => {
     using next = buildFsm({ ...newest.options, drop }, hosting);
     await next.restoreAs(encoder.snapshot().persist(), { codec: options.codec ?? json });
+    encoder.setup.hosted.checkRemovedProjections(next.setup.hosted, named);
     const { dropped, likelyRenames } = encoder.setup.hosted.compareWith(next.setup.hosted);
     const own = dropped.filter(({ table }) => table in tables);
     return {
@@ -23,7 +25,6 @@ export async function checkConversion({ newest, previous }: Releases, hosting: H
       likelyRenames,
     };
   };
-  const named = typeof newest.options.drop === 'object' ? newest.options.drop : [];
   const { dropped, likelyRenames } = await compare(named);
   const names = (await compare('all')).dropped.filter((name) => !dropped.includes(name));
   const ofEvents = likelyRenames.filter(({ fields }) => fields.event !== undefined).map(({ path }) => path);

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 
-import { openStore, readAt, table } from 'memoir';
+import { openStore, projection, readAt, table } from 'memoir';
 import { commandOn } from 'memoir/commands';
 import { pipeline, scanBy } from 'memoir/folds';
 import { createFsm } from 'memoir/fsm';
@@ -107,6 +107,22 @@ describe.each([false, true])('a pipeline of events in a cluster (folders: %s)', 
     await nodes[0].run('pay', 1);
     expect(await sums()).toEqual([7, 7, 7]);
   });
+});
+
+it('a release that removes a pipeline of events needs `drop`, and one that removes folds gets a warning', async () => {
+  const { open, errors } = testCluster({ hasFolders: true });
+  const old = await open('n1', first);
+  await old.run('pay', 5);
+  await old.close();
+  const next = { ...without, release: 2, previous: first };
+  await expect(open('n1', next)).rejects.toThrow('pass drop: ["totals"]');
+  await (await open('n1', { ...next, drop: ['totals'] })).activate();
+  expect(errors).toEqual([]);
+
+  const other = testCluster();
+  const folds = projection({ name: 'totals', events, tables: totals(1).tables, on: { Paid: () => undefined } });
+  await other.open('n1', { ...next, previous: { ...without, projections: [folds] } });
+  expect(other.errors).toMatchObject([{ reason: 'SnapshotPartDropped', projection: 'totals' }]);
 });
 
 it('`skipBackfill` takes only names of projections, and only on a node', async () => {

@@ -1,0 +1,28 @@
+import { join } from 'node:path';
+
+import * as t from 'io-ts';
+import { commandOn } from 'memoir/commands';
+import { expect, it } from 'vitest';
+
+import { testCluster } from '../../test/support/state-machines/nodes.js';
+import { memoir, valuesIn } from './support/memoir.js';
+import { migrate, modulePath, projections, tables } from './support/migrated-store.js';
+
+it('reads the table of a projection that an activation has added, from that batch on', async () => {
+  const order = commandOn(tables)(t.number, (tx, id) => void tx.orders.insert({ id, customer: 'ada', price: 5 }));
+  const previous = { tables, migrate, commands: { order } };
+  const { open, root } = testCluster({ hasFolders: true });
+  const old = await open('n1', previous);
+  const before = await old.run('order', 1);
+  await old.close();
+  const node = await open('n1', { ...previous, release: 2, previous, projections });
+  await node.waitForRelease();
+  const after = await node.run('order', 2);
+  await node.close();
+
+  const rowsAt = ({ offset }: typeof after) =>
+    memoir('rows', join(root, 'n1'), 'totals', '--at', `${offset}`, '--json', '--definitions', modulePath);
+  const ended = await rowsAt(after);
+  expect([ended.err, valuesIn(ended)]).toMatchObject(['', [{ price: 10 }]]);
+  expect((await rowsAt(before)).err).toContain(`read it at offset ${after.offset - 1} or later`);
+});
