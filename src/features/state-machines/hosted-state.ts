@@ -131,8 +131,8 @@ export class HostedState {
       const lost = [...tables.keys()].filter((table) => mapping.tableOf(table) === undefined && !drop.includes(table));
       if (from === 'rows' || lost.length === 0) continue;
       const message =
-        `the new release removes ${lost.join(', ')} of the projection ${projection}, and a cluster cannot build those ` +
-        `rows again. If that is intended, pass drop: ${JSON.stringify([...drop, ...lost])}`;
+        `the new release removes ${lost.join(', ')} of the projection ${projection}, and a cluster cannot build ` +
+        `those rows again. If that is intended, pass drop: ${JSON.stringify([...drop, ...lost])}`;
       if (pipeline !== undefined) throw new MemoirError('SchemaIncompatible', message, { projection });
       settings.warn('SnapshotPartDropped', { projection }, () => message);
     }
