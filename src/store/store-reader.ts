@@ -163,7 +163,13 @@ export class StoreReader<S extends Tables, E extends Events>
     options: From & ReadOptions = {},
   ): Promise<FirstState<S, E> | undefined> {
     checkOptions('firstWhereAsync', options, ['from', 'signal']);
-    return this.#inSlices(options, (pacer) => firstWhere(this.#parts, condition, options.from, pacer));
+    const search = (): Promise<FirstState<S, E> | undefined> =>
+      this.#inSlices(options, (pacer) => firstWhere(this.#parts, condition, options.from, pacer));
+    const { progress } = this.#parts.streams;
+    if (progress?.isBehind !== true) return search();
+    // A match among the folded batches is the first one, even if the projection has stopped.
+    const found = progress.isOutdated ? undefined : await search();
+    return found ?? progress.whenFolded(options.signal).then(search);
   }
 
   async historyAsync<R>(
@@ -172,6 +178,8 @@ export class StoreReader<S extends Tables, E extends Events>
     range: HistoryRange<Date> & ReadOptions = {},
   ): Promise<readonly RowChange<R>[]> {
     checkOptions('historyAsync', range, ['from', 'to', 'signal']);
+    const { progress } = this.#parts.streams;
+    if (range.to === undefined && progress?.isBehind === true) await progress.whenFolded(range.signal);
     // A caller that has seen the batch of an erasure must not get the erased values.
     if (this.#parts.erasures.isRunning) await this.#parts.erasures.whenIdle();
     return this.#inSlices(range, (pacer) => readRowHistory(this.#parts, { table, key }, range, pacer));

@@ -175,6 +175,7 @@ export class Consumer implements Listener, Consumption {
     const { cursor } = this.#parts;
     try {
       for (let item = cursor.take(); item !== undefined; item = cursor.take()) {
+        if ('marker' in item && item.marker === 'caughtUp') return cursor.postponeCaughtUp();
         const erasure = 'marker' in item ? item.erasure : erasesOf(item);
         if (erasure !== undefined && cursor.hasMarkers) this.#erasures.push(item.offset);
         // Other progress markers are for streams that receive no batches; this consumer is busy with one.

@@ -46,8 +46,9 @@ export class SlicedRead {
 
   /** The same for a caller that runs the steps itself. */
   *steps<A>(work: (pacer: Pacer) => Steps<A>): Steps<A> {
-    const { retained } = this.#parts;
+    const { retained, streams } = this.#parts;
     for (;;) {
+      if (streams.progress?.isOutdated === true) yield streams.progress.whenRebuilt(this.#signal);
       this.#check();
       const stamp = retained.stamp();
       const floor = retained.archive?.floor;
@@ -58,8 +59,7 @@ export class SlicedRead {
         });
       } catch (error) {
         // An erasure or a restore changes the log before the store knows of it.
-        if (error instanceof MemoirError && error.code !== 'WaitAborted')
-          yield this.#parts.streams.stored?.whenStable();
+        if (error instanceof MemoirError && error.code !== 'WaitAborted') yield streams.stored?.whenStable();
         const isOvertaken = isCompacted(error) && retained.archive?.floor !== floor;
         if (stamp.isValid && !isOvertaken) throw error;
       }

@@ -52,12 +52,16 @@ export function stepsInSlices(
   checkOptions('stepsAsync', range, ['from', 'to', 'signal']);
   const read = new SlicedRead(parts, range.signal);
   const bounds = copyGraph({ from: range.from, to: range.to });
-  // Only the search for a Date can have to wait.
+  // Only the search for a Date, and the open end of a background projection, can have to wait.
   const hasDate = bounds.from instanceof Date || bounds.to instanceof Date;
-  const known = hasDate ? undefined : runStepsNow(offsetsOf(parts, bounds, read.pacer));
+  const { progress } = parts.streams;
+  const lacksEnd = (): boolean => bounds.to === undefined && progress?.isBehind === true;
+  const mayWait = hasDate || lacksEnd();
+  const known = mayWait ? undefined : runStepsNow(offsetsOf(parts, bounds, read.pacer));
   return {
     async *[Symbol.asyncIterator]() {
-      const offsets = hasDate ? await read.run((pacer) => offsetsOf(parts, bounds, pacer)) : known;
+      if (mayWait && lacksEnd()) await progress!.whenFolded(range.signal);
+      const offsets = mayWait ? await read.run((pacer) => offsetsOf(parts, bounds, pacer)) : known;
       const stepTo = stepper(parts, offsets, read.pacer);
       for (const offset of each(offsets)) yield* closingAfter(await read.run(() => stepTo(offset)));
     },

@@ -25,6 +25,7 @@ import { childrenFirst } from './related-tables.js';
 import { lostHistoryError, type Loss, type Reports } from './subscription-reports.js';
 import type { SubscriptionSettings } from './subscription-settings.js';
 import { TableLoad } from './table-load.js';
+import { reachesSource } from '../../log/streams/source-progress.js';
 
 /** The maximum number of unacknowledged chunks of rows. */
 const CHUNKS_MAX = 64;
@@ -118,6 +119,7 @@ export class Delivery {
     const { parts, settings, term, emitter, moveTo } = this.#parts;
     const copy = this.#copy;
     const unregister = parts.subscribers.add('changes', settings.label, () => copy.offset);
+    const isAtSource = reachesSource(parts.streams.progress);
     try {
       if (this.#loss === undefined && !this.#stamp.wasRestored) moveTo(copy.mark);
       for (;;) {
@@ -130,7 +132,7 @@ export class Delivery {
         else if (copy.offset < parts.log.head) {
           const wait = this.#deliverNext();
           if (wait !== undefined) yield* wait;
-        } else if (!this.#isCaughtUp) yield* this.#announceCaughtUp();
+        } else if (!this.#isCaughtUp && isAtSource(copy.offset)) yield* this.#announceCaughtUp();
         else if (parts.feed.closed) return;
         else yield* this.#idle();
       }

@@ -7,6 +7,7 @@ import type { Feed } from '../memory/feed.js';
 import { lineageChangedError, startOffset, type Bound } from '../position.js';
 import type { HistoryStamp } from '../history-stamp.js';
 import type { Relay } from './relay.js';
+import { reachesSource, type SourceProgress } from './source-progress.js';
 
 /** A status item that a change stream with `markers: true` emits between batches. */
 export interface Marker {
@@ -37,6 +38,8 @@ export interface StreamPlan {
 export interface StoredSource {
   /** The oldest batch that can be read. */
   readonly floor: number;
+  /** True if the log outlives the process, and is set to delete old batches. */
+  deletesBatches(): boolean;
   /** @param onLoaded called when `read` has returned nothing, and can be called again */
   open(from: number, onLoaded: () => void): StoredSourceReader;
   /** Resolves when a restore or erasure that is under way has ended. */
@@ -57,6 +60,7 @@ export interface StreamSource {
   readonly feed: Feed;
   /** Undefined if there are no batches but those in memory. */
   readonly stored: StoredSource | undefined;
+  readonly progress?: SourceProgress | undefined;
   /** See `Streams.locate`. */
   readonly locate: (date: Date) => number | Promise<number>;
 }
@@ -77,6 +81,8 @@ export class Cursor {
   readonly #log: Log;
   readonly #plan: StreamPlan;
   readonly #stored: StoredSourceReader | undefined;
+  /** Of a background projection. */
+  readonly #reachesSource: ((offset: number) => boolean) | undefined;
   #next: number;
   /** Set while the first batch is searched by its time, and if that has failed. Throws what `take` must throw. */
   #checkSearch: (() => void) | undefined;
@@ -86,7 +92,8 @@ export class Cursor {
   #stamp: Pick<HistoryStamp, 'wasRestored' | 'hasDiverged'>;
 
   constructor(source: StreamSource, plan: StreamPlan) {
-    const { log, stored } = source;
+    const { log, stored, progress } = source;
+    this.#reachesSource = progress && reachesSource(progress);
     this.#log = log;
     this.#plan = plan;
     const floor = streamFloor(source);
@@ -149,6 +156,11 @@ export class Cursor {
     return this.#plan.progressEvery !== undefined;
   }
 
+  /** Makes `take` return the marker `caughtUp` once more, for a caller that cannot pass it on yet. */
+  postponeCaughtUp(): void {
+    this.#caughtUp = false;
+  }
+
   /** True while the next batch is not in memory. */
   get isBehind(): boolean {
     return this.#next < this.#log.floor;
@@ -198,7 +210,7 @@ export class Cursor {
         return { marker: 'progress', offset: this.#next - 1 };
       }
     }
-    if (this.#caughtUp || upTo < this.#log.head) return undefined;
+    if (this.#caughtUp || upTo < this.#log.head || this.#reachesSource?.(upTo) === false) return undefined;
     this.#caughtUp = true;
     return { marker: 'caughtUp', offset: this.#next - 1 };
   }
@@ -224,7 +236,8 @@ export class Cursor {
     this.#next = head + 1;
     this.#checkSearch = undefined;
     this.#skipped = 0;
-    this.#caughtUp = true;
+    // A projection that starts over has yet to catch up.
+    this.#caughtUp ||= this.#reachesSource === undefined;
     return { marker: 'reset', offset: head, lineage };
   }
 }

@@ -20,6 +20,7 @@ import type { Log } from '../log.js';
 import { offsetOf, timeOfBound, type Bound } from '../position.js';
 import { RELAY, type Relay } from './relay.js';
 import type { Subscribers } from './subscribers.js';
+import type { SourceProgress } from './source-progress.js';
 
 /**
  * Prevents retention from removing batches from an offset on, which may move. `label` names the holder. Returns a
@@ -75,6 +76,8 @@ export class Streams {
   stored: StoredSource | undefined;
   /** Of a store that writes to a shared log. */
   ancestry: Ancestry | undefined;
+  /** Of a background projection. */
+  progress: SourceProgress | undefined;
   /** Runs a search that has to wait for the stored log. */
   inSlices: ((work: (pacer: Pacer) => Steps<number>) => Promise<number>) | undefined;
   readonly #times: Pick<StreamParts, 'offsetSince' | 'mayBeBehind' | 'clock'>;
@@ -190,7 +193,8 @@ export class Streams {
   }
 
   get source(): StreamSource {
-    return { log: this.#log, feed: this.#feed, stored: this.stored, locate: (date) => this.locate(date) };
+    const { stored, progress } = this;
+    return { log: this.#log, feed: this.#feed, stored, progress, locate: (date) => this.locate(date) };
   }
 
   #plan(options: AnyStreamOptions): StreamPlan {

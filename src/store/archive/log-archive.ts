@@ -34,6 +34,8 @@ import { IndexedStream } from './indexed-stream.js';
 import { firstWithin } from './retention-limit.js';
 import { ScannedStreams } from './scanned-streams.js';
 import { readUpTo, storedSource, type StoredBatches, type StoredCursor } from './stored-reader.js';
+import type { RetentionRecorder } from '../../log/retention-record.js';
+import { recordsLimit } from './recorded-retention.js';
 
 /** Up to this many batches in memory are read one by one, which needs no database. */
 const SCANNED_BATCHES_MAX = 2 ** 12;
@@ -41,7 +43,7 @@ const SCANNED_BATCHES_MAX = 2 ** 12;
 /** If this share of the batches in a range is wanted, it is faster to read them all. */
 const SCANNED_SHARE = 1 / 8;
 
-export type ArchivedLog = ReadableLog & IndexableLog;
+export type ArchivedLog = ReadableLog & IndexableLog & RetentionRecorder;
 
 /**
  * The log outside the process, as readers of the past see it. With a bounded `keep` and no `retain`, the store retains
@@ -56,6 +58,8 @@ export class LogArchive implements Archive, StoredBatches {
   whenStable: () => Promise<void> = () => Promise.resolve();
   /** A writer replaces it, since it also knows the defaults of its log. */
   retainsAll = (): boolean => (this.#parts.settings.retain ?? 'all') === 'all';
+  /** A reader goes by what the writer has recorded, whatever its own options are. A writer replaces it. */
+  deletesBatches = (): boolean => recordsLimit(this.log);
   readonly #parts: FullParts;
   /** The oldest batch that recovery loaded. */
   readonly #loadedFrom: number;

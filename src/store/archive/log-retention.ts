@@ -2,7 +2,7 @@ import { asChunks } from '../../codecs/bytes/byte-arrays.js';
 import { STREAMS_TABLE } from '../../codecs/schema/table-roles.js';
 import { SNAPSHOTS_KEPT } from '../../features/snapshots/newest-snapshot.js';
 import type { ConsumerPosition } from '../../log/byte-log.js';
-import { DEFAULT_KEEP, type Keep } from '../../log/retention-options.js';
+import { DEFAULT_KEEP, isNarrower, type Keep } from '../../log/retention-options.js';
 import { invalidDefinition } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { runSteps } from '../../platform/async/steps.js';
@@ -35,6 +35,7 @@ export class LogRetention {
     const { settings } = parts.parts;
     this.#parts = parts;
     archive.retainsAll = () => this.#limit === 'all';
+    archive.deletesBatches = () => isNarrower(this.#limit === 'window' ? settings.keep : this.#limit, 'all');
     this.#disk = new DiskWatch(archive, log, settings.onError);
     if (typeof settings.retain === 'object' && settings.retain.bytes !== undefined && !archive.isSync)
       throw invalidDefinition('retain.bytes', 'works with `fileLog` only: use batches or ageMs for this log');

@@ -48,11 +48,21 @@ function retentionText(retain: Keep): string {
   return JSON.stringify(retain, (_, value: unknown) => (value === Infinity ? undefined : value));
 }
 
+function parseRetention(text: string): Keep {
+  return text.startsWith('{') ? (JSON.parse(text) as Keep) : 'all';
+}
+
+/** True if the log has a record, by which old batches are deleted. */
+export function recordsLimit({ retention }: RetentionRecorder): boolean {
+  const text = retention?.text ?? 'all';
+  return text === WINDOW || isNarrower(parseRetention(text), 'all');
+}
+
 /** What the log was set to retain, if a limit would delete some of that. */
 export function recordBeyond(limit: Keep, log: RecordingLog): Keep | undefined {
   const text = log.retention?.text ?? WINDOW;
   if (text === WINDOW) return undefined;
-  const recorded = text.startsWith('{') ? (JSON.parse(text) as Keep) : 'all';
+  const recorded = parseRetention(text);
   return isNarrower(limit, recorded) ? recorded : undefined;
 }
 

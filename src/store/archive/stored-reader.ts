@@ -10,6 +10,8 @@ import { MemoirError } from '../../platform/errors.js';
 export interface StoredBatches {
   /** The oldest batch that can be read. */
   readonly floor: number;
+  /** See `StoredSource`. Absent in a fork. */
+  deletesBatches?(): boolean;
   /** The caller discards it, and what it has read, if the store is restored or values are erased. */
   cursor(): StoredCursor;
   /**
@@ -45,6 +47,7 @@ export function storedSource(parts: StoredReaderParts): StoredSource {
     get floor() {
       return parts.stored.floor;
     },
+    deletesBatches: () => parts.stored.deletesBatches?.() ?? false,
     open: (from, onLoaded) => new StreamReader(parts, from, onLoaded),
     whenStable: () => parts.stored.whenStable(),
   };

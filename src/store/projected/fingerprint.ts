@@ -26,6 +26,7 @@ export function fingerprintOf(batch: AnyBatch | undefined): number {
 export async function batchAt(source: FullParts, offset: number): Promise<AnyBatch | undefined> {
   const { retained, metadata } = source;
   if (metadata.newest?.offset === offset) return metadata.newest;
+  if (retained.archive === undefined) return retained.find(offset);
   return new SlicedRead(source, undefined).run(function* (pacer) {
     if (offset < retained.retainedFrom || offset > retained.head) return undefined;
     return yield* retained.reader(pacer).at(offset);
@@ -47,7 +48,8 @@ export async function checkOrigin(source: FullParts, snapshot: VerifiedSnapshotF
   const batch = archive instanceof ParentArchive ? undefined : await batchAt(source, snapshot.offset);
   const found = fingerprintOf(batch);
   const canCompare = fingerprint !== NO_FINGERPRINT && found !== NO_FINGERPRINT;
-  const fits = canCompare ? found === fingerprint : isSameLineage;
+  // At offset 0, there is no batch that could differ.
+  const fits = canCompare ? found === fingerprint : isSameLineage || snapshot.offset === 0;
   if (fits) return { fingerprint, isCertain: isSameLineage || batch?.hasGeneratedId === true };
   const message =
     `the snapshot is of a projection of another log: its batch ${snapshot.offset} cannot be found in this one. ` +

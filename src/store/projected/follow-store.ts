@@ -19,6 +19,7 @@ import { hashRows } from '../../features/state-hashes/rows-hash.js';
 import { compactedError, inFutureError } from '../../log/position.js';
 import type { Keep } from '../../log/retention-options.js';
 import { onAbort } from '../../platform/async/abort.js';
+import { deferred } from '../../platform/async/promises.js';
 import { checkOptions, invalidDefinition, MemoirError, show } from '../../platform/errors.js';
 import { platform, TIMER_MS_MAX } from '../../platform/platform.js';
 import { SLICE_MS } from '../../platform/scheduling/time-slices.js';
@@ -28,7 +29,6 @@ import { checkKeep, limitOrDefault } from '../../core/store-settings.js';
 import { MemoryCommitter, type Committer } from '../../txn/commit/committer.js';
 import { createFullParts, createLog, type FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
-import { LogArchive } from '../archive/log-archive.js';
 import { withSources } from '../../features/erasure/refolding/followers.js';
 import type { ProjectOptions } from '../types/readable-store.js';
 import { batchAt, checkOrigin, fingerprintOf } from './fingerprint.js';
@@ -81,11 +81,10 @@ export async function followStore(
     if (snapshot === undefined) warnOfRetention(source, definition);
     const prepared = { source, older, ...createProjectionParts(source, start, plan, keep), start, plan, build };
     if (!catchUp && !isPipeline) return new ProjectionFollower({ ...prepared, waiter: undefined }, followStore);
-    let follower: ProjectionFollower<Tables>;
-    await new Promise<void>((resolve, reject) => {
-      follower = new ProjectionFollower({ ...prepared, waiter: { head, resolve, reject } }, followStore);
-    });
-    return follower!;
+    const { promise: caughtUp, resolve, reject } = deferred();
+    const follower = new ProjectionFollower({ ...prepared, waiter: { head, resolve, reject } }, followStore);
+    await caughtUp;
+    return follower;
   } catch (error) {
     discard(start);
     throw error;
@@ -93,8 +92,8 @@ export async function followStore(
 }
 
 /** A store in memory and a fork have no next start to warn of. */
-function warnOfRetention({ retained: { archive }, settings }: FullParts, { name, from }: ProjectionDefinition): void {
-  if (from === 'rows' || !(archive instanceof LogArchive) || archive.retainsAll()) return;
+function warnOfRetention({ streams, settings }: FullParts, { name, from }: ProjectionDefinition): void {
+  if (from === 'rows' || streams.stored?.deletesBatches() !== true) return;
   const message =
     `the projection ${name} is built from the whole log, but this log deletes old batches, so a later start will ` +
     "fail. List it in the option `projections`, pass `retain: 'all'`, or save its snapshot regularly and pass that " +

@@ -1,16 +1,17 @@
 import type { Position } from '../../log/position.js';
+import type { SourceProgress } from '../../log/streams/source-progress.js';
 import type { Abort } from '../../platform/async/abort.js';
 import { MemoirError } from '../../platform/errors.js';
-import type { Parked } from '../../projections/build/parked-batches.js';
 import type { FullParts } from '../full-parts.js';
+import { withoutValues, type ParkedEntry } from './parked-entries.js';
 import { Restart } from './restart.js';
 
 type WaitFor = (point: number | Position, options: { readonly signal?: Abort }) => Promise<void>;
 
-/** How far a background projection has folded its source. Waits, reads at a date and statistics all use this. */
-export class Progress {
+/** How far a background projection has folded its source. Waits, asynchronous reads and statistics all use this. */
+export class Progress implements SourceProgress {
   readonly restart = new Restart();
-  parked: readonly Parked[] = [];
+  parked: readonly ParkedEntry[] = [];
   /** The error that stopped the projection. */
   failure: MemoirError | undefined;
   #source: FullParts;
@@ -26,6 +27,7 @@ export class Progress {
     this.#parts = parts;
     this.#waitForBatch = waitForBatch;
     this.#unlist = this.#list();
+    parts.streams.progress = this;
     parts.views.lacksBatches = (time) => this.#lacksBatches(time);
     parts.views.catchUp = async (pacer) => {
       const { views, log } = this.#source;
@@ -40,6 +42,40 @@ export class Progress {
     return this.restart.isPending ? Math.max(1, head) : Math.max(0, head - this.#parts.log.head);
   }
 
+  get sourceHead(): number {
+    return this.#upstream?.sourceHead ?? this.#source.log.head;
+  }
+
+  get isOutdated(): boolean {
+    return !this.#isClosed && (this.restart.isPending || this.#upstream?.isOutdated === true);
+  }
+
+  get isBehind(): boolean {
+    return !this.#isClosed && (this.lag > 0 || this.#upstream?.isBehind === true);
+  }
+
+  /** Set if the source is itself a projection. */
+  get #upstream(): SourceProgress | undefined {
+    return this.#source.streams.progress;
+  }
+
+  /** A failure is not a close. */
+  get #isClosed(): boolean {
+    return !this.#parts.streams.isOpen && this.failure === undefined;
+  }
+
+  async whenRebuilt(signal: Abort | undefined): Promise<void> {
+    await this.#upstream?.whenRebuilt(signal);
+    await this.waitFor(0, { ...(signal && { signal }) });
+  }
+
+  async whenFolded(signal: Abort | undefined): Promise<void> {
+    // A second restore during a rebuild can lower the head, so it is read afterwards.
+    while (this.isOutdated) await this.whenRebuilt(signal);
+    await this.waitFor(this.sourceHead, { ...(signal && { signal }) });
+    await this.#parts.erasures.whenIdle();
+  }
+
   readonly waitFor: WaitFor = async (point, options) => {
     try {
       if (this.restart.isPending) await this.restart.ended(options.signal);
@@ -52,6 +88,10 @@ export class Progress {
       throw new MemoirError('StoreClosed', `${this.#name} has stopped: ${cause.message}`, fields);
     }
   };
+
+  eraseParked(): void {
+    this.parked = this.parked.map((entry) => withoutValues(entry, this.#name));
+  }
 
   /** Measures a stopped projection against the store that has replaced its source. */
   moveTo(source: FullParts, failure: MemoirError | undefined): void {

@@ -41,6 +41,7 @@ import { retry, foldError } from '../../projections/build/fold-retry.js';
 import type { StandaloneProjection } from '../../projections/build/standalone-projection.js';
 import { approximateBytes } from '../../features/encoding/stored-batches.js';
 import { projectedBatch } from '../../projections/projected-batch.js';
+import { isWholeBatch } from './parked-entries.js';
 
 /** Starts a projection of the store with these parts. */
 type Follow = (
@@ -105,7 +106,7 @@ export class ProjectionFollower<S extends Tables>
   }
 
   get parked(): readonly Parked[] {
-    return this.#progress.parked.map((one) => ({ ...one }));
+    return this.#progress.parked.map(({ offset, error, change }) => ({ offset, error, ...(change && { change }) }));
   }
 
   get failure(): MemoirError | undefined {
@@ -254,8 +255,9 @@ export class ProjectionFollower<S extends Tables>
   }
 
   async #foldErased(): Promise<void> {
-    const skipped = this.#progress.parked.flatMap(({ offset, change }) => (change === undefined ? [offset] : []));
+    const skipped = this.#progress.parked.filter(isWholeBatch).map(({ offset }) => offset);
     const error = await this.#erasures.foldNext(skipped, async (correction) => {
+      if (correction !== undefined) this.#progress.eraseParked();
       const batch = this.#start.source.retained.find(this.head + 1);
       if (batch !== undefined && !this.#isOver() && !this.#isOutdated) await this.#foldNext(batch, correction);
     });

@@ -69,12 +69,16 @@ export interface ProjectOptions {
  * batches. To build a projection on its tables, call its own `project`.
  *
  * An asynchronous read at a Date waits for the batches up to that time, and fails with `StoreClosed` if the projection
- * has stopped before them. Synchronous reads show only what is folded.
+ * has stopped before them. A read without an end does so for all batches of the store. Synchronous reads show only what
+ * is folded.
  */
 export interface ProjectedStore<S extends Tables> extends CheckableStore<S>, Disposable {
   /** The number of batches that the projection has not folded yet. */
   readonly lag: number;
-  /** The batches that were skipped because a fold still failed after all retries. Snapshots record their offsets. */
+  /**
+   * The batches that were skipped because a fold still failed after all retries. Snapshots record their offsets. An
+   * erasure in the projection's input removes each `change`, and the details of each `error`.
+   */
   readonly parked: readonly Parked[];
   /**
    * The error that stopped the projection, for example because the store removed batches that it still needed;

@@ -17,7 +17,7 @@ import { fastDisk } from '../../../support/logs/fast-disk.js';
 import { runs } from '../../../support/setup/runs.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
 
-allowWarnings('ErasureIncomplete');
+allowWarnings('ErasureIncomplete', 'ProjectionNotRetained');
 
 const Person = t.strict({ id: t.string, city: t.string, secret: t.string, score: t.Int });
 const people = table(Person, { primaryKey: 'id', indexes: { byScore: ['score'] } });

@@ -1,7 +1,9 @@
+import { inspect } from 'node:util';
+
 import { pipeline, put } from 'memoir/folds';
 import { projection, readAt, readSnapshot, timeline } from 'memoir';
 import { metrics } from 'memoir/metrics';
-import { firstValueFrom, lastValueFrom, map } from 'rxjs';
+import { filter, firstValueFrom, from, lastValueFrom, map, Subject, tap, type Observable } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 
 import { fakeNode, tables as ofNode } from '../../../support/state-machines/replaced-machines.js';
@@ -33,6 +35,10 @@ const copies = projection({
   tables: { copies: tables.totals },
   on: { changes: { totals: (tx, { after }) => void (after && tx.copies.put(after)) } },
 });
+interface Item {
+  readonly offset: number;
+  readonly marker?: string | undefined;
+}
 const STOPPED = { code: 'StoreClosed', reason: 'StoreFailed' };
 const ADA = { table: 'users', key: 'ada' } as const;
 const day = (n: number): Date => new Date(Date.UTC(2020, 0, n));
@@ -64,6 +70,55 @@ describe.each(['pipeline', 'fold'] as const)('a background %s', (kind) => {
       firstValueFrom(report.changes({ from: day(15) })).then(({ offset }) => offset),
     ]);
     expect(offsets).toEqual([15, 15, 15, 15]);
+  });
+
+  const openEnded = (report: Awaited<ReturnType<typeof started>>['report']) => [
+    report.historyAsync('users', 'ada', { from: day(1) }).then((all) => all.at(-1)?.offset),
+    report.firstWhereAsync((db) => db.users.get('ada')?.city === 'Bath').then((found) => found?.offset),
+    lastValueFrom(from(report.stepsAsync({ from: 1 }))).then(({ batch }) => batch.offset),
+  ];
+
+  it('makes reads without an end, and the marker caughtUp, wait', async () => {
+    const { store, pay, report, inner } = await started(kind);
+    for (let n = 3; n < 20; n++) pay('ada', n);
+    store.transact((tx) => tx.users.put({ id: 'ada', city: 'Bath' }));
+    const consumed = new Subject<Item>();
+    const streams: Observable<Item>[] = [
+      report.changes({ markers: true }),
+      from(inner.follow({ markers: true, tables: ['copies'] })),
+      report.changes({ markers: true, tables: ['totals'], after: undefined }).pipe(tap((message) => message.ack())),
+      consumed,
+    ];
+    const markers = streams.map((all) => firstValueFrom(all.pipe(filter(({ marker }) => marker === 'caughtUp'))));
+    // The handler is busy when the projection catches up.
+    report.consume((item) => report.waitFor(20).then(() => consumed.next(item)), { markers: true, policy: 'latest' });
+    expect(await Promise.all(openEnded(report))).toEqual([20, 20, 20]);
+    expect((await Promise.all(markers)).map(({ offset }) => offset)).toEqual([20, 20, 20, 20]);
+  });
+
+  it('fails reads that need batches after its failure', async () => {
+    const { report, stop } = await started(kind);
+    await stop();
+    await Promise.all(openEnded(report).map((read) => expect(read).rejects.toMatchObject(STOPPED)));
+    expect(await report.historyAsync('users', 'ada', { to: 2 })).toHaveLength(1);
+    expect(await report.firstWhereAsync((db) => db.totals.size)).toMatchObject({ offset: 2 });
+  });
+
+  it('can be read to its own end after it is closed', async () => {
+    const { pay, report } = await started(kind);
+    report.close();
+    pay('ada', 3);
+    expect(await Promise.all(openEnded(report))).toEqual([1, undefined, 2]);
+  });
+
+  it('does not answer from a history that a restore has discarded', async () => {
+    const { store, pay, report, inner } = await started(kind);
+    const backup = await store.snapshot().toBytes();
+    pay('ada', 3);
+    await inner.waitFor(3);
+    await store.restore(backup);
+    const reads = [readAt(report, 3, () => 0), report.diffAsync(2, 3), inner.asOfAsync(3), ...openEnded(report)];
+    await Promise.all(reads.map((read) => expect(read).rejects.toMatchObject(STOPPED)));
   });
 
   it('answers only for dates before its failure', async () => {
@@ -123,6 +178,23 @@ it('a fold parks the batches that fail after an erasure, and its followers keep 
   expect([report.now().totals.size, inner.now().copies.size]).toEqual([0, 0]);
   expect(metrics(store).text()).toMatch(/^memoir_projection_parked_batches.* 1$/m);
   expect((await report.project(copies, { snapshot })).now().copies.size).toBe(0);
+});
+
+it.each(['rows', 'log'] as const)('parked entries of a fold from %s keep nothing of an erased row', async (start) => {
+  const { store } = paymentStore();
+  store.transact((tx) => tx.users.put({ id: 'ada', city: 'York' }));
+  const failing = projection({
+    name: 'totals',
+    from: start,
+    sources: { users },
+    tables,
+    on: { changes: { users: (tx, { after }) => void (after && tx.totals.getOrThrow(after.city)) } },
+  });
+  const report = await store.project(failing, { catchUp: true, retry: { times: 0 } });
+  const parked = (): string => inspect(report.parked, { depth: null });
+  expect(parked()).toContain('York');
+  await report.waitFor((await store.erase(ADA)).offset);
+  expect(parked()).not.toContain('York');
 });
 
 it('a node lists a projection that an activation has stopped, also after the next activation', async () => {

@@ -251,7 +251,8 @@ describe('a projection built from rows', () => {
     await follower.replay(3, failing(new Set(['o4']), 'log'));
     await follower.waitFor(5);
     expect([ids(follower), follower.parked.map(({ offset }) => offset)]).toEqual([['o1', 'o2', 'o3', 'o5'], [4]]);
-    expect(errors.splice(0)).toHaveLength(3);
+    expect(errors.filter(({ reason }) => reason === 'ProjectionNotRetained')).toHaveLength(1);
+    expect(errors.splice(0)).toHaveLength(4);
     follower.check({ report: true });
     follower.close();
     await store.close();

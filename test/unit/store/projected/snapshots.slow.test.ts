@@ -65,6 +65,14 @@ describe.each([
     expect([report.floor, report.now().totals.get('ada')?.sum]).toEqual([4, sum]);
   });
 
+  it('fits a restored folder if it is at offset 0', async () => {
+    const first = await open();
+    const saved = await save(await first.store.project(totals));
+    await first.pay(1);
+    const { store } = await open({}, first);
+    expect((await store.project(totals, { ...saved, catchUp: true })).now().totals.get('ada')?.sum).toBe(1);
+  });
+
   it('is refused if the restored log ends or diverges before its offset', async () => {
     const { dir, saved } = await original();
     const { store, pay } = await open({}, { dir, at: 1 });
@@ -117,4 +125,19 @@ describe.each([
     await store.project(totals);
     expect(errors).toMatchObject([{ reason: 'ProjectionNotRetained', projection: 'totals', isWarning: true }]);
   });
+});
+
+it.each([
+  [{ keep: { batches: 10 } }, true],
+  [{ retain: { batches: 10 } }, true],
+  [{ retain: { batches: Infinity } }, false],
+  [{ keep: { batches: 10 }, retain: 'all' }, false],
+  [{}, false],
+])('the writer and a reader of a log with %o are warned of its retention: %s', async (options, isWarned) => {
+  const { store, dir, pay, errors } = await open(options);
+  await pay(1);
+  const reader = await open({ log: fileLog({ dir }), readOnly: true, keep: { batches: 5 } });
+  for (const one of [store, reader.store]) await one.project(folded);
+  const expected = isWarned ? [{ reason: 'ProjectionNotRetained' }] : [];
+  expect([errors, reader.errors]).toMatchObject([expected, expected]);
 });

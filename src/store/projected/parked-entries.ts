@@ -1,0 +1,19 @@
+import { MemoirError } from '../../platform/errors.js';
+import type { Parked } from '../../projections/build/parked-batches.js';
+
+export interface ParkedEntry extends Parked {
+  /** True if an erasure has removed its `change`. */
+  readonly hadChange?: boolean;
+}
+
+export function isWholeBatch({ change, hadChange }: ParkedEntry): boolean {
+  return change === undefined && hadChange !== true;
+}
+
+/** Removes what may have erased values: the row, and the error, into which a fold can put anything that it has read. */
+export function withoutValues(entry: ParkedEntry, projection: string): ParkedEntry {
+  const { offset } = entry;
+  const message = `${projection} could not fold batch ${offset}. An erasure has removed the details: \`replay\` it to see them`;
+  const error = new MemoirError('ProjectionFailed', message, { reason: 'HistoryErased', projection, offset });
+  return { offset, error, hadChange: !isWholeBatch(entry) };
+}
