@@ -32,7 +32,8 @@ it('the views of the shop outlast a kill, a restart, a restore, an erasure and a
   const open = (name: string, sessions = visits()) =>
     openStore({ ...options, projections: [traffic, sessions, sales], log: logIn(name) });
 
-  expect(spawnSync(process.execPath, [processes.script, folder('data'), `${COUNT}`]).signal).toBe('SIGKILL');
+  const { signal, stderr } = spawnSync(process.execPath, [processes.script, folder('data'), `${COUNT}`]);
+  expect(signal, String(stderr)).toBe('SIGKILL');
   let store = await open('data');
   onTestFinished(() => store.close());
   expect(store.head).toBeGreaterThanOrEqual(COUNT / 2);

@@ -16,6 +16,7 @@ export async function bundleScript(script: string, dir: string): Promise<string>
     configFile: false,
     root,
     logLevel: 'error',
+    resolve: { tsconfigPaths: true }, // `memoir` is the sources, even if `dist` exists
     build: {
       ssr: script,
       outDir: dir,
