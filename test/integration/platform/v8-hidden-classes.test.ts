@@ -1,21 +1,25 @@
 import { execFileSync } from 'node:child_process';
-import { join } from 'node:path';
 
 import { expect, it } from 'vitest';
 
-import { root } from '../../support/repository/repository.js';
+import { temporaryFolder } from '../../support/git/git-folders.js';
+import { bundleScript } from '../../support/processes/bundle-script.js';
 
-const SCRIPT = join(root, 'test/support/processes/trace-dropped-code.ts');
-const FLAGS = ['--expose-gc', '--trace-deopt', '--trace-deopt-verbose', '--import', 'tsx'];
+const FLAGS = ['--expose-gc', '--trace-deopt', '--trace-deopt-verbose'];
+
+const folder = temporaryFolder();
 
 // When a full collection finds no instance of a class, V8 drops all compiled code that depends on the class.
-it('the compiled code of transactions, reads and scans survives a full garbage collection', () => {
-  const trace = execFileSync(process.execPath, [...FLAGS, SCRIPT], { encoding: 'utf8', maxBuffer: 2 ** 28 });
+it('the compiled code of transactions, reads and scans survives a full garbage collection', async () => {
+  // With tsx, the trace of Node 24 also has the loader's functions, such as `get` and `update`.
+  const script = await bundleScript('test/support/processes/trace-dropped-code.ts', folder('bundle'));
+  const trace = execFileSync(process.execPath, [...FLAGS, script], { encoding: 'utf8', maxBuffer: 2 ** 28 });
   expect(trace).toContain('== true');
   const rounds = trace.split('== collection').slice(1);
+  // The bundler adds a suffix such as $1 to a name that several modules use.
   const dropped = new Set(
     rounds.flatMap((round) =>
-      [...round.matchAll(/SharedFunctionInfo ([#\w]+)>.*weak objects/g)].map(([, name]) => name),
+      [...round.matchAll(/SharedFunctionInfo ([#\w]+)(?:\$\d+)?>.*weak objects/g)].map(([, name]) => name),
     ),
   );
 

@@ -102,7 +102,12 @@ export async function serve(handler: InspectorHandler) {
     if (status !== 200) throw new Error(`${status} ${text}`);
     return JSON.parse(text) as Answers[N];
   };
-  return { url: server.url, port, cookie, ask, get };
+  /** Searches to the end: a request has a time limit, which a busy machine can reach. */
+  const find = async (values: Readonly<Record<string, string | number>>): Promise<Answers['find']> => {
+    const { next, ...answer } = await get('find', values);
+    return next === undefined ? answer : { ...answer, ...(await find({ ...values, from: next })) };
+  };
+  return { url: server.url, port, cookie, ask, get, find };
 }
 
 export async function serveStore(options: InspectorOptions<typeof tables> = {}, count?: number) {

@@ -144,10 +144,10 @@ describe('the log', () => {
   });
 
   it('has the first moment at which a row fulfils a condition', async () => {
-    const { get } = await serveStore();
-    expect(await get('find', { table: 'tasks', where: 'done = true' })).toEqual({ found: 2 });
-    expect(await get('find', { table: 'tasks', where: 'done = never or id = x' }).catch(String)).toContain('compared');
-    expect(await get('find', { table: 'tasks', where: 'id = x' })).toEqual({});
+    const { find } = await serveStore();
+    expect(await find({ table: 'tasks', where: 'done = true' })).toEqual({ found: 2 });
+    expect(await find({ table: 'tasks', where: 'done = never or id = x' }).catch(String)).toContain('compared');
+    expect(await find({ table: 'tasks', where: 'id = x' })).toEqual({});
   });
 
   it('has the last batch until a time', async () => {

@@ -37,7 +37,7 @@ async function serveSharedLog() {
   const store = await open();
   onTestFinished(() => store.close());
   expect(store.floor).toBeGreaterThan(100);
-  const { get } = await serve(inspector(store, { sql: sqlOn(describeSchema({ tables })) }));
+  const { get, find } = await serve(inspector(store, { sql: sqlOn(describeSchema({ tables })) }));
   const draw = async (asked: Readonly<Record<string, string | number>>) => {
     const points: SeriesPoint[] = [];
     for (let next: object | undefined = {}; next !== undefined;) {
@@ -48,7 +48,7 @@ async function serveSharedLog() {
     }
     return points;
   };
-  return { get, draw };
+  return { get, find, draw };
 }
 
 describe('batches that a shared log has only in its database', () => {
@@ -69,13 +69,13 @@ describe('batches that a shared log has only in its database', () => {
   });
 
   it('are listed and searched', async () => {
-    const { get } = await serveSharedLog();
+    const { get, find } = await serveSharedLog();
     expect(await get('batches', { before: 4, limit: 2 })).toMatchObject({
       batches: [{ offset: 3 }, { offset: 2 }],
       next: 2,
     });
     expect((await get('batch', { at: 2 })).shown).toHaveLength(3);
-    expect(await get('find', { table: 'tickets', where: 'state = closed' })).toEqual({ found: 2 });
+    expect(await find({ table: 'tickets', where: 'state = closed' })).toEqual({ found: 2 });
   });
 });
 

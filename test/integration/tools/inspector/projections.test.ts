@@ -39,10 +39,10 @@ it('shows rows without highlights if the earlier moment lacks the projection', a
 });
 
 it('finds the first moment among those at which a projection is up to date', async () => {
-  const { get } = await serveReleases();
-  expect(await get('find', { table: 'totals', where: 'id=1' })).toEqual({ found: 3, hasGaps: true });
-  expect(await get('find', { table: 'totals', where: 'id=5' })).toEqual({ found: 8, hasGaps: true });
-  expect(await get('find', { table: 'orders', where: 'id=5' })).toEqual({ found: 6 });
+  const { find } = await serveReleases();
+  expect(await find({ table: 'totals', where: 'id=1' })).toEqual({ found: 3, hasGaps: true });
+  expect(await find({ table: 'totals', where: 'id=5' })).toEqual({ found: 8, hasGaps: true });
+  expect(await find({ table: 'orders', where: 'id=5' })).toEqual({ found: 6 });
 });
 
 it('draws a projection from its build on, with a gap for a rollback', async () => {
