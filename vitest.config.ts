@@ -5,6 +5,7 @@ import { playwright } from '@vitest/browser-playwright';
 import { defineConfig, type TestProjectConfiguration } from 'vitest/config';
 
 import { compiledSources } from './test/support/setup/compile-sources.js';
+import { LongestFirst } from './test/support/setup/longest-first.js';
 import tsconfig from './tsconfig.json' with { type: 'json' };
 
 const root = import.meta.dirname;
@@ -21,11 +22,33 @@ const hasUsualSeed = (process.env['MEMOIR_RUNS'] ?? process.env['MEMOIR_SEED']) 
  */
 const lateOptimization = process.versions.node.startsWith('20.') ? ['--interrupt-budget=2000000'] : [];
 
-/** Test files that take seconds, or count timers. Each runs with a fresh process state. */
+/** Test files that take seconds. */
 const slow = ['{test,cli/test}/**/*.slow.test.ts'];
 
-/** Integration tests that load the sources a second time, or with mocked modules, which only Vitest's loader can do. */
-const reloading = ['test/integration/two-copies.test.ts', 'test/integration/log/file/blocking-writes.test.ts'];
+/** Slow tests that measure the memory, the stack or the timers of their process, and so need one of their own. */
+const isolated = [
+  'test/unit/codecs/bytes/forged-bytes.slow.test.ts',
+  'test/unit/features/consumers/consume.slow.test.ts',
+  'test/unit/features/expiry/expiry-timer.slow.test.ts',
+  'test/unit/features/subscriptions/acknowledgements.slow.test.ts',
+  'test/unit/fsm/host/host.slow.test.ts',
+  'test/unit/fsm/watch.slow.test.ts',
+  'test/unit/platform/async/settles-within.slow.test.ts',
+  'test/unit/platform/runtime/stack-guard.slow.test.ts',
+  'test/unit/store/projected/projected-store-rows.slow.test.ts',
+  'test/unit/store/shared-store-faults.slow.test.ts', // abandons stores
+  'test/unit/store/sharing/shared-writer.slow.test.ts',
+  'test/unit/tools/testing/fsm-contract.slow.test.ts', // needs the default settings of fast-check
+  'test/unit/web/server/commands/answers.slow.test.ts',
+  'test/unit/web/server/logins.slow.test.ts',
+];
+
+/** Integration tests that need Vitest's loader, to reload or mock modules, or a process of their own. */
+const reloading = [
+  'test/integration/fsm/raft/close.test.ts',
+  'test/integration/two-copies.test.ts',
+  'test/integration/log/file/blocking-writes.test.ts',
+];
 
 /** Integration tests of what differs between Chromium, Firefox and WebKit. */
 const webdriver = ['test/integration/browsers/*.test.ts'];
@@ -140,6 +163,8 @@ const inChromium = (): NonNullable<Options['browser']> => ({
 export default defineConfig({
   test: {
     maxWorkers: 2,
+    // Elsewhere, Vitest has the times of earlier runs, and a sequencer would override `--sequence.shuffle.files`.
+    sequence: process.env['CI'] === undefined ? {} : { sequencer: LongestFirst },
     // For `npm run coverage`. Only the `compiled` projects count, and source maps lead back to `src`.
     coverage: {
       provider: 'custom',
@@ -173,10 +198,18 @@ export default defineConfig({
       }),
       compiled('slow', {
         include: slow,
+        exclude: isolated,
+        isolate: false,
         globalSetup: ['test/support/setup/build-inspector-page.ts'],
-        setupFiles: ['test/support/setup/check-stores.ts', 'test/support/setup/check-warnings.ts'],
+        setupFiles: ['check-stores', 'stop-waits', 'check-warnings'].map((name) => `test/support/setup/${name}.ts`),
         testTimeout: 240_000, // only to end a test that hangs: a busy machine takes five times as long
         hookTimeout: 60_000, // large stores take long to check
+      }),
+      compiled('isolated', {
+        include: isolated,
+        setupFiles: ['test/support/setup/check-stores.ts', 'test/support/setup/check-warnings.ts'],
+        testTimeout: 240_000,
+        hookTimeout: 60_000,
       }),
       project('property', {
         include: propertyTests,
@@ -228,9 +261,14 @@ export default defineConfig({
       compiled('integration', {
         include: ['test/integration/**/*.test.ts'],
         exclude: [...reloading, ...webdriver],
+        isolate: false,
         execArgv: lateOptimization,
-        globalSetup: ['test/support/setup/build-inspector-page.ts', 'test/differential/sql/install.ts'],
-        setupFiles: ['test/support/setup/check-stores.ts'],
+        globalSetup: [
+          'test/support/setup/build-inspector-page.ts',
+          'test/differential/sql/install.ts',
+          'test/support/setup/start-postgres.ts',
+        ],
+        setupFiles: ['test/support/setup/check-stores.ts', 'test/support/setup/stop-waits.ts'],
         testTimeout: 240_000,
         hookTimeout: 120_000, // hooks start servers
       }),
@@ -269,7 +307,8 @@ export default defineConfig({
       },
       compiled('structures', {
         include: ['test/structures/**/*.test.ts'],
-        setupFiles: ['test/support/setup/check-stores.ts'],
+        isolate: false,
+        setupFiles: ['test/support/setup/check-stores.ts', 'test/support/setup/stop-waits.ts'],
         testTimeout: 240_000,
       }),
       compiled('model', {

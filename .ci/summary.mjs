@@ -1,7 +1,22 @@
-// Prints the end of a run of the gate: the slowest files, the failures, the time of each stage, and the number of tests.
+// Prints the end of a run of the gate: the slowest files, the failures, the times of each stage, and a count of tests.
 // The arguments are the folder of results, the exit status, and the seconds of the whole run.
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
+
+/** The elapsed seconds that a stage may take on two idle cores. A stage that takes longer is flagged, but passes. */
+const BUDGETS = {
+  build: 30,
+  check: 150,
+  package: 150,
+  quick: 160,
+  slow: 380,
+  browser: 80,
+  integration: 540,
+  cluster: 200,
+  programs: 230,
+};
+/** For the default stages. It includes `npm ci`, and `check` runs alongside `package`. */
+const TOTAL_BUDGET = 1800;
 
 const SLOWEST = 20;
 const FAILURES = 10;
@@ -37,10 +52,32 @@ for (const { stage, path, ms } of files.sort((a, b) => b.ms - a.ms).slice(0, SLO
 if (failures.length > 0) console.log('==== failures');
 for (const failure of failures.slice(0, FAILURES)) console.log(failure.split('\n', FAILURE_LINES).join('\n    '));
 
-console.log('==== stages');
-for (const line of read('stages').split('\n').filter(Boolean)) {
-  const [stage, seconds, code] = line.split(' ');
-  print(seconds, code === '0' ? stage : `${stage} FAILED`);
+function printRow(figures, text) {
+  console.log(`${figures.map((figure) => String(figure).padStart(8)).join('')}  ${text}`);
 }
-print(total, 'in total');
+
+function printTimes({ name, elapsed, cpu, budget, hasFailed }) {
+  const words = [name];
+  if (hasFailed) words.push('FAILED');
+  if (budget !== undefined && elapsed > budget) words.push('OVER BUDGET');
+  printRow([elapsed, cpu, budget ?? ''], words.join(' '));
+}
+
+function parseStage(line) {
+  const [name, ...figures] = line.split(' ');
+  const [elapsed, user, system, code] = figures.map(Number);
+  return { name, elapsed, cpu: user + system, budget: BUDGETS[name], hasFailed: code !== 0 };
+}
+
+const stages = read('stages').split('\n').filter(Boolean).map(parseStage);
+const hasOtherStages = stages.some(({ name, budget }) => name !== 'install' && budget === undefined);
+console.log('==== stages, in seconds');
+printRow(['elapsed', 'CPU', 'budget'], 'stage');
+for (const stage of stages) printTimes(stage);
+printTimes({
+  name: 'in total',
+  elapsed: Number(total),
+  cpu: stages.reduce((seconds, { cpu }) => seconds + cpu, 0),
+  budget: hasOtherStages ? undefined : TOTAL_BUDGET,
+});
 console.log(`${sum.passed} passed, ${sum.failed} failed, ${sum.skipped} skipped`);

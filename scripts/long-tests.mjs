@@ -8,12 +8,17 @@ const CRASH_TESTS = 'file-log-kill store-crash effect-crash store-simulation fil
 const RUNS = new Map([
   ['property', { sizes: { MEMOIR_RUNS: 1000 }, args: '--project property' }],
   ['model', { sizes: { MEMOIR_PROGRAMS: 10_000 }, args: '--project model' }],
+  ['structures', { sizes: { MEMOIR_SEEDS: 12 }, args: '--project structures' }],
   ['simulation', { sizes: { MEMOIR_SEEDS: 2000 }, args: '--project structures simulated-cluster' }],
   ['nodes', { sizes: { MEMOIR_SEEDS: 500 }, args: '--project model model/nodes' }],
   ['tabs', { sizes: { MEMOIR_SEEDS: 1000 }, args: '--project structures client/tabs' }],
   ['cluster', { sizes: { MEMOIR_SECONDS: 300 }, args: '--project integration store/shared-store' }],
   ['raft', { sizes: { MEMOIR_SECONDS: 600 }, args: '--project cluster faults' }],
-  ['consumers', { sizes: { MEMOIR_BATCHES: 10_000_000 }, args: '--project slow consume.slow --testTimeout 900000' }],
+  [
+    'consumers',
+    { sizes: { MEMOIR_BATCHES: 10_000_000 }, args: '--project isolated consume.slow --testTimeout 900000' },
+  ],
+  ['neighbours', { sizes: { MEMOIR_TICKETS: '4500,45000' }, args: '--project integration noisy-neighbour' }],
   [
     'crash',
     {

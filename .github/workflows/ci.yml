@@ -33,6 +33,7 @@ jobs:
           - integration
           - cluster
           - programs
+          - oldest
           - hosts
           - tools
           - windows

@@ -11,7 +11,9 @@ const NEEDS = 'The differential tests need Go 1.26 or later, which downloads go-
 export function setup(project: TestProject): () => void {
   const folder = mkdtempSync(join(tmpdir(), 'memoir-memdb-'));
   const program = join(folder, 'memdb');
-  const { status, error, stderr } = spawnSync('go', ['build', '-mod=readonly', '-buildvcs=false', '-o', program, '.'], {
+  // With the flags of raftd's build, Go compiles its standard library once for both.
+  const args = ['build', '-mod=readonly', '-buildvcs=false', '-trimpath', '-o', program, '.'];
+  const { status, error, stderr } = spawnSync('go', args, {
     cwd: join(import.meta.dirname, 'memdb'),
     env: { ...process.env, CGO_ENABLED: '0', GOWORK: 'off' },
     encoding: 'utf8',

@@ -7,25 +7,22 @@ import { avro } from 'memoir/avro';
 import { LogMaintenance } from 'memoir/internal/postgres';
 import { fileLog } from 'memoir/log/file';
 import { postgresLog } from 'memoir/log/postgres';
-import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 
 import { golden, memoir, memoirIn, root, scratch, valuesIn } from '../../../cli/test/support/memoir.js';
 import { BlockSnapshots } from '../../../src/log/blocks/block-snapshots.js';
 import { TransactionStore } from '../../../src/log/postgres/maintenance/transaction-store.js';
-import { PostgresServer, sql } from '../../support/databases/postgres-server.js';
+import { sql } from '../../support/databases/postgres-server.js';
+import { createDatabase } from '../../support/databases/shared-postgres.js';
 
-let server: PostgresServer;
-beforeAll(async () => {
-  server = await PostgresServer.start();
-});
-afterAll(() => server.stop());
+const databaseUrl = await createDatabase();
 
-const inPostgres = (name: string) => postgresLog({ connectionString: server.url, name, codec: avro });
-const maintenanceOf = (name: string) => new LogMaintenance({ connectionString: server.url, schema: 'public', name });
+const inPostgres = (name: string) => postgresLog({ connectionString: databaseUrl, name, codec: avro });
+const maintenanceOf = (name: string) => new LogMaintenance({ connectionString: databaseUrl, schema: 'public', name });
 const newDir = () => join(scratch(), 'data');
 
 async function copy(from: string, to: string, name: string): Promise<void> {
-  const { code, err } = await memoir(to === server.url ? 'restore' : 'backup', from, to, '--log', name);
+  const { code, err } = await memoir(to === databaseUrl ? 'restore' : 'backup', from, to, '--log', name);
   expect(code === 0 ? '' : err).toBe('');
 }
 
@@ -82,14 +79,14 @@ const goldenFolders = new Set(
 it.each([...goldenFolders])('moves %s to PostgreSQL and back', async (name) => {
   const dir = golden(name);
   const back = newDir();
-  await copy(dir, server.url, name);
-  await copy(server.url, back, name);
+  await copy(dir, databaseUrl, name);
+  await copy(databaseUrl, back, name);
   const original = await contentsOf(fileLog({ dir }));
   expect(await contentsOf(inPostgres(name))).toEqual(original);
   expect(await contentsOf(fileLog({ dir: back }))).toEqual(original);
   const [info] = valuesIn<{ tables: { name: string }[] }>(await memoir('info', dir, '--json'));
   for (const [command, ...args] of [['log'], ['rows', info!.tables[0]!.name]])
-    expect(await memoir(command!, server.url, ...args, '--log', name)).toEqual(await memoir(command!, dir, ...args));
+    expect(await memoir(command!, databaseUrl, ...args, '--log', name)).toEqual(await memoir(command!, dir, ...args));
 });
 
 it('moves consumers and erasures along, and makes the effects of each copy wait', async () => {
@@ -99,8 +96,8 @@ it('moves consumers and erasures along, and makes the effects of each copy wait'
   for await (const { offset } of store.follow({ name: 'search', hold: true, from: 1 })) if (offset === 4) break;
   await store.close();
   const back = newDir();
-  await copy(dir, server.url, 'moved');
-  await copy(server.url, back, 'moved');
+  await copy(dir, databaseUrl, 'moved');
+  await copy(databaseUrl, back, 'moved');
   const nextOf = async ({ store: one }: { store: typeof store }) =>
     (await one.follow({ name: 'search', hold: true })[Symbol.asyncIterator]().next()).value as unknown;
   const next = await nextOf(await open(fileLog({ dir })));
@@ -122,8 +119,8 @@ it('moves consumers and erasures along, and makes the effects of each copy wait'
 it('makes an effect wait that had no event, in the copy of a log without batches', async () => {
   await (await open(inPostgres('quiet'))).store.close();
   const dir = newDir();
-  await copy(server.url, dir, 'quiet');
-  await copy(dir, server.url, 'quiet copy');
+  await copy(databaseUrl, dir, 'quiet');
+  await copy(dir, databaseUrl, 'quiet copy');
   for (const log of [fileLog({ dir }), inPostgres('quiet copy')]) {
     const { store, add } = await open(log);
     await add(1);
@@ -143,9 +140,9 @@ it.each(['compacted', 'only a snapshot'])('moves a log that is %s', async (name)
     await (await openStore({ tables, events, log: fileLog({ dir }), snapshot })).close();
   }
   const back = newDir();
-  await copy(dir, server.url, name);
-  await copy(server.url, back, name);
-  expect(valuesIn(await memoir('rows', server.url, 'people', '--json', '--log', name))).toHaveLength(6);
+  await copy(dir, databaseUrl, name);
+  await copy(databaseUrl, back, name);
+  expect(valuesIn(await memoir('rows', databaseUrl, 'people', '--json', '--log', name))).toHaveLength(6);
   const original = await contentsOf(fileLog({ dir }));
   expect(original.floor).toBeGreaterThan(1);
   for (const log of [inPostgres(name), fileLog({ dir: back })]) {
@@ -181,23 +178,23 @@ it.each(['backup', 'restore'] as const)(
 
 it('overwrites nothing, also if two copies run at once', async () => {
   const dir = golden('format-2/avro');
-  const both = await Promise.all([1, 2].map(() => memoir('restore', dir, server.url, '--log', 'taken')));
+  const both = await Promise.all([1, 2].map(() => memoir('restore', dir, databaseUrl, '--log', 'taken')));
   expect(new Set(both.map(({ code }) => code))).toEqual(new Set([0, 2]));
-  expect((await memoir('backup', server.url, dir, '--log', 'taken')).err).toContain('is not empty');
+  expect((await memoir('backup', databaseUrl, dir, '--log', 'taken')).err).toContain('is not empty');
 });
 
 it('leaves no rows if a restore fails after all batches', async () => {
   const save = vi.spyOn(BlockSnapshots.prototype, 'save').mockRejectedValue(new Error('the disk is full'));
   onTestFinished(() => save.mockRestore());
-  expect((await memoir('restore', golden('ledger-indexed'), server.url, '--log', 'half')).code).toBe(1);
+  expect((await memoir('restore', golden('ledger-indexed'), databaseUrl, '--log', 'half')).code).toBe(1);
   const rows = `select from memoir_blocks where log = 'half' union all select from memoir_values where log = 'half'`;
-  expect(await sql(server.url, rows)).toEqual([]);
+  expect(await sql(databaseUrl, rows)).toEqual([]);
 });
 
 it('leaves no folder if a backup is interrupted, and none that opens if it is killed', async () => {
-  await copy(golden('ledger-indexed'), server.url, 'killed');
+  await copy(golden('ledger-indexed'), databaseUrl, 'killed');
   const dir = newDir();
-  expect((await memoirIn({ signal: AbortSignal.abort() }, 'backup', server.url, dir, '--log=killed')).code).toBe(130);
+  expect((await memoirIn({ signal: AbortSignal.abort() }, 'backup', databaseUrl, dir, '--log=killed')).code).toBe(130);
   expect(readdirSync(dirname(dir))).toEqual([]);
   const left = scratch();
   let reads = 0;

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import * as z from 'zod';
 
 import { commandOn } from '../../../src/entries/commands.js';
@@ -12,7 +12,8 @@ import { decideOn, decider, effects, openStore, schedule, table } from '../../..
 import { fileLog } from '../../../src/entries/log-file.js';
 import { postgresLog } from '../../../src/entries/log-postgres.js';
 import { serve, sessionTables } from '../../../src/entries/server.js';
-import { PostgresServer, sql } from '../../support/databases/postgres-server.js';
+import { sql } from '../../support/databases/postgres-server.js';
+import { createDatabase } from '../../support/databases/shared-postgres.js';
 import { useSmallRuns } from '../../support/logs/small-runs.js';
 
 const cards = table(z.object({ id: z.string(), owner: z.string(), n: z.number() }), { primaryKey: 'id' });
@@ -28,17 +29,13 @@ const total = decider({
 const RARE = [1, 30, 60];
 
 const root = mkdtempSync(join(tmpdir(), 'memoir-kinds-'));
-let server: PostgresServer;
-beforeAll(async () => void (server = await PostgresServer.start()), 120_000);
-afterAll(async () => {
-  await server.stop();
-  rmSync(root, { recursive: true });
-});
+const databaseUrl = await createDatabase();
+afterAll(() => rmSync(root, { recursive: true }));
 beforeEach(useSmallRuns);
 
 const LOGS = {
   'a folder': (name: string) => fileLog({ dir: join(root, name), segmentBytes: 2000, fsync: 'never' }),
-  PostgreSQL: (name: string) => postgresLog({ connectionString: server.url, name }),
+  PostgreSQL: (name: string) => postgresLog({ connectionString: databaseUrl, name }),
 };
 
 describe.each(Object.entries(LOGS))('an old store in %s', (_, logOf) => {
@@ -162,6 +159,6 @@ it('reports blocks that were deleted from the middle of a log in PostgreSQL as d
   await using store = await openStore({ tables, log, keep: { batches: 5 }, retain: 'all', onError: () => undefined });
   for (let n = 1; n <= 30; n++) await store.transact((tx) => tx.cards.put({ id: 'busy', owner: '', n }));
   await store.historyAsync('cards', 'busy');
-  await sql(server.url, "delete from memoir_blocks where log = 'gap' and index = 10");
+  await sql(databaseUrl, "delete from memoir_blocks where log = 'gap' and index = 10");
   await expect(store.historyAsync('cards', 'busy')).rejects.toMatchObject({ code: 'Damaged' });
 });

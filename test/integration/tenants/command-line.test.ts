@@ -4,18 +4,14 @@ import { join } from 'node:path';
 
 import { fileLogs, openStores, type StoreLogs } from 'memoir/stores';
 import { postgresLogs } from 'memoir/stores/postgres';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 
 import { memoir, root, scratch, valuesIn } from '../../../cli/test/support/memoir.js';
-import { PostgresServer } from '../../support/databases/postgres-server.js';
+import { createDatabase } from '../../support/databases/shared-postgres.js';
 import { tables } from '../../../cli/test/support/team-store.js';
 import { until } from '../../support/stores/teams.js';
 
-let server: PostgresServer;
-beforeAll(async () => {
-  server = await PostgresServer.start();
-});
-afterAll(() => server.stop());
+const databaseUrl = await createDatabase();
 
 const NAME = '../Acme \u202e';
 const DEFINITIONS = ['--definitions', join(root, 'cli/test/support/team-store.ts')];
@@ -35,7 +31,7 @@ async function filled(logs: StoreLogs, data: readonly string[]) {
 
 const inFolders = (dir = scratch()) => filled(fileLogs({ dir }), [dir]);
 const inPostgres = (name = randomUUID()) =>
-  filled(postgresLogs({ connectionString: server.url, name }), [server.url, '--log', name]);
+  filled(postgresLogs({ connectionString: databaseUrl, name }), [databaseUrl, '--log', name]);
 
 describe.each([
   ['folders', inFolders],

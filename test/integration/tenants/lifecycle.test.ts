@@ -3,21 +3,17 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { fileLogs } from 'memoir/stores';
 import { postgresLogs } from 'memoir/stores/postgres';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 
 import { scratch } from '../../../cli/test/support/memoir.js';
-import { PostgresServer } from '../../support/databases/postgres-server.js';
+import { createDatabase } from '../../support/databases/shared-postgres.js';
 import { openTeams, until } from '../../support/stores/teams.js';
 
-let server: PostgresServer;
-beforeAll(async () => {
-  server = await PostgresServer.start();
-});
-afterAll(() => server.stop());
+const databaseUrl = await createDatabase();
 
 describe.each([
   ['folders', () => fileLogs({ dir: scratch() })],
-  ['PostgreSQL', () => postgresLogs({ connectionString: server.url, name: randomUUID() })],
+  ['PostgreSQL', () => postgresLogs({ connectionString: databaseUrl, name: randomUUID() })],
 ])('many stores in %s', (_kind, newLogs) => {
   it('creates a store only when told to, and opens it once for all callers', async () => {
     const { teams, add, ids } = await openTeams(newLogs());

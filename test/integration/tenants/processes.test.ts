@@ -9,25 +9,23 @@ import { postgresLogs } from 'memoir/stores/postgres';
 import pg from 'pg';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 
-import { PostgresServer } from '../../support/databases/postgres-server.js';
+import { createDatabase } from '../../support/databases/shared-postgres.js';
 import { TestProcesses, type TestProcess } from '../../support/processes/test-processes.js';
 import { randomSeed } from '../../support/random/random-seed.js';
 import { TestRandom } from '../../support/random/test-random.js';
 import { sendOnce, TenantUsers } from '../../support/stores/tenant-users.js';
 import { definitions, TAKEOVER_MS } from '../../support/stores/tenant-workload.js';
 
+const databaseUrl = await createDatabase();
 let processes: TestProcesses;
-let server: PostgresServer;
 let pool: pg.Pool;
 beforeAll(async () => {
   processes = await TestProcesses.open('test/support/processes/stores-process.ts');
-  server = await PostgresServer.start();
-  pool = new pg.Pool({ connectionString: server.url });
+  pool = new pg.Pool({ connectionString: databaseUrl });
 });
 afterAll(async () => {
   await processes.remove();
   await pool.end();
-  await server.stop();
 });
 
 const until = <A>(check: () => A | Promise<A>) => vi.waitFor(check, { timeout: 30_000, interval: 50 });
@@ -64,7 +62,7 @@ class Cluster {
   readonly sleepers: string[] = [];
 
   async addProcess(): Promise<void> {
-    const process = processes.start('unused', 'write', server.url);
+    const process = processes.start('unused', 'write', databaseUrl);
     this.started.push(process);
     await process.opened();
     this.serving.add(process);

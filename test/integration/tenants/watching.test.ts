@@ -5,22 +5,18 @@ import { inspector, serveInspector } from 'memoir/inspector';
 import { metrics } from 'memoir/metrics';
 import { fileLogs } from 'memoir/stores';
 import { postgresLogs } from 'memoir/stores/postgres';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 
 import { scratch } from '../../../cli/test/support/memoir.js';
 import { parsePrometheus } from '../../support/assertions/prometheus-parser.js';
-import { PostgresServer } from '../../support/databases/postgres-server.js';
+import { createDatabase } from '../../support/databases/shared-postgres.js';
 import { openTeams } from '../../support/stores/teams.js';
 
-let server: PostgresServer;
-beforeAll(async () => {
-  server = await PostgresServer.start();
-});
-afterAll(() => server.stop());
+const databaseUrl = await createDatabase();
 
 describe.each([
   ['folders', () => fileLogs({ dir: scratch() })],
-  ['PostgreSQL', () => postgresLogs({ connectionString: server.url, name: randomUUID() })],
+  ['PostgreSQL', () => postgresLogs({ connectionString: databaseUrl, name: randomUUID() })],
 ])('watching stores in %s', (_, newLogs) => {
   it('adds up their metrics, names the largest, and keeps the counters of closed ones', async () => {
     const { teams, add } = await openTeams(newLogs(), { openMax: 2 });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { randomSeed } from '../../support/random/random-seed.js';
+import { randomSeed, testSeeds } from '../../support/random/random-seed.js';
 import { StoreSimulation, type SimulationOptions } from '../../support/stores/store-simulation.js';
 import type { SimulatedDisk } from '../../support/logs/simulated-disk.js';
 
@@ -21,7 +21,7 @@ async function simulate(seed: number, options?: SimulationOptions): Promise<void
   }
 }
 
-it.each([1, 2, randomSeed])(
+it.each(testSeeds)(
   'a store keeps its guarantees through random transactions, crashes and disk faults, seed %i',
   async (seed) => {
     console.info(`to repeat: MEMOIR_SEED=${seed} npm run test:project -- structures`);
@@ -30,7 +30,7 @@ it.each([1, 2, randomSeed])(
   240_000 + STORES * 1000,
 );
 
-it.each([1, 2, randomSeed])(
+it.each(testSeeds)(
   'a store with synchronous transactions keeps the same guarantees, seed %i',
   async (seed) => {
     console.info(`to repeat: MEMOIR_SEED=${seed} npm run test:project -- structures`);

@@ -123,9 +123,13 @@ abstract class LocalServer {
 /** A server of PostgreSQL with its default settings, to be killed, paused, copied and promoted. */
 export class PostgresServer extends LocalServer {
   readonly data = join(this.dir, 'data');
+  // Shared memory of the other kinds would outlive a killed server.
+  readonly #settings = ['listen_addresses=127.0.0.1', 'unix_socket_directories=', 'dynamic_shared_memory_type=mmap'];
 
-  static async start(): Promise<PostgresServer> {
+  /** @param settings each as `name=value` */
+  static async start(settings: readonly string[] = []): Promise<PostgresServer> {
     const server = new PostgresServer((await freePorts(1))[0]!);
+    server.#settings.push(...settings);
     const file = join(server.dir, 'password');
     fs.writeFileSync(file, PASSWORD, { mode: 0o644 });
     const access = ['--username=memoir', `--pwfile=${file}`, '--auth=scram-sha-256'];
@@ -162,9 +166,8 @@ export class PostgresServer extends LocalServer {
   /** Kills the server if it runs, and starts it again with its data. */
   async restart(): Promise<void> {
     await this.kill();
-    // Shared memory of the other kinds would outlive a killed server.
-    const settings = ['listen_addresses=127.0.0.1', 'unix_socket_directories=', 'dynamic_shared_memory_type=mmap'];
-    await this.launch('postgres', ['-D', this.data, '-p', String(this.port), ...settings.map((one) => `--${one}`)]);
+    const flags = this.#settings.map((setting) => `--${setting}`);
+    await this.launch('postgres', ['-D', this.data, '-p', String(this.port), ...flags]);
   }
 
   /** Changes a setting, and resolves when new sessions have it. */

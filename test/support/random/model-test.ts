@@ -1,6 +1,6 @@
 import { it } from 'vitest';
 
-import { randomSeed } from './random-seed.js';
+import { randomSeed, testSeeds } from './random-seed.js';
 import { TestRandom } from './test-random.js';
 
 const OPERATIONS = 50_000;
@@ -14,12 +14,12 @@ export interface ModelTest {
   check(): void;
 }
 
-/** Defines a test for each of three seeds: two fixed ones, and one that is random or given by MEMOIR_SEED. */
+/** Defines a test for each of `testSeeds`. */
 export function testAgainstModel(name: string, create: (random: TestRandom) => ModelTest): void {
   console.info(
     `${name}: random seed ${randomSeed}; to repeat: MEMOIR_SEED=${randomSeed} npm run test:project -- structures`,
   );
-  for (const seed of new Set([1, 2, randomSeed])) {
+  for (const seed of testSeeds) {
     it(`${name} behaves like its model for ${OPERATIONS} random operations, seed ${seed}`, () => {
       const test = create(new TestRandom(seed));
       let operation = 0;

@@ -8,3 +8,6 @@ const isLongRun = ['RUNS', 'ROUNDS', 'LIVES', 'SEEDS', 'PROGRAMS'].some((name) =
  * a change does not fail because of a fault that was there before.
  */
 export const randomSeed = Number(env['MEMOIR_SEED'] ?? (isLongRun ? Math.floor(Math.random() * 2 ** 31) : 1000));
+
+/** The seeds of a test that long runs repeat. */
+export const testSeeds = isLongRun ? [...new Set([1, 2, randomSeed])] : [randomSeed];

@@ -4,22 +4,21 @@ import { randomUUID } from 'node:crypto';
 import { schedule, upgrade } from 'memoir';
 import { fileLogs, openStores, type StoreLogs, type Stores } from 'memoir/stores';
 import { postgresLogs } from 'memoir/stores/postgres';
-import { afterAll, beforeAll, onTestFinished } from 'vitest';
+import { beforeAll, onTestFinished } from 'vitest';
 
 import { scratch } from '../../../cli/test/support/memoir.js';
 import type { Db, Row, Store, Tx } from '../../model/harness/store-types.js';
-import { PostgresServer } from '../databases/postgres-server.js';
+import { createDatabase } from '../databases/shared-postgres.js';
 
-/** Starts PostgreSQL for the tests of a file. Returns a function for a new, empty set of each kind. */
+/** Creates a database for the tests of a file. Returns a function for a new, empty set of each kind. */
 export function useSets() {
-  let server: PostgresServer;
-  beforeAll(async () => void (server = await PostgresServer.start()), 60_000);
-  afterAll(() => server.stop());
+  let databaseUrl: string;
+  beforeAll(async () => void (databaseUrl = await createDatabase()));
   const kinds: [string, () => StoreLogs][] = [
     ['folders', () => fileLogs({ dir: scratch(), fsync: 'never' })],
-    ['PostgreSQL', () => postgresLogs({ connectionString: server.url, name: randomUUID() })],
+    ['PostgreSQL', () => postgresLogs({ connectionString: databaseUrl, name: randomUUID() })],
   ];
-  return { kinds, url: () => server.url };
+  return { kinds, url: () => databaseUrl };
 }
 
 export function deployer(logs: StoreLogs) {

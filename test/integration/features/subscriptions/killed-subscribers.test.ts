@@ -4,7 +4,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { beforeAll, expect, it, vi } from 'vitest';
 
-import { PostgresServer, sql } from '../../../support/databases/postgres-server.js';
+import { sql } from '../../../support/databases/postgres-server.js';
+import { createDatabase } from '../../../support/databases/shared-postgres.js';
 import type {
   Handled,
   JournalEntry,
@@ -23,21 +24,19 @@ type Moment = 'loading' | 'working' | 'hanging';
 /** Lets a process save a position, which must not pass the messages that hang. The test passes with any duration. */
 const SAVE_MS = 1200;
 
+const databaseUrl = await createDatabase();
 let processes: TestProcesses;
-let server: PostgresServer;
 beforeAll(async () => {
   processes = await TestProcesses.open('test/support/processes/subscriber-process.ts');
   return () => processes.remove();
 });
 beforeAll(async () => {
-  server = await PostgresServer.start();
   await sql(
-    server.url,
+    databaseUrl,
     `create table journal (id serial, log text, entry json);
     create table positions (log text, epoch int, position text);
     insert into positions values ('folder', 0), ('postgres', 0)`,
   );
-  return () => server.stop();
 });
 
 /** Resolves when both subscriptions of a process have handled these messages. */
@@ -51,7 +50,7 @@ async function killSubscribers(log: Log, moments: readonly Moment[]): Promise<Te
   const random = new TestRandom(randomSeed);
   let owner: TestProcess | undefined;
   const replaceOwner = async (hangsAfter?: Handled): Promise<TestProcess> => {
-    const options: SubscriberOptions = { log, url: server.url, hangsAfter };
+    const options: SubscriberOptions = { log, url: databaseUrl, hangsAfter };
     // On PostgreSQL, the successor is already writing, and waits for the names.
     if (log === 'folder') await owner?.kill();
     const successor = processes.start(log, random.below(2 ** 31), JSON.stringify(options));
@@ -104,7 +103,7 @@ function copiesAt(log: Log, lastEvent: number) {
   const read = async () => {
     const lines = readFileSync(join(processes.dir, `${log}.journal`), 'utf8').split('\n');
     const named = replay(lines.filter((line) => line.endsWith('}')).map((line) => JSON.parse(line) as JournalEntry));
-    const rows = await sql(server.url, 'select entry from journal where log = $1 order by id', [log]);
+    const rows = await sql(databaseUrl, 'select entry from journal where log = $1 order by id', [log]);
     const exact = replay(rows.flat() as JournalEntry[]);
     expect([named.events.at(-1), exact.events.at(-1)]).toEqual([lastEvent, lastEvent]);
     return { named, exact };

@@ -8,20 +8,19 @@ import * as z from 'zod';
 import { createStore, event, openStore, table, type EventSchemas } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { postgresLog } from '../../../../src/entries/log-postgres.js';
-import { PostgresServer } from '../../../support/databases/postgres-server.js';
+import { createDatabase } from '../../../support/databases/shared-postgres.js';
 import { mirrorSite } from '../../../support/mirror/mirror-site.js';
 
-let server: PostgresServer;
+const databaseUrl = await createDatabase();
 let dir: string;
 beforeAll(async () => {
-  server = await PostgresServer.start();
   dir = await mkdtemp(join(tmpdir(), 'memoir-mirror-'));
 });
-afterAll(() => Promise.all([server.stop(), rm(dir, { recursive: true })]));
+afterAll(() => rm(dir, { recursive: true }));
 
 describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s, across releases', (kind) => {
   const isPostgres = kind === 'PostgreSQL';
-  const newSite = () => mirrorSite(isPostgres ? { url: server.url } : { dir });
+  const newSite = () => mirrorSite(isPostgres ? { url: databaseUrl } : { dir });
   const text = z.string().optional();
   const data = z.object({ email: text });
   const id = z.object({ id: z.string() });
@@ -37,7 +36,7 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s, across releases', (kind
     const site = newSite();
     const name = `log${crypto.randomUUID().slice(0, 8)}`;
     const options = () => ({
-      log: isShared ? postgresLog({ connectionString: server.url, name }) : fileLog({ dir: join(dir, name) }),
+      log: isShared ? postgresLog({ connectionString: databaseUrl, name }) : fileLog({ dir: join(dir, name) }),
     });
     await using store = await openStore({ ...first, ...options() });
     await store.transact((tx) => chosen.events.map((type) => tx.emit(type, { email: type })));
@@ -140,7 +139,7 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s, across releases', (kind
 
     it('copies those that were written while an older release had the mirror, also nested ones', async () => {
       const site = newSite();
-      const log = () => postgresLog({ connectionString: server.url, name: kind.toLowerCase(), writers: 'many' });
+      const log = () => postgresLog({ connectionString: databaseUrl, name: kind.toLowerCase(), writers: 'many' });
       await using old = await openStore({
         tables: { users },
         events: { ...older, C: z.object({ c: older.A }) },

@@ -7,21 +7,20 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createStore, openStore } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { postgresLog } from '../../../../src/entries/log-postgres.js';
-import { PostgresServer } from '../../../support/databases/postgres-server.js';
+import { createDatabase } from '../../../support/databases/shared-postgres.js';
 import { ALL, bank } from '../../../support/mirror/bank.js';
 import { expectEqual, pay, storeWith } from '../../../support/mirror/bank-stores.js';
 import { mirrorSite } from '../../../support/mirror/mirror-site.js';
 
-let server: PostgresServer;
+const databaseUrl = await createDatabase();
 let dir: string;
 beforeAll(async () => {
-  server = await PostgresServer.start();
   dir = await mkdtemp(join(tmpdir(), 'memoir-mirror-'));
 });
-afterAll(() => Promise.all([server.stop(), rm(dir, { recursive: true })]));
+afterAll(() => rm(dir, { recursive: true }));
 
 describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s, as the log drops batches', (kind) => {
-  const newSite = () => mirrorSite(kind === 'PostgreSQL' ? { url: server.url } : { dir });
+  const newSite = () => mirrorSite(kind === 'PostgreSQL' ? { url: databaseUrl } : { dir });
 
   it('deletes the events that the log drops, without a new batch or a comparison', async () => {
     const site = newSite();
@@ -67,7 +66,7 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s, as the log drops batche
       openStore({
         ...bank,
         retain: { batches: 2 },
-        log: postgresLog({ connectionString: server.url, name, writers: 'many' }),
+        log: postgresLog({ connectionString: databaseUrl, name, writers: 'many' }),
       });
     await using one = await open();
     await using two = await open();
@@ -99,7 +98,7 @@ describe('a mirror', () => {
   ] as const)('of a log with %o needs `expireEvents`: %s', async (limits, isNeeded) => {
     const site = mirrorSite({ dir });
     const name = `limit${crypto.randomUUID().slice(0, 8)}`;
-    for (const log of [fileLog({ dir: join(dir, name) }), postgresLog({ connectionString: server.url, name })]) {
+    for (const log of [fileLog({ dir: join(dir, name) }), postgresLog({ connectionString: databaseUrl, name })]) {
       await using store = await openStore({ ...bank, ...limits, log });
       await site.once(store, { tables: ['users'], expireEvents: false });
       const outcome = await site.once(store, { ...ALL, expireEvents: false }).then(() => 'synced', String);

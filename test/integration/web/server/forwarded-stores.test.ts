@@ -3,12 +3,12 @@ import type { RequestListener } from 'node:http';
 import { gzipSync } from 'node:zlib';
 
 import express from 'express';
-import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 
 import { nodeHandler } from '../../../../src/entries/server-node.js';
 import { postgresLogs } from '../../../../src/entries/stores-postgres.js';
 import { openStores } from '../../../../src/entries/stores.js';
-import { PostgresServer } from '../../../support/databases/postgres-server.js';
+import { createDatabase } from '../../../support/databases/shared-postgres.js';
 import { listen } from '../../../support/network/listen.js';
 import {
   member,
@@ -21,9 +21,7 @@ import {
 
 const SOON = { timeout: 15_000 };
 
-let server: PostgresServer;
-beforeAll(async () => void (server = await PostgresServer.start()), 120_000);
-afterAll(() => server.stop());
+const databaseUrl = await createDatabase();
 
 async function start(name: string, options: TeamOptions, path: string) {
   const http: { listener?: RequestListener; open: number } = { open: 0 };
@@ -32,7 +30,7 @@ async function start(name: string, options: TeamOptions, path: string) {
     response.on('close', () => http.open--);
     http.listener!(request, response);
   });
-  const logs = postgresLogs({ connectionString: server.url, name, address: url + path });
+  const logs = postgresLogs({ connectionString: databaseUrl, name, address: url + path });
   const catalog = await logs.open();
   const stores = await openStores({
     tables: teamTables,
@@ -188,7 +186,7 @@ it('warns of an address that another process has, too', async () => {
   const reasons: string[] = [];
   for (const host of ['balancer', 'balancer', 'own']) {
     const logs = postgresLogs({
-      connectionString: server.url,
+      connectionString: databaseUrl,
       name,
       address: `http://${host}.invalid`,
       takeoverMs: 500,

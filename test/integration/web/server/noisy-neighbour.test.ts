@@ -4,6 +4,9 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { startNeighbours } from '../../../support/neighbours/neighbours.js';
 import { NOISE } from '../../../support/neighbours/noise.js';
 
+/** The sizes of the table. `npm run test:long -- neighbours` adds a smaller one. */
+const TICKETS = (process.env['MEMOIR_TICKETS'] ?? '45000').split(',').map(Number);
+
 const HEAP_MB = 512;
 const NOISE_MS = 1200;
 
@@ -15,7 +18,7 @@ const KEPT_BYTES_MAX = 70e6;
 
 const median = (values: readonly number[]) => values.toSorted((a, b) => a - b)[values.length >> 1];
 
-describe.each([4500, 45_000])('a server with %i tickets', (tickets) => {
+describe.each(TICKETS)('a server with %i tickets', (tickets) => {
   let neighbours: Awaited<ReturnType<typeof startNeighbours>>;
   let baseline: number;
   beforeAll(async () => {

@@ -1,11 +1,11 @@
 import * as t from 'io-ts';
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 
 import { commandOn } from '../../../../src/entries/commands.js';
 import { decideOn, decider, openStore, type FactOf } from '../../../../src/entries/index.js';
 import { postgresLog } from '../../../../src/entries/log-postgres.js';
 import { serve, sessionTables } from '../../../../src/entries/server.js';
-import { PostgresServer } from '../../../support/databases/postgres-server.js';
+import { createDatabase } from '../../../support/databases/shared-postgres.js';
 
 const tables = sessionTables();
 const events = { Paid: t.strict({ cents: t.number }) };
@@ -16,12 +16,10 @@ const account = decider({
 });
 const pay = commandOn(tables, events).forUser()(t.string, (tx, stream) => decideOn(tx, stream, account, 1).state);
 
-let database: PostgresServer;
-beforeAll(async () => void (database = await PostgresServer.start()), 120_000);
-afterAll(() => database.stop());
+const databaseUrl = await createDatabase();
 
 async function startServer(writers: 'one' | 'many') {
-  const log = postgresLog({ connectionString: database.url, name: writers, writers });
+  const log = postgresLog({ connectionString: databaseUrl, name: writers, writers });
   const store = await openStore({ tables, events, log, keep: { batches: 5 }, retain: 'all' });
   const authenticate = () => ({ user: { id: 'u' } });
   const handler = serve(store, { commands: { pay }, limits: { requestsPerSecond: Infinity }, authenticate });

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 
 import type { FileLogOptions } from '../../../../src/entries/log-file.js';
 import { FileLogSimulation, type Action } from '../../../support/logs/file-log-simulation.js';
-import { randomSeed } from '../../../support/random/random-seed.js';
+import { testSeeds } from '../../../support/random/random-seed.js';
 import { SimulatedDisk, SYSTEMS, withReader } from '../../../support/logs/simulated-disk.js';
 import { TestRandom } from '../../../support/random/test-random.js';
 
@@ -56,7 +56,7 @@ async function testLogs(seed: number): Promise<void> {
   }
 }
 
-it.each([1, 2, randomSeed])('a file log is valid after random actions, crashes and faults, seed %i', async (seed) => {
+it.each(testSeeds)('a file log is valid after random actions, crashes and faults, seed %i', async (seed) => {
   console.info(`to repeat: MEMOIR_SEED=${seed} npm run test:project -- structures`);
   await expect(testLogs(seed)).resolves.toBeUndefined();
 });
