@@ -34,7 +34,8 @@ export interface BlockStore {
    * @throws (rejects) `OutcomeUnknown` if the block may still appear: append the same one again to find out;
    *   `OffsetCompacted` if the block at this index was removed; `LogRefused` if this block was certainly not stored,
    *   for example because the database is full; `LineageChanged` if there is no block at this index, and the one before
-   *   does not match `previous`
+   *   does not match `previous`. If an unanswered attempt of this call may have stored the removed block, reject with
+   *   `OutcomeUnknown`: after `OffsetCompacted`, its transactions run again.
    */
   append(index: number, block: Uint8Array, previous?: ExpectedBlock): Promise<Uint8Array | undefined>;
 

@@ -106,8 +106,7 @@ export class EtcdBlockStore implements BlockStore {
     } catch (cause) {
       // A full database refuses the request without a look at the blocks: an earlier append may have stored this one.
       if (isFull(cause)) stored = await this.#find(index).catch(() => void (call.isUncertain = true));
-      if (stored === undefined && call.isUncertain === true && !isAboutBlocks(cause))
-        throw outcomeUnknown(index, cause);
+      if (stored === undefined && call.isUncertain === true && !isRewound(cause)) throw outcomeUnknown(index, cause);
       if (stored === undefined) throw cause;
     }
     // An unanswered attempt of this call has stored it.
@@ -309,9 +308,9 @@ function bytesOf({ value }: KeyValue): Uint8Array {
   return value === undefined ? new Uint8Array() : new Uint8Array(value.buffer, value.byteOffset, value.length);
 }
 
-/** Whether an error says what blocks there are, which settles what has become of earlier attempts. */
-function isAboutBlocks(error: unknown): boolean {
-  return error instanceof MemoirError && (error.code === 'OffsetCompacted' || error.code === 'LineageChanged');
+/** A rewound log has no block of an earlier attempt. A compacted one may have had it, so that settles nothing. */
+function isRewound(error: unknown): boolean {
+  return error instanceof MemoirError && error.code === 'LineageChanged';
 }
 
 function outcomeUnknown(index: number, cause: unknown): MemoirError {

@@ -107,7 +107,7 @@ export class JetStreamBlockStore implements BlockStore {
       await this.#blocks.checkWritable(call);
       stored = await this.#append(index, block, previous, call);
     } catch (cause) {
-      if (!(cause instanceof MemoirError) || ['OffsetCompacted', 'LineageChanged'].includes(cause.code)) throw cause;
+      if (!(cause instanceof MemoirError) || cause.code === 'LineageChanged') throw cause;
       // JetStream refuses a block for lack of space without a look at the others: an earlier append may have stored it.
       if (isFull(cause)) stored = await this.#read(index).catch(() => void (call.isUncertain = true));
       if (stored === undefined) throw call.isUncertain === true ? outcomeUnknown(index, cause) : cause;

@@ -9,6 +9,7 @@ export class LossyProxy {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
   #losing: { readonly text: string; readonly isForwarded: boolean; readonly done: () => void } | undefined;
+  #staysDown = false;
 
   private constructor(target: URL) {
     this.#server = createServer((client) => this.#forward(client, target));
@@ -36,6 +37,13 @@ export class LossyProxy {
     });
   }
 
+  /** Loses the answer to the next request with a text, and all later requests until the returned function is called. */
+  goDownAfter(text: string): () => void {
+    void this.lose(text, true);
+    this.#staysDown = true;
+    return () => void (this.#staysDown = false);
+  }
+
   async stop(): Promise<void> {
     const closed = once(this.#server, 'close');
     this.#server.close();
@@ -61,6 +69,7 @@ export class LossyProxy {
     server.on('data', (data) => void (isCut || client.write(data)));
     client.on('data', (data) => {
       const losing = this.#losing;
+      if (losing === undefined && this.#staysDown && !isCut) return cut();
       if (losing === undefined || !data.includes(losing.text)) return void (isCut || server.write(data));
       this.#losing = undefined;
       isCut = true;

@@ -34,6 +34,19 @@ export function lostConnections({ cluster, open, encode }: ProxiedDatabase): voi
     expect(await blocksOf(store.read(1, 4))).toEqual(filled(1, 4));
   });
 
+  it('reports an unknown outcome if the answer is lost, and the block is removed before the next attempt', async () => {
+    const { proxy, store } = await connect('lost-and-removed');
+    const { store: other } = await connect('lost-and-removed');
+    await fill(store, 2);
+    const comeBack = proxy.goDownAfter(encode('block 3'));
+    const outcome = store.append(3, bytesOf('block 3')).catch((error: unknown) => error);
+    await expect.poll(() => other.range()).toEqual({ first: 1, last: 3 });
+    await fill(other, 4, 4);
+    await other.truncate(4);
+    comeBack();
+    expect(await outcome).toMatchObject({ code: 'OutcomeUnknown', cause: { code: 'OffsetCompacted' } });
+  });
+
   it('returns the block of another process that was stored while the append was lost', async () => {
     const { proxy, store } = await connect('lost-request');
     const { store: other } = await connect('lost-request');

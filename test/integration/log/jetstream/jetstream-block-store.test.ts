@@ -22,7 +22,13 @@ const database: BlockDatabase = {
 blockStoreContract('JetStream', () => Promise.resolve(database));
 lostConnections({
   cluster: () => cluster,
-  open: (name, { port }) => JetStreamBlockStore.open({ name, servers: [`nats://127.0.0.1:${port}`] }),
+  // Otherwise the client learns the addresses of the servers, and reconnects past the proxy.
+  open: (name, { port }) =>
+    JetStreamBlockStore.open({
+      name,
+      servers: [`nats://127.0.0.1:${port}`],
+      connection: { ignoreClusterUpdates: true },
+    }),
   encode: (block) => block,
 });
 

@@ -33,6 +33,11 @@ describe('a block store in etcd', () => {
     await expect(open([url]).append(3, bytesOf('block'))).rejects.toMatchObject({ code: 'LogRefused' });
   });
 
+  it('reports an unknown outcome if the database is full, and the block cannot be read', async () => {
+    const url = await node([TRANSACTION, [full]], [RANGE, [{ code: 15, message: 'etcdserver: corrupt cluster' }]]);
+    await expect(open([url]).append(3, bytesOf('block'))).rejects.toMatchObject({ code: 'OutcomeUnknown' });
+  });
+
   it('does not claim to know the outcome of an append without an answer', async () => {
     const store = open([await node([TRANSACTION, ['silence']])], { timeoutMs: 100 });
     await expect(store.append(1, bytesOf('block'))).rejects.toMatchObject({ code: 'OutcomeUnknown' });
