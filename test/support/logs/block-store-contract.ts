@@ -242,6 +242,13 @@ function values(open: Open): void {
     expect(await store!.get('a')).toEqual(bytesOf('third'));
   });
 
+  it('loses no value while other processes store and remove theirs', async () => {
+    const stores = await open(3);
+    const names = ['a', 'b', 'c'];
+    await Promise.all([stores[0]!.delete('d'), ...names.map((name, i) => stores[i]!.put(name, bytesOf(name)))]);
+    expect(await stores[0]!.list('')).toEqual(names);
+  });
+
   it('lists names by prefix in ascending order', async () => {
     const [store] = await open(1);
     const names = ['b', 'a/b.c', 'a', 'a/b', 'ab', 'a-b', 'a_b', 'a.b', 'A', 'a/10', 'a/9', '..', 'a/b/c.'];
