@@ -18,6 +18,7 @@ const RUNS = new Map([
     'consumers',
     { sizes: { MEMOIR_BATCHES: 10_000_000 }, args: '--project isolated consume.slow --testTimeout 900000' },
   ],
+  ['pipelines', { sizes: { MEMOIR_EVENTS: 300_000 }, args: '--project integration shop-analytics' }],
   ['neighbours', { sizes: { MEMOIR_TICKETS: '4500,45000' }, args: '--project integration noisy-neighbour' }],
   [
     'crash',

@@ -42,6 +42,7 @@ import {
   type ProjectedStart,
   type StartState,
 } from './projection-start.js';
+import { refuseStaleSources } from './stale-sources.js';
 
 /**
  * Starts a projection that follows a store at its own pace, with tables and history of its own.
@@ -80,6 +81,7 @@ export async function followStore(
     if (stamp.wasRestored) throw buildAborted(definition.name);
     if (snapshot === undefined) warnOfRetention(source, definition);
     const prepared = { source, older, ...createProjectionParts(source, start, plan, keep), start, plan, build };
+    refuseStaleSources(prepared.parts, source, definition);
     if (!catchUp && !isPipeline) return new ProjectionFollower({ ...prepared, waiter: undefined }, followStore);
     const { promise: caughtUp, resolve, reject } = deferred();
     const follower = new ProjectionFollower({ ...prepared, waiter: { head, resolve, reject } }, followStore);

@@ -1,0 +1,33 @@
+import type { ProjectionDefinition } from '../../projections/definition/projection.js';
+import type { FullParts } from '../full-parts.js';
+
+/**
+ * Makes reads of a background projection throw `ProjectionStale` while a stored projection that it reads is stale, as
+ * when another release writes the log. A build passes through earlier stale ranges without that.
+ */
+export function refuseStaleSources({ views }: FullParts, source: FullParts, { sources }: ProjectionDefinition): void {
+  const derived = [...sources.keys()].filter((name) => source.settings.derivedTables.has(name));
+  if (derived.length === 0) return;
+  const checkSources = (offset: number): void => {
+    for (const name of derived) {
+      source.projectionGuard.check(name, offset);
+      source.gaps.check(name, offset);
+    }
+  };
+  const isStaleNow = (): boolean => {
+    try {
+      checkSources(source.log.head);
+      return false;
+    } catch {
+      return true;
+    }
+  };
+  const tableCheck = views.tableCheck!;
+  views.tableCheck = () => {
+    const ownCheck = tableCheck();
+    return (table, offset) => {
+      ownCheck(table, offset);
+      if (isStaleNow()) checkSources(offset);
+    };
+  };
+}
