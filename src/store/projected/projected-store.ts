@@ -19,13 +19,14 @@ import type { FullParts } from '../full-parts.js';
 import { replaceState } from '../restore.js';
 import { refoldedBatches, type OlderBatches } from '../../projections/refolded-batches.js';
 import { CHECK_PROJECTIONS, MOVE_STOPPED, StoreReader } from '../store-reader.js';
-import type { ProjectedStore, ProjectOptions } from '../types/readable-store.js';
+import type { ProjectedStore } from '../types/readable-store.js';
 import { checkProjection, skippedProjection } from '../../projections/check-projection.js';
 import {
   discard,
   projectionMetadata,
   settingsWithSteps,
   type CatchUpWaiter,
+  type Follow,
   type Hold,
   type ProjectedStart,
   type ProjectionState,
@@ -42,14 +43,6 @@ import type { StandaloneProjection } from '../../projections/build/standalone-pr
 import { approximateBytes } from '../../features/encoding/stored-batches.js';
 import { projectedBatch } from '../../projections/projected-batch.js';
 import { isWholeBatch } from './parked-entries.js';
-
-/** Starts a projection of the store with these parts. */
-type Follow = (
-  source: FullParts,
-  older: OlderBatches,
-  projection: unknown,
-  options: ProjectOptions,
-) => Promise<unknown>;
 
 /** A projection that follows a store at its own pace: a read-only store with tables, log and history of its own. */
 export class ProjectionFollower<S extends Tables>

@@ -12,6 +12,7 @@ import type { ProjectionDefinition } from '../../projections/definition/projecti
 import type { OlderBatches } from '../../projections/refolded-batches.js';
 import type { Committer } from '../../txn/commit/committer.js';
 import type { FullParts } from '../full-parts.js';
+import type { ProjectOptions } from '../types/readable-store.js';
 
 /** The checked options of a projection that follows a store. */
 export interface FollowPlan extends RetryPolicy {
@@ -27,6 +28,14 @@ export interface FollowPlan extends RetryPolicy {
 export function settingsWithSteps({ settings }: FullParts, { migrate }: FollowPlan): FullParts['settings'] {
   return { ...settings, migrate: { ...(settings.migrate as object | undefined), ...migrate } };
 }
+
+/** Starts a projection of the store with these parts. */
+export type Follow = (
+  source: FullParts,
+  older: OlderBatches,
+  projection: unknown,
+  options: ProjectOptions,
+) => Promise<unknown>;
 
 export interface CatchUpWaiter {
   /** The head of the source when `project` was called. */

@@ -9,7 +9,7 @@ declare module 'vitest' {
   }
 }
 
-/** Starts the server of `createDatabase`, once before all tests. Without PostgreSQL, only the tests that use it fail. */
+/** Starts the server of `createDatabase`, once before all tests. Without PostgreSQL, only tests that use it fail. */
 export async function setup(project: TestProject): Promise<() => Promise<void>> {
   let server: PostgresServer | undefined;
   try {
