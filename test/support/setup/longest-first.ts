@@ -5,6 +5,7 @@ const LONGEST = [
   'etcd-block-store.test.ts',
   'jetstream-block-store.test.ts',
   'noisy-neighbour.test.ts',
+  'shop-checkout.test.ts',
   'slow-link.test.ts',
   'small-heap.test.ts',
   'store-memory.slow.test.ts',
