@@ -13,8 +13,7 @@ export function isWholeBatch({ change, hadChange }: ParkedEntry): boolean {
 /** Removes what may have erased values: the row, and the error, into which a fold can put anything that it has read. */
 export function withoutValues(entry: ParkedEntry, projection: string): ParkedEntry {
   const { offset } = entry;
-  const message =
-    `${projection} could not fold batch ${offset}. An erasure has removed the details: ` + '`replay` it to see them';
+  const message = `${projection} could not fold batch ${offset}. An erasure removed the details: replay it to see them`;
   const error = new MemoirError('ProjectionFailed', message, { reason: 'HistoryErased', projection, offset });
   return { offset, error, hadChange: !isWholeBatch(entry) };
 }
