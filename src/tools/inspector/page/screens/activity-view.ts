@@ -151,7 +151,7 @@ function formatAge(ms: number): string {
   return seconds < 7200 ? `${Math.floor(seconds / 60)} min` : `${Math.floor(seconds / 3600)} h`;
 }
 
-function kindWithFault({ kind, isStopped, parked }: Activity['subscribers'][number]): string {
+function kindWithFault({ kind, isStopped, parked }: ActivityAnswer['subscribers'][number]): string {
   if (isStopped === true) return `${kind} (stopped)`;
   return parked === undefined ? kind : `${kind} (${formatNumber(parked)} parked)`;
 }
