@@ -14,9 +14,29 @@ export interface PreviousRelease {
 
 const PROJECTS = ['types', 'quick', 'slow', 'browser', 'quota', 'integration', 'nextjs', 'cluster'];
 
-const SINCE_0_6: readonly Difference[] = [];
+const RETENTION_WARNING: Difference = {
+  name:
+    'test/unit/store/projected/projected-store-rows.slow.test.ts > ' +
+    'a projection built from rows > parks batches of a durable log that it cannot fold',
+  reason: 'It counts the calls of onError, which also gets the warning ProjectionNotRetained.',
+};
+
+const SINCE_0_6: readonly Difference[] = [
+  RETENTION_WARNING,
+  {
+    name:
+      'test/unit/features/derived-tables/pipelines/pipeline.test.ts > ' +
+      'a pipeline is refused > where batches can be rolled back or repeated',
+    reason: 'It expects `projections` to refuse a pipeline (ADR 080).',
+  },
+  {
+    name: 'test/cluster/upgrade.test.ts > recovers a folder of 0.5, and refuses the old majority, upgraded or not',
+    reason: 'It imports `recoverRaft`, which is not public. The stage `cluster` runs the same test.',
+  },
+];
 
 const SINCE_0_5: readonly Difference[] = [
+  RETENTION_WARNING,
   ...[false, true].map((restarts) => ({
     name:
       'test/integration/fsm/raft/log.test.ts > compact > keeps a follower going whose answers were lost, ' +

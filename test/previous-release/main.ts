@@ -46,8 +46,12 @@ const passes = ([command, ...args]: readonly string[]) =>
 
 function runExamples(): Outcome[] {
   const config = { extends: '../tsconfig.json', include: ['.', '../src/entries'] };
-  writeFileSync(join(folder, 'examples/tsconfig.json'), JSON.stringify(config));
-  return EXAMPLES.map((name) => ({ name, hasPassed: passes(name.split(' ')) }));
+  const file = join(folder, 'examples/tsconfig.json');
+  writeFileSync(file, JSON.stringify(config));
+  const outcomes = EXAMPLES.map((name) => ({ name, hasPassed: passes(name.split(' ')) }));
+  // A test of the release refuses untracked files among the examples.
+  rmSync(file);
+  return outcomes;
 }
 
 function runProject(project: string): Outcome[] {
