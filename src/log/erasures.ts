@@ -1,4 +1,5 @@
 import { detached } from '../platform/async/async-context.js';
+import { deferred } from '../platform/async/promises.js';
 import type { AnyBatch, Meta } from './batch.js';
 import type { HistoryChanges } from './history-stamp.js';
 
@@ -37,8 +38,8 @@ export class Erasures<E extends Erasure = Erasure> {
 
   /** Returns the function that ends the erasure. Its argument is false if the batch was not committed. */
   begin(erasure: E): (isCommitted: boolean) => void {
-    let resolve: () => void;
-    this.#ended = new Promise((ended) => (resolve = ended));
+    const { promise, resolve } = deferred();
+    this.#ended = promise;
     this.#running = erasure;
     this.#changes.erasures++;
     return (isCommitted) => {

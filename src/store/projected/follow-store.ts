@@ -26,8 +26,7 @@ import { SLICE_MS } from '../../platform/scheduling/time-slices.js';
 import { definitionsOf, type EngineDefinitions } from '../../engine/tables/engine-definitions.js';
 import { Engine } from '../../engine/tables/engine.js';
 import { checkKeep, limitOrDefault } from '../../core/store-settings.js';
-import { MemoryCommitter, type Committer } from '../../txn/commit/committer.js';
-import { createFullParts, createLog, type FullParts } from '../full-parts.js';
+import { commitToMemory, createFullParts, createLog, type FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
 import { withSources } from '../../features/erasure/refolding/followers.js';
 import type { ProjectOptions } from '../types/readable-store.js';
@@ -80,8 +79,9 @@ export async function followStore(
     streams.checkOpen();
     if (stamp.wasRestored) throw buildAborted(definition.name);
     if (snapshot === undefined) warnOfRetention(source, definition);
-    const prepared = { source, older, ...createProjectionParts(source, start, plan, keep), start, plan, build };
-    refuseStaleSources(prepared.parts, source, definition);
+    const parts = createProjectionParts(source, start, plan, keep);
+    refuseStaleSources(parts, source, definition);
+    const prepared = { source, older, parts, start, plan, build };
     if (!catchUp && !isPipeline) return new ProjectionFollower({ ...prepared, waiter: undefined }, followStore);
     const { promise: caughtUp, resolve, reject } = deferred();
     const follower = new ProjectionFollower({ ...prepared, waiter: { head, resolve, reject } }, followStore);
@@ -232,12 +232,7 @@ function holdBatches({ retention }: FullParts, { name }: ProjectionDefinition, h
 }
 
 /** Makes the parts of the store that has the projection's tables. */
-function createProjectionParts(
-  source: FullParts,
-  start: StartState,
-  plan: FollowPlan,
-  keep: Keep,
-): { readonly parts: FullParts; readonly committer: Committer } {
+function createProjectionParts(source: FullParts, start: StartState, plan: FollowPlan, keep: Keep): FullParts {
   const { engine, definition } = start.state;
   const ofSource = settingsWithSteps(source, plan);
   const settings: FullSettings = {
@@ -262,14 +257,7 @@ function createProjectionParts(
   const log = createLog(source.log.lineage, { head: start.head, lastAt: start.at });
   const metadata = new StoredMetadata(0, settings.stateHash);
   metadata.reset({ head: start.head, ...projectionMetadata(start, ofSource) });
-  const parts = createFullParts({
-    settings,
-    engine,
-    log,
-    metadata,
-    createCommitter: ({ feed, retention }) => new MemoryCommitter(log, feed, retention),
-  });
-  return { parts, committer: parts.committer };
+  return createFullParts({ settings, engine, log, metadata, createCommitter: commitToMemory });
 }
 
 /** The error listed for a batch that the projection had skipped before the snapshot was taken. */

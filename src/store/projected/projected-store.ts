@@ -287,8 +287,7 @@ export class ProjectionFollower<S extends Tables>
   }
 
   #apply(batch: AnyBatch, work: Work, sequencesOf: Sequences | undefined): void {
-    const { engine, metadata } = this.#parts;
-    const { committer } = this.#start;
+    const { engine, metadata, committer } = this.#parts;
     let made: AnyBatch | undefined;
     const folding = (): void =>
       work((changes) => {

@@ -10,7 +10,6 @@ import type { Parked } from '../../projections/build/parked-batches.js';
 import type { StandaloneProjection } from '../../projections/build/standalone-projection.js';
 import type { ProjectionDefinition } from '../../projections/definition/projection.js';
 import type { OlderBatches } from '../../projections/refolded-batches.js';
-import type { Committer } from '../../txn/commit/committer.js';
 import type { FullParts } from '../full-parts.js';
 import type { ProjectOptions } from '../types/readable-store.js';
 
@@ -51,7 +50,6 @@ export interface ProjectedStart {
   readonly older: OlderBatches | undefined;
   /** The parts of the store that has the projection's tables. */
   readonly parts: FullParts;
-  readonly committer: Committer;
   readonly start: StartState;
   readonly plan: FollowPlan;
   /** Set if the caller of `project` waits for the projection to catch up. */
