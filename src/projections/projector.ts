@@ -11,7 +11,7 @@ import { changeOf } from '../txn/writes/row-change.js';
 import type { DependencyChange, DependencySources } from './build/dependency-record.js';
 import { withReaders } from './build/projection-versions.js';
 import type { PipelineRun } from './definition/pipeline-contract.js';
-import type { ProjectionDefinition } from './definition/projection.js';
+import { hasInput, type ProjectionDefinition } from './definition/projection.js';
 import { foldGuarded, foldOne, runnable, type Runnable } from './run-folds.js';
 
 export interface ProjectorSettings extends DependencySources {
@@ -169,18 +169,20 @@ export class Projector {
   /** Folds changes into one projection, and not into those that read its tables. */
   foldInto(name: string, tx: OpenTransaction, changes: readonly AnyChange[]): void {
     const one = this.#named(name);
-    if (this.#isActive(one)) foldOne(one, tx, changes, []);
+    if (this.#mustFold(one, changes, [])) foldOne(one, tx, changes, []);
   }
 
-  #isActive({ definition }: Runnable): boolean {
-    return !this.#suspended.has(definition.name) && !this.#stale.includes(definition);
+  #mustFold({ definition }: Runnable, changes: readonly AnyChange[], events: readonly AnyEvent[]): boolean {
+    if (this.#suspended.has(definition.name) || this.#stale.includes(definition)) return false;
+    // Without input, a pipeline would replace globals and subscribe for nothing.
+    return definition.pipeline?.scope !== 'batch' || hasInput(definition, { changes, events });
   }
 
   #fold(tx: OpenTransaction, own: readonly AnyChange[], events: readonly AnyEvent[]): readonly AnyChange[] {
     const { engine } = tx;
     let changes = own;
     for (const one of this.#all) {
-      if (!this.#isActive(one)) continue;
+      if (!this.#mustFold(one, changes, events)) continue;
       const { savepoint } = engine;
       tx.indexesRead = one.indexesRead;
       if (this.#settings.development) foldGuarded(one, tx, changes, events);

@@ -16,7 +16,7 @@ import type { UntypedTableWriter } from '../txn/writes/table-writer.js';
 import { DependencyRecord, type DependencySources } from './build/dependency-record.js';
 import type { PipelineRun } from './definition/pipeline-contract.js';
 import type { FoldedBatch } from './definition/projection-types.js';
-import { hasInput, type AnyFold, type ProjectionDefinition } from './definition/projection.js';
+import type { AnyFold, ProjectionDefinition } from './definition/projection.js';
 import { withoutRecording } from '../log/command-record.js';
 
 /** The `tx` that a fold gets: a getter per table, and deterministic `at` and `random`. */
@@ -125,7 +125,6 @@ export function foldOne(
 ): void {
   const { definition, pipeline } = one;
   if (pipeline === undefined) return foldItems(one, tx, changes, events);
-  if (definition.pipeline?.scope === 'batch' && !hasInput(definition, { changes, events })) return;
   try {
     pipeline.enter(new one.Context(tx, definition.name), tx.offset);
     foldItems(one, tx, changes, events);
