@@ -35,7 +35,7 @@ export const revenue = pipeline({
     ),
 });
 
-// Transactions decide by the balances, so they write these themselves. Projections run after the decision.
+// An ordinary table, because a transaction checks the new balance. Projections run only after its body.
 const balances = table(t.strict({ user: t.string, cents: t.number }), { primaryKey: 'user' });
 
 const options = { tables: { balances }, events, projections: [revenue], codec: avro, keep: 'all' } as const;

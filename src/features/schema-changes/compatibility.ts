@@ -34,7 +34,7 @@ export interface SchemaSource<S extends Tables> {
  * ```
  */
 export function describeSchema<const S extends Tables>(source: SchemaSource<S>): string {
-  return schemaText(todayOf(source));
+  return schemaText(schemaOfSource(source));
 }
 
 /**
@@ -64,8 +64,8 @@ export function checkCompatibility<const S extends Tables>(
   older: string | SchemaSource<Tables>,
   newer: SchemaSource<S>,
 ): readonly string[] {
-  const current = todayOf(newer);
-  const text = typeof older === 'string' ? older : schemaText(todayOf(older));
+  const current = schemaOfSource(newer);
+  const text = typeof older === 'string' ? older : schemaText(schemaOfSource(older));
   try {
     return schemaIncompatibilities(SchemaMapping.of(readSchema(text), current));
   } catch (error) {
@@ -73,7 +73,7 @@ export function checkCompatibility<const S extends Tables>(
   }
 }
 
-function todayOf({ tables, events = {}, migrate }: SchemaSource<Tables>): CurrentSchema {
+function schemaOfSource({ tables, events = {}, migrate }: SchemaSource<Tables>): CurrentSchema {
   const types = eventDefinitionsOf(events);
   return currentSchema({ definitions: tableDefinitions(tables, types.size > 0), events: types, migrate });
 }

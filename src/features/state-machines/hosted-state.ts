@@ -121,8 +121,8 @@ export class HostedState {
   }
 
   /**
-   * Checks that another release names in `drop` the tables that it lacks of projections of the log, which a cluster
-   * cannot build again. Folds only warn, for compatibility. @throws `SchemaIncompatible`
+   * A cluster cannot rebuild a projection with `from: 'log'`, so the next release must name its removed tables in
+   * `drop`. For folds this only warns, since version 0.6 allows it. @throws `SchemaIncompatible`
    */
   checkRemovedProjections(next: HostedState, drop: readonly string[]): void {
     const { settings } = this.#parts;

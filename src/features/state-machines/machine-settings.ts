@@ -26,7 +26,7 @@ export interface MachineSettings {
   readonly isHosted?: boolean;
   /** The number of the active release of its node. Only then it keeps a history of its schema. */
   readonly release?: number | undefined;
-  /** The option of that release. */
+  /** The projections that the active release applies only from its activation on. */
   readonly skipBackfill?: readonly string[] | undefined;
   readonly attach: (setup: MachineSetup) => void;
 }

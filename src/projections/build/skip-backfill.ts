@@ -15,7 +15,7 @@ interface ConvertedState {
 }
 
 /**
- * Marks the new and changed projections of the log as up to date in the state of a node.
+ * Marks the new and changed projections with `from: 'log'` as up to date in the state of a node.
  *
  * @param names the option `skipBackfill`
  * @throws `ProjectionStale` if such a projection is not among them, or would lose its rows

@@ -59,7 +59,7 @@ export class Progress implements SourceProgress {
     return this.#source.streams.progress;
   }
 
-  /** A failure is not a close. */
+  /** False for a projection that a failure has stopped. */
   get #isClosed(): boolean {
     return !this.#parts.streams.isOpen && this.failure === undefined;
   }

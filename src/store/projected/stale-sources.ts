@@ -3,7 +3,7 @@ import type { FullParts } from '../full-parts.js';
 
 /**
  * Makes reads of a background projection throw `ProjectionStale` while a stored projection that it reads is stale, as
- * when another release writes the log. A build passes through earlier stale ranges without that.
+ * when another release writes the log. Stale ranges that have ended are ignored, so reads work during a build.
  */
 export function refuseStaleSources({ views }: FullParts, source: FullParts, { sources }: ProjectionDefinition): void {
   const derived = [...sources.keys()].filter((name) => source.settings.derivedTables.has(name));
