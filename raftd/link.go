@@ -23,6 +23,7 @@ const (
 	// In both directions.
 	kindRead = 8
 	// From Node to raftd.
+	kindRenewTLS       = 9
 	kindRecover        = 15
 	kindStart          = 16
 	kindPropose        = 17

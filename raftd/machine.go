@@ -26,6 +26,8 @@ type machine struct {
 	restores atomic.Uint64
 	// Is called with the newest committed entry, before Node applies it.
 	onCommitted func(*raft.Log)
+	// The entries that Node is applying; nil if there are none.
+	applying atomic.Pointer[indexRange]
 	// The index of the newest command that was sent to Node.
 	delivered atomic.Uint64
 	mutex     sync.Mutex
@@ -58,6 +60,8 @@ func (m *machine) apply(entries []*raft.Log) {
 		}
 	}
 	if len(parts) > 0 {
+		m.applying.Store(&indexRange{entries[0].Index, entries[len(entries)-1].Index})
+		defer m.applying.Store(nil)
 		m.deliver(kindApply, parts...)
 	}
 }

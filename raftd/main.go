@@ -31,6 +31,7 @@ func main() {
 	if n := s.node.Load(); n != nil {
 		// Raft's log is safe at any instant, so there is nothing to shut down.
 		time.AfterFunc(2*n.options.election(), func() { os.Exit(0) })
+		n.noteUnfinished()
 		n.transferLeadership()
 	}
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"bufio"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"io"
 	"net"
@@ -26,15 +25,15 @@ const (
 // network is the one port of a node. It is Raft's StreamLayer, and carries the other requests between nodes.
 type network struct {
 	net.Listener
-	options    options
-	logger     hclog.Logger
-	reportedIn atomic.Int64 // the minute of the last failed handshake
-	tls        *tls.Config  // nil for plain text
-	identity   *identity
-	refusal    atomic.Pointer[refusal] // the latest, of a node of another cluster
-	takesRaft  atomic.Bool
-	forRaft    chan net.Conn
-	peers      sync.Map // *peer by address
+	options      options
+	logger       hclog.Logger
+	reportedIn   atomic.Int64                 // the minute of the last failed handshake
+	certificates atomic.Pointer[certificates] // nil for plain text
+	identity     *identity
+	refusal      atomic.Pointer[refusal] // the latest, of a node of another cluster
+	takesRaft    atomic.Bool
+	forRaft      chan net.Conn
+	peers        sync.Map // *peer by address
 }
 
 // answerer executes the request of a node.
@@ -43,46 +42,16 @@ type answerer func(kind byte, data []byte) ([]byte, error)
 func listen(o options, i *identity, logger hclog.Logger) (w *network, err error) {
 	w = &network{options: o, identity: i, logger: logger, forRaft: make(chan net.Conn)}
 	if o.TLS != nil {
-		certificate, err := tls.X509KeyPair([]byte(o.TLS.Cert), []byte(o.TLS.Key))
+		c, err := loadCertificates(*o.TLS, o.Advertise)
 		if err != nil {
-			return nil, fail(invalid, "tls.cert and tls.key must be a pair in PEM: %v", err)
-		}
-		if err := checkCertificate(certificate, o.Advertise); err != nil {
 			return nil, err
 		}
-		authorities := x509.NewCertPool()
-		if !authorities.AppendCertsFromPEM([]byte(o.TLS.CA)) {
-			return nil, fail(invalid, "tls.ca must have a certificate in PEM")
-		}
-		w.tls = &tls.Config{
-			Certificates: []tls.Certificate{certificate}, MinVersion: tls.VersionTLS13,
-			RootCAs: authorities, ClientCAs: authorities, ClientAuth: tls.RequireAndVerifyClientCert,
-		}
+		w.certificates.Store(c)
 	}
 	if w.Listener, err = net.Listen("tcp", o.Address); err != nil {
 		return nil, fail(invalid, "%v", err)
 	}
 	return w, nil
-}
-
-// checkCertificate refuses a certificate that every other node would refuse.
-func checkCertificate(certificate tls.Certificate, address string) error {
-	leaf, err := x509.ParseCertificate(certificate.Certificate[0])
-	if err != nil {
-		return failure{invalid, err}
-	}
-	host, _, _ := net.SplitHostPort(address)
-	if err := leaf.VerifyHostname(host); err != nil {
-		return fail(invalid, "tls.cert must name the host of %s: %v", address, err)
-	}
-	has := map[x509.ExtKeyUsage]bool{}
-	for _, usage := range leaf.ExtKeyUsage {
-		has[usage] = true
-	}
-	if len(has) == 0 || has[x509.ExtKeyUsageAny] || (has[x509.ExtKeyUsageServerAuth] && has[x509.ExtKeyUsageClientAuth]) {
-		return nil
-	}
-	return fail(invalid, "tls.cert must be a certificate for servers and clients: give it serverAuth and clientAuth")
 }
 
 func (w *network) serve(answer answerer) {
@@ -96,14 +65,14 @@ func (w *network) serve(answer answerer) {
 }
 
 func (w *network) route(conn net.Conn, answer answerer) {
-	if w.tls != nil {
-		conn = tls.Server(conn, w.tls)
+	if c := w.certificates.Load(); c != nil {
+		conn = tls.Server(conn, c.config)
 	}
 	conn.SetDeadline(time.Now().Add(w.options.request()))
 	in := bufio.NewReader(conn)
 	other, err := answerGreeting(conn, in, answer)
 	if err != nil {
-		if err != io.EOF && w.tls != nil {
+		if err != io.EOF && w.options.TLS != nil {
 			w.reportHandshake(conn, err)
 		}
 		conn.Close()

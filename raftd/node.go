@@ -19,7 +19,7 @@ type options struct {
 	ID, Dir, Address, Advertise string
 	Bootstrap                   map[string]string // the first members, if this node is one of them
 	Join                        []string
-	TLS                         *struct{ CA, Cert, Key string }
+	TLS                         *pemFiles
 	SnapshotEvery, EntriesKept  uint64
 	ElectionMs, RequestMs       int64
 }
@@ -47,6 +47,8 @@ type node struct {
 	changing sync.Mutex
 	// Why the last attempt to become a voter has failed.
 	joinProblem atomic.Pointer[string]
+	// What the last probes of the members have found, while no leader was known.
+	leaderProblem atomic.Pointer[string]
 }
 
 func startNode(text []byte, m *machine) (n *node, err error) {
@@ -92,6 +94,7 @@ func startNode(text []byte, m *machine) (n *node, err error) {
 	go n.snapshotRegularly()
 	go n.becomeVoter()
 	go n.agreeOnID()
+	go n.explainMissingLeader()
 	return n, nil
 }
 
@@ -179,5 +182,6 @@ func (n *node) status() map[string]any {
 	if last := n.network.refusal.Load(); last != nil && time.Since(last.at) < time.Minute {
 		status["refusedPeer"] = last.reason.Error()
 	}
+	n.addDiagnosis(status)
 	return status
 }

@@ -58,10 +58,11 @@ func (p *peer) open() (net.Conn, error) {
 	if err != nil {
 		return nil, unreachable{err}
 	}
-	if p.network.tls == nil {
+	c := p.network.certificates.Load()
+	if c == nil {
 		return conn, nil
 	}
-	config := p.network.tls.Clone()
+	config := c.config.Clone()
 	config.ServerName, _, _ = net.SplitHostPort(p.address)
 	secured := tls.Client(conn, config)
 	conn.SetDeadline(time.Now().Add(p.patience()))

@@ -65,6 +65,8 @@ func (s *server) execute(f frame) ([]byte, error) {
 		return nil, n.barrier()
 	case kindStatus:
 		return json.Marshal(n.status())
+	case kindRenewTLS:
+		return nil, n.network.renewCertificates(f.data)
 	case kindCompact:
 		return nil, n.compact(binary.BigEndian.Uint64(f.data))
 	case kindReplace:

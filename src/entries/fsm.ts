@@ -2,7 +2,7 @@ export type { CallAnswer } from '../commands/command-types.js';
 export { bisect, type Divergence } from '../fsm/bisect.js';
 export { createFsm } from '../fsm/create-fsm.js';
 export type { FsmOptions } from '../fsm/fsm-options.js';
-export type { Consensus, ConsensusListener, ConsensusPlan, Member } from '../fsm/host/consensus.js';
+export type { Consensus, ConsensusHealth, ConsensusListener, ConsensusPlan, Member } from '../fsm/host/consensus.js';
 export type {
   AnyRelease,
   ClusterNode,

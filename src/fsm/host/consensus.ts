@@ -35,6 +35,18 @@ export interface ConsensusListener {
   onFailure(error: unknown): void;
 }
 
+/** What a consensus library knows about the problems of its node. Each text completes "…, because". */
+export interface ConsensusHealth {
+  /** Why the node cannot store entries. It is not `running` meanwhile. */
+  readonly diskProblem?: string | undefined;
+  /** What keeps the node from its cluster. It explains the states `starting` and `stale`, but causes neither. */
+  readonly clusterProblem?: string | undefined;
+  /** Names a certificate that has expired, or will soon. Each new text gives a warning. */
+  readonly certificateProblem?: string | undefined;
+  /** In ms since 1970. */
+  readonly certificateExpiresAt?: number | undefined;
+}
+
 /**
  * A running node of a consensus library, such as Raft. The terms of the entries in its log must never decrease, and a
  * leader must give all its entries the same term.
@@ -77,6 +89,8 @@ export interface Consensus {
    * @param index later entries must have higher indexes than this
    */
   restore(snapshot: Uint8Array, index: number): Promise<void>;
+  /** The node calls this twice a second, for its status and for `onError`. It must not need a leader. */
+  health?(): Promise<ConsensusHealth>;
   /** Stops the node. It stays a member. */
   close(): Promise<void>;
 }
@@ -93,4 +107,21 @@ export const ANNOUNCEMENTS = Symbol.for('memoir.leaderAnnouncements');
 export interface LocalConsensus extends Consensus {
   /** Shared by all members. Emits when the leader may answer requests differently than before. */
   readonly [ANNOUNCEMENTS]?: Subject<void>;
+}
+
+/** A line of text that outlives the process. No method throws. */
+export interface CrashNote {
+  /** Empty if there is no note. */
+  read(): string;
+  write(line: string): void;
+  /** Call once, after the last write. */
+  close(): void;
+  delete(): void;
+}
+
+export const CRASH_NOTE = Symbol.for('memoir.crashNote');
+
+/** A plan that keeps a note alongside its log, since the node itself may have no folder. */
+export interface PlanWithNote<K extends Consensus = Consensus> extends ConsensusPlan<K> {
+  readonly [CRASH_NOTE]?: () => CrashNote;
 }

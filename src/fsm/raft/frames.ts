@@ -9,6 +9,7 @@ export const Kind = {
   leader: 6,
   ping: 7,
   read: 8,
+  renewTls: 9,
   recover: 15,
   start: 16,
   propose: 17,

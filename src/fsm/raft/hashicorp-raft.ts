@@ -1,8 +1,17 @@
 import { MemoirError, show } from '../../core/facade.js';
-import type { ConsensusListener, ConsensusPlan, Member } from '../host/consensus.js';
+import {
+  CRASH_NOTE,
+  type ConsensusHealth,
+  type ConsensusListener,
+  type ConsensusPlan,
+  type Member,
+  type PlanWithNote,
+} from '../host/consensus.js';
 import { Bridge } from './bridge.js';
+import { crashFile } from './crash-file.js';
 import { Kind, long, longAt } from './frames.js';
-import { raftdOptionsOf, type RaftOptions } from './raft-options.js';
+import { healthOf } from './raft-health.js';
+import { pemsOf, raftdOptionsOf, type RaftOptions, type RaftTls } from './raft-options.js';
 import type { RaftConsensus, RaftStatus } from './raft-types.js';
 import { spawnRaftd, type RaftdProcess } from './raftd-process.js';
 
@@ -30,14 +39,16 @@ const CLOSE_MS_MAX = 10_000;
  */
 export function hashicorpRaft(options: RaftOptions): ConsensusPlan<RaftConsensus> {
   const raftdOptions = raftdOptionsOf(options);
-  const { id, binary, onLog = (line) => void process.stderr.write(`${line}\n`) } = options;
-  return {
+  const { id, dir, binary, onLog = (line) => void process.stderr.write(`${line}\n`) } = options;
+  const plan: PlanWithNote<RaftConsensus> = {
+    [CRASH_NOTE]: () => crashFile(dir),
     async start(listener) {
       const node = new RaftNode(id, await spawnRaftd(binary, onLog), listener);
       await node.start(raftdOptions);
       return node;
     },
   };
+  return plan;
 }
 
 class RaftNode implements RaftConsensus {
@@ -128,6 +139,20 @@ class RaftNode implements RaftConsensus {
 
   async status(): Promise<RaftStatus> {
     return JSON.parse((await this.#bridge.link.ask(Kind.status)).toString()) as RaftStatus;
+  }
+
+  async health(): Promise<ConsensusHealth> {
+    return healthOf(this.id, await this.status());
+  }
+
+  async renewTls(tls: RaftTls): Promise<void> {
+    const pems = pemsOf(tls);
+    // An older raftd would forward the unknown request, with the private key, to the leader.
+    if ((await this.status()).certificateExpiresAt === undefined) {
+      const message = 'renewTls needs a node that has started with tls, and the raftd of memoir 0.7 or later';
+      throw new MemoirError('OptionInvalid', `${message}: restart the node with the new certificate`, { path: 'tls' });
+    }
+    await this.#bridge.link.ask(Kind.renewTls, Buffer.from(JSON.stringify(pems)));
   }
 
   async close(): Promise<void> {

@@ -96,7 +96,7 @@ function foundersOf({ id, dir, bootstrap = false }: RaftOptions, advertise: stri
   return founders;
 }
 
-function pemsOf(tls: RaftTls): Record<string, string> {
+export function pemsOf(tls: RaftTls): Record<string, string> {
   const names = ['ca', 'cert', 'key'] as const;
   // The values are validated here, because the messages of `check` and `checkOptions` could print a private key.
   const pems = names.map((name) => {

@@ -1,4 +1,5 @@
 import type { Consensus, Member } from '../host/consensus.js';
+import type { RaftTls } from './raft-options.js';
 
 /** A member of a Raft cluster. */
 export interface RaftMember extends Member {
@@ -29,6 +30,14 @@ export interface RaftStatus {
   readonly members: readonly RaftMember[];
   /** Why this node is not a voter yet, while it tries to found or join a cluster. */
   readonly joinProblem?: string;
+  /** What keeps this node from the other members, while it knows of no leader. */
+  readonly leaderProblem?: string;
+  /** Present while a write to the log has not returned for too long. */
+  readonly diskProblem?: string;
+  /** When this node's certificate expires, or that of its authority if that is earlier, in ms since 1970. */
+  readonly certificateExpiresAt?: number;
+  /** Names a certificate that has expired, or has less than 30 days and a quarter of its lifetime left. */
+  readonly certificateProblem?: string;
   /** The process id of raftd. */
   readonly pid: number;
 }
@@ -50,4 +59,10 @@ export interface RaftConsensus extends Consensus {
   /** Hands over the leadership, and removes this node. Close it afterwards. */
   leave(): Promise<void>;
   status(): Promise<RaftStatus>;
+  /**
+   * Replaces the option `tls` of this node until it closes. Open connections continue.
+   * @throws (rejects) `OptionInvalid`, and keeps the old certificates, if the new one is not valid now under its `ca`,
+   *   if the node runs without `tls`, or if raftd is older than memoir 0.7
+   */
+  renewTls(tls: RaftTls): Promise<void>;
 }

@@ -1,0 +1,75 @@
+package main
+
+// Facts for the operator of a node that cannot work (ADR 086). No decision of Raft depends on them.
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"time"
+)
+
+// explainMissingLeader keeps leaderProblem up to date.
+func (n *node) explainMissingLeader() {
+	for range time.Tick(n.options.election()) {
+		problem := ""
+		if n.raft.Leader() == "" {
+			problem = n.probeMembers()
+		}
+		n.leaderProblem.Store(&problem)
+	}
+}
+
+// probeMembers says what keeps this node from the other members; empty if it finds nothing.
+func (n *node) probeMembers() string {
+	others := n.otherMembers()
+	replies, errs := make([]description, len(others)), make([]error, len(others))
+	var probes sync.WaitGroup
+	for i, one := range others {
+		probes.Go(func() { replies[i], errs[i] = n.network.peer(one.Address).probe() })
+	}
+	probes.Wait()
+	var problems []string
+	for i, one := range others {
+		switch reply := replies[i]; {
+		case errs[i] != nil:
+			problems = append(problems, fmt.Sprintf("it cannot reach %q (%v)", one.ID, errs[i]))
+		case reply.IsEmpty:
+			problems = append(problems, fmt.Sprintf("%q has an empty folder", one.ID))
+		case len(reply.Members) > 0 && reply.Members[n.options.ID] == "" && reply.LastIndex > n.raft.LastIndex():
+			// A node that was down during its removal never gets that entry.
+			return fmt.Sprintf("it was removed from the cluster, according to %q", one.ID)
+		}
+	}
+	return strings.Join(problems, ", and ")
+}
+
+func (n *node) addDiagnosis(status map[string]any) {
+	if problem := n.leaderProblem.Load(); problem != nil && *problem != "" && n.raft.Leader() == "" {
+		status["leaderProblem"] = *problem
+	}
+	if c := n.network.certificates.Load(); c != nil {
+		status["certificateExpiresAt"] = c.expiresAt().UnixMilli()
+		if problem := c.problem(time.Now()); problem != "" {
+			status["certificateProblem"] = problem
+		}
+	}
+}
+
+type indexRange struct{ first, last uint64 }
+
+// noteUnfinished records the entries that Node was applying when it ended. If the file exists, Node was still starting,
+// and has recorded the exact entry (src/fsm/host/applying/crash-tracker.ts).
+func (n *node) noteUnfinished() {
+	entries := n.machine.applying.Load()
+	if entries == nil {
+		return
+	}
+	path := filepath.Join(n.options.Dir, "applying")
+	if file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600); err == nil {
+		fmt.Fprintf(file, "%d-%d\n", entries.first, entries.last)
+		file.Close()
+	}
+}
