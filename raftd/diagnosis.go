@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"time"
 )
 
@@ -24,26 +23,14 @@ func (n *node) explainMissingLeader() {
 
 // probeMembers says what keeps this node from the other members; empty if it finds nothing.
 func (n *node) probeMembers() string {
-	others := n.otherMembers()
-	replies, errs := make([]description, len(others)), make([]error, len(others))
-	var probes sync.WaitGroup
-	for i, one := range others {
-		probes.Go(func() { replies[i], errs[i] = n.network.peer(one.Address).probe() })
-	}
-	probes.Wait()
-	var problems []string
-	for i, one := range others {
-		switch reply := replies[i]; {
-		case errs[i] != nil:
-			problems = append(problems, fmt.Sprintf("it cannot reach %q (%v)", one.ID, errs[i]))
-		case reply.IsEmpty:
-			problems = append(problems, fmt.Sprintf("%q has an empty folder", one.ID))
-		case len(reply.Members) > 0 && reply.Members[n.options.ID] == "" && reply.LastIndex > n.raft.LastIndex():
+	probes := n.probeAll(n.otherMembers())
+	for _, one := range probes {
+		if len(one.Members) > 0 && one.Members[n.options.ID] == "" && one.LastIndex > n.raft.LastIndex() {
 			// A node that was down during its removal never gets that entry.
 			return fmt.Sprintf("it was removed from the cluster, according to %q", one.ID)
 		}
 	}
-	return strings.Join(problems, ", and ")
+	return strings.Join(problemsOf(probes), ", and ")
 }
 
 func (n *node) addDiagnosis(status map[string]any) {

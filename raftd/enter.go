@@ -74,7 +74,7 @@ func (n *node) joinAt(address string, c cluster) error {
 	if err := n.network.identity.set(c); err != nil {
 		return err
 	}
-	self, _ := json.Marshal(memberRequest{n.options.ID, n.options.Advertise, c.ID})
+	self, _ := json.Marshal(memberRequest{ID: n.options.ID, Address: n.options.Advertise, ClusterID: c.ID})
 	index, err := n.network.peer(address).ask(n.options.request(), kindJoin, self)
 	if err != nil {
 		return err
@@ -115,6 +115,8 @@ func clusterToFound(o options, others map[string]description) (cluster, error) {
 		isFounder := maps.Equal(other.Members, o.Bootstrap)
 		switch {
 		case id == o.ID:
+		case other.ID != id:
+			return cluster{}, wrongMember(id, address, other)
 		case other.isLegacy:
 			hasLegacy = true
 		case !other.IsEmpty && !isFounder:

@@ -1,6 +1,6 @@
 package main
 
-// A connection begins with a greeting, in which both nodes name their cluster. Each side then decides for itself.
+// A connection begins with a greeting, in which both nodes name themselves and their cluster. Each side then decides.
 // The greeting is a probe with the id 0, so that memoir 0.5 answers it, too: with its last index and its id.
 
 import (
@@ -27,6 +27,7 @@ type description struct {
 	// Only in the reply. Members has addresses by id: for an empty node, those of its option bootstrap.
 	LastIndex uint64            `json:"lastIndex,omitempty"`
 	Members   map[string]string `json:"members,omitempty"`
+	IsStalled bool              `json:"isStalled,omitempty"`
 	// True for the raftd of memoir 0.5.
 	isLegacy bool
 }
@@ -42,7 +43,7 @@ func (n *node) answerProbe(greeting []byte) ([]byte, error) {
 		return append(long(n.raft.LastIndex()), n.options.ID...), nil
 	}
 	d := n.network.describe()
-	d.Members = n.options.Bootstrap
+	d.Members, d.IsStalled = n.options.Bootstrap, n.storage.disk.stall() != nil
 	if !d.IsEmpty {
 		d.LastIndex, d.Members = n.raft.LastIndex(), map[string]string{}
 		for _, one := range n.members() {
@@ -96,7 +97,7 @@ func (p *peer) identify() (description, error) {
 func (p *peer) probe() (description, error) {
 	other, err := p.identify()
 	if err == nil {
-		_, err = p.network.checkPeer(other, p.address)
+		_, err = p.check(other)
 	}
 	if err != nil {
 		return description{}, err
@@ -137,6 +138,19 @@ func explainRefusal(conn net.Conn, in *bufio.Reader, reason error) {
 	}
 }
 
+// check is like checkPeer, and also refuses another member than the intended one.
+func (p *peer) check(other description) (context.Context, error) {
+	validity, err := p.network.checkPeer(other, p.address)
+	if err == nil && p.id != "" && other.ID != p.id {
+		return nil, p.network.refuse("refused a node at the address of another", wrongMember(p.id, p.address, other))
+	}
+	return validity, err
+}
+
+func wrongMember(id, address string, other description) error {
+	return fmt.Errorf("the address of %q, %s, leads to %q", id, address, other.ID)
+}
+
 // checkPeer refuses a node of another cluster. The decision is valid until the context ends.
 func (w *network) checkPeer(other description, address string) (context.Context, error) {
 	if other.Cluster.IsFinal {
@@ -157,12 +171,16 @@ func (w *network) checkPeer(other description, address string) (context.Context,
 		name = fmt.Sprintf("%q", other.ID)
 	}
 	err := fmt.Errorf("%s at %s belongs to %v, but %q belongs to %v", name, address, other.Cluster, w.options.ID, own)
+	return nil, w.refuse("refused a node of another cluster: stop the outdated node, or let it join with empty folders", err)
+}
+
+// refuse records the error for the status, logs at most once a minute, and returns it.
+func (w *network) refuse(message string, err error) error {
 	now := time.Now()
 	if last := w.refusal.Swap(&refusal{err, now}); last == nil || last.at.Unix()/60 != now.Unix()/60 {
-		w.logger.Error("refused a node of another cluster: stop the outdated node, or let it join with empty folders",
-			"error", err)
+		w.logger.Error(message, "error", err)
 	}
-	return nil, err
+	return err
 }
 
 type refusal struct {

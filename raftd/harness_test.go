@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"math"
 	"net"
@@ -64,14 +65,28 @@ type process struct {
 	snapshots        atomic.Int32
 	refusesSnapshots atomic.Bool
 
+	// Only if it runs in the test's process.
+	node *node
+
 	mutex                  sync.Mutex
 	state, offered, leader string
 }
 
+var portsUsed atomic.Int32
+
+// freeAddress avoids the ports that Linux gives to outgoing connections, and those of the tests in TypeScript.
+func freeAddress() string {
+	for {
+		address := fmt.Sprintf("127.0.0.1:%d", 10_000+(100*os.Getpid()+int(portsUsed.Add(1)))%10_000)
+		if listener, err := net.Listen("tcp", address); err == nil {
+			listener.Close()
+			return address
+		}
+	}
+}
+
 func optionsOf(t *testing.T, electionMs int64, peers ...*fakePeer) options {
-	listener := must(net.Listen("tcp", "127.0.0.1:0"))
-	defer listener.Close()
-	address := listener.Addr().String()
+	address := freeAddress()
 	o := options{
 		ID: "a", Dir: t.TempDir(), Address: address, Advertise: address, Bootstrap: map[string]string{"a": address},
 		SnapshotEvery: 1000, EntriesKept: 1000, ElectionMs: electionMs, RequestMs: 60_000,
@@ -102,15 +117,19 @@ func start(t *testing.T, o options, wrapper ...string) *process {
 			t.Error(p.log())
 		}
 	})
+	p.begin()
+	return p
+}
+
+func (p *process) begin() {
 	go p.link.serve(math.MaxUint32, func(f frame) {
 		go func() {
 			data, err := p.answer(f)
 			p.link.reply(f.id, data, err)
 		}()
 	})
-	must(p.ask(kindStart, must(json.Marshal(o))))
-	until(t, "it has a log", func() bool { return p.status().LastIndex > 0 })
-	return p
+	must(p.ask(kindStart, must(json.Marshal(p.options))))
+	until(p.t, "it has a log", func() bool { return p.status().LastIndex > 0 })
 }
 
 func startLeader(t *testing.T, o options) *process {
@@ -190,7 +209,17 @@ func newFakePeer(onRequest func(command any) error) *fakePeer {
 func newAnsweringPeer(onRequest func(command any) error, answer answerer) *fakePeer {
 	w := newNetwork()
 	w.takesRaft.Store(true)
-	go w.serve(answer)
+	go w.serve(func(kind byte, data []byte) ([]byte, error) {
+		reply, err := answer(kind, data)
+		if kind != kindProbe || err != nil {
+			return reply, err
+		}
+		d := must(parseDescription(reply))
+		if d.ID = w.options.Advertise; d.isLegacy {
+			return append(reply, d.ID...), nil
+		}
+		return json.Marshal(d)
+	})
 	p := &fakePeer{raft.NewNetworkTransport(w, 1, testTimeout, io.Discard), w.options.Advertise, w.identity}
 	go func() {
 		for rpc := range p.Consumer() {

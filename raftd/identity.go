@@ -137,7 +137,7 @@ func (n *node) clusterID() string {
 
 func (n *node) areAllUpgraded() bool {
 	for _, one := range n.otherMembers() {
-		if other, err := n.network.peer(one.Address).probe(); err != nil || other.isLegacy || other.IsEmpty {
+		if other, err := n.network.member(one).probe(); err != nil || other.isLegacy || other.IsEmpty {
 			return false
 		}
 	}
@@ -162,7 +162,7 @@ func (n *node) proposeID(term uint64) error {
 	}
 	proposal, _ := json.Marshal(idProposal{own.ID, term})
 	for _, one := range others {
-		if _, err := n.network.peer(one.Address).ask(n.options.request(), kindStoreID, proposal); err != nil {
+		if _, err := n.network.member(one).ask(n.options.request(), kindStoreID, proposal); err != nil {
 			return err
 		}
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -122,11 +123,13 @@ func TestFoundersAgreeOnOneID(t *testing.T) {
 		want string
 	}{
 		{empty, empty, `waiting for "a"`},
+		{empty, description{ID: "a"}, `the address of "c", c:1, leads to "a"`},
 		{empty, founded, "the cluster copied"},
 		{description{IsEmpty: true}, empty, "^the cluster [A-Z2-7]{26}"},
 		{empty, description{isLegacy: true}, "without an id.*nil"},
 		{empty, description{Cluster: newCluster(), Members: map[string]string{"c": "c:1"}}, "other members"},
 	} {
+		one.a.ID, one.c.ID = "a", cmp.Or(one.c.ID, "c")
 		got := fmt.Sprintln(clusterToFound(o, map[string]description{"a:1": one.a, "c:1": one.c}))
 		if !must(regexp.MatchString(one.want, got)) {
 			t.Errorf("got %s, want %s", got, one.want)

@@ -105,7 +105,9 @@ func (t *transport) presentAsVoter(candidate *raft.RPCHeader) {
 // Safety: the bypass is optional (Transport in transport.go), and the main loop runs the same handler.
 func (t *transport) SetHeartbeatHandler(handle func(raft.RPC)) {
 	t.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
-		if t.isIn(raft.Follower, rpc.Command.(*raft.AppendEntriesRequest).Term) {
+		if err := t.storage.disk.stall(); err != nil {
+			rpc.Respond(nil, err)
+		} else if t.isIn(raft.Follower, rpc.Command.(*raft.AppendEntriesRequest).Term) {
 			handle(rpc)
 		} else {
 			t.incoming <- rpc

@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -21,6 +20,25 @@ func (n *node) idAt(address raft.ServerAddress) string {
 		}
 	}
 	return ""
+}
+
+// workingLeaderAt is like idAt, but a node with a stalled disk neither leads nor follows (see disk.go).
+func (n *node) workingLeaderAt(address raft.ServerAddress) string {
+	if n.storage.disk.stall() != nil {
+		return ""
+	}
+	return n.idAt(address)
+}
+
+// checkLeads refuses a request for the leader.
+func (n *node) checkLeads() error {
+	if n.raft.State() != raft.Leader {
+		return classify(raft.ErrNotLeader)
+	}
+	if err := n.storage.disk.stall(); err != nil {
+		return failure{refused, err}
+	}
+	return nil
 }
 
 // announceLeaders tells Node of each change. Every change of state passes through "no leader" (setState in raft.go).
@@ -43,7 +61,7 @@ func (n *node) announceLeaders() {
 				continue
 			}
 		}
-		if id := n.idAt(address); id != announced {
+		if id := n.workingLeaderAt(address); id != announced {
 			announced = id
 			n.machine.link.send(kindLeader, 0, []byte(id))
 		}
@@ -58,32 +76,34 @@ func (n *node) askLeader(kind byte, data []byte) ([]byte, error) {
 	case n.options.Advertise:
 		return n.answerPeer(kind, data)
 	default:
-		return n.network.peer(leader).ask(n.options.request(), kind, data)
+		id := n.idAt(raft.ServerAddress(leader))
+		return n.network.member(member{ID: id, Address: leader}).ask(n.options.request(), kind, data)
 	}
 }
 
 // answerPeer executes the request of a node.
 func (n *node) answerPeer(kind byte, data []byte) ([]byte, error) {
-	switch {
-	case kind == kindProbe:
+	switch kind {
+	case kindProbe:
 		return n.answerProbe(data)
-	case kind == kindStoreID:
+	case kindStoreID:
 		return nil, n.storeID(data)
-	case kind == kindJoin:
+	case kindJoin:
 		return n.askLeader(kindAdmit, data)
-	case n.raft.State() != raft.Leader:
-		return nil, classify(raft.ErrNotLeader)
-	case kind == kindRequest:
-		return n.machine.link.ask(time.After(n.options.request()), kindRespond, data)
-	default:
-		return n.changeMembers(kind, data)
 	}
+	if err := n.checkLeads(); err != nil {
+		return nil, err
+	}
+	if kind == kindRequest {
+		return n.machine.link.ask(time.After(n.options.request()), kindRespond, data)
+	}
+	return n.changeMembers(kind, data)
 }
 
 // transferLeadership returns when another node leads, or at once if no other node can.
 func (n *node) transferLeadership() error {
-	voters := slices.DeleteFunc(n.otherMembers(), func(one member) bool { return !one.IsVoter })
-	if len(voters) == 0 || n.raft.State() != raft.Leader {
+	voters := votersOf(n.otherMembers())
+	if len(voters) == 0 || n.checkLeads() != nil {
 		return nil
 	}
 	return n.handOver(voters)
@@ -95,7 +115,7 @@ func (n *node) transferTo(successor member) error {
 		return fail(invalid, "%q has no vote yet", successor.ID)
 	}
 	if successor.ID != n.options.ID {
-		if _, err := n.network.peer(successor.Address).probe(); err != nil {
+		if _, err := n.network.member(successor).probe(); err != nil {
 			return fail(refused, "cannot reach %q: %v", successor.ID, err)
 		}
 		n.handOver([]member{successor}) // the outcome shows in who leads next
@@ -108,6 +128,8 @@ func (n *node) transferTo(successor member) error {
 
 // handOver offers the leadership to the voters until another node leads.
 func (n *node) handOver(voters []member) error {
+	n.handovers.Add(1)
+	defer n.handovers.Add(-1)
 	// Raft's own choice can be a dead node (pickServer in raft.go), and it takes no entries while it waits for that.
 	since, index := time.Now(), n.raft.LastIndex()
 	for deadline := since.Add(3 * n.options.election()); time.Now().Before(deadline); time.Sleep(pollPause) {
@@ -130,23 +152,19 @@ func (n *node) handOver(voters []member) error {
 // watchMachine hands over the leadership while Node does not answer, as in an endless loop. Otherwise, this process
 // would keep sending heartbeats for a leader that takes no commands.
 func (n *node) watchMachine() {
-	patience := max(5*n.options.election(), silenceMin)
 	for ; ; time.Sleep(n.options.election()) {
 		answered := make(chan struct{})
 		go func() {
 			n.machine.link.ask(nil, kindPing)
 			close(answered)
 		}()
-		for wait := patience; !isClosedWithin(answered, wait); wait = n.options.election() {
+		for wait := n.options.silence(); !isClosedWithin(answered, wait); wait = n.options.election() {
 			if n.raft.State() == raft.Leader {
 				n.logger.Error("the state machine does not answer, so this node steps down", "error", n.transferLeadership())
 			}
 		}
 	}
 }
-
-// Longer than a garbage collection, or than building an index.
-const silenceMin = 5 * time.Second
 
 func isClosedWithin(channel chan struct{}, wait time.Duration) bool {
 	select {

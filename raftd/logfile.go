@@ -117,8 +117,6 @@ func (f *logFile) GetLog(index uint64, entry *raft.Log) error {
 	return f.store.GetLog(index, entry)
 }
 
-func (f *logFile) StoreLog(entry *raft.Log) error { return f.StoreLogs([]*raft.Log{entry}) }
-
 func (f *logFile) StoreLogs(entries []*raft.Log) error {
 	defer f.use()()
 	return f.store.StoreLogs(entries)

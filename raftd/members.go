@@ -96,6 +96,7 @@ type memberRequest struct {
 	ID        string `json:"id"`
 	Address   string `json:"address"`
 	ClusterID string `json:"clusterId,omitempty"` // of a node that joins
+	Force     bool   `json:"force,omitempty"`     // of a removal
 }
 
 // changeMembers runs on the leader.
@@ -128,16 +129,7 @@ func (n *node) changeMembers(kind byte, data []byte) ([]byte, error) {
 	case kind == kindPromote:
 		return nil, classify(n.raft.AddVoter(id, address, 0, timeout).Error())
 	case kind == kindRemove:
-		return nil, classify(n.raft.RemoveServer(id, 0, timeout).Error())
+		return nil, n.remove(asked.ID, asked.Force)
 	}
 	return nil, fail(refused, "requests of kind %d are not known", kind)
-}
-
-// removeForgetful removes a member whose id a new node has, unless that member is running with its state.
-func (n *node) removeForgetful(known member) error {
-	running, _ := n.network.peer(known.Address).probe()
-	if known.ID == n.options.ID || (running.ID == known.ID && running.LastIndex > 0) {
-		return fail(invalid, "a member with the id %q is running at %s", known.ID, known.Address)
-	}
-	return classify(n.raft.RemoveServer(raft.ServerID(known.ID), 0, n.options.request()).Error())
 }

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
-	"github.com/hashicorp/raft"
 )
 
 const (
@@ -30,10 +29,10 @@ type network struct {
 	reportedIn   atomic.Int64                 // the minute of the last failed handshake
 	certificates atomic.Pointer[certificates] // nil for plain text
 	identity     *identity
-	refusal      atomic.Pointer[refusal] // the latest, of a node of another cluster
+	refusal      atomic.Pointer[refusal] // the latest
 	takesRaft    atomic.Bool
 	forRaft      chan net.Conn
-	peers        sync.Map // *peer by address
+	peers        sync.Map // *peer by id and address
 }
 
 // answerer executes the request of a node.
@@ -91,7 +90,7 @@ func (w *network) route(conn net.Conn, answer answerer) {
 	switch {
 	case err == nil && first[0] == framesFollow:
 		in.Discard(1)
-		l := newLink(in, timedWriter{conn, w.options.request()})
+		l := w.newLink(peekedConn{conn, in})
 		l.serve(requestBytesMax, func(f frame) {
 			go func() {
 				data, err := answer(f.kind, f.data)
@@ -102,10 +101,16 @@ func (w *network) route(conn net.Conn, answer answerer) {
 			}()
 		})
 	case err == nil && w.takesRaft.Load() && validity.Err() == nil:
-		w.forRaft <- peekedConn{conn, in}
+		w.forRaft <- &servedConn{timedConn: timedConn{peekedConn{conn, in}, w.options.silence()}}
 		return
 	}
 	conn.Close()
+}
+
+// newLink closes a connection that stays silent. Its caller probes it regularly, or dials again.
+func (w *network) newLink(conn net.Conn) *link {
+	timed := timedConn{conn, w.options.request() + w.options.silence()}
+	return newLink(timed, timed)
 }
 
 // reportHandshake logs at most once a minute. In TLS 1.3, the client may not learn why it was refused.
@@ -123,32 +128,17 @@ func (w *network) Accept() (net.Conn, error) { return <-w.forRaft, nil }
 
 func (w *network) Addr() net.Addr { return advertised(w.options.Advertise) }
 
-// Dial ignores Raft's timeout, which is that of a whole request.
-func (w *network) Dial(address raft.ServerAddress, _ time.Duration) (net.Conn, error) {
-	return w.peer(string(address)).dial()
-}
+// peer connects to whichever node is at an address.
+func (w *network) peer(address string) *peer { return w.member(member{Address: address}) }
 
-func (w *network) peer(address string) *peer {
-	found, ok := w.peers.Load(address)
+// member connects only to the node with the member's id.
+func (w *network) member(m member) *peer {
+	key := [2]string{m.ID, m.Address}
+	found, ok := w.peers.Load(key)
 	if !ok {
-		found, _ = w.peers.LoadOrStore(address, &peer{address: address, network: w})
+		found, _ = w.peers.LoadOrStore(key, &peer{id: m.ID, address: m.Address, network: w})
 	}
 	return found.(*peer)
-}
-
-// timedWriter closes a connection that fails, or takes nothing for too long.
-type timedWriter struct {
-	conn    net.Conn
-	timeout time.Duration
-}
-
-func (t timedWriter) Write(data []byte) (int, error) {
-	t.conn.SetWriteDeadline(time.Now().Add(t.timeout))
-	n, err := t.conn.Write(data)
-	if err != nil {
-		t.conn.Close()
-	}
-	return n, err
 }
 
 type peekedConn struct {

@@ -27,6 +27,10 @@ type options struct {
 func (o options) election() time.Duration { return time.Duration(o.ElectionMs) * time.Millisecond }
 func (o options) request() time.Duration  { return time.Duration(o.RequestMs) * time.Millisecond }
 
+// silence is how long a state machine, a disk or a transfer may make no progress. It is longer than a garbage collection,
+// or than building an index.
+func (o options) silence() time.Duration { return max(5*o.election(), 5*time.Second) }
+
 // The pause between two looks at something that Raft does not announce.
 const pollPause = 20 * time.Millisecond
 
@@ -40,7 +44,13 @@ type node struct {
 	storage   *storage
 	network   *network
 	followers *followers
+	quorum    *quorum
 	raft      *raft.Raft
+	// The committed entries up to this index are in the machine's backlog.
+	queued      *watermark
+	lastBarrier atomic.Pointer[committedBarrier]
+	// How many transfers of the leadership are running.
+	handovers atomic.Int32
 	// Held while a snapshot is taken or the state is replaced.
 	snapshotting sync.Mutex
 	// Held while the leader changes the members.
@@ -52,7 +62,7 @@ type node struct {
 }
 
 func startNode(text []byte, m *machine) (n *node, err error) {
-	n = &node{machine: m}
+	n = &node{machine: m, queued: newWatermark()}
 	if err = json.Unmarshal(text, &n.options); err != nil {
 		return nil, err
 	}
@@ -92,7 +102,10 @@ func startNode(text []byte, m *machine) (n *node, err error) {
 	go n.announceLeaders()
 	go n.watchMachine()
 	go n.snapshotRegularly()
-	go n.becomeVoter()
+	go func() {
+		n.becomeVoter() // first, since both set the election timeout
+		n.watchLeader()
+	}()
 	go n.agreeOnID()
 	go n.explainMissingLeader()
 	return n, nil
@@ -117,19 +130,11 @@ func (n *node) startRaft() (err error) {
 	config.SnapshotInterval = 24 * time.Hour
 	t := newTransport(n.network, n.storage)
 	n.followers, n.machine.onCommitted = t.followers, t.followers.onCommitted
-	n.raft, err = raft.NewRaft(config, trimmingMachine{n.machine, n.storage, &t.raft}, n.storage, n.storage, n.storage, t)
+	n.quorum = newQuorum(o, t.memberTransport)
+	machine := trackedMachine{trimmingMachine{n.machine, n.storage, &t.raft}, n.queued}
+	n.raft, err = raft.NewRaft(config, machine, n.storage, n.storage, n.storage, t)
 	t.raft.Store(n.raft)
 	return err
-}
-
-// barrier commits an empty entry, which takes a majority in this term, and waits until all before it are applied.
-// VerifyLeader needs no write, but it counts members without a vote, too (verifyLeader in raft.go).
-func (n *node) barrier() error {
-	err := n.raft.Barrier(0).Error()
-	if err == nil {
-		n.machine.backlog.flush()
-	}
-	return classify(err)
 }
 
 type member struct {
@@ -147,9 +152,17 @@ func (n *node) members() []member {
 	return members
 }
 
-func (n *node) otherMembers() []member {
-	return slices.DeleteFunc(n.members(), func(one member) bool { return one.ID == n.options.ID })
+func (n *node) otherMembers() []member { return without(n.members(), n.options.ID) }
+
+func without(members []member, id string) []member {
+	return slices.DeleteFunc(slices.Clone(members), func(one member) bool { return one.ID == id })
 }
+
+func votersOf(members []member) []member {
+	return slices.DeleteFunc(slices.Clone(members), func(one member) bool { return !one.IsVoter })
+}
+
+func majorityOf(voters []member) int { return len(voters)/2 + 1 }
 
 func (n *node) member(id string) (member, bool) {
 	for _, one := range n.members() {
@@ -168,9 +181,9 @@ func (n *node) status() map[string]any {
 	} {
 		status[name], _ = strconv.ParseUint(stats[stat], 10, 64)
 	}
-	status["firstIndex"], _ = n.storage.FirstIndex()
+	status["firstIndex"] = n.storage.firstIndex.Load()
 	status["lastIndex"] = n.raft.LastIndex()
-	if leader := n.idAt(n.raft.Leader()); leader != "" {
+	if leader := n.workingLeaderAt(n.raft.Leader()); leader != "" {
 		status["leader"] = leader
 	}
 	if problem := n.joinProblem.Load(); problem != nil {
@@ -181,6 +194,9 @@ func (n *node) status() map[string]any {
 	}
 	if last := n.network.refusal.Load(); last != nil && time.Since(last.at) < time.Minute {
 		status["refusedPeer"] = last.reason.Error()
+	}
+	if err := n.storage.disk.stall(); err != nil {
+		status["diskProblem"] = err.Error()
 	}
 	n.addDiagnosis(status)
 	return status

@@ -13,6 +13,7 @@ import (
 
 // peer has the outgoing connections to another node.
 type peer struct {
+	id      string // empty if any node may answer
 	address string
 	network *network
 
@@ -25,7 +26,7 @@ type peer struct {
 	failedAt time.Time
 }
 
-// unreachable says that nothing has accepted a connection, or only a node outside this cluster.
+// unreachable says that nothing has accepted a connection, or only another node than the intended one.
 type unreachable struct{ error }
 
 // patience is how long the peer may take to answer a handshake or a probe.
@@ -37,7 +38,7 @@ func (p *peer) connect() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	validity, err := p.network.checkPeer(other, p.address)
+	validity, err := p.check(other)
 	if err != nil {
 		conn.Close()
 		return nil, unreachable{err}
@@ -97,8 +98,13 @@ func (p *peer) keepAlive() {
 		return
 	}
 	defer conn.Close()
-	for l := p.linkOn(conn); !isClosedWithin(l.closed, p.patience()/4); {
-		if _, err := l.ask(time.After(p.patience()), kindProbe); err != nil {
+	probeRegularly(p.linkOn(conn), p.patience()/4, p.patience())
+}
+
+// probeRegularly returns when the link has closed, or a probe has failed.
+func probeRegularly(l *link, pause, wait time.Duration) {
+	for !isClosedWithin(l.closed, pause) {
+		if _, err := l.ask(time.After(wait), kindProbe); err != nil {
 			return
 		}
 	}
@@ -152,11 +158,12 @@ func (p *peer) sharedLink() (*link, error) {
 		return nil, err
 	}
 	p.link = p.linkOn(conn)
+	go probeRegularly(p.link, p.patience(), never) // so that its read deadline expires only if it is broken
 	return p.link, nil
 }
 
 func (p *peer) linkOn(conn net.Conn) *link {
-	l := newLink(conn, timedWriter{conn, p.network.options.request()})
+	l := p.network.newLink(conn)
 	l.unsent.add([]byte{framesFollow})
 	go func() {
 		l.serve(requestBytesMax, func(frame) {})

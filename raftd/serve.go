@@ -62,7 +62,7 @@ func (s *server) execute(f frame) ([]byte, error) {
 	case kindRead:
 		return s.machine.nextChunk()
 	case kindBarrier:
-		return nil, n.barrier()
+		return nil, n.readBarrier()
 	case kindStatus:
 		return json.Marshal(n.status())
 	case kindRenewTLS:

@@ -24,14 +24,17 @@ type storage struct {
 	*logFile
 	*raft.FileSnapshotStore
 	cache        entryCache
+	disk         diskWatch
 	snapshotsDir string
 	logger       hclog.Logger
+	// For the status, which must not wait for the disk.
+	firstIndex atomic.Uint64
 	// The snapshot that the log was last trimmed for.
 	trimmedFor atomic.Pointer[raft.SnapshotMeta]
 }
 
 func openStorage(o options, logger hclog.Logger) (s *storage, err error) {
-	s = &storage{snapshotsDir: filepath.Join(o.Dir, "snapshots"), logger: logger}
+	s = &storage{snapshotsDir: filepath.Join(o.Dir, "snapshots"), logger: logger, disk: diskWatch{patience: o.silence()}}
 	if err = os.MkdirAll(o.Dir, 0o700); err != nil {
 		return nil, failure{invalid, err}
 	}
@@ -43,6 +46,7 @@ func openStorage(o options, logger hclog.Logger) (s *storage, err error) {
 	if err != nil {
 		return nil, err
 	}
+	s.noteFirstIndex()
 	// Raft ignores the snapshots that a crash has left unfinished, and never deletes them (file_snapshot.go).
 	files, _ := os.ReadDir(s.snapshotsDir)
 	for _, file := range files {
@@ -62,12 +66,44 @@ func (s *storage) isNew() (bool, error) {
 
 // StoreLogs ends the process if it fails, so that the node halts. A follower would only log the error, and fall behind.
 func (s *storage) StoreLogs(entries []*raft.Log) error {
+	bytes := 0
+	for _, entry := range entries {
+		bytes += len(entry.Data)
+	}
+	defer s.disk.write(int64(bytes))()
 	if err := s.logFile.StoreLogs(entries); err != nil {
 		s.logger.Error("cannot write to the log", "error", err)
 		os.Exit(1)
 	}
 	s.cache.add(entries)
+	s.firstIndex.CompareAndSwap(0, entries[0].Index)
 	return nil
+}
+
+func (s *storage) StoreLog(entry *raft.Log) error { return s.StoreLogs([]*raft.Log{entry}) }
+
+func (s *storage) noteFirstIndex() {
+	first, _ := s.FirstIndex()
+	s.firstIndex.Store(first)
+}
+
+func (s *storage) Set(key, value []byte) error {
+	defer s.disk.write(0)()
+	return s.logFile.Set(key, value)
+}
+
+func (s *storage) SetUint64(key []byte, value uint64) error {
+	defer s.disk.write(0)()
+	return s.logFile.SetUint64(key, value)
+}
+
+func (s *storage) rewrite() error {
+	file, err := os.Stat(s.path)
+	if err != nil {
+		return err
+	}
+	defer s.disk.write(file.Size())()
+	return s.logFile.rewrite()
 }
 
 func (s *storage) GetLog(index uint64, entry *raft.Log) error {
@@ -84,6 +120,8 @@ func (s *storage) DeleteRange(first, last uint64) error {
 		s.trimmedFor.Store(snapshots[0])
 	}
 	s.cache.clear()
+	defer s.noteFirstIndex()
+	defer s.disk.write(0)()
 	return s.logFile.DeleteRange(first, last)
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -13,31 +14,34 @@ import (
 
 // transport carries Raft's requests. This file has those that a node sends, and incoming.go those that it receives.
 type transport struct {
-	*raft.NetworkTransport
+	memberTransport
 	network   *network
 	storage   *storage
 	logger    hclog.Logger
 	followers *followers
 	incoming  chan raft.RPC
 	raft      atomic.Pointer[raft.Raft] // nil until it has started
+	// The ids of the followers to which a request with entries keeps failing.
+	stuck sync.Map
 }
 
-// Idle connections kept for each peer: for entries, heartbeats and commits.
-const poolSize = 3
+// Idle connections kept for each peer: for entries, heartbeats, commits and reads.
+const poolSize = 4
 
 func newTransport(w *network, s *storage) *transport {
 	t := &transport{network: w, storage: s, logger: w.logger, incoming: make(chan raft.RPC)}
 	// Without a pipeline, entries gather while a follower writes, and all of them pass through AppendEntries below.
+	// Without a timeout, Raft leaves the deadlines to the connections (deadlines.go).
 	t.NetworkTransport = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Stream: w, Logger: w.logger, MaxPool: poolSize, MaxRPCsInFlight: 1, Timeout: w.options.request(),
+		Stream: w, Logger: w.logger, MaxPool: poolSize, MaxRPCsInFlight: 1,
 	})
-	t.followers = newFollowers(t.NetworkTransport, s)
+	t.followers = newFollowers(t.memberTransport, s)
 	go t.receive()
 	return t
 }
 
-// AppendEntries sends a large request in parts, since Raft limits only the number of its entries, and the timeout is
-// for a whole request.
+// AppendEntries sends a large request in parts, since Raft limits only the number of its entries, and a failure
+// repeats a whole request.
 //
 // Safety: each part is a request that Raft could have made itself, and commits no entry beyond its own last one.
 func (t *transport) AppendEntries(
@@ -65,6 +69,12 @@ func isHeartbeat(request *raft.AppendEntriesRequest) bool {
 	return request.PrevLogEntry == 0 && len(request.Entries) == 0 && request.LeaderCommitIndex == 0
 }
 
+func heartbeatOf(leader options, term uint64) *raft.AppendEntriesRequest {
+	address := []byte(leader.Advertise)
+	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(leader.ID), Addr: address}
+	return &raft.AppendEntriesRequest{RPCHeader: header, Term: term, Leader: address} // memoir 0.5 reads only Leader
+}
+
 // after returns the request without entries that follows another.
 func after(request raft.AppendEntriesRequest) raft.AppendEntriesRequest {
 	if count := len(request.Entries); count > 0 {
@@ -81,22 +91,48 @@ func after(request raft.AppendEntriesRequest) raft.AppendEntriesRequest {
 func (t *transport) deliver(
 	id raft.ServerID, address raft.ServerAddress, request *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse,
 ) error {
-	for reportAt := time.Now(); ; time.Sleep(min(t.network.options.election()/10, redialPauseMax)) {
-		err := t.NetworkTransport.AppendEntries(id, address, request, response)
+	begin := time.Now()
+	if !isHeartbeat(request) {
+		defer t.stuck.Delete(id)
+	}
+	for reportAt := begin; ; time.Sleep(t.retryPause()) {
+		err := t.checkProgress(id, request)
+		if err == nil {
+			err = t.memberTransport.AppendEntries(id, address, request, response)
+		}
 		if err == nil || !t.leads(id, address, request.Term) {
 			return err
 		}
 		if errors.As(err, &unreachable{}) {
 			t.followers.onUnreachable(id)
 		}
-		if !isHeartbeat(request) && !time.Now().Before(reportAt) {
+		if isHeartbeat(request) {
+			continue
+		}
+		if time.Since(begin) > t.network.options.silence() {
+			t.stuck.Store(id, true)
+		}
+		if !time.Now().Before(reportAt) {
 			t.logger.Error("cannot reach a follower, and keeps trying", "id", id, "address", address, "error", err)
 			reportAt = time.Now().Add(time.Minute)
 		}
 	}
 }
 
+// checkProgress withholds the requests that would keep a leader in office although it cannot commit: all while its disk
+// is stalled, and the heartbeats to a follower that gets no entries, as on a path that drops large packets.
+func (t *transport) checkProgress(id raft.ServerID, request *raft.AppendEntriesRequest) error {
+	if _, isStuck := t.stuck.Load(id); isStuck && isHeartbeat(request) {
+		return errors.New("the follower takes no entries")
+	}
+	return t.storage.disk.stall()
+}
+
 const redialPauseMax = 100 * time.Millisecond
+
+func (t *transport) retryPause() time.Duration {
+	return min(t.network.options.election()/10, redialPauseMax)
+}
 
 func (t *transport) leads(id raft.ServerID, address raft.ServerAddress, term uint64) bool {
 	isFollower := func(s raft.Server) bool { return s.ID == id && s.Address == address }
@@ -115,13 +151,10 @@ func (t *transport) InstallSnapshot(
 	id raft.ServerID, address raft.ServerAddress, request *raft.InstallSnapshotRequest,
 	response *raft.InstallSnapshotResponse, data io.Reader,
 ) error {
-	err := t.NetworkTransport.InstallSnapshot(id, address, request, response, data)
+	err := t.memberTransport.InstallSnapshot(id, address, request, response, data)
 	if err != nil && t.leads(id, address, request.Term) {
 		data.(io.Closer).Close() // the snapshot may have to be deleted meanwhile
-		heartbeat := raft.AppendEntriesRequest{RPCHeader: request.RPCHeader, Term: request.Term}
-		//lint:ignore SA1019 memoir 0.5 reads only this field
-		heartbeat.Leader = request.Leader
-		t.deliver(id, address, &heartbeat, &raft.AppendEntriesResponse{})
+		t.deliver(id, address, heartbeatOf(t.network.options, request.Term), &raft.AppendEntriesResponse{})
 	}
 	return err
 }
@@ -133,21 +166,30 @@ func (t *transport) InstallSnapshot(
 func (t *transport) RequestPreVote(
 	id raft.ServerID, address raft.ServerAddress, request *raft.RequestPreVoteRequest, response *raft.RequestPreVoteResponse,
 ) error {
-	voter, err := t.network.peer(string(address)).probe()
+	voter, err := t.network.member(member{ID: string(id), Address: string(address)}).probe()
 	if err != nil {
 		return err
 	}
-	if !voter.isLegacy {
-		return pastClosedConns(func() error { return t.NetworkTransport.RequestPreVote(id, address, request, response) })
+	if voter.isLegacy {
+		response.Term, response.Granted = request.Term, true
+		return nil
 	}
-	response.Term, response.Granted = request.Term, true
-	return nil
+	// A voter refuses until it misses the leader, too. Raft would ask again only after another timeout.
+	for deadline := time.Now().Add(t.network.options.election() / 2); ; {
+		err := pastClosedConns(func() error { return t.memberTransport.RequestPreVote(id, address, request, response) })
+		if err != nil || response.Granted || response.Term >= request.Term || time.Now().After(deadline) {
+			return err
+		}
+		if time.Sleep(t.retryPause()); !t.isIn(raft.Candidate, request.Term-1) {
+			return nil
+		}
+	}
 }
 
 func (t *transport) RequestVote(
 	id raft.ServerID, address raft.ServerAddress, request *raft.RequestVoteRequest, response *raft.RequestVoteResponse,
 ) error {
-	return pastClosedConns(func() error { return t.NetworkTransport.RequestVote(id, address, request, response) })
+	return pastClosedConns(func() error { return t.memberTransport.RequestVote(id, address, request, response) })
 }
 
 // pastClosedConns repeats a request until it has had a new connection. Raft's pool keeps closed ones (getPooledConn in

@@ -3,8 +3,10 @@ package main
 import (
 	"errors"
 	"io"
+	"net"
 	"os"
 	"reflect"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -21,7 +23,7 @@ func TestAsksACurrentPeerForItsPreVote(t *testing.T) {
 	s := startFollower(t)
 	var response raft.RequestPreVoteResponse
 	outdated := raft.RequestPreVoteRequest{RPCHeader: s.header(), Term: 2}
-	check(newTransport(newNetwork(), nil).RequestPreVote("a", raft.ServerAddress(s.options.Address), &outdated, &response))
+	check(newTransport(newNetwork(), &storage{}).RequestPreVote("a", raft.ServerAddress(s.options.Address), &outdated, &response))
 	if response.Granted {
 		t.Error("a candidate without entries has got a pre-vote")
 	}
@@ -79,7 +81,7 @@ func TestSendsALargeRequestInParts(t *testing.T) {
 		entry.Data = make([]byte, groupBytesMax/2)
 	}
 	var response raft.AppendEntriesResponse
-	check(newTransport(newNetwork(), nil).AppendEntries("b", raft.ServerAddress(follower.address), &large, &response))
+	check(newTransport(newNetwork(), &storage{}).AppendEntries(raft.ServerID(follower.address), raft.ServerAddress(follower.address), &large, &response))
 	for _, want := range [][4]uint64{{10, 1, 2, 12}, {12, 2, 1, 13}} {
 		if got := <-parts; got != want {
 			t.Fatalf("got %v, want %v", got, want)
@@ -136,13 +138,13 @@ func TestNotifiesOfNoEntryBeforeARestore(t *testing.T) {
 
 func TestAsksForAVoteAlthoughThePooledConnectionIsClosed(t *testing.T) {
 	voter := newFakePeer(acceptAll)
-	candidate := newTransport(newNetwork(), nil)
+	candidate := newTransport(newNetwork(), &storage{})
 	for range 2 {
 		var response raft.RequestVoteResponse
-		if err := candidate.RequestVote("b", raft.ServerAddress(voter.address), &raft.RequestVoteRequest{}, &response); err != nil {
+		if err := candidate.RequestVote(raft.ServerID(voter.address), raft.ServerAddress(voter.address), &raft.RequestVoteRequest{}, &response); err != nil {
 			t.Fatal(err)
 		}
-		candidate.network.peer(voter.address).closeAll()
+		candidate.network.member(member{ID: voter.address, Address: voter.address}).closeAll()
 		time.Sleep(pollPause)
 	}
 }
@@ -164,5 +166,41 @@ func TestChoosesASuccessorThatIsAliveAndUpToDate(t *testing.T) {
 	fs.onUnreachable("dead")
 	if _, err := fs.successor(voters[:1], 10, since); err == nil {
 		t.Error("it waits for a dead voter")
+	}
+}
+
+func TestSendsNothingToAnotherMemberAtTheAddress(t *testing.T) {
+	current, legacy := startFollower(t), newFakePeer(acceptAll)
+	for id, at := range map[string]string{"a": current.options.Address, legacy.address: legacy.address} {
+		sender, address := newTransport(newNetwork(), &storage{}), raft.ServerAddress(at)
+		heartbeat := heartbeatOf(sender.network.options, 1)
+		check(sender.AppendEntries(raft.ServerID(id), address, heartbeat, &raft.AppendEntriesResponse{})) // fills the pool
+		for _, err := range []error{
+			sender.AppendEntries("c", address, heartbeat, &raft.AppendEntriesResponse{}),
+			sender.RequestPreVote("c", address, &raft.RequestPreVoteRequest{}, &raft.RequestPreVoteResponse{}),
+			sender.RequestVote("c", address, &raft.RequestVoteRequest{}, &raft.RequestVoteResponse{}),
+			sender.TimeoutNow("c", address, &raft.TimeoutNowRequest{}, &raft.TimeoutNowResponse{}),
+			sender.InstallSnapshot("c", address, &raft.InstallSnapshotRequest{}, nil, strings.NewReader("")),
+		} {
+			if err == nil || !strings.Contains(err.Error(), "leads to") {
+				t.Errorf("%s has answered for c: %v", id, err)
+			}
+		}
+	}
+}
+
+func TestLimitsOnlyTheTimeWithoutProgress(t *testing.T) {
+	t.Parallel()
+	own, other := net.Pipe()
+	conn := timedConn{own, time.Second}
+	go func() {
+		for range 8 {
+			time.Sleep(200 * time.Millisecond)
+			io.CopyN(io.Discard, other, writeBytesMax)
+		}
+	}()
+	must(conn.Write(make([]byte, 8*writeBytesMax)))
+	if _, err := conn.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Errorf("got %v", err)
 	}
 }

@@ -1,3 +1,3 @@
 export { hashicorpRaft } from '../fsm/raft/hashicorp-raft.js';
 export type { RaftOptions, RaftTls } from '../fsm/raft/raft-options.js';
-export type { RaftConsensus, RaftMember, RaftStatus } from '../fsm/raft/raft-types.js';
+export type { RaftConsensus, RaftMember, RaftRemoveOptions, RaftStatus } from '../fsm/raft/raft-types.js';

@@ -66,6 +66,7 @@ it('transfers, restores, removes and activates', async () => {
   await nodes['c']!.stop('a crash');
   await untilStatus('b', 10, { problems: ['c is unreachable'] });
   expect(await memoir('cluster b/store remove a --yes')).toMatchObject(failure(2, 'no majority'));
+  expect(await memoir('cluster b/store remove a --force')).toMatchObject(failure(2, 'add --yes'));
   expect(await memoir('cluster b/store remove x --yes')).toMatchObject(failure(2, 'not a member'));
   expect(await memoir('cluster b/store remove c')).toMatchObject(failure(2, 'add --yes'));
   expect(await memoir('cluster b/store remove c --yes')).toMatchObject(DONE);

@@ -1,8 +1,11 @@
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { expect, it } from 'vitest';
 
-import { Cluster, FOUNDERS, timed } from './cluster.js';
+import { Cluster, FOUNDERS, timed, until } from './cluster.js';
+import { filesWith } from './files.js';
 import { History } from './history.js';
 
 /** For how long random faults follow the fixed ones. `npm run test:long -- raft` sets it. */
@@ -59,6 +62,48 @@ it('is linearizable under partitions, pauses and crashes', { timeout: 600_000 + 
   expect(await cluster.hashes()).toHaveLength(1);
   for (const { reason } of cluster.reports) expect(reason).toBe('NodeStale');
 });
+
+it(
+  'is linearizable during transfers, restores and changes of members',
+  { timeout: 600_000 + 1000 * SECONDS },
+  async () => {
+    const cluster = await Cluster.found({ hasProxies: true });
+    const backup = join(cluster.folder, 'backup');
+    await cluster.node('a').call('increment', 'before the backup');
+    await until(async () => {
+      await cluster.node('a').call('backUp', backup);
+      expect(filesWith('before the backup', backup)).not.toEqual([]);
+    });
+    const history = new History(cluster);
+    const changes: Record<string, (leader: string) => Promise<unknown>> = {
+      'a transfer': (leader) => cluster.node(leader).call('transferLeadership'),
+      'a restore': (leader) => history.recordRestore(() => cluster.node(leader).call('restore', backup)),
+      async 'a replaced leader'(leader) {
+        // It keeps getting reads while it is no member, and while it has no vote.
+        await cluster.node(leader).call('remove', leader);
+        await history.untilAnswered(othersThan(leader));
+        await history.call('node.read', leader);
+        await cluster.stop(leader, 'a crash');
+        rmSync(join(cluster.folder, leader), { recursive: true });
+        await cluster.start(leader, [1]);
+        await cluster.untilActive(1);
+      },
+    };
+    async function undergo(change: string) {
+      history.key = `${history.operations.length}: ${change}`;
+      await history.untilAnswered(FOUNDERS);
+      await changes[change]!(await cluster.leader());
+      await history.untilAnswered(FOUNDERS);
+    }
+
+    for (const change of [...Object.keys(changes), 'a transfer', 'a restore']) await undergo(change);
+    for (const end = Date.now() + 1000 * SECONDS; Date.now() < end;) await undergo(pick(Object.keys(changes)));
+    await history.stop();
+    console.log(`${history.operations.length} operations`);
+    expect(history.violationWith('node.read')).toBeUndefined();
+    expect(await cluster.hashes()).toHaveLength(1);
+  },
+);
 
 it('holds no election for a follower that returns', async () => {
   const cluster = await Cluster.found({ hasProxies: true });

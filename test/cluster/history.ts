@@ -8,7 +8,7 @@ import { FOUNDERS, until, type Cluster } from './cluster.js';
 type Kind = 'increment' | 'node.read' | 'node.store';
 
 interface Call {
-  readonly kind: Kind;
+  readonly kind: Kind | 'restore';
   readonly node: string;
   readonly key: string;
 }
@@ -47,6 +47,15 @@ export class History {
     }
   }
 
+  /** Runs a restore of a backup that has none of the counters. */
+  async recordRestore(restore: () => Promise<unknown>): Promise<void> {
+    const called = performance.now();
+    await restore();
+    const returned = performance.now();
+    for (const key of new Set(this.operations.map(({ input }) => input.key)))
+      this.operations.push({ called, returned, input: { kind: 'restore', node: 'the leader', key }, output: 0 });
+  }
+
   /** Waits until each of the nodes has answered a new increment and a new read. */
   async untilAnswered(nodes: readonly string[]): Promise<void> {
     const since = performance.now();
@@ -65,10 +74,13 @@ export class History {
 
   /** Checks the increments with one kind of reads. Returns an operation that fits no sequential order. */
   violationWith(reads: Kind): Operation<Call, number> | undefined {
-    const operations = this.operations.filter(({ input }) => input.kind === 'increment' || input.kind === reads);
+    const operations = this.operations.filter(({ input }) => ['increment', 'restore', reads].includes(input.kind));
     return linearizable(operations, {
       initial: 0,
-      step: (count, { kind }) => (kind === 'increment' ? [count + 1, count + 1] : [count, count]),
+      step(count, { kind }) {
+        if (kind === 'restore') return [0, 0];
+        return kind === 'increment' ? [count + 1, count + 1] : [count, count];
+      },
       about: ({ key }) => key,
     })?.unexplained;
   }

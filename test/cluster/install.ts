@@ -30,18 +30,19 @@ export function setup(project: TestProject): () => void {
   // Without the paths of tsconfig.json, which lead to the sources.
   const options = { bundle: true, format: 'esm', packages: 'external', tsconfigRaw: {} } as const;
   buildSync({ ...options, entryPoints, outdir: folder });
-  buildReleased('7e9f0c6d', join(folder, '0.5'));
+  buildReleased('7e9f0c6d', join(folder, '0.5'), ['--modules']);
+  buildReleased('6a2800aa', join(folder, '0.6'), []);
   project.provide('installed', folder);
   return () => rmSync(folder, { recursive: true });
 }
 
 /** Builds the raftd of an earlier commit, and program.ts with the sources of that commit. */
-function buildReleased(commit: string, folder: string): void {
+function buildReleased(commit: string, folder: string, flags: readonly string[]): void {
   mkdirSync(folder);
   const archive = join(folder, 'sources.tar');
   execFileSync('git', ['archive', '--output', archive, commit, 'src', 'raftd', 'tsconfig.json'], { cwd: root });
   execFileSync('tar', ['-xf', archive], { cwd: folder });
-  execFileSync(process.execPath, ['raftd/build.mjs', 'build', '--modules'], { cwd: folder });
+  execFileSync(process.execPath, ['raftd/build.mjs', 'build', ...flags], { cwd: folder });
   buildSync({
     entryPoints: [join(import.meta.dirname, 'program.ts')],
     outdir: folder,

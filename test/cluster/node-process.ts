@@ -17,7 +17,7 @@ export interface Report {
 /** A signal for the node alone, whose raftd then hands over the leadership; or SIGKILL for both. */
 export type Ending = 'SIGTERM' | 'SIGKILL' | 'a crash';
 
-export type Version = Readonly<Record<'memoir' | 'raftd', 'current' | '0.5'>>;
+export type Version = Readonly<Record<'memoir' | 'raftd', 'current' | '0.5' | '0.6'>>;
 
 interface Message {
   readonly call: number;
@@ -39,8 +39,9 @@ export class NodeProcess {
 
   constructor(order: Order, onReport: (report: Report) => void, version?: Version) {
     const installed = inject('installed');
-    const program = join(installed, version?.memoir === '0.5' ? '0.5/program.js' : 'program.js');
-    const raft = { ...order.raft, ...(version?.raftd === '0.5' && { binary: join(installed, '0.5/raftd/bin/raftd') }) };
+    const { memoir = 'current', raftd = 'current' } = version ?? {};
+    const program = join(installed, memoir === 'current' ? '.' : memoir, 'program.js');
+    const raft = { ...order.raft, ...(raftd !== 'current' && { binary: join(installed, raftd, 'raftd/bin/raftd') }) };
     // In a process group of its own, with its raftd.
     this.#child = fork(program, [JSON.stringify({ ...order, raft })], { execArgv: [], silent: true, detached: true });
     this.#child.stderr!.on('data', (chunk: Buffer) => (this.output += chunk.toString()));

@@ -53,7 +53,7 @@ const calls = {
   status: () => node.status(),
   openControlSocket: async () => void (await openControlSocket(node, { dir: join(dir, 'store') })),
   raftStatus: () => node.consensus.status(),
-  transferLeadership: () => node.consensus.transferLeadership(),
+  transferLeadership: (to?: string) => node.consensus.transferLeadership(to),
   remove: (id: string) => node.consensus.remove(id),
   run: (name: keyof typeof noteCommands, id: string) => node.run(name, id, { timeoutMs: 60_000 }),
   add(id: string, timeoutMs: number) {

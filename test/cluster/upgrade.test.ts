@@ -68,6 +68,28 @@ it('upgrades a cluster of 0.5 node by node, with a rollback and with the raftd o
   for (const report of cluster.reports) expect(report.reason).toBeOneOf(['HistoryIncomplete', 'NodeStale']);
 });
 
+it('upgrades a cluster of 0.6 node by node, and each version leads the others', async () => {
+  const released: Version = { memoir: '0.6', raftd: '0.6' };
+  const cluster = await Cluster.found({ version: released });
+  let count = 0;
+  for (const [id, version] of [
+    ['a', CURRENT],
+    ['b', { memoir: 'current', raftd: '0.6' }],
+    ['a', released],
+    ['c', CURRENT],
+    ['a', CURRENT],
+  ] as const) {
+    await cluster.stop(id, 'SIGTERM');
+    await cluster.start(id, [1], version);
+    await until(() => cluster.node(id).call('transferLeadership', id));
+    for (const writer of cluster.nodes.values()) {
+      expect(await writer.call('increment', 'counter')).toBe(++count);
+      for (const reader of cluster.nodes.values()) expect(await reader.call('count', 'counter', 60_000)).toBe(count);
+    }
+  }
+  expect(await cluster.hashes()).toHaveLength(1);
+});
+
 it('gives a cluster of 0.5 an id when its last member is upgraded, and refuses 0.5 from then on', async () => {
   const cluster = await Cluster.found({ version: OLD });
   await cluster.start('d', [1]);

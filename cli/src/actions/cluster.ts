@@ -12,6 +12,7 @@ import { printable, type Terminal } from '../output/terminal.js';
 
 interface Options {
   readonly yes?: boolean;
+  readonly force?: boolean;
   readonly timeout?: number;
   readonly advertise?: string;
   readonly binary?: string;
@@ -31,7 +32,7 @@ export async function runCluster(terminal: Terminal, ...[dir, action, target, op
   const print = (facts: object, lines: readonly string[]): Promise<void> =>
     terminal.write(`${json ? JSON.stringify({ action, ...facts, dryRun }) : lines.map(printable).join('\n')}\n`);
   if (action !== 'recover') {
-    const request = await requestOf(action, target, dryRun);
+    const request = await requestOf(action, target, dryRun, options.force);
     const status = await askNode(dir, request, timeout);
     if (action === 'status') return printStatus(terminal, status, json);
     await print({ ...request, leader: status.leader, release: status.release }, changeLines(request, status));
@@ -43,7 +44,9 @@ export async function runCluster(terminal: Terminal, ...[dir, action, target, op
   if (dryRun) throw new Failure(EXIT.usage, `nothing was changed: add --yes to ${action}`);
 }
 
-function checkArguments(action: Action, target: string | undefined, { advertise, binary, timeout }: Options): void {
+function checkArguments(action: Action, target: string | undefined, options: Options): void {
+  const { advertise, binary, timeout, force } = options;
+  if (action !== 'remove' && force === true) throw new Failure(EXIT.usage, '--force is only for remove');
   if (target !== undefined && ['status', 'activate', 'recover'].includes(action))
     throw new Failure(EXIT.usage, `${action} takes no argument`);
   if (action !== 'recover' && (advertise ?? binary) !== undefined)
@@ -55,12 +58,13 @@ async function requestOf(
   action: ClusterAction['action'],
   target: string | undefined,
   dryRun: boolean,
+  force = false,
 ): Promise<ClusterAction> {
   if (action === 'status' || action === 'activate') return { action };
   if (action === 'transfer') return { action, id: target };
   if (target === undefined)
     throw new Failure(EXIT.usage, `${action} needs ${action === 'remove' ? 'the id of a member' : 'a backup'}`);
-  if (action === 'remove') return { action, id: target, dryRun };
+  if (action === 'remove') return { action, id: target, dryRun, ...(force && { force }) };
   if ((await stat(target).catch(() => undefined))?.isFile() !== true) await inspectFolder(target);
   // The node has its own working directory.
   return { action, backup: resolve(target), dryRun };

@@ -12,7 +12,7 @@ import { crashFile } from './crash-file.js';
 import { Kind, long, longAt } from './frames.js';
 import { healthOf } from './raft-health.js';
 import { pemsOf, raftdOptionsOf, type RaftOptions, type RaftTls } from './raft-options.js';
-import type { RaftConsensus, RaftStatus } from './raft-types.js';
+import type { RaftConsensus, RaftRemoveOptions, RaftStatus } from './raft-types.js';
 import { spawnRaftd, type RaftdProcess } from './raftd-process.js';
 
 /** The maximum size of an entry or a request. It must match raftd/network.go. */
@@ -128,13 +128,13 @@ class RaftNode implements RaftConsensus {
     bridge.checkState();
   }
 
-  async remove(id: string): Promise<void> {
-    await this.#bridge.link.ask(Kind.remove, memberRequest('remove', id));
+  async remove(id: string, options?: RaftRemoveOptions): Promise<void> {
+    await this.#bridge.link.ask(Kind.remove, memberRequest('remove', id, options?.force === true));
   }
 
-  async leave(): Promise<void> {
+  async leave(options?: RaftRemoveOptions): Promise<void> {
     await this.transferLeadership();
-    await this.remove(this.id);
+    await this.remove(this.id, options);
   }
 
   async status(): Promise<RaftStatus> {
@@ -168,9 +168,9 @@ class RaftNode implements RaftConsensus {
   }
 }
 
-function memberRequest(method: string, id: string): Buffer {
+function memberRequest(method: string, id: string, force?: boolean): Buffer {
   if (typeof id !== 'string') throw new MemoirError('OptionInvalid', `${method} takes an id, got ${show(id)}`);
-  return Buffer.from(JSON.stringify({ id }));
+  return Buffer.from(JSON.stringify({ id, force }));
 }
 
 function checkSize({ length }: Uint8Array): void {

@@ -14,7 +14,7 @@ export interface RaftStatus {
    * cluster from memoir 0.5 until every member has stored it.
    */
   readonly clusterId?: string;
-  /** Describes the latest node of another cluster that this node has refused, for a minute afterwards. */
+  /** For a minute, the latest node that this one has refused: of another cluster, or at another member's address. */
   readonly refusedPeer?: string;
   /** The id of the leader, if one is known. */
   readonly leader?: string;
@@ -42,13 +42,23 @@ export interface RaftStatus {
   readonly pid: number;
 }
 
+/** Options of `remove` and `leave`. */
+export interface RaftRemoveOptions {
+  /**
+   * Removes the member although the leader cannot reach a majority of the remaining voters. The cluster then accepts no
+   * commands until they are back. Default: false.
+   */
+  readonly force?: boolean;
+}
+
 /** A running node of hashicorp/raft. */
 export interface RaftConsensus extends Consensus {
   /**
    * Removes a member, running or not. Works on any node.
-   * @throws (rejects) `OptionInvalid` if there is no such member; `LogRefused` without a leader
+   * @throws (rejects) `OptionInvalid` if there is no such member, or no reachable majority would remain;
+   *   `LogRefused` without a leader
    */
-  remove(id: string): Promise<void>;
+  remove(id: string, options?: RaftRemoveOptions): Promise<void>;
   /**
    * Makes the voter `to` the leader, from any node. Without `to`, a leader hands over to any voter, and other nodes do
    * nothing.
@@ -56,8 +66,8 @@ export interface RaftConsensus extends Consensus {
    *   `OutcomeUnknown` if it has not taken over in time
    */
   transferLeadership(to?: string): Promise<void>;
-  /** Hands over the leadership, and removes this node. Close it afterwards. */
-  leave(): Promise<void>;
+  /** Hands over the leadership, and removes this node as `remove` does. Close it afterwards. */
+  leave(options?: RaftRemoveOptions): Promise<void>;
   status(): Promise<RaftStatus>;
   /**
    * Replaces the option `tls` of this node until it closes. Open connections continue.

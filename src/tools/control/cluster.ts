@@ -19,7 +19,7 @@ export interface ControlledNode {
 
 /** The methods that `RaftConsensus` adds. */
 interface Raft extends Consensus {
-  remove(id: string): Promise<void>;
+  remove(id: string, options: { readonly force?: boolean }): Promise<void>;
   leave(): Promise<void>;
   transferLeadership(to?: string): Promise<void>;
   status(): Promise<NonNullable<ClusterStatus['raft']>>;
@@ -49,8 +49,8 @@ export async function actOnCluster(
       await transfer(node, request.id, timeoutMs);
       break;
     case 'remove':
-      await checkRemoval(node, request.id);
-      if (request.dryRun !== true) await (node.consensus as Raft).remove(request.id);
+      await checkRemoval(node, request.id, request.force);
+      if (request.dryRun !== true) await (node.consensus as Raft).remove(request.id, { force: request.force === true });
       break;
     case 'restore':
       checkLeader(node, 'restore');
@@ -93,7 +93,8 @@ async function transfer(node: ControlledNode, to: string | undefined, timeoutMs:
   }
 }
 
-async function checkRemoval(node: ControlledNode, removed: string): Promise<void> {
+/** Serves the preview, and libraries whose leader does not check the majority itself. */
+async function checkRemoval(node: ControlledNode, removed: string, isForced = false): Promise<void> {
   if (!('remove' in node.consensus))
     throw invalid("this node's consensus library has no `remove`: remove the member with that library's tools");
   const members = await node.consensus.members();
@@ -105,7 +106,7 @@ async function checkRemoval(node: ControlledNode, removed: string): Promise<void
   if (voters.length === 0) throw invalid(`${removed} is the only voter`);
   // Raft uses a new configuration before it is committed (Ongaro's thesis, section 4.1), so the cluster would stop.
   const silent = voters.filter((voter) => !status.members.some(({ id, isReachable }) => id === voter && isReachable));
-  if (2 * silent.length >= voters.length)
+  if (!isForced && 2 * silent.length >= voters.length)
     throw invalid(`removing ${removed} would leave no majority: the leader has not heard from ${silent.join(', ')}`);
 }
 

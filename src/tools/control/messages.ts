@@ -20,7 +20,7 @@ export interface KeyedRow {
 export type ClusterAction =
   | { readonly action: 'status' | 'activate' }
   | { readonly action: 'transfer'; readonly id?: string | undefined }
-  | { readonly action: 'remove'; readonly id: string; readonly dryRun?: boolean }
+  | { readonly action: 'remove'; readonly id: string; readonly dryRun?: boolean; readonly force?: boolean }
   /** `backup` is the absolute path of a backup folder or a snapshot file. A dry run does not read it. */
   | { readonly action: 'restore'; readonly backup: string; readonly dryRun?: boolean };
 

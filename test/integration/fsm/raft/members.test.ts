@@ -38,6 +38,22 @@ describe('members', () => {
     await untilVoters([follower, joined], [follower.raft.id, 'd']);
   });
 
+  it('are removed without a reachable majority only by force', async () => {
+    const nodes = await raftNodes();
+    const [first, second, down] = await nodes.three();
+    await down.raft.close();
+    const refusal = { code: 'OptionInvalid', message: expect.stringContaining(`cannot reach "${down.raft.id}"`) };
+    await expect(second.raft.remove(second.raft.id)).rejects.toMatchObject(refusal);
+    await expect(second.raft.remove(first.raft.id)).rejects.toMatchObject(refusal);
+    await expect(first.raft.leave()).rejects.toMatchObject(refusal);
+    await propose(await leaderOf([first, second]), 'still works');
+
+    await expect(first.raft.leave({ force: true })).rejects.toMatchObject({ code: 'OutcomeUnknown' });
+    await first.raft.close();
+    const back = await nodes.start(down.raft.id as Id);
+    await untilVoters([second, back], [second.raft.id, back.raft.id]);
+  });
+
   it('report a join that keeps failing, and join when the cluster appears', async () => {
     const nodes = await raftNodes();
     const early = await nodes.start('b', { join: [nodes.addresses.a] });
