@@ -59,6 +59,7 @@ it('names the problems of other members, and accepts missing fields', async () =
   expect(await withMember({ isReachable: false })).toMatchObject(failure(10, 'c is unreachable'));
   expect(await withMember({ halted: 'disk full' })).toMatchObject(failure(10, 'c: disk full'));
   expect(await withMember({ divergedAt: 7 })).toMatchObject(failure(10, 'at index 7'));
+  expect(await withMember({ state: 'stale', problem: 'it hangs' })).toMatchObject(failure(10, 'because it hangs'));
   expect(await withMember({ waitingFor: 'history' })).toMatchObject(failure(10, 'waiting for history'));
 });
 

@@ -118,6 +118,8 @@ export interface ErrorFields {
     | 'ReleaseInactive'
     | 'ReleaseDiffers'
     | 'ClockSkewed'
+    | 'CertificateExpiring'
+    | 'EntryUnfinished'
     | WarningReason;
   /** Set for a warning that `onError` gets: nothing has failed, but the program may not do what it is meant to. */
   readonly isWarning?: true;

@@ -27,11 +27,12 @@ export async function printStatus(terminal: Terminal, status: ClusterStatus, isJ
 
 function problemsOf(member: Omit<MemberStatus, 'isVoter'>): string[] {
   // Members that run memoir 0.5 may report no state.
-  const { id, isReachable, state = 'running', halted, waitingFor, divergedAt } = member;
+  const { id, isReachable, state = 'running', halted, waitingFor, divergedAt, problem } = member;
   if (!isReachable) return [`${id} is unreachable`];
   if (halted !== undefined) return [`${id}: ${halted}`];
   if (divergedAt !== undefined) return [`${id} has diverged from the leader at index ${divergedAt}`];
   if (waitingFor !== undefined) return [`${id} is waiting for ${waitingFor}`];
+  if (problem !== undefined) return [`${id} is ${state}, because ${problem}`];
   return state === 'running' ? [] : [`${id} is ${state}`];
 }
 
@@ -44,6 +45,8 @@ function headLines(status: ClusterStatus): readonly string[] {
     raft: raft && `term ${raft.term}, last index ${raft.lastIndex}`,
     joining: raft?.joinProblem,
     refused: raft?.refusedPeer,
+    disk: raft?.diskProblem,
+    tls: raft?.certificateProblem,
   };
   const lines = Object.entries(facts).flatMap(([name, text]) => (text === undefined ? [] : name.padEnd(9) + text));
   if (members.length === 0) return [...lines, '', 'No leader has listed the members since this node started.'];

@@ -4,11 +4,19 @@ import { Cancellation, detached, MemoirError, type Abort } from '../../core/faca
 import type { Hosting } from '../plan-machine.js';
 import type { Answer } from '../types.js';
 import { ApplyQueue } from './applying/apply-queue.js';
+import { CrashTracker } from './applying/crash-tracker.js';
 import { LogApplier } from './applying/log-applier.js';
 import { Rejections, type RejectedEntries } from './applying/rejections.js';
 import { Background } from './background/background.js';
 import { ClockWarnings } from './background/clock-warnings.js';
-import { ANNOUNCEMENTS, type ConsensusListener, type ConsensusPlan, type LocalConsensus } from './consensus.js';
+import { Health } from './background/health.js';
+import {
+  ANNOUNCEMENTS,
+  CRASH_NOTE,
+  type ConsensusListener,
+  type LocalConsensus,
+  type PlanWithNote,
+} from './consensus.js';
 import { Leader } from './leader/leader.js';
 import type { LeaderSettings } from './leader/leader-parts.js';
 import type { GivenRelease } from './node-internals.js';
@@ -27,7 +35,7 @@ import { ClusterSubscriptions } from './subscriptions/cluster-subscriptions.js';
 
 /** The checked options of `openNode`. */
 export interface HostSettings extends Pick<NodeMachinesParts, 'folder'> {
-  readonly plan: ConsensusPlan;
+  readonly plan: PlanWithNote;
   readonly newest: ReleaseOptions;
   readonly previous: ReleaseOptions | undefined;
   readonly leader: LeaderSettings;
@@ -58,6 +66,7 @@ export class Host {
   leader: Leader | undefined;
   readonly settings: HostSettings;
   readonly #proposals: Proposals;
+  readonly #health: Health;
   readonly #window: CommandWindow;
   /** Ends the timers of `runtime`. */
   readonly #ended = new Cancellation();
@@ -71,6 +80,7 @@ export class Host {
     this.settings = settings;
     this.runtime = runtimeUntil(this.#ended, settings.runtime);
     this.state = new NodeState(this.runtime, settings.onError);
+    this.#health = new Health(this.state, this.runtime, settings.staleAfterMs);
     this.#proposals = new Proposals(this.state, this.runtime);
     this.#window = new CommandWindow(this.#proposals, this.state, this.runtime);
     this.releases = new Releases(settings.newest, settings.previous, this.hosting(true));
@@ -91,6 +101,7 @@ export class Host {
     this.subscriptions = new ClusterSubscriptions(this);
     // The store is created before consensus starts, because any entry may close the machine in order to replace it.
     this.store = nodeStore(machines, this.subscriptions);
+    const rejections = new Rejections(rejected, state);
     this.#applier = new LogApplier({
       machines,
       releases,
@@ -98,7 +109,8 @@ export class Host {
       runtime,
       proposals: this.#proposals,
       queue: new ApplyQueue(state),
-      rejections: new Rejections(rejected, state),
+      rejections,
+      crashes: new CrashTracker(plan[CRASH_NOTE]?.(), state, rejections),
       connection: () => this.#background && this,
     });
     try {
@@ -122,7 +134,7 @@ export class Host {
       status: () => this.status(),
       localOffsets: () => this.subscriptions.localOffsets(),
       clocks: new ClockWarnings(state, runtime, this.settings.leader.clockSkewMax),
-      staleAfterMs: this.settings.staleAfterMs,
+      health: this.#health,
     });
     this.#announcements = consensus[ANNOUNCEMENTS]?.subscribe(() => state.askAgain.notify());
     this.#onLeader(state.leader);
@@ -171,16 +183,11 @@ export class Host {
   });
 
   status(): NodeStatus {
-    const { halted, leader, members, isClosed, digests, freshness, waiting } = this.state;
+    const { halted, leader, members, digests, waiting } = this.state;
     const { fsm } = this.machines.current;
-    const running = !freshness.hasStarted
-      ? 'starting'
-      : freshness.ageMs > this.settings.staleAfterMs
-        ? 'stale'
-        : 'running';
     return {
       id: this.consensus.id,
-      state: isClosed ? 'closed' : halted === undefined ? running : 'halted',
+      ...this.#health.status(),
       ...(halted && { halted: halted.message }),
       ...(waiting && { waitingFor: waiting.what }),
       leader,

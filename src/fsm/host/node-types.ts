@@ -139,6 +139,8 @@ export interface MemberStatus extends Member {
   /** False if the leader has not heard from it for some seconds. The other fields are then missing, or out of date. */
   readonly isReachable: boolean;
   readonly state?: NodeStatus['state'];
+  readonly problem?: string;
+  readonly certificateExpiresAt?: number;
   readonly waitingFor?: string;
   readonly appliedIndex?: number;
   /** The number of entries by which the member lags behind the leader. */
@@ -163,11 +165,15 @@ export interface MemberStatus extends Member {
 export interface NodeStatus {
   readonly id: string;
   /**
-   * `starting`: it has not caught up with a leader yet. `stale`: it has not for `staleAfterMs`. `halted`: it applies no
-   * entries, for the reason in `halted`.
+   * `starting`: it has not caught up with a leader yet. `stale`: it has not for `staleAfterMs`, or its disk is stalled.
+   * `halted`: it applies no entries, for the reason in `halted`.
    */
   readonly state: 'starting' | 'running' | 'stale' | 'halted' | 'closed';
   readonly halted?: string;
+  /** Why the node is `starting` or `stale`, in words that may change. */
+  readonly problem?: string;
+  /** When the node's certificate expires, or that of its authority if that is earlier, in ms since 1970. */
+  readonly certificateExpiresAt?: number;
   /** What the node needs of the cluster before it applies more entries, such as the history from the leader. */
   readonly waitingFor?: string;
   /** The id of the leader; undefined if the node knows of none. */

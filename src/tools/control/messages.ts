@@ -33,6 +33,8 @@ export interface ClusterStatus extends NodeStatus {
     readonly clusterId?: string;
     readonly joinProblem?: string;
     readonly refusedPeer?: string;
+    readonly diskProblem?: string;
+    readonly certificateProblem?: string;
     readonly term: number;
     readonly lastIndex: number;
   };

@@ -74,6 +74,15 @@ export const OF_NODES = [
     read: ofNode(({ divergedAt }) => divergedAt !== undefined),
   },
   {
+    prometheus: 'memoir_node_certificate_expiry_timestamp_seconds',
+    openTelemetry: 'memoir.node.certificate_expiry',
+    kind: 'gauge',
+    unit: 's',
+    help: 'Unix time at which the certificate of the node, or of its authority, expires.',
+    read: ({ node }: MeasuredStats) =>
+      node?.certificateExpiresAt === undefined ? [] : [{ value: node.certificateExpiresAt / 1000 }],
+  },
+  {
     prometheus: 'memoir_member_reachable',
     openTelemetry: 'memoir.member.reachable',
     kind: 'gauge',

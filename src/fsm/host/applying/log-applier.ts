@@ -18,12 +18,14 @@ import { sleep } from '../runtime.js';
 import { deleteRecordedHistory, type NodeMachines } from '../state/node-machines.js';
 import { REPLACE } from '../state/node-state.js';
 import { changedRows } from '../subscriptions/position-rows.js';
+import type { CrashTracker } from './crash-tracker.js';
 import { divergedError } from './outcome-digests.js';
 import { applyRecovery, isRecoveryDue } from './recovery.js';
 import type { Rejections } from './rejections.js';
 
 export interface LogApplierParts extends InstallParts {
   readonly rejections: Rejections;
+  readonly crashes: CrashTracker;
 }
 
 /** The asynchronous part of applying an entry. */
@@ -93,7 +95,7 @@ export class LogApplier {
     if (content instanceof Uint8Array) {
       const command = { index: entry.index, term: entry.term, data: content };
       if (rejections.has(entry)) return () => this.#reject(command, id);
-      this.#answer(id, machines.current.fsm.apply(command));
+      this.#answer(id, this.#applyCommand(command));
       return undefined;
     }
     if (content.kind === 'activate') return () => this.#activate(entry, id, content);
@@ -102,6 +104,16 @@ export class LogApplier {
     // A running node deletes history in the background. A starting node does it now, so that it never serves it.
     if (content.kind !== 'delete-history' || state.freshness.hasStarted) return undefined;
     return () => state.replacing(() => deleteRecordedHistory(machines.current));
+  }
+
+  #applyCommand(command: Entry): Answer<unknown> {
+    const { machines, crashes } = this.#parts;
+    crashes.beforeCommand(command);
+    try {
+      return machines.current.fsm.apply(command);
+    } finally {
+      crashes.afterCommand();
+    }
   }
 
   /** The command or control message of an entry; undefined if the entry is to have no effect. */
@@ -208,7 +220,7 @@ export class LogApplier {
     if (state.isClosed && state.waiting !== undefined) return;
     if (!(error instanceof MemoirError && error.code === 'HistoryFull' && !state.isReplacing)) {
       const canReject = entry !== undefined && error === machines.current.fsm[HALTED] && !rejections.has(entry);
-      state.halt(error, canReject ? rejections.adviceFor(entry) : undefined);
+      state.halt(error, canReject ? rejections.adviceFor(entry, 'have halted here') : undefined);
       return proposals.giveUp('this node has halted');
     }
     if (!this.#isHeldUp) state.report(error);

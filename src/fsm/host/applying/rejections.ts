@@ -35,7 +35,7 @@ export class Rejections {
   }
 
   /** Whether `rejectEntries` lists an entry, or a verdict in the log has already rejected it. */
-  has({ index, term }: Entry): boolean {
+  has({ index, term }: Omit<Entry, 'data'>): boolean {
     return this.#entries.get(index) === term || this.#verdicts.get(index)?.length === 0;
   }
 
@@ -83,9 +83,9 @@ export class Rejections {
     throw new MemoirError('EntryInvalid', `${problem}. ${advice}`, { offset: index });
   }
 
-  /** Tells the operator how to get past an entry that has halted the machine. */
-  adviceFor({ index, term }: Entry): string {
+  /** Tells the operator how to get past an entry that the machine cannot apply. */
+  adviceFor({ index, term }: Omit<Entry, 'data'>, symptom: string): string {
     const all = Array.from(new Map(this.#entries).set(index, term), (entry) => entry.join(':'));
-    return `If all members have halted here, you can restart them with ${VARIABLE}=${all.join()} to reject the command`;
+    return `If all members ${symptom}, you can restart them with ${VARIABLE}=${all.join()} to reject the command`;
   }
 }

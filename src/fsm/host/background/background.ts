@@ -1,4 +1,4 @@
-import { MemoirError, SerialQueue } from '../../../core/facade.js';
+import { SerialQueue } from '../../../core/facade.js';
 import type { Consensus } from '../consensus.js';
 import { REPORT_MS, type Report } from '../leader/members.js';
 import type { NodeStatus } from '../node-types.js';
@@ -7,8 +7,9 @@ import { isRefusal } from '../requests/proposals.js';
 import type { LeaderClient } from '../requests/requests.js';
 import { sleep, type Runtime } from '../runtime.js';
 import { deleteRecordedHistory, type NodeMachines } from '../state/node-machines.js';
-import { REPLACE, type NodeState } from '../state/node-state.js';
+import type { NodeState } from '../state/node-state.js';
 import type { ClockWarnings } from './clock-warnings.js';
+import type { Health } from './health.js';
 
 export interface BackgroundParts {
   readonly consensus: Consensus;
@@ -20,7 +21,7 @@ export interface BackgroundParts {
   readonly status: () => NodeStatus;
   readonly localOffsets: () => Readonly<Record<string, number>>;
   readonly clocks: ClockWarnings;
-  readonly staleAfterMs: number;
+  readonly health: Health;
 }
 
 /** The pause after a failed compaction, in ms. */
@@ -33,12 +34,10 @@ export class Background {
   readonly #compacting: Promise<void>;
   /** The index up to which the consensus library has deleted its entries. */
   #compacted = 0;
-  #staleReportAt: number | undefined;
-  /** When this node first saw that the leader's lineage differs from its own, in monotonic time. */
-  #foreignSince = Infinity;
 
   constructor(parts: BackgroundParts) {
     this.#parts = parts;
+    void parts.health.watch(parts.consensus);
     void this.#keepReporting();
     this.#compacting = this.#keepCompacting();
   }
@@ -56,18 +55,18 @@ export class Background {
   }
 
   async #keepReporting(): Promise<void> {
-    const { state } = this.#parts;
+    const { state, health } = this.#parts;
     while (!state.closed.aborted) {
       // A report that fails or hangs needs no handling, because the next one replaces it.
       this.#report().catch(() => undefined);
-      this.#reportIfStale();
+      health.check();
       // The first report is retried quickly, because a new leader may not be ready to answer yet.
       await state.askAgain.next(state.closed, state.hasReported ? REPORT_MS : REPORT_MS / 10);
     }
   }
 
   async #report(): Promise<void> {
-    const { consensus, client, machines, releases, state, runtime, status, localOffsets, clocks } = this.#parts;
+    const { consensus, client, machines, releases, state, runtime, status, localOffsets, clocks, health } = this.#parts;
     const { leader, members: _, ...own } = status();
     const report: Report = {
       ...own,
@@ -92,25 +91,11 @@ export class Background {
     // A leader that is not ready may have yet to apply the entry that gives the cluster its lineage.
     const isForeign =
       machines.current.isActive && notReady === undefined && lineage !== machines.current.fsm.store.lineage;
-    this.#foreignSince = isForeign ? Math.min(this.#foreignSince, sentAt) : Infinity;
+    health.onLeaderLineage(isForeign, sentAt);
     if (counts && !isForeign && members.some(({ id }) => id === consensus.id)) freshness.onLeaderIndex(index, sentAt);
     if (machines.current.isActive) freshness.onApplied(machines.current.fsm.appliedIndex);
-    this.#reportIfStale();
+    health.check();
     state.changed.notify();
-  }
-
-  /** Reports each outage once, after a delay, because a process that was paused is stale only until its next report. */
-  #reportIfStale(): void {
-    const { state, runtime, status, staleAfterMs } = this.#parts;
-    const now = runtime.elapsed();
-    const isForeign = now - this.#foreignSince > staleAfterMs;
-    if (status().state !== 'stale' && !isForeign) this.#staleReportAt = undefined;
-    else this.#staleReportAt ??= now + 2 * REPORT_MS;
-    if (now < (this.#staleReportAt ?? Infinity)) return;
-    this.#staleReportAt = Infinity;
-    const why = whyStale(state, this.#foreignSince < now);
-    const message = `the state of this node is out of date, because ${why}`;
-    state.report(new MemoirError('LogRefused', message, { reason: 'NodeStale' }));
   }
 
   async #keepCompacting(): Promise<void> {
@@ -146,12 +131,4 @@ export class Background {
     state.deletedBefore = deletedBefore;
     state.askAgain.notify();
   }
-}
-
-function whyStale({ leader, waiting }: NodeState, hasOtherLineage: boolean): string {
-  if (leader === undefined) return 'it knows of no leader. It may be cut off, or was removed';
-  if (waiting !== undefined) return `it waits for ${waiting.what}`;
-  if (!hasOtherLineage) return `it does not keep up with ${leader}. It may be cut off, or was removed`;
-  const causes = 'Unless a snapshot is on its way, a restore was interrupted, or the folder is of another cluster';
-  return `${leader} has another lineage. ${causes}. ${REPLACE}`;
 }

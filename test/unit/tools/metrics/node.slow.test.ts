@@ -49,7 +49,7 @@ it('reports the store, the node, and what is known of the members', async () => 
     { id: 'c', isVoter: true, isReachable: false },
   ];
   const status = { ...node.status(), state: 'running', leader: 'b', appliedIndex: 9, divergedAt: 8, members } as const;
-  vi.spyOn(node, 'status').mockReturnValue(status);
+  vi.spyOn(node, 'status').mockReturnValue({ ...status, certificateExpiresAt: 7000 });
   expect(text()).toContain('memoir_table_rows{table="jobs"} 1');
   expect(text().match(/^memoir_(node_(?!state)|member).*/gm)).toEqual([
     'memoir_node_is_leader 0',
@@ -57,6 +57,7 @@ it('reports the store, the node, and what is known of the members', async () => 
     'memoir_node_applied_index 9',
     'memoir_node_release 1',
     'memoir_node_diverged 1',
+    'memoir_node_certificate_expiry_timestamp_seconds 7',
     'memoir_member_reachable{member="b"} 1',
     'memoir_member_reachable{member="c"} 0',
     'memoir_member_lag_entries{member="b"} 4',

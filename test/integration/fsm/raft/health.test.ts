@@ -1,0 +1,70 @@
+import { spawnSync } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { beforeAll, expect, it } from 'vitest';
+
+import { certificate } from '../../../support/network/certificate.js';
+import { root } from '../../../support/repository/repository.js';
+import {
+  buildRaftd,
+  leaderOf,
+  raftNodes,
+  until,
+  untilVoters,
+  type Id,
+  type TestNode,
+} from '../../../support/state-machines/raft-nodes.js';
+
+beforeAll(buildRaftd, 300_000);
+
+const untilProblem = ({ raft }: TestNode, problem: RegExp) =>
+  until(async () => expect((await raft.health!()).clusterProblem).toMatch(problem));
+
+it('explains a removal that the node has missed, and a lost majority', async () => {
+  const nodes = await raftNodes();
+  const [leader, follower, removed] = await nodes.three();
+  expect(await leader.raft.health!()).toEqual({});
+  await removed.raft.close();
+  await leader.raft.remove(removed.raft.id);
+  await untilProblem(await nodes.start(removed.raft.id as Id), /was removed from the cluster, according to/);
+  await follower.raft.close();
+  await untilProblem(leader, new RegExp(`no leader: it cannot reach "${follower.raft.id}"`));
+  const renewal = leader.raft.renewTls(certificate(nodes.folder, 'new'));
+  await expect(renewal).rejects.toThrow('has started with tls');
+});
+
+it('explains failing handshakes, which a renewal ends without a restart', async () => {
+  const nodes = await raftNodes();
+  const old = certificate(nodes.folder, 'old');
+  const tls = certificate(nodes.folder, 'new');
+  const a = await nodes.alone({ tls: old });
+  const b = await nodes.start('b', { tls, join: [nodes.addresses.a] });
+  await untilProblem(b, /has not joined.*unknown authority/);
+  await a.raft.renewTls(tls);
+  await untilVoters([a, b], ['a', 'b']);
+  expect((await a.raft.health!()).certificateExpiresAt).toBe(Date.parse(new X509Certificate(tls.cert).validTo));
+
+  for (const bad of [{ key: old.key }, { ca: old.ca }, { cert: 'a.pem' }])
+    await expect(a.raft.renewTls({ ...tls, ...bad })).rejects.toMatchObject({ code: 'OptionInvalid' });
+  await b.raft.close();
+  const refused = await nodes.start('b', { tls: { ...old, ca: tls.ca } });
+  await untilProblem(refused, /cannot reach "a".*tls: /);
+  await refused.raft.renewTls(tls);
+  await (await leaderOf([a, refused])).raft.remove('b');
+  await untilProblem(refused, /was removed/);
+});
+
+it('names a command that kills the process at every start, and starts once it is rejected', async () => {
+  const options = { ...(await raftNodes()).optionsOf('a'), bootstrap: true, electionMs: 50 };
+  const program = ['--import', 'tsx', join(root, 'test/support/processes/crashing-node.ts'), JSON.stringify(options)];
+  const run = (step: string, rejected = '') => {
+    const env = { ...process.env, MEMOIR_REJECT_ENTRIES: rejected };
+    return spawnSync(process.execPath, [...program, step], { env, encoding: 'utf8', timeout: 30_000 });
+  };
+  for (const step of ['submit', 'restart']) expect(run(step)).toMatchObject({ signal: 'SIGKILL', stdout: '' });
+  const [, setting] = /command "die".*MEMOIR_REJECT_ENTRIES=(\S+)/.exec(run('restart').stdout)!;
+  expect(run('restart', setting)).toMatchObject({ status: 0, stdout: '' });
+  expect(existsSync(join(options.dir, 'applying'))).toBe(false);
+}, 120_000);
