@@ -24,6 +24,8 @@ type machine struct {
 	backlog *backlog
 	// Counts the snapshots that Raft has installed.
 	restores atomic.Uint64
+	// The size of the entries' data since a snapshot was last begun or restored.
+	bytesSinceSnapshot atomic.Int64
 	// Is called with the newest committed entry, before Node applies it.
 	onCommitted func(*raft.Log)
 	// The entries that Node is applying; nil if there are none.
@@ -42,6 +44,7 @@ func (m *machine) ApplyBatch(entries []*raft.Log) []any {
 	bytes := 0
 	for _, entry := range entries {
 		bytes += entryOverheadBytes + len(entry.Data)
+		m.bytesSinceSnapshot.Add(int64(len(entry.Data)))
 	}
 	applied := m.backlog.add(bytes, func() {
 		for _, group := range splitBySize(entries) {
@@ -88,6 +91,7 @@ func (m *machine) deliver(kind byte, parts ...[]byte) {
 }
 
 func (m *machine) Snapshot() (raft.FSMSnapshot, error) {
+	m.bytesSinceSnapshot.Store(0)
 	c := &capture{snapshot: snapshot{link: m.link}, machine: m, restores: m.restores.Load()}
 	c.done = m.backlog.add(0, func() { c.handle, c.err = m.link.ask(nil, kindSnapshot) })
 	return c, nil
@@ -96,6 +100,7 @@ func (m *machine) Snapshot() (raft.FSMSnapshot, error) {
 // restore closes the source, and then the channel, when Node has restored it.
 func (m *machine) restore(source io.ReadCloser) <-chan struct{} {
 	m.restores.Add(1)
+	m.bytesSinceSnapshot.Store(0)
 	return m.backlog.add(0, func() {
 		defer source.Close()
 		m.setSource(source)

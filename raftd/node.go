@@ -21,6 +21,7 @@ type options struct {
 	Join                        []string
 	TLS                         *pemFiles
 	SnapshotEvery, EntriesKept  uint64
+	SnapshotEveryMax            uint64
 	ElectionMs, RequestMs       int64
 }
 

@@ -16,7 +16,7 @@ func (n *node) snapshotRegularly() {
 		time.Sleep(pause)
 		var err error
 		n.snapshotting.Lock()
-		if n.raft.AppliedIndex() >= n.storage.snapshotIndex()+n.options.SnapshotEvery {
+		if n.isSnapshotDue() {
 			err = n.takeSnapshot() // Raft logs a failure
 		}
 		n.snapshotting.Unlock()
@@ -26,6 +26,19 @@ func (n *node) snapshotRegularly() {
 			pause *= 2
 		}
 	}
+}
+
+// isSnapshotDue lets a large state wait beyond SnapshotEvery, until the new entries are as large as its last snapshot.
+func (n *node) isSnapshotDue() bool {
+	var last raft.SnapshotMeta
+	if snapshots, _ := n.storage.List(); len(snapshots) > 0 {
+		last = *snapshots[0]
+	}
+	interval := n.options.SnapshotEvery
+	if n.machine.bytesSinceSnapshot.Load() < last.Size {
+		interval = max(interval, n.options.SnapshotEveryMax)
+	}
+	return n.raft.AppliedIndex() >= last.Index+interval
 }
 
 func (n *node) takeSnapshot() error {

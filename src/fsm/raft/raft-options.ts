@@ -39,7 +39,7 @@ export interface RaftOptions {
   readonly insecure?: boolean;
   /** The path of raftd. Default: where `npx --no-install memoir-raftd build` puts it. */
   readonly binary?: string;
-  /** Entries between snapshots. Default: 8,192. */
+  /** Entries between snapshots. Default: 8,192 to 65,536, by the size of the last snapshot. */
   readonly snapshotEvery?: number;
   /** Entries that stay in the log after a snapshot, for followers that lag. Default: 10,240. */
   readonly entriesKept?: number;
@@ -56,6 +56,11 @@ export interface RaftOptions {
 }
 
 const NUMBERS = { snapshotEvery: 8192, entriesKept: 10_240, electionMs: 1000, requestMs: 30_000 } as const;
+/**
+ * The most entries between snapshots by default. Bolt deletes them in one transaction, which delays writes, and then
+ * lists their free pages in every commit. The raftd of 0.5 and 0.6 ignores this, and uses `snapshotEvery` alone.
+ */
+const SNAPSHOT_EVERY_MAX = 65_536;
 const MILLISECONDS_MIN = 10;
 const NUMBER_MAX = 2 ** 31 - 1;
 const NAMES = ['id', 'dir', 'address', 'advertise', 'bootstrap', 'join', 'tls', 'insecure', 'binary', 'onLog'];
@@ -118,7 +123,7 @@ function numbersOf(options: RaftOptions): Record<string, number> {
     check(isValid, name, `an integer from ${least} to ${NUMBER_MAX}`, value);
     return [name, value] as const;
   });
-  return Object.fromEntries(numbers);
+  return { ...Object.fromEntries(numbers), snapshotEveryMax: options.snapshotEvery ?? SNAPSHOT_EVERY_MAX };
 }
 
 function isText(value: unknown): value is string {
