@@ -10,7 +10,7 @@ import { openNode } from 'memoir/fsm';
 import { fileLog } from 'memoir/log/file';
 import { hashicorpRaft } from 'memoir/raft';
 
-import type { Load, State, Timing } from './member.js';
+import type { Load, Request, State, Timing } from './member.js';
 
 interface NodeOrder {
   readonly id: string;
@@ -65,13 +65,27 @@ async function run({ work, callers, seconds, least, first, keys }: Load): Promis
 
 async function state(): Promise<State> {
   const keys = await node.read((db) => db.pairs.size);
-  const { leader, term } = await node.consensus.status();
-  return { isLeader: leader === id, term, keys, revision: node.store.head };
+  const { leader, term, pid } = await node.consensus.status();
+  return { isLeader: leader === id, term, keys, revision: node.store.head, pids: [process.pid, pid] };
+}
+
+function retryWrite(retryMs: number): Promise<object> {
+  return new Promise((resolve) => {
+    const timer = setInterval(() => void write('k0', 0).then(end, console.error), retryMs);
+    function end(): void {
+      clearInterval(timer);
+      resolve({});
+    }
+  });
+}
+
+function answer({ load, retryMs }: Request): Promise<object> {
+  if (load !== undefined) return run(load);
+  return retryMs === undefined ? state() : retryWrite(retryMs);
 }
 
 await node.waitForRelease();
 for await (const line of createInterface({ input: process.stdin })) {
-  const { load } = JSON.parse(line) as { readonly load?: Load };
-  console.log(JSON.stringify(await (load === undefined ? state() : run(load))));
+  console.log(JSON.stringify(await answer(JSON.parse(line) as Request)));
 }
 await node.close();

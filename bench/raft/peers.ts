@@ -5,7 +5,7 @@ import { freePorts } from '../../test/support/databases/database-cluster.js';
 import { buildGo, goVersions } from '../harness/go.js';
 import { build, driverCommand, ROOT } from '../harness/launch.js';
 import { run } from '../peers/prepare.js';
-import type { Member } from './member.js';
+import type { FailoverMember } from './member.js';
 import type { Processes } from './processes.js';
 
 /** A kind of cluster. */
@@ -13,7 +13,7 @@ interface Peer {
   /** Builds its programs, and returns their versions. */
   prepare(): Readonly<Record<string, string>>;
   /** Starts three members with their folders in `dir`. They answer once they have a leader. */
-  start(processes: Processes, dir: string): Promise<readonly Member[]>;
+  start(processes: Processes, dir: string): Promise<readonly FailoverMember[]>;
 }
 
 /** `--max-old-space-size` of a node, in MiB. */
@@ -70,8 +70,8 @@ const etcd: Peer = {
         '--logger=zap',
         '--log-level=error',
       ];
-      processes.startServer({ name: `etcd ${id}`, program: ETCD, args });
-      return processes.startMember({ name: `client ${id}`, program: ETCD_CLIENT, args: [forClients[id]!] });
+      const pid = processes.startServer({ name: `etcd ${id}`, program: ETCD, args });
+      return processes.startMember({ name: `client ${id}`, program: ETCD_CLIENT, args: [forClients[id]!] }, pid);
     });
   },
 };

@@ -2,7 +2,7 @@ import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import { createInterface } from 'node:readline';
 
 import type { Command } from '../harness/lockstep.js';
-import type { Load, Member } from './member.js';
+import type { FailoverMember, Request, State } from './member.js';
 
 /** How long an answer may take beyond the duration of its load. */
 const ANSWER_MS = 120_000;
@@ -16,32 +16,41 @@ export class Processes {
   readonly #stops: (() => void)[] = [];
   readonly #logs = new Map<string, string>();
 
-  /** Starts a server that is killed at the end. */
-  startServer(command: Command): void {
+  /** Starts a server that is killed at the end, and returns the id of its process. */
+  startServer(command: Command): number | undefined {
     const child = this.#start(command);
     child.stdout.resume();
     this.#stops.push(() => child.kill('SIGKILL'));
+    return child.pid;
   }
 
-  /** Starts a program that answers the requests of member.ts, and exits when its stdin ends. */
-  startMember(command: Command): Member {
+  /**
+   * Starts a program that answers the requests of member.ts, and exits when its stdin ends.
+   * @param serverPid the member's process, if the program is only its client
+   */
+  startMember(command: Command, serverPid?: number): FailoverMember {
     const child = this.#start(command);
     const lines = createInterface({ input: child.stdout });
     this.#stops.push(() => {
       child.stdin.end();
       setTimeout(() => child.kill('SIGKILL'), CLOSE_MS).unref();
     });
-    const ask = async <A>(load?: Load): Promise<A> => {
-      const ms = ANSWER_MS + (load?.seconds ?? 0) * 1000;
+    const ask = async <A>(request: Request): Promise<A> => {
+      const ms = ANSWER_MS + (request.load?.seconds ?? 0) * 1000;
       const line = await new Promise<string>((resolve, reject) => {
         lines.once('line', resolve);
         void Promise.race(this.#exits).then((reason) => reject(new Error(reason)));
         setTimeout(() => reject(new Error(`${command.name} did not answer within ${ms} ms`)), ms).unref();
-        child.stdin.write(`${JSON.stringify({ load })}\n`);
+        child.stdin.write(`${JSON.stringify(request)}\n`);
       });
       return JSON.parse(line) as A;
     };
-    return { run: ask, state: ask };
+    return {
+      run: (load) => ask({ load }),
+      state: () => ask({}),
+      retryWrite: (retryMs) => ask({ retryMs }),
+      freeze: async () => freeze((await ask<State>({})).pids ?? [serverPid!]),
+    };
   }
 
   /** The end of the stderr of each process. */
@@ -70,4 +79,11 @@ export class Processes {
     );
     return child;
   }
+}
+
+function freeze(pids: readonly number[]): () => void {
+  for (const pid of pids) process.kill(pid, 'SIGSTOP');
+  return () => {
+    for (const pid of pids) process.kill(pid, 'SIGCONT');
+  };
 }

@@ -11,10 +11,14 @@ export interface Sizes {
   readonly seconds: number;
   /** Seconds of load before the first case. */
   readonly warmup: number;
+  /** Failovers in each round. */
+  readonly trials: number;
+  /** Duration of the part `stability`. */
+  readonly minutes: number;
 }
 
-export const FULL: Sizes = { keys: 100_000, seconds: 3, warmup: 20 };
-export const SMOKE: Sizes = { keys: 100, seconds: 0.1, warmup: 0 };
+export const FULL: Sizes = { keys: 100_000, seconds: 3, warmup: 20, trials: 5, minutes: 10 };
+export const SMOKE: Sizes = { keys: 100, seconds: 0.1, warmup: 0, trials: 1, minutes: 0.01 };
 
 export const MANY = 256;
 /** The share of the warm-up on each of the two members. Writes run more code, so V8 needs longer to compile it. */
@@ -27,12 +31,14 @@ export const CASES: readonly Case[] = (['write', 'read'] as const).flatMap((work
 );
 
 /** Warms a new cluster up, and returns a timing for each of `CASES`. Throws if a check fails. */
-export async function measureCases(members: readonly Member[], { keys, seconds, warmup }: Sizes): Promise<Timing[]> {
+export async function measureCases(
+  members: readonly Member[],
+  { keys, seconds, warmup }: Pick<Sizes, 'keys' | 'seconds' | 'warmup'>,
+): Promise<Timing[]> {
   const states = () => Promise.all(members.map((member) => member.state()));
   const initial = await states();
-  const leaders = members.filter((_, i) => initial[i]!.isLeader);
-  if (leaders.length !== 1) throw new Error(`the cluster has ${leaders.length} leaders`);
-  const byRole = { leader: leaders[0]!, follower: members.find((member) => member !== leaders[0])! };
+  const leader = leaderOf(members, initial);
+  const byRole = { leader, follower: members.find((member) => member !== leader)! };
 
   let writes = 0;
   async function run({ work, callers, role }: Case, duration: number): Promise<Timing> {
@@ -51,6 +57,13 @@ export async function measureCases(members: readonly Member[], { keys, seconds, 
     timings.push(await run(one, seconds));
   }
   return timings;
+}
+
+/** Throws unless exactly one member leads. */
+export function leaderOf<M>(members: readonly M[], states: readonly State[]): M {
+  const leaders = members.filter((_, i) => states[i]!.isLeader);
+  if (leaders.length !== 1) throw new Error(`the cluster has ${leaders.length} leaders`);
+  return leaders[0]!;
 }
 
 function check(state: State, initial: State, writes: number, keys: number): void {

@@ -91,6 +91,24 @@ func run(client *clientv3.Client, l load) timing {
 	return timing{Calls: len(latencies), PerSecond: calls / seconds, P50: at(0.5), P99: at(0.99)}
 }
 
+// retryWrite starts a write at each interval, until one is acknowledged.
+func retryWrite(client *clientv3.Client, interval time.Duration) {
+	pending, end := context.WithCancel(context.Background())
+	defer end()
+	for ticks := time.Tick(interval); ; {
+		select {
+		case <-pending.Done():
+			return
+		case <-ticks:
+			go func() {
+				if _, err := client.Put(pending, "k0", strings.Repeat("x", valueBytes)); err == nil {
+					end()
+				}
+			}()
+		}
+	}
+}
+
 func stateOf(client *clientv3.Client) state {
 	found, err := client.Get(context.Background(), "k", clientv3.WithPrefix(), clientv3.WithCountOnly())
 	must(err)
@@ -110,17 +128,22 @@ func main() {
 	requests, answers := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
 	for {
 		var request struct {
-			Load *load `json:"load"`
+			Load    *load `json:"load"`
+			RetryMs int   `json:"retryMs"`
 		}
 		err := requests.Decode(&request)
 		if errors.Is(err, io.EOF) {
 			return
 		}
 		must(err)
-		if request.Load == nil {
-			must(answers.Encode(stateOf(client)))
-		} else {
+		switch {
+		case request.Load != nil:
 			must(answers.Encode(run(client, *request.Load)))
+		case request.RetryMs > 0:
+			retryWrite(client, time.Duration(request.RetryMs)*time.Millisecond)
+			must(answers.Encode(struct{}{}))
+		default:
+			must(answers.Encode(stateOf(client)))
 		}
 	}
 }
