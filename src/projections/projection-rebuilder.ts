@@ -1,6 +1,6 @@
 import type { Tables } from '../codecs/definitions/table-types.js';
 import { validSinceEntry } from '../log/system-catalog/projection-dependencies.js';
-import { isCurrentIn, reportedVersion, storedVersion } from '../log/system-catalog/projection-versions.js';
+import { isCurrentIn, storedVersion } from '../log/system-catalog/projection-versions.js';
 import type { Abort } from '../platform/async/abort.js';
 import { checkOptions, MemoirError, show } from '../platform/errors.js';
 import { ignoreRejection, isThenable } from '../platform/async/promises.js';
@@ -153,7 +153,7 @@ export class ProjectionRebuilder {
     try {
       await build.begin();
       await build.catchUp();
-      const from = reportedVersion(this.#sequences, next.name);
+      const from = storedVersion(this.#sequences, next.name);
       const append = (): AnyBatch => {
         build.finish(committer.pendingBatches);
         return this.#swap(build.state, accept);

@@ -17,20 +17,15 @@ interface Versioned {
 
 /** `missed`: a program without the projection, or with another version, has written a batch. */
 export function projectionStatus(sequences: AnySequences, projection: string): 'current' | 'missed' | undefined {
-  const version = reportedVersion(sequences, projection);
+  const version = valueIn(sequences, VERSION_PREFIX + projection);
   if (version === undefined) return undefined;
   return version < 0 ? 'missed' : 'current';
 }
 
 /** The version that made the tables, even if they have missed batches since. */
 export function storedVersion(sequences: AnySequences, projection: string): number | undefined {
-  const version = reportedVersion(sequences, projection);
+  const version = valueIn(sequences, VERSION_PREFIX + projection);
   return version === undefined ? undefined : Math.abs(version);
-}
-
-/** The version as errors and the results of rebuilds show it, with its sign. Do not interpret it. */
-export function reportedVersion(sequences: AnySequences, projection: string): number | undefined {
-  return valueIn(sequences, VERSION_PREFIX + projection);
 }
 
 /** True if this version made the tables, and they have missed no batch. */

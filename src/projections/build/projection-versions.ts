@@ -4,7 +4,7 @@ import {
   forgetVersion,
   isCurrentIn,
   projectionStatus,
-  reportedVersion,
+  storedVersion,
   versionEntry,
 } from '../../log/system-catalog/projection-versions.js';
 import type { Sequences } from '../../log/system-catalog/sequences.js';
@@ -99,12 +99,13 @@ function adoptReplacedTables(state: SnapshotVersions, projections: readonly Proj
 export function refuseOutdated(projections: readonly ProjectionDefinition[], sequences: Sequences): void {
   for (const { name, version } of projections) {
     if (isCurrentIn(sequences, { name, version })) continue;
-    const found = reportedVersion(sequences, name);
+    const found = storedVersion(sequences, name);
     const what = found === undefined ? 'does not contain' : `contains version ${found} of`;
+    const missed = projectionStatus(sequences, name) === 'missed' ? ', whose tables have missed batches' : '';
     throw new MemoirError(
       'ProjectionStale',
-      `the state ${what} the projection ${name}, and version ${version} is needed: open it with the old version and ` +
-        'call `rebuild`, or open the store on its log, which rebuilds it',
+      `the state ${what} the projection ${name}${missed}, and version ${version} is needed: ` +
+        'open it with the old version and call `rebuild`, or open the store on its log, which rebuilds it',
       { projection: name },
     );
   }
