@@ -183,6 +183,29 @@ it('overwrites nothing, also if two copies run at once', async () => {
   expect((await memoir('backup', databaseUrl, dir, '--log', 'taken')).err).toContain('is not empty');
 });
 
+it('refuses to restore over the snapshots of a log whose blocks are gone', async () => {
+  await (await filled(inPostgres('remains'))).store.close();
+  await sql(databaseUrl, `delete from memoir_blocks where log = 'remains'`);
+  const restoring = maintenanceOf('remains').restore(golden('format-2/avro'), () => undefined);
+  await expect(restoring).rejects.toMatchObject({ code: 'LogNotEmpty' });
+});
+
+it.each([
+  ['a block', 'Damaged', 'index = (select max(index) - 3 from memoir_blocks where log = $1)'],
+  ['all blocks', 'LogRefused', 'true'],
+])('keeps the backup of a log that has lost %s', async (name, code, lost) => {
+  const dir = newDir();
+  const update = () => maintenanceOf(name).updateBackup(dir, () => undefined);
+  const { store, add } = await filled(inPostgres(name));
+  await update();
+  const before = await contentsOf(fileLog({ dir }));
+  for (let id = 7; id <= 12; id++) await add(id);
+  await store.close();
+  await sql(databaseUrl, `delete from memoir_blocks where log = $1 and ${lost}`, [name]);
+  await expect(update()).rejects.toMatchObject({ code });
+  expect(await contentsOf(fileLog({ dir }))).toEqual(before);
+});
+
 it('leaves no rows if a restore fails after all batches', async () => {
   const save = vi.spyOn(BlockSnapshots.prototype, 'save').mockRejectedValue(new Error('the disk is full'));
   onTestFinished(() => save.mockRestore());
