@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 
+import { buildSync } from 'esbuild';
 import { chromium } from 'playwright';
 import { expect, it, onTestFinished } from 'vitest';
 import { createViteServer } from 'vitest/node';
@@ -18,7 +19,22 @@ const { compilerOptions } = JSON.parse(readFileSync(join(root, 'tsconfig.json'),
   readonly compilerOptions: { readonly paths: Readonly<Record<string, readonly [string]>> };
 };
 
-/** Creates a project from the blocks that start with a file name. It imports memoir's sources. */
+/** Returns the name and the bundle of each entry. Loading the sources one by one takes much longer. */
+function bundleEntries(outdir: string): readonly (readonly [string, string])[] {
+  const entryPoints = Object.entries(compilerOptions.paths).map(([out, [path]]) => ({ in: join(root, path), out }));
+  buildSync({
+    entryPoints,
+    outdir,
+    bundle: true,
+    splitting: true,
+    packages: 'external',
+    format: 'esm',
+    target: 'node20',
+  });
+  return entryPoints.map(({ out }) => [out, join(outdir, `${out}.js`)]);
+}
+
+/** Creates a project from the blocks that start with a file name. */
 function createProject(): string {
   const dir = realpathSync(mkdtempSync(join(tmpdir(), 'memoir-develop-')));
   onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
@@ -27,7 +43,7 @@ function createProject(): string {
     const text = readFileSync(join(root, `docs/start/${page}.md`), 'utf8');
     for (const [, name, code] of text.matchAll(/^```.+\n\/\/ (\S+)\n([^]*?)^```/gm)) write(name!, code!);
   }
-  const entries = Object.entries(compilerOptions.paths).map(([name, [path]]) => [name, join(root, path)] as const);
+  const entries = bundleEntries(join(dir, 'bundles'));
   const paths = Object.fromEntries(entries.map(([name, path]) => [name, [path]]));
   // Vite takes the first alias that is a prefix of the import.
   const alias = Object.fromEntries(entries.toSorted(([a], [b]) => b.length - a.length));
