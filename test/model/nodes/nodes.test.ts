@@ -8,6 +8,7 @@ const SEEDS = Number(process.env['MEMOIR_SEEDS'] ?? 6);
 
 describe('a simulated cluster of nodes', () => {
   const lives: Life[] = [];
+  let firstLife: Life | undefined;
 
   afterAll(() => {
     if (lives.length < 6) return;
@@ -21,13 +22,15 @@ describe('a simulated cluster of nodes', () => {
   it.each(Array.from({ length: SEEDS }, (_, i) => randomSeed + i))(
     'keeps its guarantees through faults, upgrades and restores (MEMOIR_SEED=%i)',
     async (seed) => {
-      lives.push(await live(seed));
-      expect(lives.at(-1)!.answered).toBeGreaterThan(20);
+      const life = await live(seed);
+      lives.push(life);
+      if (seed === randomSeed) firstLife = life;
+      expect(life.answered).toBeGreaterThan(20);
     },
   );
 
   it('runs alike for equal seeds, however fast the real time passes', async () => {
-    const first = await live(randomSeed);
+    const first = firstLife ?? (await live(randomSeed));
     const real = setTimeout;
     vi.stubGlobal('setTimeout', (act: () => void) => real(act, 0));
     onTestFinished(() => void vi.unstubAllGlobals());
