@@ -3,7 +3,7 @@
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
-const CRASH_TESTS = 'file-log-kill store-crash effect-crash store-simulation file-log-crash';
+const CRASH_TESTS = 'file-log-kill store-crash effect-crash store-simulation file-log-crash interrupted-updates';
 
 const RUNS = new Map([
   ['property', { sizes: { MEMOIR_RUNS: 1000 }, args: '--project property' }],
@@ -19,6 +19,7 @@ const RUNS = new Map([
     { sizes: { MEMOIR_BATCHES: 10_000_000 }, args: '--project isolated consume.slow --testTimeout 900000' },
   ],
   ['pipelines', { sizes: { MEMOIR_EVENTS: 300_000 }, args: '--project integration shop-analytics' }],
+  ['git', { sizes: { MEMOIR_COMMITS: 1000 }, args: '--project integration git-time-machine/main' }],
   ['neighbours', { sizes: { MEMOIR_TICKETS: '4500,45000' }, args: '--project integration noisy-neighbour' }],
   [
     'crash',

@@ -8,7 +8,7 @@ import { crashTables, ExpectedStates, submit } from '../../support/processes/cra
 import { TestProcesses } from '../../support/processes/test-processes.js';
 
 /** A quarter of MEMOIR_ROUNDS, since a store takes longer to start than a log. */
-const ROUNDS = Math.ceil(Number(process.env['MEMOIR_ROUNDS'] ?? 80) / 4);
+const ROUNDS = Math.ceil(Number(process.env['MEMOIR_ROUNDS'] ?? 40) / 4);
 
 let processes: TestProcesses;
 let dir: string;

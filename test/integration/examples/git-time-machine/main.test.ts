@@ -81,7 +81,8 @@ describe('the files table at the offset of a commit', () => {
     }
     const line = ids(root, '--first-parent', 'HEAD');
     const machine = await machineAt(root);
-    for (const [i, id] of line.entries()) if (i % 10 === 0) expectTreeOf(machine, root, id);
+    const stride = Math.ceil(line.length / Number(process.env['MEMOIR_COMMITS'] ?? 20));
+    for (const [i, id] of line.entries()) if (i % stride === 0) expectTreeOf(machine, root, id);
   });
 
   it('equals `git ls-tree` after HEAD has moved to other commits and branches', async () => {

@@ -9,7 +9,7 @@ import { randomSeed } from '../../../support/random/random-seed.js';
 import { TestProcesses } from '../../../support/processes/test-processes.js';
 import { TestRandom } from '../../../support/random/test-random.js';
 
-const ROUNDS = Number(process.env['MEMOIR_ROUNDS'] ?? 30);
+const ROUNDS = Number(process.env['MEMOIR_ROUNDS'] ?? 15);
 
 let processes: TestProcesses;
 beforeAll(async () => {

@@ -43,20 +43,23 @@ const CASES = [
   ['an erasure', 'windows'],
 ] as const;
 
+/** In `npm run test:long -- crash`, each step meets every failure. Otherwise, the failures take turns. */
+const isLongRun = process.env['MEMOIR_ROUNDS'] !== undefined;
+
 describe.each(CASES)('an update that finds %s, on %s', (situation, system) => {
   const latest = situation === 'an erasure' ? [2, 3, 4] : [1, 2, 3, 4];
 
   // On Windows, an update has more steps. These failures stop it between any two of them.
   const failures = Object.entries(FAILURES).filter(([name]) => system === 'linux' || /kill|keeps names/.test(name));
 
-  it.each(failures)('survives %s at every step', async (_, [fault, restart]) => {
+  it.each(failures)('survives %s at any step', async (failure, [fault, restart]) => {
     const prepared = await prepare(situation, system);
     const undisturbed = withReader(prepared.copy());
     await update(undisturbed);
     expect(await restoredIds(undisturbed.afterCrash({ names: 0, bytes: 0 }))).toEqual(latest);
-    for (const [step, call] of undisturbed.calls.entries()) {
-      // These change nothing.
-      if (/^(?:read|size|list) /.test(call)) continue;
+    const changing = [...undisturbed.calls.entries()].filter(([, call]) => !/^(?:read|size|list) /.test(call));
+    const steps = changing.filter((_, i) => isLongRun || failures[i % failures.length]![0] === failure);
+    for (const [step, call] of steps) {
       const failing = withReader(prepared.copy());
       failing.faults = (number) => (number === step ? fault : undefined);
       await update(failing).catch(() => undefined);

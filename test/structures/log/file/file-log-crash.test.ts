@@ -199,7 +199,14 @@ describe('a crash at any call, with any part of the unsynced data lost', () => {
 
 describe('on Windows, while a reader keeps all files open', () => {
   const createDisk = () => withReader(new SimulatedDisk('windows'));
-  const cases = CASES.filter(([script]) => script === 'appends' || script === 'resets');
+  const all = CASES.filter(([script]) => script === 'appends' || script === 'resets');
+  const eachOptionOnce: typeof CASES = [
+    ['appends', { fsync: 'always' }],
+    ['appends', { fsync: 'never' }],
+    ['resets', { fsync: { everyMs: 5 } }],
+    ['resets', { isSync: true }],
+  ];
+  const cases = SHARE === 1 ? all : eachOptionOnce;
 
   it.each(cases)('a crash at any call leaves a valid, usable log: %s, %o', async (script, options) => {
     expect(await crashAtEachCall(script, options, undefined, createDisk, SHARE)).toBeGreaterThan(500);

@@ -6,7 +6,7 @@ import type { Release } from '../../../support/tabs/tab.js';
 import type { Mode } from '../../../support/tabs/world.js';
 
 /** The number of seeds in each mode. */
-const SEEDS = Number(process.env['MEMOIR_SEEDS'] ?? 4);
+const SEEDS = Number(process.env['MEMOIR_SEEDS'] ?? 2);
 
 /** Returns the number of commands that the user has made in a run, on average. */
 async function simulateSeeds(mode: Mode, releases?: readonly Release[]): Promise<number> {
