@@ -24,10 +24,14 @@ export interface Failure {
 
 const STEPS = 40;
 
+/** The share of the steps of a focused program that go to missing pairs. The others make a state for them. */
+const FOCUSED_SHARE = 0.6;
+
 /**
  * Draws a program and runs it. Each step is drawn when the one before has run, so that it fits the state.
  *
- * @param focus features, a kind or a mode that the program must have; these features get more of its steps
+ * @param focus features, a kind or a mode that the program must have. These features get more of its steps, and so do
+ *   those that they have yet to cross.
  */
 export function runSeed(
   all: readonly Feature[],
@@ -43,7 +47,8 @@ export function runSeed(
   const mode = MODES.find((one) => focus.includes(one)) ?? random.pick(MODES);
   // With fewer features, each of them gets more steps, and none hides what another does.
   const share = random.pick([0.5, 0.75, 1]);
-  const on = all.filter((one, i) => has(one, kind) && (i === 0 || wanted.includes(one) || random.bool(share)));
+  const needed = new Set([...focus, ...missingWith(focus, crossings).flat()]);
+  const on = all.filter((one, i) => has(one, kind) && (i === 0 || needed.has(one.name) || random.bool(share)));
   const features = Object.fromEntries(on.map((one) => [one.name, one.settings?.(random) ?? {}]));
   return run(all, { kind, mode, features }, crossings, (world, steps, done) => {
     if (done === STEPS) return undefined;
@@ -52,10 +57,23 @@ export function runSeed(
         random,
         steps.filter(([, one]) => one.overlaps),
       );
-    const names = wanted.flatMap((one) => Object.keys(world.parts[on.indexOf(one)]!.steps ?? {}));
-    const focused = steps.filter(([name]) => names.includes(name));
-    return drawCall(random, focused.length > 0 && random.bool(0.3) ? focused : steps);
+    const missing = focus.length > 0 && random.bool(FOCUSED_SHARE) ? missingWith(focus, crossings) : [];
+    const possiblePairs = missing.filter((pair) =>
+      pair.every((one) => one in features || one === kind || one === mode),
+    );
+    // A feature occurs once for each pair that it lacks.
+    const choices = possiblePairs.flat().map((feature) => {
+      const part = world.parts[on.findIndex(({ name }) => name === feature)];
+      return steps.filter(([name]) => name in (part?.steps ?? {}));
+    });
+    const focused = choices.length > 0 ? random.pick(choices) : [];
+    return drawCall(random, focused.length > 0 ? focused : steps);
   });
+}
+
+/** The pairs with one of these that have not crossed. */
+function missingWith(names: readonly string[], crossings: Crossings | undefined): readonly string[][] {
+  return crossings?.missing.filter((pair) => pair.some((one) => names.includes(one))) ?? [];
 }
 
 export function runProgram(all: readonly Feature[], program: Program): Promise<Failure | undefined> {
