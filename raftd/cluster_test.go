@@ -135,3 +135,30 @@ func TestVotesAfterALeaderHasVanishedDuringASnapshot(t *testing.T) {
 	must(sender.Write(make([]byte, 1<<20)))
 	until(t, "it holds an election", func() bool { return s.status().Term > 50 })
 }
+
+func TestARemovalCountsNoVoterWhoseDiskHasJustStalled(t *testing.T) {
+	t.Parallel()
+	nodes := startCluster(t)
+	defer nodes[2].stallDisk()()
+	if _, err := nodes[1].ask(kindRemove, []byte(`{"id":"b"}`)); err == nil || !strings.Contains(err.Error(), "no majority") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestARemovalWaitsForTheNextLeader(t *testing.T) {
+	t.Parallel()
+	nodes := startCluster(t)
+	nodes[0].node.raft.DemoteVoter("a", 0, 0).Error()
+	must(nodes[1].ask(kindRemove, []byte(`{"id":"a"}`)))
+}
+
+func TestIsElectedAlthoughAVoteTakesLongerThanTheTimeout(t *testing.T) {
+	t.Parallel()
+	p := start(t, optionsOf(t, 200, newFakePeer(func(command any) error {
+		if _, ok := command.(*raft.RequestVoteRequest); ok {
+			time.Sleep(500 * time.Millisecond)
+		}
+		return nil
+	})))
+	p.expect(&p.leader, "a")
+}

@@ -30,7 +30,7 @@ func (n *node) probeMembers() string {
 			return fmt.Sprintf("it was removed from the cluster, according to %q", one.ID)
 		}
 	}
-	return strings.Join(problemsOf(probes), ", and ")
+	return strings.Join(problemsOf(probes, 0), ", and ")
 }
 
 func (n *node) addDiagnosis(status map[string]any) {

@@ -79,7 +79,7 @@ func (n *node) joinAt(address string, c cluster) error {
 	if err != nil {
 		return err
 	}
-	if err := n.setElectionTimeout(never); err != nil {
+	if err := n.setTimeouts(never, never); err != nil {
 		return err
 	}
 	return n.storage.Set(keyAdmitted, index)

@@ -71,7 +71,7 @@ func (n *node) tryToBecomeVoter() error {
 	if n.raft.LastIndex() < admitted {
 		return fmt.Errorf("waiting for the leader to send its log to %s", n.options.Advertise)
 	}
-	if err := n.setElectionTimeout(n.options.election()); err != nil {
+	if err := n.setTimeouts(n.options.election(), n.options.election()); err != nil {
 		return err
 	}
 	n.machine.backlog.flush()
@@ -85,12 +85,6 @@ func (n *node) tryToBecomeVoter() error {
 // The election timeout of a node that lacks the entry which has admitted it. Earlier configurations can list its id as
 // a voter, and after a recovery, new nodes could form a majority of one of those.
 const never = 10 * 365 * 24 * time.Hour
-
-func (n *node) setElectionTimeout(timeout time.Duration) error {
-	config := n.raft.ReloadableConfig()
-	config.HeartbeatTimeout, config.ElectionTimeout = timeout, timeout
-	return n.raft.ReloadConfig(config)
-}
 
 type memberRequest struct {
 	ID        string `json:"id"`

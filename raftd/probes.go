@@ -24,8 +24,8 @@ func (n *node) probeAll(members []member) []probed {
 	return probes
 }
 
-// problemsOf has a clause for each member that cannot take part in a commit.
-func problemsOf(probes []probed) (problems []string) {
+// problemsOf has a clause for each member that cannot take part in a commit, or whose log ends before an index.
+func problemsOf(probes []probed, index uint64) (problems []string) {
 	for _, one := range probes {
 		switch {
 		case one.err != nil:
@@ -34,6 +34,8 @@ func problemsOf(probes []probed) (problems []string) {
 			problems = append(problems, fmt.Sprintf("%q has an empty folder", one.ID))
 		case one.IsStalled:
 			problems = append(problems, fmt.Sprintf("%q has a stalled disk", one.ID))
+		case one.LastIndex < index:
+			problems = append(problems, fmt.Sprintf("%q has not stored the newest entries", one.ID))
 		}
 	}
 	return problems

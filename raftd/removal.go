@@ -1,10 +1,22 @@
 package main
 
 import (
+	"errors"
 	"strings"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
+
+// askToRemove outlasts a change of the leader, which may be leaving, too.
+func (n *node) askToRemove(request []byte) error {
+	for deadline := time.Now().Add(n.options.silence()); ; time.Sleep(pollPause) {
+		_, err := n.askLeader(kindRemove, request)
+		if known, _ := errors.AsType[failure](err); known.code != refused || time.Now().After(deadline) {
+			return err
+		}
+	}
+}
 
 // remove runs on the leader.
 func (n *node) remove(id string, isForced bool) error {
@@ -20,12 +32,21 @@ func (n *node) remove(id string, isForced bool) error {
 // "Consensus: Bridging Theory and Practice", section 4.1), so without their majority, the cluster would stop.
 func (n *node) checkMajorityWithout(id string) error {
 	voters := votersOf(without(n.members(), id))
-	problems := problemsOf(n.probeAll(without(voters, n.options.ID)))
-	if len(problems) == 0 || len(voters)-len(problems) >= majorityOf(voters) {
-		return nil
+	// A voter proves that it can write by storing this entry.
+	index := n.raft.LastIndex() + 1
+	if err := n.barrier(); err != nil {
+		return failure{refused, err}
 	}
-	return fail(invalid, "the leader would have no majority without %q: %s. Repair or remove those first, or use force",
-		id, strings.Join(problems, ", and "))
+	for deadline := time.Now().Add(2 * n.options.election()); ; time.Sleep(n.options.election() / 10) {
+		problems := problemsOf(n.probeAll(without(voters, n.options.ID)), index)
+		if len(problems) == 0 || len(voters)-len(problems) >= majorityOf(voters) {
+			return nil
+		}
+		if time.Now().After(deadline) {
+			return fail(invalid, "the leader would have no majority without %q: %s. Repair or remove those first, or use force",
+				id, strings.Join(problems, ", and "))
+		}
+	}
 }
 
 // removeForgetful removes a member whose id a new node has, unless that member is running with its state.

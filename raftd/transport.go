@@ -174,10 +174,12 @@ func (t *transport) RequestPreVote(
 		response.Term, response.Granted = request.Term, true
 		return nil
 	}
-	// A voter refuses until it misses the leader, too. Raft would ask again only after another timeout.
+	// A voter refuses until it misses the leader, too. It then wins the election itself, unless its log is shorter. In
+	// that case, Raft would ask it again only after another timeout.
+	isBehind := voter.LastIndex < request.LastLogIndex
 	for deadline := time.Now().Add(t.network.options.election() / 2); ; {
 		err := pastClosedConns(func() error { return t.memberTransport.RequestPreVote(id, address, request, response) })
-		if err != nil || response.Granted || response.Term >= request.Term || time.Now().After(deadline) {
+		if err != nil || response.Granted || !isBehind || time.Now().After(deadline) {
 			return err
 		}
 		if time.Sleep(t.retryPause()); !t.isIn(raft.Candidate, request.Term-1) {

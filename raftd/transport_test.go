@@ -40,7 +40,7 @@ func TestRedialsWithoutBackoffUntilTheFollowerIsRemoved(t *testing.T) {
 	p := startLeader(t, optionsOf(t, 1000, newFakePeer(acceptAll), down))
 	// Raft's own backoff would take a minute for these.
 	until(t, "it has tried 17 times", func() bool { return attempts.Load() >= 17 })
-	must(p.ask(kindRemove, []byte(`{"id":"`+down.address+`"}`)))
+	must(p.ask(kindRemove, []byte(`{"id":"`+down.address+`","force":true}`)))
 	until(t, "it stops trying", func() bool {
 		before := attempts.Load()
 		time.Sleep(3 * redialPauseMax)

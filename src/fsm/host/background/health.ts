@@ -22,6 +22,8 @@ export class Health {
   /** When this node first saw that the leader's lineage differs from its own. */
   #foreignSince = Infinity;
   #warnedAt = -Infinity;
+  /** When the pending poll of the consensus library began. */
+  #polledAt = Infinity;
 
   constructor(state: NodeState, runtime: Runtime, staleAfterMs: number) {
     this.#state = state;
@@ -43,11 +45,13 @@ export class Health {
   async watch(consensus: Consensus): Promise<void> {
     const state = this.#state;
     while (consensus.health !== undefined && !state.isClosed) {
+      this.#polledAt = this.#runtime.elapsed();
       try {
         this.#onHealth(await consensus.health());
       } catch {
         // A library that has stopped calls `onFailure`.
       }
+      this.#polledAt = Infinity;
       await sleep(this.#runtime, REPORT_MS, state.closed);
     }
   }
@@ -95,7 +99,13 @@ export class Health {
     if (isClosed) return 'closed';
     if (halted !== undefined) return 'halted';
     if (!freshness.hasStarted) return 'starting';
-    return freshness.ageMs > this.#staleAfterMs || this.#ofConsensus.diskProblem !== undefined ? 'stale' : 'running';
+    return freshness.ageMs > this.#staleAfterMs || this.#localFault() !== undefined ? 'stale' : 'running';
+  }
+
+  /** A leader confirms its own freshness, so it would not notice these. */
+  #localFault(): string | undefined {
+    const isSilent = this.#runtime.elapsed() - this.#polledAt > this.#staleAfterMs;
+    return isSilent ? 'its consensus library does not answer' : this.#ofConsensus.diskProblem;
   }
 
   #problem(): string {
@@ -114,7 +124,7 @@ export class Health {
   /** A cause that the node cannot remove by catching up. */
   #blocker(): string | undefined {
     const { leader, leaderNotReady, hasReported, waiting, freshness } = this.#state;
-    const known = this.#ofConsensus.diskProblem ?? this.#ofConsensus.clusterProblem;
+    const known = this.#localFault() ?? this.#ofConsensus.clusterProblem;
     if (known !== undefined) return known;
     if (leader === undefined) return 'it knows of no leader. It may be cut off from a majority, or was removed';
     if (freshness.hasStarted || hasReported || waiting !== undefined) return undefined;

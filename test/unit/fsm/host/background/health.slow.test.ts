@@ -7,7 +7,7 @@ async function start({ hasLeader = true } = {}) {
   const { cluster, open, errors } = testCluster();
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance', 'Date'] });
   onTestFinished(() => void vi.useRealTimers());
-  let health: ConsensusHealth = {};
+  let health: ConsensusHealth | Promise<never> = {};
   const node = await open('n1', v1, {
     async start(listener) {
       const consensus = await cluster.member('n1').start(listener);
@@ -48,6 +48,13 @@ it('is stale while its disk is stalled, even as the leader, and reports each sta
     expect(errors).toHaveLength(count);
   }
   expect(errors[0]).toMatchObject({ reason: 'NodeStale', message: expect.stringContaining(stale.problem) });
+});
+
+it('is stale if its consensus library stops answering, even as the leader', async () => {
+  const { node, errors, pass } = await start();
+  await pass(60_000, new Promise<never>(() => undefined));
+  expect(node.status()).toMatchObject({ state: 'stale', problem: expect.stringContaining('does not answer') });
+  expect(errors).toMatchObject([{ reason: 'NodeStale' }]);
 });
 
 it('warns before and after a certificate expires, and keeps running', async () => {
