@@ -14,6 +14,7 @@ import {
 } from '../core/facade.js';
 import type { MachineSetup } from '../store/facade.js';
 import { type ReadableStore, type Store, type VerifiedSnapshot } from '../store/facade.js';
+import type { EncodedCommand } from './command-encoding.js';
 import type { CommandGuard } from './command-guard.js';
 import { metaOf, type EntryApplier } from './entry-applier.js';
 import { checkIndex } from './entry-indexes.js';
@@ -93,6 +94,11 @@ export class ReplicatedFsm {
 
   encode(name: string, input: unknown, { at = platform.clock() }: { readonly at?: number } = {}): Uint8Array {
     return this.#applier.coder.encode(name, input, at);
+  }
+
+  /** The input that the handler of a command would get. */
+  inputOf(command: EncodedCommand): unknown {
+    return this.#applier.coder.decode(command).value;
   }
 
   [ENCODE_CALL](name: string, input: unknown, call: Call, olderVersion?: number): Uint8Array {

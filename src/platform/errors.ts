@@ -116,6 +116,7 @@ export interface ErrorFields {
     | 'NodeStale'
     | 'NodeDiverged'
     | 'ReleaseInactive'
+    | 'ActivationPending'
     | 'ReleaseDiffers'
     | 'ClockSkewed'
     | 'CertificateExpiring'

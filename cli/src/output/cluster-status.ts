@@ -37,10 +37,12 @@ function problemsOf(member: Omit<MemberStatus, 'isVoter'>): string[] {
 }
 
 function headLines(status: ClusterStatus): readonly string[] {
-  const { id, state, release, appliedIndex, leader, raft, members, hasCurrentMembers } = status;
+  const { id, state, release, appliedIndex, leader, raft, members, hasCurrentMembers, activation } = status;
   const facts = {
     node: `${id}, ${state}, release ${release}, applied index ${appliedIndex}`,
     leader: leader ?? 'none',
+    next:
+      activation && [`release ${activation.release}, ${activation.state}`, activation.problem ?? []].flat().join(': '),
     cluster: raft?.clusterId,
     raft: raft && `term ${raft.term}, last index ${raft.lastIndex}`,
     joining: raft?.joinProblem,

@@ -162,6 +162,7 @@ export class Host {
     const { state, consensus, machines, releases, runtime } = this;
     state.leader = id;
     state.hasReported = false;
+    state.activation.onLeaderStatus(undefined);
     state.leaderServesHistory = undefined;
     if (this.#background === undefined || state.isClosed) return;
     this.leader?.end();
@@ -183,7 +184,7 @@ export class Host {
   });
 
   status(): NodeStatus {
-    const { halted, leader, members, digests, waiting } = this.state;
+    const { halted, leader, members, digests, waiting, activation } = this.state;
     const { fsm } = this.machines.current;
     return {
       id: this.consensus.id,
@@ -192,6 +193,7 @@ export class Host {
       ...(waiting && { waitingFor: waiting.what }),
       leader,
       release: fsm.setup.hosted.release.number,
+      ...(activation.status && { activation: { ...activation.status } }),
       appliedIndex: fsm.appliedIndex,
       ...(digests.divergedAt !== undefined && { divergedAt: digests.divergedAt }),
       members: members.map((member) => ({ ...member })),
@@ -200,8 +202,9 @@ export class Host {
 
   /** Whether an inactive release may soon become active, so that its commands should wait rather than fail. */
   expects({ number }: GivenRelease): boolean {
-    const { members } = this.state;
+    const { members, activation } = this.state;
     if (!this.state.freshness.hasStarted) return true;
+    if (activation.status?.state === 'running') return activation.status.release === number;
     if (number < this.machines.current.release.number || this.settings.leader.activation === 'manual') return false;
     return members.every(({ releases }) => releases?.includes(number));
   }
@@ -211,27 +214,46 @@ export class Host {
    *
    * @param suited returns the release under which the payload can be applied; called before each attempt
    */
-  async propose(payload: Uint8Array, deadline: Abort, suited: () => GivenRelease): Promise<Answer<unknown>> {
+  propose(payload: Uint8Array, deadline: Abort, suited: () => GivenRelease): Promise<Answer<unknown>> {
+    return this.proposeEncoded(() => ({ release: suited(), payload }), deadline);
+  }
+
+  /** As `propose`, for a payload that depends on the active release. @param encoded called before each attempt */
+  async proposeEncoded(
+    encoded: () => { readonly release: GivenRelease; readonly payload: Uint8Array },
+    deadline: Abort,
+  ): Promise<Answer<unknown>> {
     const { state, machines, client } = this;
     if (this.#isDraining) throw new MemoirError('StoreClosed', 'the node is closed');
     // The node catches up before it proposes, because it could otherwise use an outdated term or release.
     const isSettled = state.isFollowing && !state.isReplacing;
-    if (!isSettled && !(await state.until(() => state.isFollowing, deadline))) {
-      const why =
-        state.leader === undefined
-          ? NO_LEADER
-          : ((state.waiting && `this node waits for ${state.waiting.what}`) ?? state.leaderNotReady);
-      throw noLeader('the command was not run', why);
-    }
-    const release = (): number => {
-      const { number } = suited();
-      const active = machines.current.release.number;
-      if (number === active) return number;
-      const message = `the command was not run: it is one of release ${number}, and release ${active} is active`;
-      const advice = number > active ? '. Use node.previous until all members have the new one' : '';
-      throw new MemoirError('LogRefused', message + advice, { reason: 'ReleaseInactive' });
+    if (!isSettled && !(await state.until(() => state.isFollowing, deadline)))
+      throw noLeader('the command was not run', this.#whyNotFollowing());
+    const encode = () => {
+      const { release, payload } = encoded();
+      if (release.number !== machines.current.release.number) throw this.#inactive(release);
+      return { release: release.number, payload };
     };
-    return (await this.#window.propose({ payload, release, send: (entry) => client.send(entry) }, deadline))!;
+    return (await this.#window.propose({ encode, send: (entry) => client.send(entry) }, deadline))!;
+  }
+
+  #whyNotFollowing(): MemoirError | string | undefined {
+    const { leader, waiting, leaderNotReady, activation } = this.state;
+    if (leader === undefined) return NO_LEADER;
+    if (waiting !== undefined) return `this node waits for ${waiting.what}`;
+    if (leaderNotReady !== undefined && activation.status !== undefined && !this.machines.current.isActive)
+      return new MemoirError('LogRefused', leaderNotReady, { reason: 'ActivationPending' });
+    return activation.refusal ?? leaderNotReady;
+  }
+
+  #inactive({ number }: GivenRelease): MemoirError {
+    const active = this.machines.current.release.number;
+    const { status, refusal } = this.state.activation;
+    const problem = status?.problem ?? refusal?.message;
+    const message = `the command was not run: it is one of release ${number}, and release ${active} is active`;
+    const why = problem === undefined ? '' : ` (${problem})`;
+    const advice = number > active ? `${why}. Use node.previous until the activation` : '';
+    return new MemoirError('LogRefused', message + advice, { reason: 'ReleaseInactive' });
   }
 
   close(): Promise<void> {

@@ -101,7 +101,7 @@ export interface NodeOptions<
 export interface RequestOptions extends WaitOptions {
   /**
    * How long to wait for a leader and for its answer, in ms. Default: 10,000; for `activate`, `deleteHistory` and
-   * `restore`, 60,000.
+   * `restore`, 60,000. The default of 10,000 starts again after an activation, for up to five minutes in all.
    */
   readonly timeoutMs?: number;
 }
@@ -180,6 +180,14 @@ export interface NodeStatus {
   readonly leader: string | undefined;
   /** The active release; 0 before the first one. */
   readonly release: number;
+  /** Present while a member has a release that is not active yet. A leader with memoir 0.6 does not report it. */
+  readonly activation?: {
+    readonly release: number;
+    /** `running`: commands wait. `failed`: the state cannot be converted, and the leader awaits `activate()`. */
+    readonly state: 'waiting' | 'running' | 'failed';
+    /** What delays or prevents the activation, in words that may change. */
+    readonly problem?: string;
+  };
   readonly appliedIndex: number;
   /** The index of the first entry whose outcome on this node differed from the leader's. */
   readonly divergedAt?: number;
@@ -193,7 +201,8 @@ export interface ReleaseMethods<S extends Tables, C extends Commands<S, E>, E ex
   readonly store: Fsm<S, C, E>['store'] & NamedConsumerMethods;
   /**
    * Runs a command on all nodes, once, and resolves when this node has applied it. If the leader changes meanwhile, the
-   * node finds out whether the command was committed, and proposes it again if it was not.
+   * node finds out whether the command was committed, and proposes it again if it was not. While another
+   * release is active, its handler runs the command, if the `version` is the same and the schemas give equal inputs.
    * @throws (rejects) the `Rejection` of the command, or one with the code of the error that it has thrown;
    *   `RowInvalid` for an invalid input; `LogRefused` if the command was not run; `OutcomeUnknown` if it may have been
    */

@@ -45,6 +45,24 @@ export function runtimeUntil(ended: Abort, runtime: Runtime): Runtime {
 
 const TIMEOUT_MS = 10_000;
 
+/** How long activations can extend the default timeout, in ms. One that hangs must not hold calls forever. */
+const EXTENDED_MS_MAX = 300_000;
+
+/** A runtime whose timers start again when a pause ends. @param idleMs the time since the last pause; 0 during one */
+function runtimeWithPauses(runtime: Runtime, idleMs: () => number): Runtime {
+  const after: Runtime['after'] = (ms, act) => {
+    const latest = runtime.elapsed() + EXTENDED_MS_MAX;
+    const check = (): void => {
+      const leftMs = Math.min(ms - idleMs(), latest - runtime.elapsed());
+      if (leftMs >= 1) cancel = runtime.after(leftMs, check);
+      else act();
+    };
+    let cancel = runtime.after(ms, check);
+    return () => cancel();
+  };
+  return { ...runtime, after };
+}
+
 /** Aborts when a call times out, or when its caller aborts it. */
 export class Deadline extends Cancellation implements Disposable {
   readonly #stops: readonly (() => void)[];
@@ -73,19 +91,23 @@ export class Deadline extends Cancellation implements Disposable {
 /** Gives one deadline, and so one timer, to calls of the same millisecond with the same timeout and no signal. */
 export class Deadlines {
   readonly #runtime: Runtime;
+  readonly #withPauses: Runtime;
   #last: { readonly deadline: Deadline; readonly at: number; readonly timeoutMs: number | undefined } | undefined;
 
-  constructor(runtime: Runtime) {
+  /** @param idleMs the time since the last activation, from which the default timeout counts */
+  constructor(runtime: Runtime, idleMs: () => number) {
     this.#runtime = runtime;
+    this.#withPauses = runtimeWithPauses(runtime, idleMs);
   }
 
   start(options: RequestOptions): Deadline {
     const { timeoutMs, signal } = options;
-    if (signal !== undefined) return new Deadline(this.#runtime, options);
+    const runtime = timeoutMs === undefined ? this.#withPauses : this.#runtime;
+    if (signal !== undefined) return new Deadline(runtime, options);
     const at = Math.floor(this.#runtime.elapsed());
     const last = this.#last;
     if (last?.at === at && last.timeoutMs === timeoutMs && last.deadline.share()) return last.deadline;
-    this.#last = { deadline: new Deadline(this.#runtime, options), at, timeoutMs };
+    this.#last = { deadline: new Deadline(runtime, options), at, timeoutMs };
     return this.#last.deadline;
   }
 }

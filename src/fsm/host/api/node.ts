@@ -1,13 +1,5 @@
 import { Rejection } from '../../../commands/rejection.js';
-import {
-  checkFlag,
-  checkOptions,
-  COMMAND_IDS,
-  MemoirError,
-  type Abort,
-  type LogPlan,
-  type Tables,
-} from '../../../core/facade.js';
+import { checkFlag, checkOptions, MemoirError, type Abort, type LogPlan, type Tables } from '../../../core/facade.js';
 import type { ReadableStore, StoreEffects } from '../../../store/facade.js';
 import { checkIndex } from '../../entry-indexes.js';
 import type { Answer, WaitOptions, Watched, WatchOptions } from '../../types.js';
@@ -19,6 +11,7 @@ import type { Host } from '../host.js';
 import { NODE, type NodeInternals } from '../node-internals.js';
 import type { Committed, DeleteHistoryOptions, NodeStatus, RequestOptions, NodeRunOptions } from '../node-types.js';
 import type { NodeRelease } from '../releases/releases.js';
+import { commandEncodings } from '../releases/translate-command.js';
 import { Deadline, Deadlines } from '../runtime.js';
 import { restoreBackup } from './backup.js';
 import { checkSessionTables, encodeWithId } from './call-with-id.js';
@@ -34,10 +27,10 @@ export class Node {
   readonly #previous: object | undefined;
 
   constructor(host: Host) {
-    const { machines, releases } = host;
+    const { machines, releases, state } = host;
     const { newest, previous } = releases;
     this.#host = host;
-    this.#deadlines = new Deadlines(host.runtime);
+    this.#deadlines = new Deadlines(host.runtime, () => (state.isClosed ? Infinity : state.activation.idleMs));
     this.store = host.store;
     this.effects = nodeEffects(host);
     this.#previous = previous && {
@@ -103,19 +96,15 @@ export class Node {
     }
     checkOptions('the call', options, ['timeoutMs', 'signal', 'id']);
     const { id } = options;
-    const data = id === undefined ? release.encoder.encode(name, input) : encodeWithId(release, name, input, id);
+    const payload = id === undefined ? release.encoder.encode(name, input) : encodeWithId(release, name, input, id);
     if (id !== undefined) checkSessionTables(release);
     const { machines, state } = this.#host;
-    // The encoded command can also run under the active release, if both releases define the same input for it.
-    const suited = (): NodeRelease => {
-      const active = machines.current.release;
-      const isSame = (definition: string): boolean => active.digests[definition] === release.digests[definition];
-      return isSame(`command.${name}`) && (id === undefined || isSame(`table.${COMMAND_IDS}`)) ? active : release;
-    };
+    const encodeFor = commandEncodings({ release, input, payload });
+    const encode = () => encodeFor(machines.current.release);
     using deadline = this.#deadlines.start(options);
-    const isDecided = (): boolean => suited() === machines.current.release || !this.#host.expects(release);
+    const isDecided = (): boolean => encode().release === machines.current.release || !this.#host.expects(release);
     await state.until(() => state.waiting === undefined && isDecided(), deadline);
-    return committed(await this.#host.propose(data, deadline, suited));
+    return committed(await this.#host.proposeEncoded(encode, deadline));
   }
 
   async read<A>(query: (view: View) => A, options: RequestOptions = {}): Promise<A> {

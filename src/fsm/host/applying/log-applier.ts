@@ -191,7 +191,9 @@ export class LogApplier {
     const { state, machines, proposals } = this.#parts;
     const { head } = machines.current.fsm.store;
     if (message.offset !== head) return proposals.onApplied(id, undefined);
-    const answer = await state.replacing(() => applyActivation(this.#parts, entry, message));
+    const activate = () => state.activation.apply(message.release, () => applyActivation(this.#parts, entry, message));
+    const answer = await state.replacing(activate);
+    state.askAgain.notify();
     state.wantsSnapshot ||= head > 0;
     this.#answer(id, answer);
   }

@@ -67,7 +67,7 @@ export class Background {
 
   async #report(): Promise<void> {
     const { consensus, client, machines, releases, state, runtime, status, localOffsets, clocks, health } = this.#parts;
-    const { leader, members: _, ...own } = status();
+    const { leader, members: _, activation: _activation, ...own } = status();
     const report: Report = {
       ...own,
       kind: 'report',
@@ -79,8 +79,11 @@ export class Background {
       rejecting: state.rejecting,
     };
     const sentAt = runtime.elapsed();
-    const { members, lineage, index, notReady, servesHistory = false } = await client.ask(report);
-    if (state.leader === leader) state.leaderServesHistory = servesHistory;
+    const { members, lineage, index, notReady, activation, servesHistory = false } = await client.ask(report);
+    if (state.leader === leader) {
+      state.leaderServesHistory = servesHistory;
+      state.activation.onLeaderStatus(activation, machines.current.fsm.setup.hosted.release.number);
+    }
     if (members.length === 0) return;
     const { freshness } = state;
     const counts = freshness.hasStarted || notReady === undefined;

@@ -3,8 +3,9 @@ import { convertState } from '../releases/activation.js';
 import type { NodeRelease } from '../releases/releases.js';
 import { refused } from '../requests/proposals.js';
 import { Deadline } from '../runtime.js';
+import { activating, type ActivationStatus } from '../state/activation-progress.js';
 import type { TaskParts } from './leader-parts.js';
-import { REPORT_MS } from './members.js';
+import { CLOCK_UNCONFIRMED, REPORT_MS } from './members.js';
 
 /** How long an activation waits for deliveries before that is reported, in ms. */
 const DELIVERIES_MS = 10_000;
@@ -16,12 +17,11 @@ const DELIVERIES_MS = 10_000;
 export class Activator {
   /** Why no release is active yet. */
   blockers: readonly string[] = [];
-  /** True from the dry run until the activation is applied. The leader must append nothing else meanwhile. */
-  isRunning = false;
   readonly #parts: TaskParts;
   readonly #stopCommands: () => Promise<void>;
   /** Each attempt pauses the cluster, so one that has failed is repeated only on request. */
-  #hasFailed = false;
+  #failure: ActivationStatus | undefined;
+  #proposing: number | undefined;
   #reportAt: number | undefined;
 
   /** @param stopCommands resolves when the leader has applied the entries that it has accepted */
@@ -30,14 +30,55 @@ export class Activator {
     this.#stopCommands = stopCommands;
   }
 
+  /** True from the dry run until the activation is applied. The leader must append nothing else meanwhile. */
+  get isRunning(): boolean {
+    return this.#proposing !== undefined;
+  }
+
+  /** The release that is being activated, also if an earlier leader has proposed that. */
+  get running(): number | undefined {
+    return this.#proposing ?? this.#parts.state.activation.applying;
+  }
+
+  /** Undefined unless a member has a release that is yet to be activated. */
+  status(): ActivationStatus | undefined {
+    const { machines, members } = this.#parts;
+    if (this.running !== undefined) return { release: this.running, state: 'running' };
+    const { fsm, isActive } = machines.current;
+    const deployed = isActive ? members.statuses().flatMap(({ releases = [] }) => releases) : [];
+    const release = Math.max(this.#nextRelease().number, ...deployed);
+    if (release <= fsm.setup.hosted.release.number) return undefined;
+    if (this.#failure?.release === release) return this.#failure;
+    const problem = this.#delaysOf(release).join(', and ');
+    return { release, state: 'waiting', ...(problem !== '' && { problem }) };
+  }
+
+  #delaysOf(number: number): readonly string[] {
+    const { releases, machines, members, settings, state } = this.#parts;
+    const release = releases.all.find((one) => one.number === number);
+    const delays = [...members.blockers(release ?? { number })];
+    const loss = release !== undefined && state.isSettled ? this.#lostDeliveries(release) : undefined;
+    if (loss !== undefined) delays.push(loss);
+    if (state.waiting !== undefined) delays.push(`the leader waits for ${state.waiting.what}`);
+    if (members.compareClocks(settings.clockSkewMax) !== 'agreed') delays.push(CLOCK_UNCONFIRMED);
+    if (settings.activation === 'manual' && machines.current.isActive) delays.push('it needs a call of activate()');
+    return delays;
+  }
+
+  /** A cluster that has data from `createFsm` activates its existing definitions first, before any upgrade. */
+  #nextRelease(): NodeRelease {
+    const { fsm, release, isActive } = this.#parts.machines.current;
+    return isActive || fsm.store.head === 0 ? this.#parts.releases.newest : release;
+  }
+
   /** Returns true if it has proposed an activation. @throws (rejects) `LogRefused`, `SchemaIncompatible` */
   async activateIfDue(): Promise<boolean> {
-    const { releases, machines, members, settings } = this.#parts;
+    const { machines, members, settings } = this.#parts;
     const { fsm, release: running, isActive } = machines.current;
     const isEmpty = fsm.store.head === 0;
-    // A cluster that has data from `createFsm` activates its existing definitions first, before any upgrade.
-    const release = isActive || isEmpty ? releases.newest : running;
-    if (this.#hasFailed || (isActive && (release === running || settings.activation === 'manual'))) return false;
+    const release = this.#nextRelease();
+    if (this.#failure !== undefined) return false;
+    if (isActive && (release === running || settings.activation === 'manual')) return false;
     if (!isEmpty) {
       const known = members.blockers(release);
       if (known.length === 0 && this.#waitsForDeliveries(release)) return false;
@@ -97,9 +138,8 @@ export class Activator {
     const machine = machines.current;
     const { number, digests } = release;
     // Another call may have begun meanwhile.
-    if (this.isRunning || machine.fsm.setup.hosted.release.number >= number)
-      throw refused('the release is being activated');
-    this.isRunning = true;
+    if (this.isRunning || machine.fsm.setup.hosted.release.number >= number) throw activating(number);
+    this.#proposing = number;
     try {
       await this.#stopCommands();
       const { head: offset, lineage: own } = machine.fsm.store;
@@ -115,7 +155,7 @@ export class Activator {
       if ((await propose({ ...message, ...adopted }, machine)) === undefined)
         throw refused('the state has changed meanwhile');
     } finally {
-      this.isRunning = false;
+      this.#proposing = undefined;
       state.changed.notify();
     }
   }
@@ -125,9 +165,11 @@ export class Activator {
     const { retired } = machines.current;
     try {
       (await convertState(machines, release)).fsm.close();
+      this.#failure = undefined;
     } catch (cause) {
       if (retired.aborted) throw refused('the state was replaced');
-      this.#hasFailed = true;
+      const problem = `the state cannot be converted: ${messageOf(cause)}`;
+      this.#failure = { release: release.number, state: 'failed', problem };
       throw notActivated(release.number, cause);
     }
   }

@@ -5,12 +5,13 @@ import { decodeEnvelope, encodeUnbound, stamp, toJson, type Control } from '../e
 import { serveHistory, type ListHistory, type ReadHistory } from '../history/serve-history.js';
 import { isRefusal, refused, type Applied } from '../requests/proposals.js';
 import { sleep } from '../runtime.js';
+import { activating } from '../state/activation-progress.js';
 import type { NodeMachine } from '../state/node-machines.js';
 import { Activator } from './activator.js';
 import { CHECK_MS, Checks } from './checks.js';
 import { DueEntries } from './due-entries.js';
 import type { LeaderParts } from './leader-parts.js';
-import { Members, REPORT_MS, type Acknowledgement, type Report } from './members.js';
+import { CLOCK_UNCONFIRMED, Members, REPORT_MS, type Acknowledgement, type Report } from './members.js';
 
 /** The pause after a failure, and after an attempt to step down, in ms. */
 const RETRY_MS = 500;
@@ -67,9 +68,13 @@ export class Leader {
   async accept(entry: Uint8Array): Promise<void> {
     const { machines, runtime, state } = this.#parts;
     state.checkRunning();
-    if (!this.isReady) throw refused(this.#whyNotReady());
+    if (!this.isReady) throw this.#notReady();
+    const { release } = decodeEnvelope(entry)!;
+    const active = machines.current.release.number;
     // An entry of a later release would halt all nodes. Its sender has not yet installed a restored, older backup.
-    if (decodeEnvelope(entry)!.release > machines.current.release.number) throw refused('the state was replaced');
+    if (release > active) throw refused('the state was replaced');
+    // The entry would have no effect, but its sender would not know that until it has converted its state.
+    if (release < active) throw activating(active);
     this.#checkClock();
     stamp(entry, runtime.clock());
     await this.#append(entry, false);
@@ -103,12 +108,14 @@ export class Leader {
     await appended.finally(() => this.#appending.delete(appended));
   }
 
-  #whyNotReady(): string {
+  #notReady(): MemoirError {
     const { waiting } = this.#parts.state;
-    if (waiting !== undefined) return `the leader waits for ${waiting.what}`;
-    if (this.#activator.blockers.length === 0) return 'the leader is not ready yet';
+    const { running, blockers } = this.#activator;
+    if (waiting !== undefined) return refused(`the leader waits for ${waiting.what}`);
+    if (running !== undefined) return activating(running);
+    if (blockers.length === 0) return refused('the leader is not ready yet');
     const advice = 'Run openNode on all members, or remove those that are gone';
-    return `no release is active yet, because ${this.#activator.blockers.join(', and ')}. ${advice}`;
+    return refused(`no release is active yet, because ${blockers.join(', and ')}. ${advice}`);
   }
 
   /** Resolves with the position that a node must reach before it serves a linearizable read. */
@@ -117,7 +124,7 @@ export class Leader {
     await this.#sharedBarrier();
     state.checkRunning();
     const { fsm, isActive } = machines.current;
-    if (!isActive || state.isReplacing || state.waiting !== undefined) throw refused(this.#whyNotReady());
+    if (!isActive || state.isReplacing || state.waiting !== undefined) throw this.#notReady();
     return { lineage: fsm.store.lineage, index: fsm.appliedIndex };
   }
 
@@ -140,8 +147,16 @@ export class Leader {
     this.#hasNewMember ||= before === undefined && !this.#members.list.some(({ id }) => id === report.id);
     this.#announceChanges();
     state.changed.notify();
-    const notReady = this.#ready === undefined && { notReady: this.#whyNotReady() };
-    return { members: this.#members.statuses(), lineage: store.lineage, index, servesHistory: true, ...notReady };
+    const notReady = this.#ready === undefined && { notReady: this.#notReady().message };
+    const activation = this.#activator.status();
+    return {
+      members: this.#members.statuses(),
+      lineage: store.lineage,
+      index,
+      activation,
+      servesHistory: true,
+      ...notReady,
+    };
   }
 
   serveHistory(request: ListHistory | ReadHistory): Promise<unknown> {
@@ -150,7 +165,7 @@ export class Leader {
 
   /** Implements `node.activate`. @throws (rejects) `LogRefused`, `SchemaIncompatible` */
   async activate(number: number): Promise<void> {
-    if (!this.isReady) throw refused(this.#whyNotReady());
+    if (!this.isReady) throw this.#notReady();
     await this.#activator.activate(number);
   }
 
@@ -250,21 +265,21 @@ export class Leader {
     const { number } = machine.fsm.setup.hosted.release;
     const { lineage } = machine.fsm.store;
     const isEncoded = message instanceof Uint8Array;
-    const release = (): number => {
+    const payload = isEncoded ? message : toJson(message);
+    const encode = () => {
       if (state.isRestoring || machine.retired.aborted || machine.fsm.store.lineage !== lineage)
         throw refused('the state was replaced');
       // A check carries no timestamp, so it is safe even if the leader's clock is wrong.
       if (isEncoded || message.kind !== 'check') this.#checkClock();
-      return number;
+      return { release: number, payload };
     };
-    const payload = isEncoded ? message : toJson(message);
-    return proposals.propose({ payload, release, send: (entry) => this.#append(entry, true) }, this.#ended);
+    return proposals.propose({ encode, send: (entry) => this.#append(entry, true) }, this.#ended);
   }
 
   #checkClock(): void {
     if (this.#members.compareClocks(this.#parts.settings.clockSkewMax) === 'agreed') return;
     this.#announceChanges();
-    throw refused('no majority of the members confirms the clock of the leader');
+    throw refused(CLOCK_UNCONFIRMED);
   }
 }
 

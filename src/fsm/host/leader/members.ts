@@ -1,14 +1,16 @@
 import type { Member } from '../consensus.js';
 import type { Verdict } from '../envelope.js';
 import type { MemberStatus } from '../node-types.js';
-import type { NodeRelease } from '../releases/releases.js';
 import type { Runtime } from '../runtime.js';
+import type { ActivationStatus } from '../state/activation-progress.js';
 
 /** Time between two reports of a member, in ms. */
 export const REPORT_MS = 500;
 
 /** A member counts as unreachable after this time without a report, in ms. */
 const SILENCE_MS = 3000;
+
+export const CLOCK_UNCONFIRMED = 'no majority of the members confirms the clock of the leader';
 
 /** What a member tells the leader. */
 export interface Report extends Omit<MemberStatus, 'isVoter' | 'isReachable' | 'lag' | 'clockSkewMs'> {
@@ -31,6 +33,7 @@ export interface Acknowledgement {
   readonly index: number;
   /** Why the leader refuses commands; absent when it is ready. */
   readonly notReady?: string;
+  readonly activation?: ActivationStatus | undefined;
   /** Absent in version 0.5. */
   readonly servesHistory?: true;
 }
@@ -108,15 +111,17 @@ export class Members {
   /**
    * Says which members keep a release from being activated, and why.
    *
+   * @param wanted has no digest if the leader lacks the release
    * @param since older reports do not count
    */
-  blockers({ number: release, digest }: NodeRelease, since = -Infinity): readonly string[] {
+  blockers(wanted: { readonly number: number; readonly digest?: string }, since = -Infinity): readonly string[] {
+    const { number: release, digest } = wanted;
     return this.statuses().flatMap(({ id, isReachable, halted, releases = [] }) => {
       if (!isReachable || !this.#hasReported(id, since)) return `${id} has not reported to the leader`;
       if (halted !== undefined) return `${id} has halted`;
       if (!releases.includes(release)) return `${id} lacks release ${release}`;
       const isSame = this.#reports.get(id)!.report.digests[releases.indexOf(release)] === digest;
-      return isSame ? [] : `${id} has other definitions for release ${release} than the leader`;
+      return isSame || digest === undefined ? [] : `${id} has other definitions for release ${release} than the leader`;
     });
   }
 

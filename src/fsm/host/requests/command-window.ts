@@ -32,7 +32,7 @@ export class CommandWindow {
   }
 
   /** Proposes a command once it has a place. @throws (rejects) `LogRefused`, `OutcomeUnknown` */
-  async propose({ payload, release, send }: Proposal, deadline: Abort): Promise<Applied> {
+  async propose({ encode, send }: Proposal, deadline: Abort): Promise<Applied> {
     const leave = this.#inFlight < IN_FLIGHT_MAX ? this.#enter() : await this.#waitToEnter(deadline);
     let unanswered = 0;
     const countedSend = async (entry: Uint8Array): Promise<void> => {
@@ -48,7 +48,7 @@ export class CommandWindow {
       }
     };
     try {
-      return await this.#proposals.propose({ payload, release, send: countedSend }, deadline);
+      return await this.#proposals.propose({ encode, send: countedSend }, deadline);
     } finally {
       // A timed-out entry keeps its place until it is answered, or a burst of timeouts would bypass the window.
       if (deadline.aborted) this.#waitUntil(() => unanswered === 0).then(leave, leave);
@@ -75,7 +75,7 @@ export class CommandWindow {
         stopListening();
         if (!deadline.aborted) return resolve(this.#enter());
         const why = this.#state.leader === undefined ? NO_LEADER : 'it was waiting behind other commands of this node';
-        reject(noLeader('the command was not run', why));
+        reject(noLeader('the command was not run', this.#state.activation.refusal ?? why));
       };
       const stopListening = onAbort(deadline, end);
       if (deadline.aborted) end();

@@ -4,7 +4,7 @@
 
 import { MemoirError, messageOf, onAbort, type Abort } from '../../../core/facade.js';
 import type { Answer } from '../../types.js';
-import { encodeEnvelope } from '../envelope.js';
+import { encodeEnvelope, type Envelope } from '../envelope.js';
 import type { Runtime } from '../runtime.js';
 import type { NodeState } from '../state/node-state.js';
 
@@ -12,9 +12,8 @@ import type { NodeState } from '../state/node-state.js';
 export type Send = (entry: Uint8Array) => Promise<unknown>;
 
 export interface Proposal {
-  readonly payload: Uint8Array;
-  /** Called before each attempt. @throws if the payload does not suit the active release */
-  readonly release: () => number;
+  /** Called before each attempt. @throws if the entry does not suit the active release */
+  readonly encode: () => Pick<Envelope, 'release' | 'payload'>;
   readonly send: Send;
 }
 
@@ -70,10 +69,11 @@ export class Proposals {
     throw noLeader('the command was not run', refusal);
   }
 
-  #attempt({ payload, release, send }: Proposal, deadline: Abort): Promise<Attempt> {
+  #attempt({ encode, send }: Proposal, deadline: Abort): Promise<Attempt> {
     const { term } = this.#state;
     const id = this.#nextId++;
-    const entry = encodeEnvelope({ release: release(), term, id, payload });
+    const { release, payload } = encode();
+    const entry = encodeEnvelope({ release, term, id, payload });
     return new Promise((resolve) => {
       const end = (attempt: Attempt): void => {
         this.#pending.delete(id);
@@ -123,9 +123,11 @@ function codeOf(error: unknown): unknown {
   return (error as { readonly code?: unknown } | undefined)?.code;
 }
 
+/** The error of a call that has timed out. It blames the leader, unless the cause is an activation. */
 export function noLeader(what: string, cause: unknown): MemoirError {
   const why = cause === undefined ? 'this node has not caught up with the leader in time' : messageOf(cause);
-  return new MemoirError('LogRefused', `${what}: ${why}`, { reason: 'NoLeader', cause });
+  const reason = cause instanceof MemoirError && cause.reason === 'ActivationPending' ? cause.reason : 'NoLeader';
+  return new MemoirError('LogRefused', `${what}: ${why}`, { reason, cause });
 }
 
 export function refused(why: string): MemoirError {

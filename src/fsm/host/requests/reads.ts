@@ -29,12 +29,12 @@ class Group {
   waitReason: unknown = NO_ANSWER;
   readonly #reads = new Set<{ resolve(): void; reject(error: unknown): void; stopListening(): void }>();
 
-  join(deadline: Abort, what: string): Promise<void> {
+  join(deadline: Abort, what: string, { activation }: NodeState): Promise<void> {
     return new Promise((resolve, reject) => {
       const stopListening = onAbort(deadline, () => {
         this.#reads.delete(read);
         if (this.#reads.size === 0) this.finished.abort();
-        reject(noLeader(what, this.waitReason));
+        reject(noLeader(what, activation.refusal ?? this.waitReason));
       });
       const read = { resolve, reject, stopListening };
       this.#reads.add(read);
@@ -73,7 +73,7 @@ export class Reads {
       this.#unsent = group;
       void detached(() => this.#serve(group));
     }
-    return this.#unsent.join(deadline, what);
+    return this.#unsent.join(deadline, what, this.#parts.state);
   }
 
   async #serve(group: Group): Promise<void> {

@@ -2,6 +2,7 @@ import { Cancellation, MemoirError, messageOf, type Abort } from '../../../core/
 import { OutcomeDigests } from '../applying/outcome-digests.js';
 import type { MemberStatus } from '../node-types.js';
 import { Wakeup, type Runtime } from '../runtime.js';
+import { ActivationProgress } from './activation-progress.js';
 import { Freshness } from './freshness.js';
 
 /** The advice for a node whose state cannot be repaired. */
@@ -14,6 +15,7 @@ export class NodeState {
   /** Notified when the leader may answer differently, so that reports and refused requests are repeated early. */
   readonly askAgain: Wakeup;
   readonly freshness: Freshness;
+  readonly activation: ActivationProgress;
   readonly digests = new OutcomeDigests();
   readonly #closed = new Cancellation();
   readonly #onError: (error: unknown) => void;
@@ -51,6 +53,7 @@ export class NodeState {
     this.changed = new Wakeup(runtime);
     this.askAgain = new Wakeup(runtime);
     this.freshness = new Freshness(runtime, () => this.askAgain.notify());
+    this.activation = new ActivationProgress(runtime);
     this.#onError = onError;
   }
 

@@ -288,6 +288,7 @@ it('waits with a release that lacks an effect until its deliveries are made', as
   await old.close();
   const node = await open('n1', { ...previous, release: 2, effects: [], previous });
   await expect(node.activate({ timeoutMs: 600 })).rejects.toThrow('mails (1 due, 0 parked)');
+  expect(node.status().activation?.problem).toContain('mails (1 due, 0 parked)');
   finish();
   await node.waitForRelease();
   expect(errors).toEqual([]);
