@@ -10,6 +10,7 @@ export type {
   DeleteHistoryOptions,
   MemberStatus,
   NodeOptions,
+  NodeRestoreOptions,
   NodeStatus,
   Release,
   ReleaseMethods,

@@ -1,5 +1,8 @@
 import { binarySearch, isCopiedLog, MemoirError, type Tables } from '../core/facade.js';
-import type { MachineSetup, Store } from '../store/facade.js';
+import { storeHeadIn, type MachineSetup, type Store } from '../store/facade.js';
+
+/** The command in the `meta` of the batch that a restore adds to a backup. */
+export const RESTORE = 'memoir.restore';
 
 /** The maximum number of index gaps to remember. The oldest are kept, because their batches are dropped first. */
 const GAPS_MAX = 2 ** 16;
@@ -58,15 +61,23 @@ export class EntryIndexes {
     // Each batch uses at least one index, which bounds the search and avoids reading older batches from disk.
     const first = Math.max(floor, head + 1 - (this.#applied() - index));
     const offset = binarySearch(first, head + 1, (at) => this.indexOf(at) > index) - 1;
-    if (offset >= floor) return offset;
+    if (offset >= floor) return this.#isDiscarded(index, offset) ? undefined : offset;
     // The gap after a restored backup has the indexes of the history that was discarded.
     const oldest = this.indexOf(offset);
     return index === oldest || (index > oldest && !isCopiedLog(this.#store.lineage)) ? offset : undefined;
   }
 
+  /** The gaps on both sides of a restore's batch have the indexes of the history that was discarded. */
+  #isDiscarded(index: number, offset: number): boolean {
+    if (!isCopiedLog(this.#store.lineage) || this.indexOf(offset) === index) return false;
+    return [offset, offset + 1].some((at) => this.#store.batch(at).meta['command'] === RESTORE);
+  }
+
   indexOf(offset: number): number {
     const { head, floor } = this.#store;
     if (offset === head) return this.#applied();
+    // The batches of a single store had no entries, so their offsets serve as indexes.
+    if (offset >= floor - 1 && offset <= storeHeadIn(this.#setup.hosted.settings)) return offset;
     if (offset !== floor - 1) return indexIn(this.#store.batch(offset));
     if (this.#oldest?.offset !== offset) this.#oldest = { offset, index: this.#indexBefore(floor) };
     return this.#oldest.index;

@@ -1,4 +1,4 @@
-import type { ByteLog, LogPlan, SnapshotStore, WrittenSchema } from './byte-log.js';
+import type { ByteLog, ConsumerPosition, LogPlan, SnapshotStore, WrittenSchema } from './byte-log.js';
 import type { IndexableLog } from './indexed-log.js';
 
 /** The key of the `NodeFolder` of a log's plan. */
@@ -19,6 +19,8 @@ export interface NodeFolder {
   recordDeletions(number: number): Promise<void>;
   /** The schema in the header of the newest segment. Changes nothing. */
   newestSchema(): Promise<WrittenSchema | undefined>;
+  /** The named consumers of any folder. Those of a backup's source get `lineage`, the folder's own. Changes nothing. */
+  readPositions(lineage: string): Promise<readonly ConsumerPosition[]>;
   /** Up to `length` bytes of a snapshot; none if it has been removed. */
   readSnapshot(offset: number, at: number, length: number): Promise<Uint8Array>;
   /**

@@ -79,7 +79,9 @@ export { summarizeSnapshot, type SnapshotSummary } from '../features/state-machi
 export { asChunks } from '../codecs/bytes/byte-arrays.js';
 export type { NodeLog, StagedHistory } from '../log/node-log.js';
 export { nodeFolderOf, openNodeStore, snapshotOfNodeFolder, type NodeStoreOptions } from './opening/open-node-store.js';
-export { copyHistory } from './node/copy-history.js';
+export { storeHeadIn, storeHeadSequences } from '../log/system-catalog/store-head.js';
+export { BackupHistory } from './node/backup-history.js';
+export { copyHistory, readWhole } from './node/copy-history.js';
 export type { HistoryListing, HistoryPart, HistorySource } from './node/history-source.js';
 export type { OpenFolder } from './node/open-folder.js';
 export { SUBSCRIPTIONS_TABLE } from '../codecs/schema/table-roles.js';

@@ -55,6 +55,7 @@ it('transfers, restores, removes and activates', async () => {
   expect(await memoir('cluster b/store transfer')).toMatchObject({ ...DONE, out: expect.stringMatching(/is [ac]/) });
   expect(await memoir('cluster b/store transfer a')).toMatchObject(DONE);
 
+  const { index } = await nodes['a']!.call('add', 'first', 60_000);
   await nodes['a']!.call('increment', 'n');
   await until(async () => expect((await memoir('rows a/store notes --json')).out).toContain('"runs":1'));
   expect(await memoir('backup a/store backup')).toMatchObject(DONE);
@@ -62,6 +63,15 @@ it('transfers, restores, removes and activates', async () => {
   expect(await memoir('cluster b/store restore backup --yes')).toMatchObject(failure(1, 'run it on a'));
   expect(await memoir('cluster a/store restore backup --yes')).toMatchObject(DONE);
   expect(await nodes['b']!.call('count', 'n', 60_000)).toBe(1);
+  await expect(nodes['b']!.call('jobsAt', index)).rejects.toMatchObject({ code: 'OffsetCompacted' });
+
+  await nodes['c']!.stop('a crash');
+  expect(await memoir('cluster a/store restore backup --keep-history --yes')).toMatchObject(DONE);
+  await start('c', [1]);
+  for (const node of Object.values(nodes)) {
+    expect(await node.call('count', 'n', 60_000)).toBe(1);
+    expect(await node.call('jobsAt', index)).toEqual([{ id: 'first', runs: 1 }]);
+  }
 
   await nodes['c']!.stop('a crash');
   await untilStatus('b', 10, { problems: ['c is unreachable'] });

@@ -13,6 +13,7 @@ import { printable, type Terminal } from '../output/terminal.js';
 interface Options {
   readonly yes?: boolean;
   readonly force?: boolean;
+  readonly keepHistory?: boolean;
   readonly timeout?: number;
   readonly advertise?: string;
   readonly binary?: string;
@@ -32,7 +33,7 @@ export async function runCluster(terminal: Terminal, ...[dir, action, target, op
   const print = (facts: object, lines: readonly string[]): Promise<void> =>
     terminal.write(`${json ? JSON.stringify({ action, ...facts, dryRun }) : lines.map(printable).join('\n')}\n`);
   if (action !== 'recover') {
-    const request = await requestOf(action, target, dryRun, options.force);
+    const request = await requestOf(action, target, dryRun, options);
     const status = await askNode(dir, request, timeout);
     if (action === 'status') return printStatus(terminal, status, json);
     await print({ ...request, leader: status.leader, release: status.release }, changeLines(request, status));
@@ -45,7 +46,8 @@ export async function runCluster(terminal: Terminal, ...[dir, action, target, op
 }
 
 function checkArguments(action: Action, target: string | undefined, options: Options): void {
-  const { advertise, binary, timeout, force } = options;
+  const { advertise, binary, timeout, force, keepHistory } = options;
+  if (action !== 'restore' && keepHistory === true) throw new Failure(EXIT.usage, '--keep-history is only for restore');
   if (action !== 'remove' && force === true) throw new Failure(EXIT.usage, '--force is only for remove');
   if (target !== undefined && ['status', 'activate', 'recover'].includes(action))
     throw new Failure(EXIT.usage, `${action} takes no argument`);
@@ -58,7 +60,7 @@ async function requestOf(
   action: ClusterAction['action'],
   target: string | undefined,
   dryRun: boolean,
-  force = false,
+  { force = false, keepHistory = false }: Options,
 ): Promise<ClusterAction> {
   if (action === 'status' || action === 'activate') return { action };
   if (action === 'transfer') return { action, id: target };
@@ -67,7 +69,7 @@ async function requestOf(
   if (action === 'remove') return { action, id: target, dryRun, ...(force && { force }) };
   if ((await stat(target).catch(() => undefined))?.isFile() !== true) await inspectFolder(target);
   // The node has its own working directory.
-  return { action, backup: resolve(target), dryRun };
+  return { action, backup: resolve(target), dryRun, ...(keepHistory && { keepHistory }) };
 }
 
 async function askNode(dir: string, request: ClusterAction, seconds: number | undefined): Promise<ClusterStatus> {

@@ -18,7 +18,9 @@ export function changeLines(request: ClusterAction, status: ClusterStatus): read
     ];
   return [
     `This would replace the state of every member with ${request.backup}.`,
-    'All writes since that backup, and the history on every member, would be lost. Run "memoir backup" first.',
+    request.keepHistory === true
+      ? 'Every member would get its history. All writes since that backup would be lost. Run "memoir backup" first.'
+      : 'All writes since that backup, and the history on every member, would be lost. Run "memoir backup" first.',
   ];
 }
 

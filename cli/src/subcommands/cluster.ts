@@ -17,6 +17,7 @@ export function clusterCommand(terminal: Terminal): Command {
     .argument('[target]', 'with transfer and remove: a member; with restore: a backup folder or a snapshot file')
     .option('--yes', 'confirm remove, restore or recover, which otherwise only show the consequences')
     .option('--force', 'with remove: even if no reachable majority remains')
+    .option('--keep-history', "with restore: give all members the backup's history, so that subscriptions continue")
     .option('--timeout <seconds>', 'how long to wait (default: 10, or 60 to activate or restore)', parseSeconds)
     .option('--advertise <host:port>', 'with recover: the new address of the node')
     .option('--binary <path>', 'with recover: the path of raftd')

@@ -2,12 +2,15 @@ import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { releaseDigests } from '../../codecs/schema-history/add-release.js';
 import type { AnyBatch, Meta } from '../../log/batch.js';
+import type { LogEntry } from '../../log/byte-log.js';
+import { BODY_BYTES_MAX } from '../../log/format/frame.js';
 import { schemaInNotes } from '../../log/format/schema-notes.js';
 import { activeReleaseIn, type ActiveRelease, type Digests } from '../../log/system-catalog/active-release.js';
 import { deletedBeforeIn, deletedOffsetIn } from '../../log/system-catalog/deleted-history.js';
 import { isNamed, sequencesToName } from '../../log/system-catalog/environment.js';
 import { rebuildsIn, validSinceEntry } from '../../log/system-catalog/projection-dependencies.js';
 import { endOfLineage } from '../../log/system-catalog/recoveries.js';
+import { encodeBatch } from '../../txn/commit/encode-batch.js';
 import { changeOf } from '../../txn/writes/row-change.js';
 import { NO_LIMITS } from '../effects/outbox-change.js';
 import type { ExpiryParts } from '../expiry/expiry-feature.js';
@@ -92,6 +95,13 @@ export class HostedState {
 
   get newestBatch(): AnyBatch | undefined {
     return this.#parts.metadata.newest;
+  }
+
+  /** The newest batch, as a folder would store it. */
+  encodeNewestBatch(): LogEntry {
+    const batch = this.newestBatch!;
+    const format = this.#parts.written(batch);
+    return { offset: batch.offset, body: encodeBatch(batch, format, BODY_BYTES_MAX), schema: format.schema };
   }
 
   /** 32 bits of the hash of the present state. */

@@ -89,6 +89,8 @@ export class Host {
   static async open(settings: HostSettings): Promise<Host> {
     const host = new Host(settings);
     await host.#start();
+    // In one process, a new node has the results of the entries in the log as soon as it is open.
+    if (host.consensus[ANNOUNCEMENTS] !== undefined) await host.#applier.whenJoined();
     return host;
   }
 

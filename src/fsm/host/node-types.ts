@@ -125,6 +125,15 @@ export interface DeleteHistoryOptions extends RequestOptions {
   readonly waitForSubscribers?: boolean;
 }
 
+/** The options of `node.restore`. */
+export interface NodeRestoreOptions extends RequestOptions {
+  /**
+   * Gives all nodes the history of a backup folder, and lets the cluster's subscriptions continue from their positions
+   * in it. The call then waits until the reachable members have copied the history. Default: false.
+   */
+  readonly keepHistory?: boolean;
+}
+
 /** What a command has returned, and where its entry is. */
 export interface Committed<A> {
   readonly value: A;
@@ -276,11 +285,12 @@ export interface ClusterNode<
   /**
    * Replaces the state of the cluster by a backup, under a new lineage. Call it on the leader. If that fails meanwhile,
    * repeat it on the next one: if only one node received the backup, it reports `NodeStale`, or halts.
-   * @param backup the bytes of a snapshot, or `fileLog({ dir })` for a backup of a node's folder
+   * @param backup the bytes of a snapshot, or `fileLog({ dir })` for the folder or backup of a node, or of a single
+   *   store with the same definitions. The offsets of that store's batches serve as their indexes
    * @throws (rejects) `LogRefused` on another node; `Damaged`; `SchemaIncompatible` if this node lacks its release;
    *   `OutcomeUnknown` if the leader changes meanwhile
    */
-  restore(backup: Uint8Array | AsyncIterable<Uint8Array> | LogPlan, options?: RequestOptions): Promise<void>;
+  restore(backup: Uint8Array | AsyncIterable<Uint8Array> | LogPlan, options?: NodeRestoreOptions): Promise<void>;
   /** Says that the cluster belongs to the `environment` of this node. Effects then wait for `effects.resume`. */
   confirmEnvironment(options?: RequestOptions): Promise<void>;
   /**

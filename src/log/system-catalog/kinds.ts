@@ -14,6 +14,7 @@
 //   projection-versions.ts      which version made them, and whether they have missed batches
 //   recoveries.ts               where recoveries of a cluster have ended lineages
 //   replays.ts                  how far merged forks have replayed
+//   store-head.ts               where the batches of a single store end, in the history of a cluster
 //   streams.ts                  which event streams are state, and whether one was forgotten
 //   subscription-starts.ts      where the subscriptions of a cluster begin
 //   timers.ts                   the serial numbers of timers

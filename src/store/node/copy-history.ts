@@ -68,7 +68,7 @@ async function copyCheckpoint(source: HistorySource, staged: StagedHistory, snap
   });
 }
 
-async function readWhole(source: HistorySource, part: HistoryPart): Promise<Uint8Array> {
+export async function readWhole(source: HistorySource, part: HistoryPart): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   do chunks.push(await source.read(part, chunks.length * CHUNK_BYTES));
   while (chunks.at(-1)!.length === CHUNK_BYTES);

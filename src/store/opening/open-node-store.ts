@@ -28,6 +28,7 @@ import { SnapshotSchedule } from '../writers/snapshot-schedule.js';
 import { SyncWriter } from '../writers/sync-writer.js';
 import { deleteHistory } from '../node/delete-history.js';
 import { openFolder, type FolderParts, type OpenFolder } from '../node/open-folder.js';
+import { asMachineState, isOfSingleStore } from '../node/single-store.js';
 import { WriteBehind } from '../node/write-behind.js';
 import { checkFolds, closeOnError, prepareExclusiveLog } from './phases.js';
 
@@ -150,7 +151,8 @@ export async function snapshotOfNodeFolder(options: Options, plan: LogPlan): Pro
   try {
     if (log.lineage === '') throw invalidDefinition('log', 'has no data: give the folder of a backup');
     await loadHistory(settings.releases, log);
-    const state = await readState({ settings, engine: new Engine(settings.definitions, settings.filterRows) }, log);
+    const found = await readState({ settings, engine: new Engine(settings.definitions, settings.filterRows) }, log);
+    const state = isOfSingleStore(found) ? await asMachineState(found, settings, log) : found;
     const parts = memoryPartsWith(settings, log.lineage, state.engine, state);
     return await takeSnapshot(parts, 'the state of a backup').toBytes();
   } finally {

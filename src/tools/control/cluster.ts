@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { MemoirError, settlesWithin, show, type LogPlan } from '../../core/facade.js';
 import type { Consensus } from '../../fsm/host/consensus.js';
 import { NODE } from '../../fsm/host/node-internals.js';
-import type { NodeStatus, RequestOptions } from '../../fsm/host/node-types.js';
+import type { NodeRestoreOptions, NodeStatus, RequestOptions } from '../../fsm/host/node-types.js';
 import { hasCurrentMembers } from '../metrics/node-definitions.js';
 import type { ClusterStatus, ControlRequest } from './messages.js';
 
@@ -14,7 +14,7 @@ export interface ControlledNode {
   readonly consensus: Consensus;
   status(): NodeStatus;
   activate(options?: RequestOptions): Promise<void>;
-  restore(backup: Uint8Array | LogPlan, options?: RequestOptions): Promise<void>;
+  restore(backup: Uint8Array | LogPlan, options?: NodeRestoreOptions): Promise<void>;
 }
 
 /** The methods that `RaftConsensus` adds. */
@@ -54,7 +54,11 @@ export async function actOnCluster(
       break;
     case 'restore':
       checkLeader(node, 'restore');
-      if (request.dryRun !== true) await node.restore(await backupAt(request.backup), options);
+      if (request.dryRun !== true)
+        await node.restore(await backupAt(request.backup), {
+          ...options,
+          ...(request.keepHistory && { keepHistory: true }),
+        });
       break;
     default:
       throw invalid('the program does not know this action: it has another version of memoir');

@@ -22,7 +22,7 @@ export type ClusterAction =
   | { readonly action: 'transfer'; readonly id?: string | undefined }
   | { readonly action: 'remove'; readonly id: string; readonly dryRun?: boolean; readonly force?: boolean }
   /** `backup` is the absolute path of a backup folder or a snapshot file. A dry run does not read it. */
-  | { readonly action: 'restore'; readonly backup: string; readonly dryRun?: boolean };
+  | { readonly action: 'restore'; readonly backup: string; readonly dryRun?: boolean; readonly keepHistory?: boolean };
 
 /** The status of a node, and that of its Raft. */
 export interface ClusterStatus extends NodeStatus {

@@ -1,6 +1,7 @@
 // What the operators of a cluster do in its life, while clients use it and the simulation injects its faults.
 import { expect } from 'vitest';
 
+import type { LogPlan } from '../../../src/core/facade.js';
 import { changeConsumer } from '../../../src/entries/control.js';
 import type { MemoirError } from '../../../src/entries/index.js';
 import { checkClosing, checkEnd, checkLineage, checkSomePast, journalIn } from './checks.js';
@@ -9,7 +10,9 @@ import type { AppNode, Line } from './releases.js';
 import { World } from './world.js';
 
 interface Backup {
-  readonly bytes: Uint8Array;
+  /** A folder is restored with its history. */
+  readonly source: Uint8Array | LogPlan;
+  /** The last batch that the restored history lacks. */
   readonly offset: number;
   readonly journal: readonly Line[];
 }
@@ -42,7 +45,8 @@ export async function live(seed: number): Promise<Life> {
   await upgrade(world, 3, { hasDuplicates: false });
   await mishap();
   if (random.bool(0.6)) {
-    const backup = random.pick([early, await takeBackup(world)]);
+    const hasFolder = world.keepsHistory && random.bool(0.6);
+    const backup = hasFolder ? await backUpFolder(world) : random.pick([early, await takeBackup(world)]);
     // The warning that the leader activates release 3 again.
     if (backup === early) world.injected.add('ReleaseDiffers');
     await restore(world, backup);
@@ -127,11 +131,16 @@ async function loseFolder({ cluster, random, servers }: World): Promise<void> {
 async function replaceNode(world: World): Promise<void> {
   const { cluster, random, servers } = world;
   const name = random.pick(cluster.names);
+  const server = servers.get(name)!;
   const index = await world.insist('a read', (node) => node.read(() => node.appliedIndex));
   cluster.replace(name);
-  servers.get(name)!.loseFolder();
+  server.loseFolder();
+  // Its program has another result for an old command, so it diverges unless it copies the results.
+  if (world.keepsHistory)
+    server.wrongId = world.model.calls.findLast(({ kind, outcome }) => kind === 'add' && outcome === 'answered')?.id;
   await cluster.restart(name);
   await world.until('a node that has caught up', () => (cluster.node(name)?.appliedIndex ?? 0) > index);
+  server.wrongId = undefined;
 }
 
 async function skewClock(world: World): Promise<void> {
@@ -173,11 +182,22 @@ async function deleteHistory(world: World): Promise<void> {
 function takeBackup(world: World): Promise<Backup> {
   return world.insist('a backup', async (node) => {
     const [journal, snapshot] = await node.read((db) => [journalIn(db), node.store.snapshot()] as const);
-    return { journal, offset: snapshot.offset, bytes: await snapshot.toBytes() };
+    return { journal, offset: snapshot.offset, source: await snapshot.toBytes() };
   });
 }
 
-async function restore(world: World, { bytes, offset, journal }: Backup): Promise<void> {
+async function backUpFolder(world: World): Promise<Backup> {
+  const journal = await checkLineage(world);
+  const source = await world.insist('a copied folder', async (node) => {
+    await node.read(() => undefined);
+    return world.servers.get(node.consensus.id)!.copyFolder(node);
+  });
+  world.hasClients = true;
+  return { journal, offset: world.floor - 1, source };
+}
+
+async function restore(world: World, { source, offset, journal }: Backup): Promise<void> {
+  const keepHistory = !(source instanceof Uint8Array);
   await world.pass(1000);
   await checkLineage(world);
   const lineage: string = await world.insist('a read', (node) => node.read(() => node.store.lineage));
@@ -185,12 +205,15 @@ async function restore(world: World, { bytes, offset, journal }: Backup): Promis
   world.model = new Model(world.model, journal);
   world.injected.add('LineageChanged').add('SubscriptionStuck').add('CopyOutdated');
   world.floor = offset + 1;
-  await world.insist('a restore', (node) => node.restore(bytes, { timeoutMs: 3000 }));
+  await world.insist('a restore', (node) =>
+    node.restore(source, { keepHistory, timeoutMs: keepHistory ? 30_000 : 3000 }),
+  );
   world.hasClients = true;
   await world.until('a new lineage', () => world.all((node) => node.store.lineage !== lineage));
   await world.until('release 3', () => world.all((node) => node.status().release === 3));
   const seek = { name: 'broker', action: 'seek', after: offset } as const;
-  if (world.keepsHistory) await world.insist('a moved subscription', (node) => changeConsumer(node.store, seek));
+  if (world.keepsHistory && !keepHistory)
+    await world.insist('a moved subscription', (node) => changeConsumer(node.store, seek));
   // After a restore, effects wait. An attempt whose outcome was unknown may have ended that.
   const isResumed = (failure: MemoirError): void => {
     if (failure.code !== 'OptionInvalid') throw failure;

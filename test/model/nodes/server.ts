@@ -1,4 +1,4 @@
-import { json } from '../../../src/core/facade.js';
+import { json, type LogPlan } from '../../../src/core/facade.js';
 import { avro } from '../../../src/entries/avro.js';
 import { openNode, type ConsensusListener, type ConsensusPlan } from '../../../src/entries/fsm.js';
 import type { MemoirError } from '../../../src/entries/index.js';
@@ -6,6 +6,7 @@ import { fileLog } from '../../../src/entries/log-file.js';
 import type { NodesOptions } from '../../../src/entries/testing.js';
 import { NODE, type NodeInternals } from '../../../src/fsm/host/node-internals.js';
 import { RUNTIME, type Runtime } from '../../../src/fsm/host/runtime.js';
+import type { NodeMachines } from '../../../src/fsm/host/state/node-machines.js';
 import { readAll } from '../../../src/fsm/replicated-fsm.js';
 import type { DiskFile } from '../../../src/entries/log-file.js';
 import { platform } from '../../../src/platform/platform.js';
@@ -73,6 +74,14 @@ export class Server {
     this.hasWholeHistory = false;
   }
 
+  /** A copy of the folder, with all that the node has applied. */
+  async copyFolder(node: AppNode): Promise<LogPlan> {
+    const disk = this.disk!;
+    await (node as AppNode & { readonly [NODE]: { machines: NodeMachines } })[NODE].machines.current.flush();
+    const host = { disk: disk.afterCrash(disk.unsynced), pause: () => platform.pause(), watch: () => () => undefined };
+    return fileLog({ dir: 'log', host });
+  }
+
   async open(given: Given, stopped: AbortSignal): Promise<AppNode> {
     const resources = new Resources();
     const onEnded = (): void => {
@@ -103,6 +112,7 @@ export class Server {
     const onError = (error: MemoirError): void => {
       if (stopped.aborted) return;
       if (error.reason !== 'HistoryIncomplete') return this.onError(error);
+      this.hasWholeHistory = false;
       this.hasGivenUp ||= runtime.elapsed() - this.#snapshotAt >= COPY_MS;
       if (this.#isCovered) given.onError(new Error('the folder is behind a snapshot of its own node'));
     };

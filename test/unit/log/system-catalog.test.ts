@@ -36,6 +36,7 @@ import {
 } from '../../../src/log/system-catalog/projection-versions.js';
 import { recoverySequences } from '../../../src/log/system-catalog/recoveries.js';
 import { recordReplay } from '../../../src/log/system-catalog/replays.js';
+import { storeHeadSequences } from '../../../src/log/system-catalog/store-head.js';
 import type {
   BatchSequences,
   CatalogWriter,
@@ -206,12 +207,13 @@ describe('a cluster', () => {
     expect([limitsIn(stored), limitsIn(NONE)]).toEqual([{ 'rows.t': 0 }, undefined]);
   });
 
-  it('stores deletions of history and recoveries', () => {
+  it('stores deletions of history, recoveries and the head of a restored store', () => {
     expectStored(state(deletionSequences(9, 4)), {
       'memoir.setting.deleted-before': 9,
       'memoir.setting.deleted-offset': 4,
     });
     expectStored(state(recoverySequences('abc', 5)), { 'memoir.setting.recovered.abc': 5 });
+    expectStored(state(storeHeadSequences(6)), { 'memoir.setting.store-head': 6 });
   });
 
   it.each([

@@ -1,36 +1,101 @@
-import { MemoirError, type Abort, type LogPlan } from '../../../core/facade.js';
-import { summarizeSnapshot } from '../../../store/facade.js';
+import { lineageOfCopy, MemoirError, type Abort, type LogPlan } from '../../../core/facade.js';
+import {
+  BackupHistory,
+  nodeFolderOf,
+  storeHeadIn,
+  summarizeSnapshot,
+  type SnapshotSummary,
+} from '../../../store/facade.js';
 import { snapshotOfFolder } from '../../folder/machine-folder.js';
 import { readAll } from '../../replicated-fsm.js';
+import { toJson } from '../envelope.js';
+import { recordRestore, UNKNOWN_LINEAGE } from '../history/restore-batch.js';
 import { restoredLineage } from '../history/restored-lineage.js';
 import type { Host } from '../host.js';
 import { restoreUnknown, type Leader } from '../leader/leader.js';
+import type { NodeRelease } from '../releases/releases.js';
 import { bytesOf } from '../state/node-machines.js';
 
 type Backup = Uint8Array | AsyncIterable<Uint8Array> | LogPlan;
+
+/** The newest state of a backup, and the definitions to load it with. */
+interface BackupState extends SnapshotSummary {
+  readonly bytes: Uint8Array;
+  readonly definitions: NodeRelease;
+}
 
 /**
  * Implements `node.restore`. The snapshot has its new lineage before the consensus library gets it, so every node that
  * installs it, now or later, refuses the positions of the history that is lost.
  */
-export async function restoreBackup(host: Host, backup: Backup, deadline: Abort): Promise<void> {
-  const { machines, releases, runtime, state } = host;
+export async function restoreBackup(host: Host, backup: Backup, keepHistory: boolean, deadline: Abort): Promise<void> {
+  const { machines, state } = host;
+  if (keepHistory && (!isFolder(backup) || machines.current.folder === undefined))
+    throw cannotKeep('needs a node with a `log`, and a backup that is a folder');
   await state.until(() => state.leader !== undefined, deadline);
   leaderOf(host);
-  const bytes = await snapshotOf(host, backup);
-  const { release: active, offset } = summarizeSnapshot(bytes, releases.codecs);
-  const release = releases.find(active, 'the backup');
-  if (active.number > 0) checkMembers(host, active.number);
-  const lineage = restoredLineage(runtime.randomId(), offset);
-  const { fsm } = await machines.load({ release, isActive: active.number > 0 }, bytes, lineage);
-  const { appliedIndex } = fsm;
-  const snapshot = await bytesOf(fsm).finally(() => fsm.close());
+  const { bytes, lineage, offset, index, release, history } = await prepare(host, backup, keepHistory);
+  await history?.verify();
   const replaced = machines.current.fsm.setup.hosted.release;
-  await leaderOf(host).restore(snapshot.bytes, appliedIndex);
+  // The leader refuses a second restore, which must not take the history away from the first.
+  if (!state.isRestoring) state.backup = history && { lineage, offset, history };
+  await leaderOf(host).restore(bytes, index);
   // A new cluster gets no warning: `since` is 0 there, and the restore is not an attempt to roll back.
-  if (replaced.since > 0 && active.number < replaced.number && host.settings.leader.activation === 'automatic')
-    state.report(activatesAgain(active.number, replaced.number));
-  await host.reads.catchUp(deadline).catch((error: unknown) => Promise.reject(restoreUnknown(error)));
+  if (replaced.since > 0 && release < replaced.number && host.settings.leader.activation === 'automatic')
+    state.report(activatesAgain(release, replaced.number));
+  const done = keepHistory ? whenInstalled(host, deadline) : host.reads.catchUp(deadline);
+  await done.catch((error: unknown) => Promise.reject(restoreUnknown(error)));
+}
+
+/** Makes the snapshot that all nodes install. */
+async function prepare(host: Host, backup: Backup, keepHistory: boolean) {
+  const { machines, runtime } = host;
+  const found = await stateOf(host, backup);
+  const isStore = isOfStore(found);
+  const release = isStore ? found.definitions.number : found.release.number;
+  if (release > 0) checkMembers(host, release);
+  else if (keepHistory) throw cannotKeep('needs the backup of a store with data, or of a node with an active release');
+  // Both a store and a history come only from a folder.
+  const plan = backup as LogPlan;
+  const random = runtime.randomId();
+  const lineage = keepHistory ? lineageOfCopy(random) : restoredLineage(random, found.offset + (isStore ? 1 : 0));
+  const consumers = isStore ? await consumersOf(plan, found, lineage) : undefined;
+  const machine = await machines.load({ release: found.definitions, isActive: release > 0 }, found.bytes, lineage);
+  using fsm = machine.fsm;
+  if (isStore) await fsm.setup.hosted.checkReferences();
+  if (isStore || keepHistory)
+    recordRestore(machine, Math.max(fsm.appliedIndex, machines.current.fsm.appliedIndex) + 1, consumers);
+  const last = keepHistory ? fsm.setup.hosted.encodeNewestBatch() : undefined;
+  const history = last && new BackupHistory({ plan, folder: nodeFolderOf(plan), lineage: found.lineage, last });
+  return { ...(await bytesOf(fsm)), index: fsm.appliedIndex, release, history };
+}
+
+/** The consumers of a store. Those whose position is part of its history get the new lineage. */
+async function consumersOf(plan: LogPlan, found: BackupState, lineage: string) {
+  const all = await nodeFolderOf(plan).readPositions(found.lineage);
+  return all.map((one) => {
+    const isValid = one.lineage === found.lineage && one.offset <= found.offset && one.status !== 'invalid';
+    return { ...one, lineage: isValid ? lineage : UNKNOWN_LINEAGE };
+  });
+}
+
+/** Waits for the working members to copy the history. Until then, it could be lost with this node. */
+async function whenInstalled(host: Host, deadline: Abort): Promise<void> {
+  const { machines, state } = host;
+  // This entry changes nothing. Its index is higher than any that a member can report for the replaced state.
+  const { index } = await host.propose(toJson({ kind: 'expire', at: 0 }), deadline, () => machines.current.release);
+  const left = () =>
+    state.members
+      .filter(
+        ({ isReachable, halted, appliedIndex = 0 }) => isReachable && halted === undefined && appliedIndex < index,
+      )
+      .map(({ id }) => id);
+  if (await state.until(() => left().length === 0, deadline)) return;
+  throw new MemoirError('WaitAborted', `the history is still being copied to ${left().join(', ')}`);
+}
+
+function cannotKeep(problem: string): MemoirError {
+  return new MemoirError('OptionInvalid', `keepHistory ${problem}`, { path: 'keepHistory' });
 }
 
 function activatesAgain(restored: number, newest: number): MemoirError {
@@ -54,16 +119,26 @@ function checkMembers({ state }: Host, release: number): void {
   throw new MemoirError('SchemaIncompatible', message, { reason: 'ReleaseDiffers' });
 }
 
-async function snapshotOf({ releases, hosting }: Host, backup: Backup): Promise<Uint8Array> {
-  if (backup instanceof Uint8Array) return backup;
-  if (typeof (backup as Partial<LogPlan> | undefined)?.open !== 'function')
-    return readAll(backup as AsyncIterable<Uint8Array>);
+function isFolder(backup: Backup): backup is LogPlan {
+  return typeof (backup as Partial<LogPlan> | undefined)?.open === 'function';
+}
+
+function isOfStore({ release, sequences }: SnapshotSummary): boolean {
+  return release.number === 0 && storeHeadIn(sequences) > 0;
+}
+
+async function stateOf({ releases, hosting }: Host, backup: Backup): Promise<BackupState> {
+  const stateIn = (bytes: Uint8Array): BackupState => {
+    const summary = summarizeSnapshot(bytes, releases.codecs);
+    return { ...summary, bytes, definitions: releases.find(summary.release, 'the backup') };
+  };
+  if (!isFolder(backup)) return stateIn(backup instanceof Uint8Array ? backup : await readAll(backup));
   // Each release is tried, because a folder's release is only known after loading, and the wrong one drops data.
   let failure: unknown;
   for (const release of releases.all.toReversed()) {
     try {
-      const bytes = await snapshotOfFolder(release.options, hosting(true), backup as LogPlan);
-      if (releases.find(summarizeSnapshot(bytes, releases.codecs).release, 'the backup') === release) return bytes;
+      const found = stateIn(await snapshotOfFolder(release.options, hosting(true), backup));
+      if (isOfStore(found) || found.definitions === release) return { ...found, definitions: release };
     } catch (error) {
       failure = error;
     }

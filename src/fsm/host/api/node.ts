@@ -9,7 +9,14 @@ import { toJson } from '../envelope.js';
 import { deleteHistory } from '../history/delete-history.js';
 import type { Host } from '../host.js';
 import { NODE, type NodeInternals } from '../node-internals.js';
-import type { Committed, DeleteHistoryOptions, NodeStatus, RequestOptions, NodeRunOptions } from '../node-types.js';
+import type {
+  Committed,
+  DeleteHistoryOptions,
+  NodeRestoreOptions,
+  NodeStatus,
+  RequestOptions,
+  NodeRunOptions,
+} from '../node-types.js';
 import type { NodeRelease } from '../releases/releases.js';
 import { commandEncodings } from '../releases/translate-command.js';
 import { Deadline, Deadlines } from '../runtime.js';
@@ -181,8 +188,11 @@ export class Node {
     await deleteHistory(this.#host, before, waits, deadline);
   }
 
-  restore(backup: Uint8Array | AsyncIterable<Uint8Array> | LogPlan, options: RequestOptions = {}): Promise<void> {
-    return this.#request({ timeoutMs: SLOW_MS, ...options }, (deadline) => restoreBackup(this.#host, backup, deadline));
+  async restore(backup: Uint8Array | AsyncIterable<Uint8Array> | LogPlan, options: NodeRestoreOptions = {}) {
+    checkOptions('the call', options, ['timeoutMs', 'signal', 'keepHistory']);
+    const keepHistory = checkFlag('keepHistory', options.keepHistory);
+    using deadline = this.#deadlines.start({ timeoutMs: SLOW_MS, ...options });
+    await restoreBackup(this.#host, backup, keepHistory, deadline);
   }
 
   confirmEnvironment(options: RequestOptions = {}): Promise<void> {

@@ -1,5 +1,5 @@
 import { MemoirError } from '../../../core/facade.js';
-import { deletionSequences } from '../../../store/facade.js';
+import { deletionSequences, summarizeSnapshot } from '../../../store/facade.js';
 import { GROUP_MAX, HALTED, readAll } from '../../replicated-fsm.js';
 import type { Answer, Entry, FsmSnapshot } from '../../types.js';
 import {
@@ -11,6 +11,7 @@ import {
   type Envelope,
   type Recover,
 } from '../envelope.js';
+import { copyResults, hasEmptyFolder } from '../history/copy-results.js';
 import { installSnapshot, type InstallParts } from '../history/install-snapshot.js';
 import { applyActivation } from '../releases/activation.js';
 import { refused } from '../requests/proposals.js';
@@ -40,19 +41,25 @@ const HISTORY_FULL_MS = 100;
 /** Applies the entries and snapshots of the replicated log to the machine of a node, one call at a time. */
 export class LogApplier {
   readonly #parts: LogApplierParts;
+  /** By the clock of this node. */
+  readonly #startedAt: number;
+  /** The wait for the results of the log, if this node has joined after the first activation. */
+  #joining: object | undefined;
   #isHeldUp = false;
   /** Resolves when the snapshot that is being encoded is complete. */
   #saving: Promise<void> | undefined;
 
   constructor(parts: LogApplierParts) {
     this.#parts = parts;
+    this.#startedAt = parts.runtime.clock();
   }
 
   apply(given: readonly Entry[]): Promise<void> {
     const { state, machines, queue, rejections } = this.#parts;
     rejections.readAhead(given);
     // The library may reuse its buffers once the call has returned.
-    const mayReturnEarly = state.waiting !== undefined || given.some((entry) => rejections.has(entry));
+    const mayReturnEarly =
+      state.waiting !== undefined || hasEmptyFolder(machines) || given.some((entry) => rejections.has(entry));
     const entries = mayReturnEarly ? given.map((entry) => ({ ...entry, data: new Uint8Array(entry.data) })) : given;
     const bytes = entries.reduce((sum, { data }) => sum + ENTRY_BYTES + data.length, 0);
     return queue.run(bytes, async () => {
@@ -191,11 +198,25 @@ export class LogApplier {
     const { state, machines, proposals } = this.#parts;
     const { head } = machines.current.fsm.store;
     if (message.offset !== head) return proposals.onApplied(id, undefined);
+    // A node that already ran at the first activation is a founder: no command is older than its program.
+    const isLate = head === 0 && message.at < this.#startedAt && !proposals.has(id!);
+    if (isLate && (await this.#join(message))) return;
     const activate = () => state.activation.apply(message.release, () => applyActivation(this.#parts, entry, message));
     const answer = await state.replacing(activate);
     state.askAgain.notify();
     state.wantsSnapshot ||= head > 0;
     this.#answer(id, answer);
+  }
+
+  #join({ lineage }: Activate): Promise<boolean> {
+    const hasCopied = copyResults(this.#parts, { lineage, offset: 1 });
+    this.#joining = this.#parts.state.waiting;
+    return hasCopied;
+  }
+
+  async whenJoined(): Promise<void> {
+    const { state } = this.#parts;
+    while (this.#joining !== undefined && state.waiting === this.#joining) await state.changed.next(state.closed);
   }
 
   async #recover(entry: Entry, message: Recover): Promise<void> {
@@ -258,13 +279,15 @@ export class LogApplier {
   }
 
   async restore(source: Uint8Array | AsyncIterable<Uint8Array>): Promise<void> {
-    const { state, proposals, queue, rejections } = this.#parts;
+    const { state, proposals, queue, rejections, releases } = this.#parts;
     const bytes = source instanceof Uint8Array ? new Uint8Array(source) : await readAll(source);
     rejections.onSnapshotQueued();
     await queue.run(bytes.length, async () => {
       rejections.onSnapshotReached();
       try {
-        await installSnapshot(this.#parts, bytes);
+        const summary = summarizeSnapshot(bytes, releases.codecs);
+        const hasNewer = summary.release.number > 0 && (await copyResults(this.#parts, summary));
+        if (!hasNewer) await installSnapshot(this.#parts, { ...summary, bytes });
       } catch (error) {
         if (!state.isClosed) state.halt(error);
         proposals.giveUp('this node has halted');

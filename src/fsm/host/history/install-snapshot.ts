@@ -1,9 +1,10 @@
 import { MemoirError, messageOf } from '../../../core/facade.js';
-import { copyHistory, summarizeSnapshot, type SnapshotSummary, type StagedHistory } from '../../../store/facade.js';
+import { copyHistory, type SnapshotSummary, type StagedHistory } from '../../../store/facade.js';
 import type { ReplicatedFsm } from '../../replicated-fsm.js';
 import type { Releases } from '../releases/releases.js';
 import type { Proposals } from '../requests/proposals.js';
 import type { NodeMachines } from '../state/node-machines.js';
+import type { NodeState } from '../state/node-state.js';
 import { LeaderHistory, type LeaderHistoryParts } from './leader-history.js';
 import { isRestoredBackup } from './restored-lineage.js';
 
@@ -15,14 +16,22 @@ export interface InstallParts extends LeaderHistoryParts {
 
 type Snapshot = SnapshotSummary & { readonly bytes: Uint8Array };
 
-/** A copy starts over if the leader deletes history meanwhile, or is replaced within a page. */
+interface Copy {
+  readonly history?: StagedHistory | undefined;
+  readonly failure?: unknown;
+}
+
+export const WAITING_FOR = 'the history from the leader';
+
+/** A copy starts over if the leader deletes history meanwhile, or is replaced within a page or a snapshot. */
 const ATTEMPTS = 3;
+const MAY_CHANGE: readonly string[] = ['OffsetCompacted', 'Damaged', 'FormatUnknown'];
 
 /** Replaces the state by a snapshot, unless the node has that state. A folder first gets the batches that it lacks. */
-export async function installSnapshot(parts: InstallParts, bytes: Uint8Array): Promise<void> {
-  const { machines, releases, proposals, state, queue } = parts;
+export async function installSnapshot(parts: InstallParts, snapshot: Snapshot): Promise<void> {
+  const { machines, releases, state } = parts;
   if (state.isClosed || state.hasLostConsensus) return state.checkRunning();
-  const snapshot = { ...summarizeSnapshot(bytes, releases.codecs), bytes };
+  const { bytes } = snapshot;
   const { fsm, retired, folder, ...current } = machines.current;
   const { lineage, head } = fsm.store;
   const floor = head > 0 && snapshot.lineage === lineage ? fsm.store.retainedFrom : 1;
@@ -33,36 +42,51 @@ export async function installSnapshot(parts: InstallParts, bytes: Uint8Array): P
   const canCopy =
     folder !== undefined && wanted.isActive && !retired.aborted && !isRestoredBackup(snapshot) && !state.isReplacing;
   if (canCopy) state.resume();
-  const copy = canCopy ? await queue.waitFor('the history from the leader', () => tryToCopy(parts, snapshot)) : {};
+  const copy = canCopy ? await copyUpTo(parts, snapshot) : {};
   await state.replacing(async () => {
     if (copy.history !== undefined) await machines.adopt(copy.history);
     else if (wanted.release === current.release && wanted.isActive === current.isActive && !retired.aborted)
       await fsm.restore(bytes);
     else await machines.replace(await machines.load(wanted, bytes), 'drop history');
   });
+  finishInstall(parts, copy, { floor, head });
+}
+
+/** @param before the batches that the node had, or should have had */
+export function finishInstall(parts: InstallParts, copy: Copy, before: { floor: number; head: number }): void {
+  const { machines, proposals, state } = parts;
   proposals.giveUp('this node has got a snapshot in place of entries');
   state.digests.reset();
   state.deletedBefore = 0;
   state.resume();
-  const next = machines.current.fsm;
-  const isComplete = next.store.retainedFrom <= Math.max(floor, next.setup.hosted.deletedOffset + 1);
+  const { fsm: next, folder } = machines.current;
+  const isComplete = next.store.retainedFrom <= Math.max(before.floor, next.setup.hosted.deletedOffset + 1);
   if (folder !== undefined && (copy.history === undefined || !isComplete))
-    state.report(historyBegins(next, head, copy.failure));
+    state.report(historyBegins(next, before.head, copy.failure));
+}
+
+function copyUpTo(parts: InstallParts, end: Snapshot): Promise<Copy> {
+  const { machines, state, queue } = parts;
+  const { fsm, folder } = machines.current;
+  const target = { stage: folder!.stageHistory, end };
+  const { backup } = state;
+  // This blocks the consensus library, so that the restore lasts until this node can serve the history.
+  if (backup?.lineage === end.lineage && backup.offset === end.offset)
+    return tryToCopy(state, () => backup.history.copy(target));
+  const { lineage, head } = fsm.store;
+  const isPrefix = lineage === end.lineage && head < end.offset && state.digests.divergedAt === undefined;
+  const copy = { ...target, source: new LeaderHistory(parts, end), head: isPrefix ? head : 0 };
+  return queue.waitFor(WAITING_FOR, () => tryToCopy(state, () => copyHistory(copy)));
 }
 
 /** @throws (rejects) if the node closes or halts, so that its next start tries again */
-async function tryToCopy(parts: InstallParts, end: Snapshot): Promise<{ history?: StagedHistory; failure?: unknown }> {
-  const { machines, state } = parts;
-  const { fsm, folder } = machines.current;
-  const { lineage, head } = fsm.store;
-  const isPrefix = lineage === end.lineage && head < end.offset && state.digests.divergedAt === undefined;
-  const copy = { source: new LeaderHistory(parts, end), stage: folder!.stageHistory, end, head: isPrefix ? head : 0 };
+export async function tryToCopy(state: NodeState, stage: () => Promise<Copy['history']>): Promise<Copy> {
   for (let attempt = 1; ; attempt++) {
     try {
-      return { history: await copyHistory(copy) };
+      return { history: await stage() };
     } catch (failure) {
       state.checkRunning();
-      const mayChange = failure instanceof MemoirError && ['OffsetCompacted', 'Damaged'].includes(failure.code);
+      const mayChange = failure instanceof MemoirError && MAY_CHANGE.includes(failure.code);
       if (!mayChange || attempt === ATTEMPTS) return { failure };
     }
   }

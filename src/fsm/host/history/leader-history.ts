@@ -1,12 +1,12 @@
-import { MemoirError } from '../../../core/facade.js';
+import { MemoirError, messageOf } from '../../../core/facade.js';
 import type { HistoryListing, HistoryPart, HistorySource } from '../../../store/facade.js';
 import type { ApplyQueue } from '../applying/apply-queue.js';
 import type { Consensus } from '../consensus.js';
 import { refused } from '../requests/proposals.js';
-import { NO_ANSWER, NO_LEADER, RETRY_MS, type LeaderClient } from '../requests/requests.js';
+import { NO_ANSWER, NO_LEADER, RETRY_MS, UNKNOWN_REQUEST, type LeaderClient } from '../requests/requests.js';
 import { Deadline, sleep, type Runtime } from '../runtime.js';
 import type { NodeState } from '../state/node-state.js';
-import type { HistoryEnd, ListHistory, ReadHistory } from './serve-history.js';
+import type { HistoryEnd, HistoryRequest } from './serve-history.js';
 
 export interface Connection {
   readonly consensus: Consensus;
@@ -34,10 +34,21 @@ const FINAL: readonly string[] = ['OffsetCompacted', 'LineageChanged', 'Damaged'
 export class LeaderHistory implements HistorySource {
   readonly #parts: LeaderHistoryParts;
   readonly #end: HistoryEnd;
+  #hasHandedOver = false;
 
   constructor(parts: LeaderHistoryParts, { lineage, offset }: HistoryEnd) {
     this.#parts = parts;
     this.#end = { lineage, offset };
+  }
+
+  /** The leader's newest batch; undefined if the leader runs memoir 0.6, or this node remains the leader. */
+  findHead(): Promise<number | undefined> {
+    return this.#insist({ kind: 'find-head', ...this.#end }) as Promise<number | undefined>;
+  }
+
+  /** Resolves with the offset of a snapshot in the leader's folder that includes a batch. */
+  saveSnapshot(including: number): Promise<number> {
+    return this.#insist({ kind: 'save-snapshot', ...this.#end, including }) as Promise<number>;
   }
 
   list(): Promise<HistoryListing> {
@@ -49,7 +60,7 @@ export class LeaderHistory implements HistorySource {
   }
 
   /** Waits for a leader without a time limit, unless this node may be the reason that there is none. */
-  async #insist(request: ListHistory | ReadHistory): Promise<unknown> {
+  async #insist(request: HistoryRequest): Promise<unknown> {
     const { state, runtime, queue, connection } = this.#parts;
     let failingMs = 0;
     let blockingMs = 0;
@@ -72,24 +83,30 @@ export class LeaderHistory implements HistorySource {
     }
   }
 
-  async #attempt(request: ListHistory | ReadHistory): Promise<unknown> {
+  async #attempt(request: HistoryRequest): Promise<unknown> {
     const { state, runtime } = this.#parts;
     const connection = this.#parts.connection();
     if (connection === undefined || state.leader === undefined) throw refused(NO_LEADER);
     const { consensus, client } = connection;
-    if (state.leader === consensus.id) return handOver(consensus);
+    if (state.leader === consensus.id) {
+      // All folders may be empty. Then one node has to apply the log, and should not keep the cluster waiting.
+      if (request.kind === 'find-head' && this.#hasHandedOver) return undefined;
+      await handOver(consensus);
+      this.#hasHandedOver = true;
+      throw refused('no node with the history has taken the leadership');
+    }
     if (state.leaderServesHistory === false) throw new MemoirError('OffsetCompacted', 'the leader runs memoir 0.5');
     using deadline = new Deadline(runtime, { timeoutMs: FAILING_MS / 3 });
     const outcome = await client.attempt(request, deadline);
     if (outcome?.status === 'fulfilled') return outcome.value;
+    if (request.kind === 'find-head' && messageOf(outcome?.reason) === UNKNOWN_REQUEST) return undefined;
     throw outcome?.reason ?? refused(NO_ANSWER);
   }
 }
 
-async function handOver(consensus: Consensus): Promise<never> {
+async function handOver(consensus: Consensus): Promise<void> {
   const members = await consensus.members();
   if (!members.some(({ id, isVoter }) => isVoter && id !== consensus.id))
     throw new MemoirError('OffsetCompacted', 'the cluster has no other voter');
   await consensus.transferLeadership();
-  throw refused('no node with the history has taken the leadership');
 }

@@ -1,5 +1,6 @@
-// No node has the batches before a restored backup, so none may wait for them. The last digits of the new lineage are a
-// checksum that includes the backup's offset. It distinguishes the backup from later snapshots, even after a restart.
+// Without `keepHistory`, no node has the batches before a restored backup, so none may wait for them. The last digits
+// of the new lineage are a checksum that includes the backup's offset. It distinguishes the backup from later
+// snapshots, even after a restart.
 
 import { lineageOfCopy } from '../../../core/facade.js';
 import { hashOf } from '../applying/outcome-digests.js';

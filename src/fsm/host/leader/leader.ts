@@ -2,7 +2,7 @@ import { Cancellation, equalPlain, MemoirError, messageOf, SerialQueue } from '.
 import { divergedError } from '../applying/outcome-digests.js';
 import { ANNOUNCEMENTS } from '../consensus.js';
 import { decodeEnvelope, encodeUnbound, stamp, toJson, type Control } from '../envelope.js';
-import { serveHistory, type ListHistory, type ReadHistory } from '../history/serve-history.js';
+import { serveHistory, type HistoryRequest } from '../history/serve-history.js';
 import { isRefusal, refused, type Applied } from '../requests/proposals.js';
 import { sleep } from '../runtime.js';
 import { activating } from '../state/activation-progress.js';
@@ -159,7 +159,7 @@ export class Leader {
     };
   }
 
-  serveHistory(request: ListHistory | ReadHistory): Promise<unknown> {
+  serveHistory(request: HistoryRequest): Promise<unknown> {
     return serveHistory(this.#parts, request);
   }
 

@@ -12,7 +12,7 @@ import {
 import type { HistoryListing } from '../../../store/facade.js';
 import type { Consensus } from '../consensus.js';
 import { decodeEnvelope, fromJson, toJson } from '../envelope.js';
-import type { ListHistory, ReadHistory } from '../history/serve-history.js';
+import type { FindHead, ListHistory, ReadHistory, SaveSnapshot } from '../history/serve-history.js';
 import type { Leader } from '../leader/leader.js';
 import type { Acknowledgement, Report } from '../leader/members.js';
 import { sleep, type Runtime } from '../runtime.js';
@@ -32,6 +32,8 @@ interface Exchanges {
   readonly activate: [{ readonly kind: 'activate'; readonly release: number }, undefined];
   readonly 'list-history': [ListHistory, HistoryListing];
   readonly 'read-history': [ReadHistory, Uint8Array];
+  readonly 'find-head': [FindHead, number];
+  readonly 'save-snapshot': [SaveSnapshot, number];
 }
 
 type Request = Exchanges[keyof Exchanges][0];
@@ -41,6 +43,9 @@ interface Response {
   readonly result?: unknown;
   readonly error?: { readonly code: ErrorCode; readonly message: string } & Pick<ErrorFields, 'reason'>;
 }
+
+/** Members recognise an older leader by this text, so it must not change. */
+export const UNKNOWN_REQUEST = 'the leader needs a newer version of memoir';
 
 /** Implements `ConsensusListener.respond`. @param leader undefined if this node does not lead */
 export async function respond(leader: Leader | undefined, bytes: Uint8Array): Promise<Uint8Array> {
@@ -69,9 +74,11 @@ async function resultOf(leader: Leader, bytes: Uint8Array): Promise<unknown> {
       return leader.activate(request.release);
     case 'list-history':
     case 'read-history':
+    case 'find-head':
+    case 'save-snapshot':
       return leader.serveHistory(request);
     default:
-      throw refused('the leader needs a newer version of memoir');
+      throw refused(UNKNOWN_REQUEST);
   }
 }
 

@@ -1,4 +1,5 @@
 import { Cancellation, MemoirError, messageOf, type Abort } from '../../../core/facade.js';
+import type { BackupHistory } from '../../../store/facade.js';
 import { OutcomeDigests } from '../applying/outcome-digests.js';
 import type { MemberStatus } from '../node-types.js';
 import { Wakeup, type Runtime } from '../runtime.js';
@@ -41,6 +42,8 @@ export class NodeState {
   isReplacing = false;
   /** True while this node, as the leader, restores a backup. */
   isRestoring = false;
+  /** The history for the snapshot of this node's last restore, which may be committed after the call has failed. */
+  backup: { readonly lineage: string; readonly offset: number; readonly history: BackupHistory } | undefined;
   /** The index up to which the log is to be compacted, because a later program may be unable to apply it. */
   obsolete = 0;
   /** The index before which this node has deleted its history. */

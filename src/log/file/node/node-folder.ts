@@ -1,6 +1,8 @@
 import type { NodeFolder } from '../../node-log.js';
+import { readCompletedBackup } from '../backup/backup-record.js';
 import { newestHeader } from '../backup/contents-id.js';
 import type { FileLogSettings } from '../file-log-settings.js';
+import { filePositionStore } from '../files/file-position-store.js';
 import { listIfExists } from '../host/disk.js';
 import { openFileLog } from '../open-file-log.js';
 import { recordDeletions } from './node-mark.js';
@@ -17,6 +19,11 @@ export function nodeFolder(settings: FileLogSettings): NodeFolder {
     recordDeletions: (number) => recordDeletions(disk, dir, number),
     newestSnapshot: async () => (await newestIntactSnapshot(settings))?.bytes,
     newestSchema: async () => (await newestHeader(disk, dir, await listIfExists(disk, dir)))?.schema,
+    async readPositions(lineage) {
+      const source = await readCompletedBackup(disk, dir);
+      const all = await filePositionStore(disk, dir).load();
+      return all.map((one) => (one.lineage === source?.lineage ? { ...one, lineage } : one));
+    },
     readSnapshot: (offset, at, length) => readSnapshotRange(settings, offset, at, length),
     stageHistory: (lineage, floor) => stageHistory(settings, lineage, floor),
     async finishHistory() {

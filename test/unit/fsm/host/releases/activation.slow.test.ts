@@ -356,7 +356,9 @@ it('keeps the nodes with and without a folder alike if the source of a projectio
 });
 
 it('opens while the entries that it gets first replace its machine', async () => {
-  const { open, cluster, root } = testCluster();
+  const { open, cluster, root, skews } = testCluster();
+  // n2 starts before the first activation by its clock, so it is a founder, and applies the log without asking.
+  skews.set('n1', 60_000);
   await (await open('n1')).run('count', null);
   let onSnapshot!: () => void;
   const saving = new Promise<void>((resolve) => (onSnapshot = resolve));
@@ -373,5 +375,6 @@ it('opens while the entries that it gets first replace its machine', async () =>
     return consensus;
   };
   const node = await open('n2', { ...v1, log }, { start });
+  skews.set('n2', 60_000);
   expect((await node.run('count', null)).value).toBe(2n);
 });
