@@ -13,7 +13,7 @@ import {
   type Tables,
 } from '../core/facade.js';
 import type { MachineSetup } from '../store/facade.js';
-import { type ReadableStore, type Store, type VerifiedSnapshot } from '../store/facade.js';
+import { verifyOwnSnapshot, type ReadableStore, type Store, type VerifiedSnapshot } from '../store/facade.js';
 import type { EncodedCommand } from './command-encoding.js';
 import type { CommandGuard } from './command-guard.js';
 import { metaOf, type EntryApplier } from './entry-applier.js';
@@ -52,6 +52,8 @@ interface RestoreAs {
   readonly lineage?: string | undefined;
   /** The snapshot's codec, if it differs from the machine's. */
   readonly codec?: ByteCodec;
+  /** True if this process has just encoded the snapshot, so that its rows need no verification. */
+  readonly isOwn?: boolean;
 }
 
 /** What `console.log` shows of a state machine, under the name of this class. */
@@ -196,14 +198,18 @@ export class ReplicatedFsm {
     return this.restoreAs(source, {});
   }
 
-  async restoreAs(source: Uint8Array | AsyncIterable<Uint8Array>, { lineage, codec }: RestoreAs): Promise<void> {
+  async restoreAs(
+    source: Uint8Array | AsyncIterable<Uint8Array>,
+    { lineage, codec, isOwn = false }: RestoreAs,
+  ): Promise<void> {
     this.#checkNotRestoring('restore');
     this.#isRestoring = true;
     try {
       const bytes = source instanceof Uint8Array ? source : await readAll(source);
       const replaced = this.appliedIndex;
-      await this.#store.restore(bytes, {
-        ...(codec && { codec }),
+      const reading = { ...(codec && { codec }) };
+      await this.#store.restore(isOwn ? await verifyOwnSnapshot(bytes, reading, platform) : bytes, {
+        ...reading,
         projections: 'build',
         lineage: (snapshot, last) => lineageOf(snapshot, last, lineage),
       });

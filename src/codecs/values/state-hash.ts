@@ -68,6 +68,16 @@ export class StateHash {
     this.#addHash(1);
   }
 
+  /** The hash of the entries that a digest covers in addition to those of this hash. */
+  complementIn(digest: Uint8Array): StateHash {
+    const others = new StateHash();
+    const words = new DataView(digest.buffer, digest.byteOffset);
+    for (let i = 0; i < 4; i++) others.#sum[i] = words.getUint32(4 * i, true);
+    others.#hash.set(this.#sum);
+    others.#addHash(-1);
+    return others;
+  }
+
   /** The hash as 16 bytes, little-endian. */
   digest(): Uint8Array {
     return StateHash.bytesOf(this.#sum);

@@ -4,6 +4,7 @@ import { MemoirError } from '../../platform/errors.js';
 import { SLICE_MS } from '../../platform/scheduling/time-slices.js';
 import type { Engine } from '../../engine/tables/engine.js';
 import type { LogReadOptions } from '../encoding/stored-batches.js';
+import type { LoadedTables } from './loaded-tables.js';
 import { LoadedState } from './snapshot-loader.js';
 
 /** Snapshots kept for recovery: if the newest is damaged, the one before it is used. */
@@ -23,12 +24,14 @@ export async function dropSnapshotsAfterHead({ shelf, head }: ByteLog): Promise<
  * count as fallbacks.
  *
  * @param createEngine returns an empty engine to load into
+ * @param tables used in place of the rows of the snapshot at their offset
  * @returns undefined if there is none and the log has all batches
  * @throws `Damaged` if there is none and the log lacks its first batches
  */
 export async function loadNewestSnapshot(
   parts: LogReadOptions,
   createEngine: () => Engine,
+  tables?: LoadedTables,
 ): Promise<LoadedState | undefined> {
   const { durableLog, codec, onError } = parts;
   const damaged: number[] = [];
@@ -40,7 +43,10 @@ export async function loadNewestSnapshot(
     try {
       bytes = await durableLog.shelf.open(offset);
       const plan = { ...parts, sliceMs: SLICE_MS, isOwn: true };
-      const { image, loaded } = await LoadedState.verified(bytes, { codec, sliceMs: SLICE_MS }, createEngine(), plan);
+      const reading = { codec, sliceMs: SLICE_MS };
+      const { image, loaded } = await (tables?.offset === offset
+        ? LoadedState.around(tables, bytes, reading, createEngine(), plan)
+        : LoadedState.verified(bytes, reading, createEngine(), plan));
       await setDamagedAside(durableLog, damaged);
       parts.onSchema?.(image.schema, 0);
       loaded.snapshotBytes = bytes.length;

@@ -18,6 +18,7 @@ import type { Engine } from '../../engine/tables/engine.js';
 import { inSlices, type Scheduler } from '../../platform/scheduling/time-slices.js';
 import type { SnapshotSink, SnapshotMetadata } from '../../log/format/snapshot-decoder.js';
 import type { SnapshotLayout } from '../../log/format/snapshot-layout.js';
+import { areAsDecoded, moveTables, type LoadedTables } from './loaded-tables.js';
 import { Snapshot } from './snapshot.js';
 import type { TableState } from '../../engine/tables/table-state.js';
 import { UnknownTables } from '../../log/format/unknown-tables.js';
@@ -62,6 +63,15 @@ export const NO_ROWS: VerifyingSink = {
   rememberedId: ignore,
   verified: ignore,
 };
+
+/** Verifies only the checksum of a snapshot that this process has just encoded. */
+export function verifyOwnSnapshot(
+  bytes: Uint8Array,
+  reading: ReadSnapshotOptions,
+  scheduler: Scheduler,
+): Promise<VerifiedSnapshotFile> {
+  return verifySnapshot(bytes, reading, scheduler, { sinkFor: () => NO_ROWS, ownsBytes: true, trustsChecksum: true });
+}
 
 /** The state of a snapshot, loaded into an engine of its own. */
 export class LoadedState implements VerifyingSink, SnapshotMetadata {
@@ -138,6 +148,22 @@ export class LoadedState implements VerifyingSink, SnapshotMetadata {
       trustsChecksum: isOwn && !stateHash,
     });
     if (!isCurrent(image.schema)) return { image, loaded: await LoadedState.loadInSlices(image, engine, plan) };
+    for await (const _ of inSlices(loaded.#finish(image.offset), sliceMs, scheduler));
+    return { image, loaded };
+  }
+
+  /** As `verified`, but takes over the tables of which the snapshot was taken, unless its rows would differ. */
+  static async around(
+    tables: LoadedTables,
+    ...[bytes, reading, engine, plan]: Parameters<typeof LoadedState.verified>
+  ): ReturnType<typeof LoadedState.verified> {
+    const { current, sliceMs, scheduler } = plan;
+    const image = await verifyOwnSnapshot(bytes, reading, scheduler);
+    if (!isCurrentSchema(image.schema, current) || !areAsDecoded(tables))
+      return LoadedState.verified(bytes, reading, engine, plan);
+    moveTables(tables, engine);
+    const loaded = new LoadedState(engine, plan, true);
+    for await (const _ of inSlices(image.decodeWithoutRows(loaded), sliceMs, scheduler));
     for await (const _ of inSlices(loaded.#finish(image.offset), sliceMs, scheduler));
     return { image, loaded };
   }

@@ -8,7 +8,7 @@ import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import { decodeSnapshot, readSnapshotHeader } from '../../log/format/snapshot-decoder.js';
 import type { SnapshotFile, SnapshotSink } from '../../log/format/snapshot-decoder.js';
-import { verifySnapshotBytes, type VerifyingSink } from '../../log/format/snapshot-verifier.js';
+import { decodeWithoutRows, verifySnapshotBytes, type VerifyingSink } from '../../log/format/snapshot-verifier.js';
 import { inSlices, type Scheduler } from '../../platform/scheduling/time-slices.js';
 import { sliceMsOf, type SnapshotOptions } from './snapshot.js';
 
@@ -69,6 +69,11 @@ export class VerifiedSnapshotFile implements VerifiedSnapshot {
   decode(current: CurrentSchema, sink: SnapshotSink): Generator<undefined> {
     const { codec, schema } = this.#file;
     return decodeSnapshot(this.#file, migratingReaders(codec, schema, current, 'the snapshot'), sink);
+  }
+
+  /** Passes everything but the rows to a sink, unconverted. */
+  decodeWithoutRows(sink: VerifyingSink): Generator<undefined> {
+    return decodeWithoutRows(this.#file, sink);
   }
 }
 

@@ -1,6 +1,7 @@
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { releaseDigests } from '../../codecs/schema-history/add-release.js';
+import { Engine } from '../../engine/tables/engine.js';
 import type { AnyBatch, Meta } from '../../log/batch.js';
 import type { LogEntry } from '../../log/byte-log.js';
 import { BODY_BYTES_MAX } from '../../log/format/frame.js';
@@ -19,6 +20,7 @@ import { writeStall } from '../memory-budget/write-stall.js';
 import { checkReferencesInSlices } from '../references/check-stored-references.js';
 import type { ReleaseWarning } from '../schema-changes/name-warnings.js';
 import { releaseWarnings } from '../schema-changes/release-warnings.js';
+import type { LoadedTables } from '../snapshots/loaded-tables.js';
 import { digestsOf, type DigestedDefinitions, type DigestedSettings } from './active-release.js';
 import { droppedParts, type DroppedPart } from './dropped-data.js';
 import { MemoirError } from '../../platform/errors.js';
@@ -158,6 +160,13 @@ export class HostedState {
   /** A snapshot has the newest batch for its index. Its old rows are no part of the state, and need not convert. */
   emptyNewestBatch(): void {
     this.#parts.metadata.emptyNewest();
+  }
+
+  /** Takes the tables out of a closed store. */
+  takeTables(): LoadedTables {
+    const engine = new Engine(new Map());
+    engine.adopt(this.#parts.engine);
+    return { engine, offset: this.#parts.log.head };
   }
 
   /** Appends a batch that no limit can refuse. No row expires in it, so it is the same under all definitions. */

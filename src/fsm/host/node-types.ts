@@ -268,7 +268,7 @@ export interface ClusterNode<
   waitForRelease(options?: WaitOptions): Promise<void>;
   /**
    * Activates the release of this node, and resolves when it is active here. The leader tests the conversion
-   * first, so commands wait two to three times as long as it takes to write and load a snapshot. Live queries and
+   * first, so commands wait up to twice as long as it takes to write and load a snapshot. Live queries and
    * streams continue, unless they name what the release lacks. Nothing is converted if the release shares all its
    * definitions but the commands with `previous`, as the same objects.
    * @throws (rejects) `LogRefused` if after 5 s a member lacks the release, or is down; `SchemaIncompatible` if the

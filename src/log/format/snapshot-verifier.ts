@@ -49,11 +49,19 @@ export function* verifySnapshotState(
   also?.verified(hashing.rows);
 }
 
+/** For a sink that has the rows already: verifies the checksum, and derives their hash from the footer. */
+export function* decodeWithoutRows(file: SnapshotFile, sink: VerifyingSink): Generator<undefined> {
+  const { stateHash } = yield* verifyChecksum(file);
+  const hashing = Object.assign(new HashingSink(file, sink), { wants: () => false });
+  yield* decodeSnapshot(file, unconvertedReaders(file.codec, file.schema), hashing);
+  sink.verified(hashing.rest.complementIn(stateHash));
+}
+
 /** Hashes the content, and passes it on. */
 class HashingSink implements SnapshotSink {
   /** The hashes of the rows and of everything else. */
   readonly rows = new StateHash();
-  readonly #rest = new StateHash();
+  readonly rest = new StateHash();
   /** The number of rows. */
   count = 0;
   readonly #file: SnapshotFile;
@@ -71,14 +79,14 @@ class HashingSink implements SnapshotSink {
   digest(): Uint8Array {
     const all = new StateHash();
     all.addAll(this.rows);
-    all.addAll(this.#rest);
+    all.addAll(this.rest);
     return all.digest();
   }
 
   state(state: SnapshotMetadata): void {
     for (const sequence of state.sequences)
-      if (!this.#file.dependencies.has(sequence[0])) this.#rest.add('sequence', sequence);
-    for (const stream of state.streams) this.#rest.add('stream', stream);
+      if (!this.#file.dependencies.has(sequence[0])) this.rest.add('sequence', sequence);
+    for (const stream of state.streams) this.rest.add('stream', stream);
     this.#next?.state(state);
   }
 
@@ -93,7 +101,7 @@ class HashingSink implements SnapshotSink {
   }
 
   rememberedId(id: RememberedId): void {
-    this.#rest.add('id', [id.id, id.offset]);
+    this.rest.add('id', [id.id, id.offset]);
     this.#next?.rememberedId(id);
   }
 }

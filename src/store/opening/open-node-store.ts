@@ -5,6 +5,7 @@ import { NamedConsumers } from '../../features/consumers/named-consumers.js';
 import { endOfLineage } from '../../log/system-catalog/recoveries.js';
 import { ProjectionRebuilder } from '../../projections/projection-rebuilder.js';
 import { loadHistory, recordRelease, snapshotSchema } from '../../features/encoding/log-history.js';
+import type { LoadedTables } from '../../features/snapshots/loaded-tables.js';
 import { readState } from '../../features/snapshots/read-state.js';
 import { takeSnapshot } from '../../features/snapshots/snapshot.js';
 import { MachineSetup } from '../../features/state-machines/machine-setup.js';
@@ -55,6 +56,8 @@ export interface NodeStoreOptions {
   readonly retain?: Keep | undefined;
   /** The sequences of the newest snapshot. */
   readonly sequences?: ReadonlyMap<string, number> | undefined;
+  /** The rows of the newest snapshot, if they are still in memory. */
+  readonly tables?: LoadedTables | undefined;
 }
 
 /**
@@ -102,6 +105,7 @@ async function recover(settings: FullSettings, log: NodeLog, own: NodeStoreOptio
     history: consumersWindow(settings, { log, plan }, consumers),
     createCommitter: (parts) => new WriteBehind(parts, log),
     schedule,
+    tables: own.tables,
   });
   recovery.committer.onFailure = settings.onError;
   return { ...recovery, consumers, schedule };

@@ -12,6 +12,7 @@ import { ProjectionGaps } from '../../projections/build/projection-gaps.js';
 import { settleVersions } from '../../projections/build/projection-versions.js';
 import { knownChanges } from '../../projections/build/stored-projections.js';
 import { checkMissedUpgrades } from '../../features/release-order/release-order-feature.js';
+import type { LoadedTables } from '../../features/snapshots/loaded-tables.js';
 import { loadNewestSnapshot } from '../../features/snapshots/newest-snapshot.js';
 import { checkUniqueKeys } from '../../features/snapshots/read-state.js';
 import type { LoadedState } from '../../features/snapshots/snapshot-loader.js';
@@ -40,6 +41,8 @@ export interface RecoverOptions<C extends Committer> extends Pick<FullPartsInit<
   readonly createPending?: (durable: StoredMetadata) => StoredMetadata;
   /** Counts the batches after the newest snapshot. */
   readonly schedule?: SnapshotSchedule;
+  /** The rows of the newest snapshot, if they are still in memory. */
+  readonly tables?: LoadedTables | undefined;
 }
 
 /** A store in the state of a log. Its archive reads the batches that are not in memory. */
@@ -85,7 +88,7 @@ export async function recoverStore<C extends Committer>(
 export async function replayLog<C extends Committer>(
   settings: FullSettings,
   durableLog: ArchivedLog,
-  { history, createCommitter, createPending, schedule }: RecoverOptions<C>,
+  { history, createCommitter, createPending, schedule, tables }: RecoverOptions<C>,
 ): Promise<Recovery<C>> {
   const metadata = new StoredMetadata(settings.idWindow, settings.stateHash);
   const pending = createPending?.(metadata) ?? metadata;
@@ -104,7 +107,7 @@ export async function replayLog<C extends Committer>(
   const firstToKeep = (snapshot?: LoadedState) => Math.max(durableLog.floor, history.firstOffset(snapshot, metadata));
   const prefetches = !readsOnDemand(settings, durableLog) && !needsDecoded(settings);
   const prefetched = prefetches ? await readBeforeSnapshot(durableLog, firstToKeep()) : [];
-  const loaded = await loadNewestSnapshot(readOptions, emptyEngine);
+  const loaded = await loadNewestSnapshot(readOptions, emptyEngine, tables);
   const { engine, head: snapshotHead } = loaded ?? { engine: emptyEngine(), head: 0 };
   trackDuplicates(engine);
   if (loaded !== undefined) {

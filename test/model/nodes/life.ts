@@ -91,6 +91,7 @@ async function upgrade(world: World, release: number, { hasDuplicates }: { hasDu
   for (const name of [...others, first]) await deploy(world, name, [release - 1, release]);
   if (hasDuplicates) {
     await world.until('a failed trial', () => world.reported.some(({ reason }) => reason === 'ReleaseInactive'));
+    await world.until('a visible failure', () => world.all((node) => node.status().activation?.state === 'failed'));
     expect(world.nodes.filter((node) => node.status().release === release)).toEqual([]);
     await deploy(world, first, [release - 1]);
     await deploy(world, first, [release - 1, release]);
@@ -103,6 +104,7 @@ async function upgrade(world: World, release: number, { hasDuplicates }: { hasDu
 /** Until a node has a snapshot of the release, it needs the one before for its log. */
 async function untilActive(world: World, release: number): Promise<void> {
   await world.until(`release ${release}`, () => world.all((node) => node.status().release === release));
+  await world.until('no pending activation', () => world.all((node) => node.status().activation === undefined));
   const hasSnapshot = (name: string): boolean => world.servers.get(name)!.snapshotRelease === release;
   await world.until(`snapshots of release ${release}`, () => world.cluster.names.every(hasSnapshot));
   // Raft has yet to sync the last one.

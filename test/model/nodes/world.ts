@@ -133,7 +133,7 @@ export class World implements Disposable {
     const { random } = this;
     for (const subscriber of this.subscribers) subscriber.connect(node);
     if (this.hasFaults && random.bool(0.03)) node.consensus.transferLeadership().catch(() => undefined);
-    const methods = (random.bool(0.9) ? node.previous : undefined) ?? node;
+    const methods = (random.bool(0.5) ? node.previous : undefined) ?? node;
     const id = `c${++this.#ids}`;
     const options = { timeoutMs: random.pick([300, 3000]) };
     const run = (name: string, input: object) => methods.run(name, { id, ...input }, options);
@@ -144,7 +144,11 @@ export class World implements Disposable {
     const amount = random.pick<Amount>(hasMany ? ['few', 'some', 'many'] : ['few', 'some']);
     const key = random.pick(['a', 'b']);
     const call: Call = { id, kind, key, by: kind === 'add' ? AMOUNTS[amount] : 0, called: this.cluster.now };
-    if (kind === 'add') this.#record(call, run('add', { key, amount }));
+    const checkRefusal = (error: MemoirError): never => {
+      if (error.reason === 'ReleaseInactive' && amount !== 'many') this.#fail(error, 'a command of all releases');
+      throw error;
+    };
+    if (kind === 'add') this.#record(call, run('add', { key, amount }).catch(checkRefusal));
     else if (kind === 'ring') this.#record(call, run('ring', { ms: random.below(1500) }));
     else
       this.#record(

@@ -1,6 +1,7 @@
 import { MemoirError, messageOf } from '../../../core/facade.js';
 import { convertState } from '../releases/activation.js';
 import type { NodeRelease } from '../releases/releases.js';
+import { Trial } from '../releases/trial.js';
 import { refused } from '../requests/proposals.js';
 import { Deadline } from '../runtime.js';
 import { activating, type ActivationStatus } from '../state/activation-progress.js';
@@ -143,11 +144,10 @@ export class Activator {
     try {
       await this.#stopCommands();
       const { head: offset, lineage: own } = machine.fsm.store;
-      if (offset > 0) {
-        this.#refuseIfAny(release, []);
-        if (!machines.canContinueAs(release)) await this.#convertOnTrial(release);
-        this.#refuseIfAny(release, members.blockers(release));
-      }
+      if (offset > 0) this.#refuseIfAny(release, []);
+      using trial = offset > 0 && !machines.canContinueAs(release) ? await this.#convertOnTrial(release) : undefined;
+      state.activation.trial = trial;
+      if (offset > 0) this.#refuseIfAny(release, members.blockers(release));
       // A new cluster must not have the lineage of an earlier one, whose positions would then seem valid.
       const lineage = machine.isActive || (settings.hasLineage && offset > 0) ? own : runtime.randomId();
       const message = { kind: 'activate', at: runtime.clock(), release: number, digests, offset, lineage } as const;
@@ -160,12 +160,13 @@ export class Activator {
     }
   }
 
-  async #convertOnTrial(release: NodeRelease): Promise<void> {
+  async #convertOnTrial(release: NodeRelease): Promise<Trial> {
     const { machines } = this.#parts;
     const { retired } = machines.current;
     try {
-      (await convertState(machines, release)).fsm.close();
+      const trial = await Trial.run(machines.current, () => convertState(machines, release));
       this.#failure = undefined;
+      return trial;
     } catch (cause) {
       if (retired.aborted) throw refused('the state was replaced');
       const problem = `the state cannot be converted: ${messageOf(cause)}`;

@@ -30,7 +30,8 @@ export async function applyActivation(
   if (head === 0 || own !== lineage)
     await machines.replace(await machines.convert(release, { isActive: false, lineage }), 'drop history');
   const { fsm, folder } = machines.current;
-  const next = machines.canContinueAs(release) ? undefined : await convertState(machines, release);
+  const tried = state.activation.trial?.take(machines.current, release);
+  const next = tried ?? (machines.canContinueAs(release) ? undefined : await convertState(machines, release));
   const sequences = {
     ...releaseSequences(fsm.setup.hosted.release, { number, since: head === 0 ? 0 : index, digests }),
     // New projections count as built in this batch. A folder gets their rows afterwards, with the converted state.

@@ -1,5 +1,6 @@
 import { MemoirError } from '../../../core/facade.js';
 import type { NodeStatus } from '../node-types.js';
+import type { Trial } from '../releases/trial.js';
 import type { Runtime } from '../runtime.js';
 
 export type ActivationStatus = NonNullable<NodeStatus['activation']>;
@@ -8,6 +9,8 @@ export type ActivationStatus = NonNullable<NodeStatus['activation']>;
 export class ActivationProgress {
   /** The release whose activation this node is applying. */
   applying: number | undefined;
+  /** The last trial of this node as a leader. It is empty once its attempt has ended. */
+  trial: Trial | undefined;
   readonly #runtime: Runtime;
   #ofLeader: ActivationStatus | undefined;
   #runningAt = -Infinity;

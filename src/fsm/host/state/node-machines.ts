@@ -81,7 +81,7 @@ export class NodeMachines implements Machines {
         number === writer && writer > saved.number && hasSameStoreDigests(saved.digests, digests),
     );
     const definitions = { release: later ?? releases.find(saved, 'the folder'), isActive: saved.number > 0 };
-    const machine = await this.#openFolder(definitions, sequences);
+    const machine = await this.#openFolder(definitions, { sequences });
     const active = machine.fsm.setup.hosted.release;
     try {
       const release = releases.find(active, 'the folder');
@@ -128,14 +128,23 @@ export class NodeMachines implements Machines {
 
   /** Loads the current state under the definitions of a release. */
   async convert(release: NodeRelease, { isActive = true, lineage = this.#current.fsm.store.lineage } = {}) {
-    return this.load({ release, isActive }, (await bytesOf(this.#current.fsm)).bytes, lineage);
+    return this.load({ release, isActive }, (await bytesOf(this.#current.fsm)).bytes, lineage, { isOwn: true });
   }
 
   /** Loads a snapshot into a new machine in memory, which the caller closes or passes to `replace`. */
-  async load(definitions: Definitions, bytes: Uint8Array, lineage?: string): Promise<LoadedMachine> {
+  async load(
+    definitions: Definitions,
+    bytes: Uint8Array,
+    lineage?: string,
+    { isOwn = false } = {},
+  ): Promise<LoadedMachine> {
     const fsm = this.#build(definitions);
     try {
-      await fsm.restoreAs(bytes, { lineage, codec: summarizeSnapshot(bytes, this.#parts.releases.codecs).codec });
+      await fsm.restoreAs(bytes, {
+        lineage,
+        isOwn,
+        codec: summarizeSnapshot(bytes, this.#parts.releases.codecs).codec,
+      });
       return { ...definitions, fsm };
     } catch (error) {
       fsm.close();
@@ -153,7 +162,8 @@ export class NodeMachines implements Machines {
       const snapshot = await bytesOf(next.fsm).finally(() => next.fsm.close());
       await this.#retire();
       await (history === 'keep history' ? saveConverted : resetFolder)(folder.log, snapshot);
-      this.#use(next, await this.#openFolder(next, next.fsm.setup.hosted.settings));
+      const { hosted } = next.fsm.setup;
+      this.#use(next, await this.#openFolder(next, { sequences: hosted.settings, tables: hosted.takeTables() }));
     }
     this.replacements.next(this.#current);
   }
@@ -166,8 +176,11 @@ export class NodeMachines implements Machines {
     return buildFsm(release.options, this.#parts.hosting(isActive));
   }
 
-  #openFolder({ release, isActive }: Definitions, sequences: NodeStoreOptions['sequences']): Promise<FolderMachine> {
-    return openMachine(release.options, this.#parts.hosting(isActive), { ...this.#parts.folder!, sequences });
+  #openFolder(
+    { release, isActive }: Definitions,
+    known: Pick<NodeStoreOptions, 'sequences' | 'tables'>,
+  ): Promise<FolderMachine> {
+    return openMachine(release.options, this.#parts.hosting(isActive), { ...this.#parts.folder!, ...known });
   }
 
   #use({ release, isActive }: Definitions, machine: FolderMachine): void {
