@@ -27,6 +27,11 @@ export function textExpectsLaterName(text: string, name: string, later: string):
   return mentions(text, later) && !mentions(text, name);
 }
 
+/** False if no field has had another name, so that no row needs to be searched for one. */
+export function hasRenames(fields: readonly Identity[] = []): boolean {
+  return fields.some((field) => field.ids.length > 1 || hasRenames(field.fields));
+}
+
 /**
  * Runs a step on a row that also has the later names of its fields. Only those that it expects are enumerable.
  *

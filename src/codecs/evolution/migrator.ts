@@ -9,7 +9,7 @@ import { TraversalLimits } from '../values/traversal-limits.js';
 import { AmbiguityCheck, type ChooseName } from './ambiguity-check.js';
 import type { CurrentRowSchema } from './current-schema.js';
 import { fromIds, type ConvertedRow } from './from-ids.js';
-import { runWithLaterNames, textExpectsLaterName } from './later-names.js';
+import { hasRenames, runWithLaterNames, textExpectsLaterName } from './later-names.js';
 import type { EventOrigin, MigrationStep } from './migration-steps.js';
 import type { SchemaMapping } from './schema-mapping.js';
 import { asStored, stepInput } from './step-input.js';
@@ -29,6 +29,7 @@ type Migrate = (row: Row, unknown: readonly UnknownValue[], origin?: EventOrigin
 export function migrator(mapping: SchemaMapping, writer: PlacedDefinition, now: CurrentRowSchema): Migrate {
   const reader = mapping.asDefined(now);
   const { identity, hasFieldHistory } = reader;
+  const hasLaterNames = hasFieldHistory && hasRenames(identity?.fields);
   const steps = now.upcasts.slice(writer.version - 1).map((step, i) => {
     const version = writer.version + i;
     const source = i === 0 ? writer : resultOf(identity, version);
@@ -47,7 +48,7 @@ export function migrator(mapping: SchemaMapping, writer: PlacedDefinition, now: 
       const expectsLaterName = (name: string, later: string): boolean =>
         choose!({ version, name }, textExpectsLaterName(text, name, later));
       const step = { run: (one: Row) => run(one, origin), expectsLaterName };
-      const hasNames = hasFieldHistory && !isAsStored;
+      const hasNames = hasLaterNames && !isAsStored;
       const result = hasNames ? runWithLaterNames(step, given.row, identity!, copy) : step.run(given.row);
       row = without(result, given.extras);
       unknown = moveValues(given.unknown, { before, after: row, mayLose: true, isStep: true });

@@ -41,18 +41,34 @@ export function stepInput(
   const others = isOlderThanRecord ? [...source.root.fields.keys()].filter((name) => !last.root.fields.has(name)) : [];
   const result = next?.version === version + 1 ? Position.ofRow(next.row) : undefined;
   const extras = others.filter((name) => result?.fields.has(name) === false);
+  const formerIds = formerIdsOf(source, last);
   return (stored) => {
     if (isAsShown && stored.unknown.length === 0) return asStored(stored);
     const input = second(first(stored.row, stored.unknown));
-    addOtherNames(input, source, last);
+    addOtherNames(input, formerIds, last);
     for (const name of others)
       if (Object.hasOwn(input.row, name)) Object.defineProperty(input.row, name, { enumerable: true });
     return { ...input, extras };
   };
 }
 
+/** By field, the ids whose names the definition no longer has. */
+type FormerIds = ReadonlyMap<string, readonly string[]>;
+
+function formerIdsOf(source: PlacedDefinition, last: PlacedDefinition): FormerIds {
+  const byField = new Map<string, readonly string[]>();
+  for (const [name, position] of last.root.fields) {
+    const ids = last.idsAt(position);
+    // Names that the field gets later must not change what the step computes.
+    const known = ids.filter((id, i) => i > ids.indexOf(last.idAt(position)) || source.root.fields.has(id));
+    const former = known.filter((id) => !last.root.fields.has(nameOfId(id)));
+    if (former.length > 0) byField.set(name, former);
+  }
+  return byField;
+}
+
 /** Lets a step read former names and removed fields. They are not enumerable, so that a spread leaves them out. */
-function addOtherNames({ row, unknown }: ConvertedRow, source: PlacedDefinition, last: PlacedDefinition): void {
+function addOtherNames({ row, unknown }: ConvertedRow, formerIds: FormerIds, last: PlacedDefinition): void {
   const add = (object: object | undefined, ids: readonly string[], value: unknown): void => {
     for (const name of ids.map(nameOfId)) {
       if (object === undefined || Object.hasOwn(object, name) || value === undefined || isOmitted(value)) continue;
@@ -60,12 +76,7 @@ function addOtherNames({ row, unknown }: ConvertedRow, source: PlacedDefinition,
       Object.defineProperty(object, name, { value, writable: true, configurable: true });
     }
   };
-  for (const [name, position] of last.root.fields) {
-    const ids = last.idsAt(position);
-    // Names that the field gets later must not change what the step computes.
-    const former = ids.filter((id, i) => i > ids.indexOf(last.idAt(position)) || source.root.fields.has(id));
-    add(row, former, getOwn(row, name));
-  }
+  for (const [name, ids] of formerIds) add(row, ids, getOwn(row, name));
   for (const { path, id, value } of unknown) {
     const identity = path.length === 0 ? findIdentity(last.identity?.fields, id) : undefined;
     add(objectAt(row, path), identity?.ids ?? [id], cloneData(value));
