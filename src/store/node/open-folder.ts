@@ -22,6 +22,7 @@ export interface FolderParts {
 export interface OpenFolder extends Pick<FolderParts, 'consumers' | 'subscribers'> {
   readonly history: HistorySource;
   readonly stageHistory: NodeFolder['stageHistory'];
+  readonly queue: Pick<WriteBehind, 'appending'>;
   saveSnapshot(): Promise<unknown>;
   adminOf(positions: EditablePositions): ConsumerAdmin;
 }
@@ -30,6 +31,7 @@ export function openFolder({ parts, folder, log, queue, writer, consumers, subsc
   return {
     consumers,
     subscribers,
+    queue,
     history: historySource(folder, log, () => queue.flush()),
     stageHistory: (lineage, floor) => writer.alone(() => queue.flush().then(() => folder.stageHistory(lineage, floor))),
     saveSnapshot: () => writer.saveSnapshot(),

@@ -37,12 +37,13 @@ export class WriteBehind extends MemoryCommitter implements LogQueue {
   onAppended: LogQueue['onAppended'] = () => {};
   onFailure: (error: MemoirError) => void = () => {};
   readonly isBusy = false;
+  /** The append that is in progress, if any. */
+  appending: Promise<unknown> | undefined;
   readonly #parts: CommitterParts;
   readonly #log: ByteLog;
   /** Appends, and other work on the log. */
   readonly #turns = new SerialQueue();
   readonly #groups: Group[] = [];
-  #unwrittenBytes = 0;
   /** Keeps the batches in memory that the log lacks. */
   #pin: TransactionPin | undefined;
   /** Set while a flush is planned. */
@@ -99,7 +100,7 @@ export class WriteBehind extends MemoryCommitter implements LogQueue {
       this.#groups.push((group = { schema, bodies: [], bytes: 0 }));
     group.bodies.push(body);
     group.bytes += body.length;
-    this.#unwrittenBytes += body.length;
+    this.pendingBytes += body.length;
     this.#parts.log.keepBytes(body, schema.fingerprint);
   }
 
@@ -116,7 +117,7 @@ export class WriteBehind extends MemoryCommitter implements LogQueue {
 
   /** As in `FolderMachine`. */
   backlog(): Promise<void> | undefined {
-    return this.#unwrittenBytes < BACKLOG_BYTES || this.hasFailed ? undefined : this.flush().catch(() => undefined);
+    return this.pendingBytes < BACKLOG_BYTES || this.hasFailed ? undefined : this.flush().catch(() => undefined);
   }
 
   /** Resolves when the log has the batches up to now. */
@@ -139,9 +140,11 @@ export class WriteBehind extends MemoryCommitter implements LogQueue {
     this.#gathering = undefined;
     for (const { bodies, schema, bytes } of this.#groups.splice(0)) {
       this.checkWritable();
-      await this.#log.append(bodies, schema).catch((error: unknown) => this.#fail(error));
+      this.appending = this.#log.append(bodies, schema).catch((error: unknown) => this.#fail(error));
+      await this.appending;
+      this.appending = undefined;
       this.checkWritable();
-      this.#unwrittenBytes -= bytes;
+      this.pendingBytes -= bytes;
       const pin = this.#pin;
       this.#pin = this.#log.head < this.head ? this.#pinUnwritten() : undefined;
       pin?.release();

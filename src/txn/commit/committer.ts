@@ -60,7 +60,7 @@ export class MemoryCommitter implements Committer {
   readonly pending = [];
   readonly reverts = 0;
   readonly counts = new CommitCounts();
-  readonly pendingBytes = 0;
+  pendingBytes = 0;
   readonly #log: Log;
   readonly #feed: Feed;
   readonly #retention: Retention;

@@ -37,7 +37,7 @@ export class Background {
 
   constructor(parts: BackgroundParts) {
     this.#parts = parts;
-    void parts.health.watch(parts.consensus);
+    void parts.health.watch(parts.consensus, () => parts.machines.current.folder?.queue.appending);
     void this.#keepReporting();
     this.#compacting = this.#keepCompacting();
   }

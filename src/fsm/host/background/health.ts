@@ -24,6 +24,8 @@ export class Health {
   #warnedAt = -Infinity;
   /** When the pending poll of the consensus library began. */
   #polledAt = Infinity;
+  /** The pending write to the node's folder, and its age. That is counted in polls, so a busy process adds nothing. */
+  #write: { readonly pending: unknown; ms: number } = { pending: undefined, ms: 0 };
 
   constructor(state: NodeState, runtime: Runtime, staleAfterMs: number) {
     this.#state = state;
@@ -41,15 +43,20 @@ export class Health {
     };
   }
 
-  /** Polls the consensus library until the node closes. */
-  async watch(consensus: Consensus): Promise<void> {
+  /** Polls the consensus library and the folder until the node closes. */
+  async watch(consensus: Consensus, pendingWrite: () => unknown): Promise<void> {
     const state = this.#state;
     while (consensus.health !== undefined && !state.isClosed) {
       this.#polledAt = this.#runtime.elapsed();
       try {
         this.#onHealth(await consensus.health());
+        const pending = pendingWrite();
+        if (pending !== undefined && pending === this.#write.pending) this.#write.ms += REPORT_MS;
+        else this.#write = { pending, ms: 0 };
+        // The node will soon stop applying entries.
+        if (this.#write.ms > this.#staleAfterMs) await consensus.transferLeadership();
       } catch {
-        // A library that has stopped calls `onFailure`.
+        // A library that has stopped calls `onFailure`, and a failed transfer is repeated.
       }
       this.#polledAt = Infinity;
       await sleep(this.#runtime, REPORT_MS, state.closed);
@@ -104,6 +111,7 @@ export class Health {
 
   /** A leader confirms its own freshness, so it would not notice these. */
   #localFault(): string | undefined {
+    if (this.#write.ms > this.#staleAfterMs) return 'a write to the folder of its `log` does not complete';
     const isSilent = this.#runtime.elapsed() - this.#polledAt > this.#staleAfterMs;
     return isSilent ? 'its consensus library does not answer' : this.#ofConsensus.diskProblem;
   }

@@ -2,6 +2,8 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 
 import type { ConsensusHealth } from '../../../../../src/entries/fsm.js';
 import { testCluster, v1 } from '../../../../support/state-machines/nodes.js';
+import { FileLog } from '../../../../../src/log/file/file-log-writer.js';
+import { deferred } from '../../../../../src/platform/async/promises.js';
 
 async function start({ hasLeader = true } = {}) {
   const { cluster, open, errors } = testCluster();
@@ -55,6 +57,31 @@ it('is stale if its consensus library stops answering, even as the leader', asyn
   await pass(60_000, new Promise<never>(() => undefined));
   expect(node.status()).toMatchObject({ state: 'stale', problem: expect.stringContaining('does not answer') });
   expect(errors).toMatchObject([{ reason: 'NodeStale' }]);
+});
+
+it('is stale and gives way while a write to its own folder hangs', async () => {
+  const { cluster, open } = testCluster({ hasFolders: true });
+  const node = await open('n1', v1, {
+    start: async (listener) =>
+      Object.assign(await cluster.member('n1').start(listener), { health: () => Promise.resolve({}) }),
+  });
+  await (await open('n2')).waitForRelease();
+  const disk = deferred();
+  const append = vi.spyOn(FileLog.prototype, 'append');
+  append.mockImplementation(async function (this: FileLog, ...args) {
+    await disk.promise;
+    return this.append(...args);
+  });
+  try {
+    await node.run('add', { id: 'job', name: 'a job' });
+    const stale = { state: 'stale', problem: expect.stringContaining('folder'), leader: 'n2' };
+    await vi.waitFor(() => expect(node.status()).toMatchObject(stale), 20_000);
+    expect(node.store.stats().writes.pendingBytes).toBeGreaterThan(0);
+  } finally {
+    append.mockRestore();
+    disk.resolve();
+  }
+  await vi.waitFor(() => expect(node.status().state).toBe('running'), 20_000);
 });
 
 it('warns before and after a certificate expires, and keeps running', async () => {
