@@ -1,5 +1,6 @@
 export { fileLog, type FileLogOptions, type FileLogPlan } from '../log/file/file-log.js';
 export type { RestoreBackupOptions, RestoredLog, UpdateBackupOptions } from '../log/file/backup/folder-backups.js';
+export type { MomentReached } from '../log/file/backup/moment.js';
 export type { BackupUpdate } from '../log/file/backup/update-backup.js';
 export type { FileSummary, LogSummary, LogWriter } from '../log/file/log-summary.js';
 export { writeSnapshot } from '../log/file/snapshots/write-snapshot.js';

@@ -42,7 +42,7 @@ export type WarningReason =
   | 'HiddenFieldReturned' | 'ChildTableOpen' | 'CommandUnguarded' | 'SecretRecorded' | 'LogoutUnseen'
   | 'RuleMissing'
   // history
-  | 'StreamsNotRetained' | 'RetentionUnstated' | 'HistoryIncomplete'
+  | 'StreamsNotRetained' | 'RetentionUnstated' | 'HistoryIncomplete' | 'MomentNotReached'
   // clients
   | 'CommandsHeld' | 'UndefinedDropped'
   // releases

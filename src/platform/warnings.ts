@@ -21,6 +21,7 @@ const CODES: Readonly<Record<WarningReason, ErrorCode>> = {
   StreamsNotRetained: 'OptionInvalid',
   RetentionUnstated: 'OptionInvalid',
   HistoryIncomplete: 'OffsetCompacted',
+  MomentNotReached: 'OffsetInFuture',
   CommandsHeld: 'Conflict',
   UndefinedDropped: 'RowInvalid',
   LikelyRename: 'SchemaIncompatible',
@@ -138,7 +139,7 @@ export function warnOnce(onError: (error: unknown) => void): Warnings {
 /** V8 records ten frames by default, which can all be memoir's. */
 const FRAMES_MIN = 50;
 
-function createWarning(reason: WarningReason, fields: ErrorFields, message: string): MemoirError {
+export function createWarning(reason: WarningReason, fields: ErrorFields, message: string): MemoirError {
   const limit: unknown = Reflect.get(Error, 'stackTraceLimit');
   const isRaised = typeof limit === 'number' && Reflect.set(Error, 'stackTraceLimit', Math.max(limit, FRAMES_MIN));
   const warning = new MemoirError(CODES[reason], message, { ...fields, reason, isWarning: true });

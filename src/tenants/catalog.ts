@@ -51,9 +51,13 @@ export interface Catalog {
   claim(name: string, forwarding: Forwarding): Promise<Claim | Elsewhere | undefined>;
   /** Claims a store only if it has no owner, and is due at this time. */
   claimDue(name: string, time: number): Promise<Claim | undefined>;
-  /** From now on, the store does not exist for callers, also after a crash. Returns false if there is none. */
+  /**
+   * From now on, the store does not exist for callers, also after a crash. Returns false if there is none.
+   *
+   * @throws (rejects) `LogLocked` while it is being replaced
+   */
   markDeleted(name: string): Promise<boolean>;
-  /** Removes the data of a store that is marked. Returns false if a process still has it open. */
+  /** Removes a marked store, and installs its replacement, if any. Returns false if a process still has it open. */
   purge(name: string): Promise<boolean>;
   /** Renews the claims of this process, and finds work. One call at a time. */
   poll(request: PollRequest): Promise<PollResult>;

@@ -1,5 +1,4 @@
 import { createStore } from '../store/create-store.js';
-import type { RestoreBackupOptions } from '../log/file/backup/folder-backups.js';
 import type { LogReport } from '../log/file/repair/verify.js';
 import { checkOptions, MemoirError, show } from '../platform/errors.js';
 import { platform } from '../platform/platform.js';
@@ -7,15 +6,15 @@ import { backoffMs } from '../platform/scheduling/backoff.js';
 import { CatalogPoller } from './catalog-poller.js';
 import type { Catalog, Elsewhere } from './catalog.js';
 import { checkFolderPath, checkImport } from './fleet/copy-checks.js';
-import type { ForEachOptions, ForEachResult, ImportedStore } from './fleet/fleet-types.js';
+import type { ForEachOptions, ForEachResult, ImportedStore, ImportStoreOptions } from './fleet/fleet-types.js';
 import { ForEachRun, type Visitor } from './fleet/for-each.js';
 import { HOSTING, type HasHosting, type Hold, type HostedStore, type Hosting, type ReachOptions } from './hosting.js';
 import { StoreCache } from './store-cache.js';
-import { beingDeletedError, checkStoreName, notFoundError } from './store-names.js';
+import { beingDeletedError, beingReplacedError, checkStoreName, notFoundError } from './store-names.js';
 import type { StoresSettings } from './stores-settings.js';
 import type { Stores, StoresStats, UseOptions } from './stores-types.js';
 
-/** How long `delete` waits for the callers of a store, and the longest polling interval, in ms. */
+/** How long `delete` and `import` wait for the callers of a store, and the longest polling interval, in ms. */
 const DELETE_MS = 30_000;
 const DELETE_PAUSE_MS = 200;
 
@@ -89,14 +88,7 @@ export class NamedStores implements Stores<HostedStore>, HasHosting {
   delete(name: string): Promise<boolean> {
     return this.#call(name, async () => {
       if (!(await this.#catalog.markDeleted(name))) return false;
-      const slot = this.#cache.find(name);
-      slot?.end('deleted');
-      const deadline = platform.elapsed() + DELETE_MS;
-      const purge = async (): Promise<boolean> => slot?.isEmpty !== false && this.#catalog.purge(name);
-      for (let failures = 0; !(await purge()); failures++) {
-        if (platform.elapsed() > deadline) throw beingDeletedError(name);
-        await platform.wait(backoffMs({ firstMs: 1, maxMs: DELETE_PAUSE_MS }, failures));
-      }
+      if (!(await this.#purge(name))) throw beingDeletedError(name);
       return true;
     });
   }
@@ -114,11 +106,14 @@ export class NamedStores implements Stores<HostedStore>, HasHosting {
     });
   }
 
-  import(name: string, dir: string, options: RestoreBackupOptions = {}): Promise<ImportedStore> {
+  import(name: string, dir: string, options: ImportStoreOptions = {}): Promise<ImportedStore> {
     const { copies } = this.#catalog;
     return this.#call(name, async () => {
       await checkImport(dir, options, this.#settings.ofStore.codec ?? copies.codec);
-      return copies.import(name, dir, options);
+      const { onWarning = (warning) => this.#settings.report(warning, name) } = options;
+      const imported = await copies.import(name, dir, { ...options, onWarning });
+      if (options.replace === true && !(await this.#purge(name))) throw beingReplacedError(name);
+      return imported;
     });
   }
 
@@ -165,6 +160,19 @@ export class NamedStores implements Stores<HostedStore>, HasHosting {
     this.#checkOpen();
     const staysHere = forwarding === 'anywhere' && this.#cache.hasRoom;
     return this.#cache.slot(name).reach(staysHere ? { ...options, forwarding: 'owner' } : options);
+  }
+
+  /** Asks the callers of a marked store to leave, and purges it. Returns false if they take too long. */
+  async #purge(name: string): Promise<boolean> {
+    const slot = this.#cache.find(name);
+    slot?.end('deleted');
+    const deadline = platform.elapsed() + DELETE_MS;
+    const purge = async (): Promise<boolean> => slot?.isEmpty !== false && this.#catalog.purge(name);
+    for (let failures = 0; !(await purge()); failures++) {
+      if (platform.elapsed() > deadline) return false;
+      await platform.wait(backoffMs({ firstMs: 1, maxMs: DELETE_PAUSE_MS }, failures));
+    }
+    return true;
   }
 
   #visit(name: string): Promise<Hold> {

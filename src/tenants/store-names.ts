@@ -24,3 +24,8 @@ export function beingDeletedError(name: string): MemoirError {
   const message = `the store ${show(name)} is being deleted: its data and its name are freed when nobody uses it`;
   return new MemoirError('LogLocked', message);
 }
+
+export function beingReplacedError(name: string): MemoirError {
+  const message = `the store ${show(name)} is being replaced: the imported copy takes its place when nobody uses it`;
+  return new MemoirError('LogLocked', message);
+}

@@ -80,7 +80,7 @@ export function storesSettings(options: AnyStoresOptions): CheckedOptions {
 function newWarnings(): (error: unknown, store: string | undefined) => boolean {
   const isNew = warningFilter();
   return (error, store) => {
-    if (!isWarning(error)) return true;
+    if (!isWarning(error) || error.reason === 'MomentNotReached') return true;
     const key = [error.reason === 'RowsNotUpgraded' ? store : '', warningKey(error.reason, error)].join('\n');
     return isNew(error.reason, key, error.offset);
   };

@@ -1,10 +1,9 @@
 import type { Events } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import type { LogOptions } from '../store/types/options.js';
-import type { RestoreBackupOptions } from '../log/file/backup/folder-backups.js';
 import type { LogReport } from '../log/file/repair/verify.js';
 import type { StoreLogs } from './catalog.js';
-import type { ForEachOptions, ForEachResult, ImportedStore } from './fleet/fleet-types.js';
+import type { ForEachOptions, ForEachResult, ImportedStore, ImportStoreOptions } from './fleet/fleet-types.js';
 
 /** The options of `openStore` that describe one log, and so do not apply to many. */
 type OfOneLog = 'log' | 'snapshot' | 'lineage' | 'readOnly' | 'waitForLock';
@@ -123,9 +122,10 @@ export interface Stores<Store> extends AsyncDisposable {
    * PostgreSQL to PostgreSQL, without `at`. Otherwise they get `LineageChanged`, so let them catch up before the
    * export.
    *
-   * @throws (rejects) `LogNotEmpty` if the store exists; `FormatUnknown`; the errors of `restore` of a `fileLog`
+   * @throws (rejects) `LogNotEmpty` if the store exists, without `replace`; `LogLocked` if it is still in use after 30
+   *   seconds, and is replaced when that ends; `FormatUnknown`; the errors of `restore` of a `fileLog`
    */
-  import(name: string, dir: string, options?: RestoreBackupOptions): Promise<ImportedStore>;
+  import(name: string, dir: string, options?: ImportStoreOptions): Promise<ImportedStore>;
   /**
    * Calls `work` for each store, without closing others to make room. A store that fails does not stop the rest.
    *

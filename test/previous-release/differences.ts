@@ -21,7 +21,15 @@ const RETENTION_WARNING: Difference = {
   reason: 'It counts the calls of onError, which also gets the warning ProjectionNotRetained.',
 };
 
+const IMPORT_RESULT: readonly Difference[] = ['folders', 'PostgreSQL'].map((place) => ({
+  name:
+    `test/integration/tenants/managing.test.ts > managing stores in ${place} > ` +
+    'exports a store in use, and imports all of it or its history up to a moment',
+  reason: 'It compares the whole result of `import`, which also has `head` and `lastBatchAt`.',
+}));
+
 const SINCE_0_6: readonly Difference[] = [
+  ...IMPORT_RESULT,
   RETENTION_WARNING,
   {
     name:
@@ -36,6 +44,7 @@ const SINCE_0_6: readonly Difference[] = [
 ];
 
 const SINCE_0_5: readonly Difference[] = [
+  ...IMPORT_RESULT,
   RETENTION_WARNING,
   ...[false, true].map((restarts) => ({
     name:

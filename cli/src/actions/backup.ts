@@ -13,11 +13,12 @@ import { ReadProgress } from '../output/read-progress.js';
 import { printable, type Terminal } from '../output/terminal.js';
 import { isPostgresUrl } from '../postgres/connection-url.js';
 import { needsAvro, PostgresLog } from '../postgres/postgres-log.js';
-import { openCatalog } from '../stores/claim-store.js';
+import { finishReplacing, openCatalog } from '../stores/claim-store.js';
 import { runUpdate, type UpdateOptions } from './update-backup.js';
 
 interface Options extends DataOptions {
   readonly json?: boolean;
+  readonly replace?: boolean;
   readonly at?: string;
   readonly laterReleases?: 'keep' | 'forget';
 }
@@ -35,15 +36,18 @@ export function runBackup(terminal: Terminal, from: string, to: string, options:
 
 export async function runRestore(terminal: Terminal, from: string, to: string, options: Options): Promise<void> {
   if (options.store !== undefined) return restoreStore(terminal, from, to, options.store, options);
+  if (options.replace === true) throw new Failure(EXIT.usage, '--replace needs --store');
   if (isPostgresUrl(to)) return copyToPostgres(terminal, from, to, options);
-  const moment = momentOf(options);
+  const moment = momentOf(terminal, options);
   if (moment.at !== undefined && isPostgresUrl(from))
     throw new Failure(EXIT.usage, '--at needs a folder: back the log up to one, and restore it from there');
   return copyToFolder(terminal, from, to, options, (onRead) => fileLog({ dir: to, onRead }).restore(from, moment));
 }
 
-function momentOf({ at, laterReleases }: Options): RestoreBackupOptions {
-  if (at !== undefined) return { at: /^\d+$/.test(at) ? Number(at) : new Date(parseTime(at)), laterReleases };
+function momentOf(terminal: Terminal, { at, laterReleases }: Options): RestoreBackupOptions {
+  const onWarning = ({ message }: Error): void => terminal.warn(`memoir: ${message}`);
+  if (at !== undefined)
+    return { at: /^\d+$/.test(at) ? Number(at) : new Date(parseTime(at)), laterReleases, onWarning };
   if (laterReleases !== undefined) throw new Failure(EXIT.usage, '--later-releases needs --at');
   return {};
 }
@@ -65,7 +69,7 @@ async function copyToFolder(
 }
 
 async function copyToPostgres(terminal: Terminal, from: string, url: string, options: Options): Promise<void> {
-  const moment = momentOf(options);
+  const moment = momentOf(terminal, options);
   if (options.store !== undefined) throw new Failure(EXIT.usage, 'the backup of a store must be a folder');
   if (isPostgresUrl(from))
     throw new Failure(EXIT.usage, 'one side must be a folder: back the log up to a folder, and restore it from there');
@@ -97,12 +101,13 @@ async function restoreStore(
   store: string,
   options: Options,
 ): Promise<void> {
-  const moment = momentOf(options);
+  const moment = momentOf(terminal, options);
   if (isPostgresUrl(from)) throw new Failure(EXIT.usage, 'the backup of a store must be a folder');
   if (!(await isBeingReplaced(from))) await folderAt(from).inspect();
   const catalog = await openCatalog(await locateStores(to, options));
   await using _closing = { [Symbol.asyncDispose]: () => catalog.close() };
-  const { staleProjections } = await catalog.copies.import(store, from, moment);
+  const { staleProjections } = await catalog.copies.import(store, from, { ...moment, replace: options.replace });
+  if (options.replace === true) await finishReplacing(terminal, catalog, store);
   const target = await locate(to, options);
   const { floor, head, bytes: ofFolder }: Contents = await target.inspect();
   const bytes = target instanceof PostgresLog ? await target.existing.size() : ofFolder!;

@@ -4,10 +4,13 @@ import type { StoreLogs } from 'memoir/stores';
 
 import { locateStores, missingStore, type DataOptions } from '../data/locate.js';
 import { EXIT, Failure, isMemoirError } from '../failure.js';
+import type { Terminal } from '../output/terminal.js';
 import { storeAt } from './root-folder.js';
 import type { StoreSet } from './store-set.js';
 
 type Catalog = Awaited<ReturnType<StoreLogs['open']>>;
+
+const NO_WORK = { hasRoom: false, time: 0, limit: 0, guestIn: [] };
 
 /**
  * Call before a command writes. If the log is one of many stores, the command claims it as a program does: its data are
@@ -49,8 +52,18 @@ export async function openCatalog(stores: StoreSet): Promise<Catalog> {
   }
 }
 
+/** Waits until no program has the old store open. If the command is interrupted, a program completes the work. */
+export async function finishReplacing(terminal: Terminal, catalog: Catalog, name: string): Promise<void> {
+  while (!(await catalog.purge(name))) {
+    terminal.progress('waiting for the programs to close the old store');
+    // This ends the leases of programs that have died.
+    await catalog.poll(NO_WORK);
+    await setTimeout(catalog.pollMs);
+  }
+}
+
 /** A renewal may fail: the log keeps the data right, and `release` still makes the store due. */
 async function renewClaims(catalog: Catalog, signal: AbortSignal): Promise<void> {
   while (await setTimeout(catalog.pollMs, true, { signal }).catch(() => false))
-    await catalog.poll({ hasRoom: false, time: 0, limit: 0, guestIn: [] }).catch(() => undefined);
+    await catalog.poll(NO_WORK).catch(() => undefined);
 }

@@ -36,6 +36,7 @@ export function restoreCommand(terminal: Terminal): Command {
         'forget',
       ]),
     )
+    .option('--replace', 'with --store: replace the store if it exists, once the copy is complete')
     .addOption(jsonOption())
     .addHelpText(
       'after',

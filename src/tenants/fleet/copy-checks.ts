@@ -1,12 +1,12 @@
 import { json } from '../../codecs/json/json-codec.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import { contentsFolder } from '../../log/file/backup/contents-id.js';
-import type { RestoreBackupOptions } from '../../log/file/backup/folder-backups.js';
-import { checkLaterReleases } from '../../log/file/backup/later-releases.js';
+import { checkRestoreOptions } from '../../log/file/backup/folder-backups.js';
 import { toMemoirError } from '../../log/file/files/file-errors.js';
 import { nodeHost } from '../../log/file/host/node-host.js';
 import { summarizeLog } from '../../log/file/log-summary.js';
-import { checkOptions, MemoirError, show } from '../../platform/errors.js';
+import { checkFlag, MemoirError, show } from '../../platform/errors.js';
+import type { ImportStoreOptions } from './fleet-types.js';
 
 /** @throws `OptionInvalid` */
 export function checkFolderPath(dir: unknown): void {
@@ -15,10 +15,10 @@ export function checkFolderPath(dir: unknown): void {
 }
 
 /** Refuses a folder that would become an empty store, or one that the stores could not read with their codec. */
-export async function checkImport(dir: string, moment: RestoreBackupOptions, codec: ByteCodec): Promise<void> {
+export async function checkImport(dir: string, options: ImportStoreOptions, codec: ByteCodec): Promise<void> {
   checkFolderPath(dir);
-  checkOptions('import', moment, ['at', 'laterReleases']);
-  checkLaterReleases(moment.laterReleases, moment.at);
+  checkRestoreOptions('import', options, ['replace']);
+  checkFlag('replace', options.replace);
   const host = nodeHost();
   const { files, lineage } = await contentsFolder(host.disk, dir)
     .then((contents) => summarizeLog(host, contents))
@@ -34,5 +34,5 @@ export async function checkImport(dir: string, moment: RestoreBackupOptions, cod
 }
 
 export function existsError(name: string): MemoirError {
-  return new MemoirError('LogNotEmpty', `the store ${show(name)} exists: delete it first, or give another name`);
+  return new MemoirError('LogNotEmpty', `the store ${show(name)} exists: give another name, or the option \`replace\``);
 }

@@ -1,5 +1,6 @@
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import type { RestoreBackupOptions } from '../../log/file/backup/folder-backups.js';
+import type { MomentReached } from '../../log/file/backup/moment.js';
 import type { LogReport } from '../../log/file/repair/verify.js';
 
 /** Options of `forEach` of many stores. */
@@ -37,8 +38,17 @@ export interface ForEachResult {
   readonly failures: readonly { readonly name: string; readonly error: unknown }[];
 }
 
+/** Options of `import` of many stores. */
+export interface ImportStoreOptions extends RestoreBackupOptions {
+  /**
+   * Replaces the store if it exists. It stays in use until the copy is complete and verified. Then it is deleted as by
+   * `delete`, and the copy takes its name, even if the process crashes. Default: false.
+   */
+  readonly replace?: boolean | undefined;
+}
+
 /** The result of `import` of many stores. */
-export interface ImportedStore {
+export interface ImportedStore extends MomentReached {
   /** With `at`: the projections that lack rows because of a later erasure. Call `store.rebuild` for each. */
   readonly staleProjections: readonly string[];
 }
@@ -49,8 +59,13 @@ export interface StoreCopies {
   readonly codec: ByteCodec;
   /** Undefined if there is no such store, or if it has no log yet. */
   export(name: string, dir: string): Promise<LogReport | undefined>;
-  /** The store appears whole and due, or not at all. @throws (rejects) `LogNotEmpty` if it exists */
-  import(name: string, dir: string, moment: RestoreBackupOptions): Promise<ImportedStore>;
+  /**
+   * The store appears whole and due, or not at all. With `replace`, an existing store is marked as deleted, and `purge`
+   * puts the copy in its place.
+   *
+   * @throws (rejects) `LogNotEmpty` if it exists, without `replace`
+   */
+  import(name: string, dir: string, options: ImportStoreOptions): Promise<ImportedStore>;
 }
 
 /** The part of a catalog that keeps a text for each job. Jobs have names like those of stores. */

@@ -6,6 +6,7 @@
 //   releases/<n>         the n-th record about releases
 //   deleted/<name>       the store is deleted; this file is removed after its folder
 //   imports/             copies that are not stores yet
+//   replacements/<name>/ a complete import; the store counts as deleted until this folder has taken its place
 //   jobs/<job>           the progress of a `forEach`
 //   lock/                the lock of the one process that uses the root
 
@@ -21,7 +22,7 @@ import { getOrInsert } from '../../platform/collections/maps.js';
 import { SerialQueue } from '../../platform/async/serial-queue.js';
 import type { Catalog, Claim, PollRequest, PollResult, ReleaseRecords } from '../catalog.js';
 import type { JobRecords } from '../fleet/fleet-types.js';
-import { beingDeletedError } from '../store-names.js';
+import { beingDeletedError, beingReplacedError } from '../store-names.js';
 import { FolderCopies } from './folder-copies.js';
 import { folderJobs } from './folder-jobs.js';
 import { toFileName } from './folder-names.js';
@@ -58,7 +59,7 @@ export class FolderCatalog implements Catalog {
     this.copies = new FolderCopies({
       ...options,
       has: (name) => this.has(name),
-      adopt: (name, dir) => this.create(name, dir),
+      adopt: (name, dir, replace) => this.create(name, dir, replace),
     });
   }
 
@@ -78,6 +79,7 @@ export class FolderCatalog implements Catalog {
       await catalog.copies.removeUnfinished();
       if (lock.found.hasSilentWriter) for (const name of catalog.#wakeFiles.due(0)) catalog.#abandoned.add(name);
       for (const name of await namesIn(root, 'deleted')) catalog.#deleted.add(name);
+      await catalog.#finishReplacements();
       return catalog;
     } catch (error) {
       await lock?.release().catch(() => undefined);
@@ -94,10 +96,13 @@ export class FolderCatalog implements Catalog {
   }
 
   /** @param imported a folder that becomes the store */
-  create(name: string, imported?: string): Promise<boolean> {
+  create(name: string, imported?: string, replace = false): Promise<boolean> {
     return this.#exclusive(name, async () => {
       if (this.#deleted.has(name) && !(await this.#purge(name))) throw beingDeletedError(name);
-      if (await this.#exists(name)) return false;
+      if (await this.#exists(name)) {
+        if (replace) await this.#markReplaced(name, imported!);
+        return replace;
+      }
       if (imported === undefined) await mkdir(this.#pathOf('stores', name));
       else {
         await this.#wakeFiles.set(name, 0);
@@ -127,10 +132,9 @@ export class FolderCatalog implements Catalog {
 
   markDeleted(name: string): Promise<boolean> {
     return this.#exclusive(name, async () => {
+      if (await this.#hasReplacement(name)) throw beingReplacedError(name);
       if (!(await this.#exists(name))) return this.#deleted.has(name);
-      await writeFile(this.#pathOf('deleted', name), '');
-      this.#deleted.add(name);
-      await this.#disk.syncDir(this.#pathOf('deleted'));
+      await this.#markDeleted(name);
       return true;
     });
   }
@@ -172,6 +176,34 @@ export class FolderCatalog implements Catalog {
     });
   }
 
+  async #markDeleted(name: string): Promise<void> {
+    await writeFile(this.#pathOf('deleted', name), '');
+    this.#deleted.add(name);
+    await this.#disk.syncDir(this.#pathOf('deleted'));
+  }
+
+  /** The rename decides. The file in `deleted` then hides the old store from readers. */
+  async #markReplaced(name: string, imported: string): Promise<void> {
+    await this.#disk.makeDir(this.#pathOf('replacements'));
+    await this.#disk.rename(imported, this.#pathOf('replacements', name));
+    this.#deleted.add(name);
+    await this.#disk.syncDir(this.#pathOf('replacements'));
+    await this.#markDeleted(name);
+  }
+
+  #hasReplacement(name: string): Promise<boolean> {
+    return isFolder(this.#pathOf('replacements', name));
+  }
+
+  /** Completes those that a crash has interrupted. */
+  async #finishReplacements(): Promise<void> {
+    if (!(await isFolder(this.#pathOf('replacements')))) return;
+    for (const name of await namesIn(this.#options.root, 'replacements')) {
+      await this.#markDeleted(name);
+      await this.#purge(name);
+    }
+  }
+
   async #purge(name: string): Promise<boolean> {
     if (this.#claimed.has(name) || this.copies.isExporting(name)) return false;
     for (const files of [this.#wakeFiles, this.#leftFiles]) await files.set(name, Infinity);
@@ -179,8 +211,17 @@ export class FolderCatalog implements Catalog {
       await removeFolder(this.#pathOf(part, name));
       await this.#disk.syncDir(this.#pathOf(part));
     }
-    this.#deleted.delete(name);
+    if (await this.#hasReplacement(name)) await this.#installReplacement(name);
+    else this.#deleted.delete(name);
     return true;
+  }
+
+  async #installReplacement(name: string): Promise<void> {
+    await this.#wakeFiles.set(name, 0);
+    await this.#disk.rename(this.#pathOf('replacements', name), this.#pathOf('stores', name));
+    // Before anything else can fail: another purge would remove the new store.
+    this.#deleted.delete(name);
+    for (const part of ['stores', 'replacements']) await this.#disk.syncDir(this.#pathOf(part));
   }
 
   async #exists(name: string): Promise<boolean> {

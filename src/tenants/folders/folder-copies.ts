@@ -1,12 +1,11 @@
 import { join } from 'node:path';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
-import type { RestoreBackupOptions } from '../../log/file/backup/folder-backups.js';
 import { checkOutside } from '../../log/file/backup/folders.js';
 import type { FileLogPlan } from '../../log/file/file-log.js';
 import type { LogReport } from '../../log/file/repair/verify.js';
 import { platform } from '../../platform/platform.js';
 import { existsError } from '../fleet/copy-checks.js';
-import type { ImportedStore, StoreCopies } from '../fleet/fleet-types.js';
+import type { ImportedStore, ImportStoreOptions, StoreCopies } from '../fleet/fleet-types.js';
 import { toFileName } from './folder-names.js';
 import { removeFolder } from './remove-folder.js';
 
@@ -14,8 +13,8 @@ export interface FolderCopiesParts {
   readonly root: string;
   readonly logIn: (dir: string) => FileLogPlan;
   readonly has: (name: string) => Promise<boolean>;
-  /** Makes a folder a store that is due. Returns false if the store exists. */
-  readonly adopt: (name: string, dir: string) => Promise<boolean>;
+  /** Makes a folder a store that is due. Returns false if the store exists and is not to be replaced. */
+  readonly adopt: (name: string, dir: string, replace: boolean) => Promise<boolean>;
 }
 
 /** Copies stores out of a root folder, and into it. */
@@ -54,14 +53,14 @@ export class FolderCopies implements StoreCopies {
     }
   }
 
-  async import(name: string, dir: string, moment: RestoreBackupOptions): Promise<ImportedStore> {
+  async import(name: string, dir: string, { replace = false, ...moment }: ImportStoreOptions): Promise<ImportedStore> {
     const { logIn, has, adopt } = this.#parts;
-    if (await has(name)) throw existsError(name);
+    if (!replace && (await has(name))) throw existsError(name);
     const copy = join(this.#importsDir, platform.lineage());
     try {
-      const { staleProjections = [] } = await logIn(copy).restore(dir, moment);
-      if (!(await adopt(name, copy))) throw existsError(name);
-      return { staleProjections };
+      const { head, lastBatchAt, staleProjections = [] } = await logIn(copy).restore(dir, moment);
+      if (!(await adopt(name, copy, replace))) throw existsError(name);
+      return { head, ...(lastBatchAt && { lastBatchAt }), staleProjections };
     } finally {
       await removeFolder(copy);
     }

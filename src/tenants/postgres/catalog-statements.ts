@@ -6,15 +6,18 @@
 //   batches. A new owner reads the whole log, and resets it.
 // - A store that is left to newer releases has a value in the log `<fleet>/left`. Its name begins with the number of
 //   the release that has left it, so that a newer one finds its work as a range.
+// - A store that is being replaced is marked as deleted, and has a value in the log `<fleet>/replacements`, which maps
+//   the name of its log to that of the new one. One transaction writes both, and one statement removes both.
 // - A time of null means never: `least` ignores null ("Conditional Expressions" in PostgreSQL's manual).
 
 import type { CatalogTables } from './catalog-tables.js';
 
+const NAMED = 's.fleet = $1 and s.name = $2';
+const STORE_OF_LEFT = `substr(name, ${leftPrefix(0).length + 1})`;
+
 /** Unless a statement says otherwise, $1 is the fleet, and $2 the name of a store. */
 export function catalogStatements(tables: CatalogTables) {
   const { stores, processes } = tables;
-  const named = 's.fleet = $1 and s.name = $2';
-  const storeOfLeft = `substr(name, ${leftPrefix(0).length + 1})`;
   const liveGuests = `array(select id from ${processes} where id = any (s.guests))`;
   const isClosed = `s.owner is null and (s.guests = '{}' or ${liveGuests} = '{}')`;
   /** $3 is the lease. Its row is locked, so that it cannot end between this check and that of the foreign key. */
@@ -23,13 +26,13 @@ export function catalogStatements(tables: CatalogTables) {
       guest_wake_at = case when owner is not null then guest_wake_at end,
       guests = array_remove(case when owner is null then ${liveGuests} else guests end, $3)
         || case when owner <> $3 then array[$3] end
-    from (select wake_at as wake_at_before from ${stores} s where ${named} for update) as before
-    where ${named} and not is_deleted and ${condition}
+    from (select wake_at as wake_at_before from ${stores} s where ${NAMED} for update) as before
+    where ${NAMED} and not is_deleted and ${condition}
       and exists (select from ${processes} where id = $3 for key share)
     returning log, owner = $3, wake_at_before`;
   return {
     find: `select is_deleted, owner, address, expires < clock_timestamp(), log
-      from ${stores} s left join ${processes} p on p.id = owner where ${named}`,
+      from ${stores} s left join ${processes} p on p.id = owner where ${NAMED}`,
     list: `select name from ${stores} where fleet = $1 and name > $2 and not is_deleted order by name limit 1000`,
     create: `insert into ${stores} (fleet, name, log) values ($1, $2, $3) on conflict do nothing returning 1`,
     /** $4 is an owner whose guest this process is willing to be. */
@@ -40,7 +43,7 @@ export function catalogStatements(tables: CatalogTables) {
         wake_at = case when owner = $3 and guests = '{}' then least($4, guest_wake_at) else least($4, wake_at) end,
         guest_wake_at = case when owner <> $3 then least($4, guest_wake_at) end,
         owner = nullif(owner, $3), guests = array_remove(guests, $3)
-      where ${named} and log = $5 returning 1`,
+      where ${NAMED} and log = $5 returning 1`,
     /** $3 is the result of `leftPrefix`. */
     leave: `insert into ${tables.values} (log, name, value) values ($1 || '/left', $3 || $2, '')
       on conflict do nothing`,
@@ -48,15 +51,35 @@ export function catalogStatements(tables: CatalogTables) {
     takeLeft: `with taken as (
         delete from ${tables.values} where log = $1 || '/left' and name = any (array(
           select name from ${tables.values} where log = $1 || '/left' and name < $2 limit 500 for update skip locked))
-        returning ${storeOfLeft} as name)
+        returning ${STORE_OF_LEFT} as name)
       update ${stores} set wake_at = 0, guest_wake_at = 0 where fleet = $1 and name in (select name from taken)`,
-    markDeleted: `update ${stores} s set is_deleted = true where ${named} and log = $3`,
-    findDeleted: `select log, ${isClosed} from ${stores} s where ${named} and is_deleted`,
-    forget: `with gone as (delete from ${tables.values} where log = $1 || '/left' and ${storeOfLeft} = $2)
-      delete from ${stores} s where ${named} and log = $3`,
-    /** $1 is the log. A portion at a time, so that a large log does not exceed the time limit of a statement. */
-    deleteRows: [deleteSome(tables.blocks, 'index', 1000), deleteSome(tables.values, 'name', 100)],
+    ...deletionStatements(tables, isClosed),
     poll: pollColumn(tables, isClosed),
+  };
+}
+
+function deletionStatements({ stores, blocks, values }: CatalogTables, isClosed: string) {
+  const replacements = `$1 || '/replacements'`;
+  return {
+    markDeleted: `update ${stores} s set is_deleted = true where ${NAMED} and log = $3`,
+    /** $3 is the new log. */
+    markReplaced: `with marked as (
+        update ${stores} s set is_deleted = true where ${NAMED} and not is_deleted returning log)
+      insert into ${values} (log, name, value) select ${replacements}, log, convert_to($3, 'UTF8') from marked
+      returning 1`,
+    findReplacement: `select 1 from ${stores} s join ${values} v on v.log = ${replacements} and v.name = s.log
+      where ${NAMED}`,
+    findDeleted: `select log, ${isClosed} from ${stores} s where ${NAMED} and is_deleted`,
+    /** $3 is the deleted log. Removes the row of the store, or points it to the replacement. */
+    forget: `with gone as (delete from ${values} where log = $1 || '/left' and ${STORE_OF_LEFT} = $2),
+      replacement as (delete from ${values} where log = ${replacements} and name = $3 returning value),
+      replaced as (
+        update ${stores} s
+        set log = convert_from(value, 'UTF8'), is_deleted = false, wake_at = 0, guests = '{}', guest_wake_at = null
+        from replacement where ${NAMED} and log = $3)
+      delete from ${stores} s where ${NAMED} and log = $3 and not exists (select from replacement)`,
+    /** $1 is the log. A portion at a time, so that a large log does not exceed the time limit of a statement. */
+    deleteRows: [deleteSome(blocks, 'index', 1000), deleteSome(values, 'name', 100)],
   };
 }
 

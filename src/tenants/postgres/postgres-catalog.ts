@@ -4,7 +4,7 @@ import { platform } from '../../platform/platform.js';
 import type { Catalog, Claim, Elsewhere, Forwarding, PollRequest, PollResult, ReleaseRecords } from '../catalog.js';
 import type { JobRecords, StoreCopies } from '../fleet/fleet-types.js';
 import { WAKE_AHEAD_MS } from '../resident-store.js';
-import { beingDeletedError } from '../store-names.js';
+import { beingDeletedError, beingReplacedError } from '../store-names.js';
 import { catalogStatements, leftPrefix } from './catalog-statements.js';
 import { postgresJobs } from './postgres-jobs.js';
 import { postgresReleases } from './postgres-releases.js';
@@ -112,6 +112,7 @@ export class PostgresCatalog implements Catalog {
   }
 
   async markDeleted(name: string): Promise<boolean> {
+    if ((await this.#query(this.#sql.findReplacement, name)).length > 0) throw beingReplacedError(name);
     const found = await this.#find(name);
     if (found !== undefined) await this.#query(this.#sql.markDeleted, name, found.log);
     this.#owners.delete(name);

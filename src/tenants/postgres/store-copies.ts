@@ -15,6 +15,7 @@ import type { Catalog } from '../catalog.js';
 import { existsError } from '../fleet/copy-checks.js';
 import type { StoreCopies } from '../fleet/fleet-types.js';
 import { beingDeletedError } from '../store-names.js';
+import { catalogStatements } from './catalog-statements.js';
 import type { LeaseParts } from './process-lease.js';
 
 /** Copies stores out of PostgreSQL, and into it. A copy is one transaction, which includes the row of the catalog. */
@@ -31,6 +32,7 @@ export function postgresCopies(
   const findLog = `select log from ${tables.stores} where fleet = $1 and name = $2 and not is_deleted`;
   const createDue = `insert into ${tables.stores} (fleet, name, log, wake_at) values ($1, $2, $3, 0)
     on conflict do nothing returning 1`;
+  const { markReplaced } = catalogStatements(tables);
   return {
     codec,
     export: (name, dir) =>
@@ -42,15 +44,17 @@ export function postgresCopies(
         await query('rollback');
         return report;
       }),
-    async import(name, dir, moment) {
-      if (await catalog.has(name)) throw existsError(name);
+    async import(name, dir, { replace = false, ...moment }) {
+      if (!replace && (await catalog.has(name))) throw existsError(name);
       if (!(await catalog.purge(name))) throw beingDeletedError(name);
       const log = `${fleet}/${platform.lineage()}`;
       return connected(async (query) => {
-        const staleProjections = await restoreLog(query, placeOf(log), dir, moment);
-        if ((await query(createDue, [fleet, name, log])).length === 0) throw existsError(name);
+        const imported = await restoreLog(query, placeOf(log), dir, moment);
+        const isCreated = (await query(createDue, [fleet, name, log])).length > 0;
+        if (!isCreated && !replace) throw existsError(name);
+        if (!isCreated && (await query(markReplaced, [fleet, name, log])).length === 0) throw beingDeletedError(name);
         await query('commit');
-        return { staleProjections };
+        return imported;
       });
     },
   };

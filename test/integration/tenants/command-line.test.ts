@@ -74,6 +74,22 @@ describe.each([
     expect((await memoir('restore', backup, ...data, '--store', 'copy')).err).toContain('exists');
   });
 
+  it('replaces a store by a backup', async () => {
+    const { open, data, run } = await setUp();
+    const backup = join(scratch(), 'backup');
+    await run(NAME, 'backup', backup);
+    const replace = ['restore', backup, ...data, '--replace', '--at', '2100-01-01'];
+    expect((await memoir(...replace)).err).toContain('--replace needs --store');
+    // Only PostgreSQL lets the command work alongside a program.
+    await using teams = setUp === inPostgres ? await open() : undefined;
+    await teams?.use('new', () => undefined);
+    const { code, err } = await memoir(...replace, '--store', 'new');
+    expect([code, err]).toEqual([0, expect.stringContaining('the backup ends with batch')]);
+    expect(valuesIn(await run('new', 'rows', 'invites', '--json'))).toMatchObject([{ id: 'i1' }]);
+    await using program = teams ?? (await open());
+    expect(await program.use('new', (store) => store.now().invites.get('i1'))).toBeDefined();
+  });
+
   it('creates no store by a typo, and no log without --store', async () => {
     const { data, run, rows } = await setUp();
     expect((await run('typo', 'import', ...rows, '--create')).err).toContain('has no store typo');

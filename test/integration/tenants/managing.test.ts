@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { cpSync, existsSync, readdirSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
@@ -28,6 +28,12 @@ afterAll(async () => {
 
 const newFolder = () => join(scratch(), 'copy');
 
+function flipBit(path: string): void {
+  const bytes = readFileSync(path);
+  bytes[Math.floor(bytes.length / 2)]! ^= 1;
+  writeFileSync(path, bytes);
+}
+
 describe.each([
   ['folders', () => fileLogs({ dir: scratch() })],
   ['PostgreSQL', () => postgresLogs({ pool, name: randomUUID() })],
@@ -42,7 +48,11 @@ describe.each([
     expect(await fileLog({ dir }).verify()).toMatchObject({ isWhole: true, floor: 1 });
     await teams.import('../B', dir);
     await teams.delete('a');
-    expect(await teams.import('a', dir, { at })).toEqual({ staleProjections: [] });
+    expect(await teams.import('a', dir, { at })).toEqual({
+      head: at,
+      lastBatchAt: expect.any(Date),
+      staleProjections: [],
+    });
     await add('a', '4');
     expect([(await ids('../B')).slice(0, 2), await ids('a')].map(String)).toEqual(['1,2', '1,4']);
   });
@@ -79,6 +89,60 @@ describe.each([
     for (const wrong of [dir, scratch(), newFolder(), ''])
       await expect(teams.import('c', wrong)).rejects.toMatchObject({ name: 'MemoirError' });
     expect(await teams.has('c')).toBe(false);
+  });
+
+  it('replaces a store only by a complete copy, and warns if that ends before the time', async () => {
+    const { teams, add, ids, errors } = await openTeams(newLogs(), { clock: () => 5000 });
+    await add('a', '1');
+    const { dir, head } = await teams.export('a', newFolder());
+    await add('a', '2');
+    const damaged = (await teams.export('a', newFolder())).dir;
+    for (const file of readdirSync(damaged)) if (file.startsWith('log-')) flipBit(join(damaged, file));
+    const late = { replace: true, at: new Date(6000) };
+    const onWarning = (warning: Error) => {
+      throw warning;
+    };
+    await expect(teams.import('a', damaged, { replace: true })).rejects.toMatchObject({ code: 'Damaged' });
+    await expect(teams.import('a', dir, { replace: true, at: 99 })).rejects.toMatchObject({ code: 'OffsetInFuture' });
+    await expect(teams.import('a', dir, { ...late, onWarning })).rejects.toMatchObject({ reason: 'MomentNotReached' });
+    expect(await ids('a')).toEqual(['1', '2']);
+    for (const name of ['a', 'new']) {
+      expect(await teams.import(name, dir, late)).toMatchObject({ head, lastBatchAt: new Date(5000) });
+      expect(errors).toContainEqual([expect.objectContaining({ reason: 'MomentNotReached', isWarning: true }), name]);
+      expect(await ids(name)).toEqual(['1']);
+    }
+    await teams.delete('a');
+    expect(await teams.has('a')).toBe(false);
+  });
+
+  it('waits for the callers of a replaced store, and keeps its name taken', async () => {
+    const { teams, add, ids } = await openTeams(newLogs());
+    await add('a', '1');
+    const { dir } = await teams.export('a', newFolder());
+    await add('a', '2');
+    using hold = await teams.hold('a');
+    const importing = teams.import('a', dir, { replace: true });
+    await until(() => expect(hold.signal.aborted).toBe(true));
+    await expect(teams.create('a')).rejects.toMatchObject({ code: 'LogLocked' });
+    await expect(teams.delete('a')).rejects.toThrow('is being replaced');
+    hold.release();
+    expect((await importing).lastBatchAt).toBeInstanceOf(Date);
+    expect(await ids('a')).toEqual(['1']);
+  });
+
+  it('completes a replacement whose process has ended after the copy', async () => {
+    const logs = newLogs();
+    const first = await openTeams(logs);
+    await first.add('a', '1');
+    const { dir } = await first.teams.export('a', newFolder());
+    await first.add('a', '2');
+    await first.teams.close();
+    const catalog = await logs.open();
+    await catalog.copies.import('a', dir, { replace: true });
+    await catalog.close();
+    const { teams, ids } = await openTeams(logs);
+    await until(() => expect(teams.stats().woken).toBe(1));
+    expect(await ids('a')).toEqual(['1']);
   });
 
   it('visits all stores of a full process one at a time, and closes none that is in use', async () => {

@@ -25,6 +25,8 @@ export class S3Server {
   readonly env: Readonly<Record<string, string>>;
   readonly client: S3Client;
   readonly #dir = fs.mkdtempSync(join(tmpdir(), 'memoir-s3-'));
+  /** SeaweedFS 4.18 has no flag that moves these. */
+  #sockets: readonly string[] = [];
   #child: ChildProcess | undefined;
   /** A test run that ends early must not leave servers behind. */
   readonly #killNow = (): void => void this.#child?.kill('SIGKILL');
@@ -71,7 +73,7 @@ export class S3Server {
     this.client.destroy();
     if (this.#child?.kill('SIGKILL') === true) await once(this.#child, 'exit');
     process.off('exit', this.#killNow);
-    fs.rmSync(this.#dir, { recursive: true, force: true, maxRetries: 5 });
+    for (const path of [this.#dir, ...this.#sockets]) fs.rmSync(path, { recursive: true, force: true, maxRetries: 5 });
   }
 
   async #launch(ports: readonly number[]): Promise<void> {
@@ -94,6 +96,7 @@ export class S3Server {
       throw new Error('weed is not installed: install seaweedfs from conda-forge, as .ci/run does', { cause });
     });
     this.#child = child;
+    this.#sockets = SERVICES.map((name, i) => `/tmp/seaweedfs-${name}-grpc-${ports[2 * i + 1]}.sock`);
   }
 
   async #createBucket(): Promise<void> {

@@ -14,6 +14,7 @@ import { missingFiles } from './backup-manifest.js';
 import { completeBackup, readCompletedBackup, type BackupRecord } from './backup-record.js';
 import { contentsFolder, contentsId, newestHeader } from './contents-id.js';
 import { checkOutside, removeAll } from './folders.js';
+import { momentReached, type MomentReached } from './moment.js';
 import { causeOfDamage, checkComplete, damagedFileError } from './source-damage.js';
 import { stageCopy } from './staged-copy.js';
 import type { CopyKind } from './write-folder.js';
@@ -31,7 +32,12 @@ const WAIT_MS = 50;
  * @throws `OptionInvalid` if the new folder is within that of the log; `LogNotEmpty` if it has files; `Damaged` if the
  *   log is
  */
-export async function copyLog(settings: FileLogSettings, from: string, to: string, kind: CopyKind): Promise<LogReport> {
+export async function copyLog(
+  settings: FileLogSettings,
+  from: string,
+  to: string,
+  kind: CopyKind,
+): Promise<LogReport & MomentReached> {
   checkOutside(to, from);
   try {
     const report = await stageCopy(settings.host, to, (partial) =>
@@ -50,7 +56,7 @@ async function copyAndVerify(
   from: string,
   partial: string,
   kind: CopyKind,
-): Promise<LogReport> {
+): Promise<LogReport & MomentReached> {
   const { host, codecs } = settings;
   const { disk } = host;
   const source = await copyUntilConsistent(settings, from, partial);
@@ -59,7 +65,7 @@ async function copyAndVerify(
     throw new Error('the source has no log');
   // Opening the copy drops a torn write at its end.
   const copy = await openFileLog({ ...settings, dir: partial, isCopy: true });
-  await copy.close();
+  const reached = await momentReached(copy).finally(() => copy.close());
   if (copy.warning !== undefined) {
     const message =
       `${from} lacks files or entries: open it once for writing, so that it continues from its newest state, and ` +
@@ -75,7 +81,7 @@ async function copyAndVerify(
   checkComplete(from, report.missing ?? []);
   if (!report.isWhole) throw damagedFileError(report) ?? new Error('the disk has not stored what was written');
   if (kind === 'backup') await completeBackup(disk, partial, { ...source, head: report.head });
-  return report;
+  return kind === 'restore' ? { ...report, ...reached } : report;
 }
 
 interface CopiedLog extends Omit<BackupRecord, 'head'> {

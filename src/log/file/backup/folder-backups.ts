@@ -1,4 +1,4 @@
-import { checkFlag, checkOptions } from '../../../platform/errors.js';
+import { checkFlag, checkOptions, MemoirError, show } from '../../../platform/errors.js';
 import type { FileLogSettings } from '../file-log-settings.js';
 import { toMemoirError } from '../files/file-errors.js';
 import type { LogReport } from '../repair/verify.js';
@@ -6,7 +6,7 @@ import { copyLog } from './copy-log.js';
 import { checkOutside } from './folders.js';
 import { withFrozenFolder } from './frozen-folder.js';
 import { checkLaterReleases } from './later-releases.js';
-import { logUntil } from './moment.js';
+import { logUntil, momentReached, type MomentReached } from './moment.js';
 import { updateBackup, type BackupUpdate } from './update-backup.js';
 import { writeFolder } from './write-folder.js';
 
@@ -19,10 +19,15 @@ export interface RestoreBackupOptions {
    * back to the program of that moment. The backup of a node forgets them by default.
    */
   readonly laterReleases?: 'keep' | 'forget' | undefined;
+  /**
+   * Gets the warning `MomentNotReached` if the backup ends before the time `at`. Throw it to cancel the restore.
+   * Default: `onError` of the stores for an import, and otherwise `console.error`.
+   */
+  readonly onWarning?: ((warning: MemoirError) => void) | undefined;
 }
 
 /** The state of a restored folder. */
-export interface RestoredLog extends LogReport {
+export interface RestoredLog extends LogReport, MomentReached {
   /** With `at`: the projections that lack rows because of a later erasure. Call `store.rebuild` for each. */
   readonly staleProjections?: readonly string[];
 }
@@ -38,20 +43,30 @@ export interface UpdateBackupOptions {
   readonly keepHistory?: boolean;
 }
 
+/** @param others the names of further options that the method has @throws `OptionInvalid` */
+export function checkRestoreOptions(method: string, options: RestoreBackupOptions, others: string[] = []): void {
+  checkOptions(method, options, ['at', 'laterReleases', 'onWarning', ...others]);
+  const { at, laterReleases, onWarning } = options;
+  checkLaterReleases(laterReleases, at);
+  if (onWarning !== undefined && typeof onWarning !== 'function')
+    throw new MemoirError('OptionInvalid', `onWarning must be a function, got ${show(onWarning)}`);
+}
+
 export async function restoreFolder(
   settings: FileLogSettings,
   from: string,
   options: RestoreBackupOptions,
 ): Promise<RestoredLog> {
-  checkOptions('restore', options, ['at', 'laterReleases']);
+  checkRestoreOptions('restore', options);
   const { host, dir } = settings;
-  const { at, laterReleases } = options;
-  checkLaterReleases(laterReleases, at);
+  const { at, laterReleases, onWarning } = options;
   if (at === undefined) return copyLog(settings, from, dir, 'restore');
   checkOutside(dir, from);
   return withFrozenFolder(host, from, async (source) => {
-    const past = await logUntil(source, at, laterReleases);
-    return { ...(await writeFolder(settings, past, dir, 'restore')), staleProjections: past.staleProjections };
+    const past = await logUntil(source, at, laterReleases, onWarning);
+    const reached = await momentReached(past.log);
+    const report = await writeFolder(settings, past, dir, 'restore');
+    return { ...report, ...reached, staleProjections: past.staleProjections };
   }).catch((error: unknown) => {
     throw toMemoirError(error, `cannot copy the log in ${from} to ${dir}`);
   });

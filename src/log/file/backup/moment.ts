@@ -1,6 +1,8 @@
 import { MemoirError, show } from '../../../platform/errors.js';
+import { platform } from '../../../platform/platform.js';
+import { createWarning } from '../../../platform/warnings.js';
 import type { ReadableLog } from '../../byte-log.js';
-import { offsetAtTime, sequencesOf } from '../../format/stored-entries.js';
+import { offsetAtTime, sequencesOf, timeOfHead } from '../../format/stored-entries.js';
 import { inFutureError } from '../../position.js';
 import { incompleteRanges } from '../../system-catalog/incomplete-ranges.js';
 import type { FrozenLog } from './copy-contents.js';
@@ -14,11 +16,25 @@ export interface LogUntil extends FrozenLog {
   readonly staleProjections: readonly string[];
 }
 
+/** Where a restored log ends. */
+export interface MomentReached {
+  /** The offset of the last batch. */
+  readonly head: number;
+  /** The time of that batch. Absent if the log retains no batch. */
+  readonly lastBatchAt?: Date;
+}
+
+export async function momentReached(log: Pick<ReadableLog, 'floor' | 'head' | 'read'>): Promise<MomentReached> {
+  const time = await timeOfHead(log);
+  return { head: log.head, ...(time !== undefined && { lastBatchAt: new Date(time) }) };
+}
+
 /** @throws (rejects) `OffsetInvalid`, `OffsetCompacted`, `OffsetInFuture`, `OptionInvalid`, `Damaged` */
 export async function logUntil(
   { log, positions }: FrozenLog,
   at: number | Date,
   laterReleases?: 'keep' | 'forget',
+  onWarning: (warning: MemoirError) => void = platform.onError,
 ): Promise<LogUntil> {
   const { lineage, floor, erasure, retention } = log;
   const usable = await usableSnapshots(log);
@@ -40,6 +56,7 @@ export async function logUntil(
   // An activation builds projections without a batch, so a node's state cannot do without the snapshots since.
   const newer = choice !== 'forget' ? before : isOfNode ? await snapshotsUpTo(log, head, before) : [];
   const snapshots = earlier ? [head] : usable.filter((offset) => offset === oldest || newer.includes(offset)).reverse();
+  if (at instanceof Date && head === log.head) await warnIfEndsBefore(log, at, onWarning);
   return {
     log: {
       lineage,
@@ -67,6 +84,16 @@ async function offsetOfMoment(log: ReadableLog, at: number | Date): Promise<numb
   const moment = isTime ? at.toISOString() : `offset ${at}`;
   const message = `the history does not reach back to ${moment}: the offsets ${floor - 1} to ${head} can be restored`;
   throw new MemoirError('OffsetCompacted', message, { requested: offset, floor, head });
+}
+
+/** A backup cannot tell whether its source was idle after the last batch, or has written more. */
+async function warnIfEndsBefore(log: ReadableLog, at: Date, onWarning: (warning: MemoirError) => void): Promise<void> {
+  const { head, lastBatchAt } = await momentReached(log);
+  if (lastBatchAt === undefined || lastBatchAt >= at) return;
+  const message =
+    `the backup ends with batch ${head} at ${lastBatchAt.toISOString()}, before ${at.toISOString()}: ` +
+    'if anything was written in between, restore a newer backup';
+  onWarning(createWarning('MomentNotReached', { head }, message));
 }
 
 /** The snapshot for an offset before the oldest one. */

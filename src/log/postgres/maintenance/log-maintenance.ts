@@ -14,7 +14,7 @@ import { hasMoved, readLocation } from '../../blocks/log-copy.js';
 import type { ByteLog } from '../../byte-log.js';
 import type { RestoreBackupOptions } from '../../file/backup/folder-backups.js';
 import { withFrozenFolder } from '../../file/backup/frozen-folder.js';
-import { logUntil } from '../../file/backup/moment.js';
+import { logUntil, momentReached, type LogUntil, type MomentReached } from '../../file/backup/moment.js';
 import { updateBackup, type BackupUpdate } from '../../file/backup/update-backup.js';
 import { writeFolder, type FolderCopySettings } from '../../file/backup/write-folder.js';
 import { nodeHost } from '../../file/host/node-host.js';
@@ -108,7 +108,7 @@ export class LogMaintenance {
     // Opening creates the tables.
     await (await PostgresBlockStore.open(this.address)).close();
     return withConnection(this.address.connectionString, async (query) => {
-      const staleProjections = await restoreLog(query, placeOf(this.address), dir, { ...moment, onRead });
+      const { staleProjections } = await restoreLog(query, placeOf(this.address), dir, { ...moment, onRead });
       await query('commit');
       return staleProjections;
     });
@@ -143,13 +143,13 @@ export function backUpEmptyLog(dir: string): Promise<LogReport> {
   );
 }
 
-/** Creates a log from a folder, in a new transaction that the caller commits. Returns the stale projections. */
+/** Creates a log from a folder, in a new transaction that the caller commits. */
 export async function restoreLog(
   query: Query,
   place: LogPlace,
   dir: string,
-  { at, laterReleases, onRead = () => {} }: RestoreBackupOptions & { readonly onRead?: OnRead },
-): Promise<readonly string[]> {
+  { at, laterReleases, onWarning, onRead = () => {} }: RestoreBackupOptions & { readonly onRead?: OnRead },
+): Promise<MomentReached & Pick<LogUntil, 'staleProjections'>> {
   const store = new TransactionStore(query, place);
   await beginExclusive(query, digestOf(place.blocks, place.name));
   await query(ALLOW_PAUSES);
@@ -158,9 +158,9 @@ export async function restoreLog(
     throw new MemoirError('LogNotEmpty', `the log ${place.name} exists: ${advice}`);
   }
   return withFrozenFolder(nodeHost(), dir, async (from) => {
-    const past = at === undefined ? undefined : await logUntil(from, at, laterReleases);
+    const past = at === undefined ? undefined : await logUntil(from, at, laterReleases, onWarning);
     await fill(store, past ?? { ...from, movesConsumers: true }, onRead);
-    return past?.staleProjections ?? [];
+    return { ...(await momentReached((past ?? from).log)), staleProjections: past?.staleProjections ?? [] };
   });
 }
 

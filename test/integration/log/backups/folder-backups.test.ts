@@ -198,7 +198,7 @@ describe('a restore', () => {
     ['2', [1, 2]],
     ['1970-01-01T00:00:01.5', [1]],
     ['1970-01-01 01:00:02+01', [1, 2]],
-    ['2100-01-01', [1, 2, 3]],
+    ['1970-01-01T00:00:03', [1, 2, 3]],
   ])('has the history up to %s', async (at, ids) => {
     await addTo(data, 3);
     expect(await memoir('restore', data, `${restored}/`, '--at', at)).toMatchObject({ code: 0, err: '' });
@@ -214,6 +214,20 @@ describe('a restore', () => {
     await addTo(data, 3);
     const { code, err } = await memoir('restore', data, restored, '--at', at);
     expect([code, err, readdirSync(join(data, '..'))]).toEqual([2, expect.stringContaining(text), ['data']]);
+  });
+
+  it('warns if the backup ends before the time', async () => {
+    await addTo(data, 3);
+    const { code, err } = await memoir('restore', data, restored, '--at', '2100-01-01');
+    expect([code, err]).toEqual([0, expect.stringContaining('batch 3 at 1970-01-01T00:00:03.000Z, before 2100')]);
+    expect(await idsIn(logIn(restored))).toEqual([1, 2, 3]);
+  });
+
+  it('returns the moment that it has reached', async () => {
+    await addTo(data, 3);
+    expect(await logIn(backup).restore(data)).toMatchObject({ head: 3, lastBatchAt: new Date(3000) });
+    const past = await logIn(restored).restore(data, { at: new Date(2500) });
+    expect(past).toMatchObject({ head: 2, lastBatchAt: new Date(2000) });
   });
 
   it('prints the time of the last batch', async () => {
