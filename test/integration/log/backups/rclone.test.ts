@@ -1,43 +1,84 @@
-import { spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { text } from 'node:stream/consumers';
 
 import { fileLog } from 'memoir/log/file';
 import { expect, it } from 'vitest';
 
-import { memoir, scratch } from '../../../../cli/test/support/memoir.js';
+import { memoir, root, scratch } from '../../../../cli/test/support/memoir.js';
 import { idsIn, openPeople, textIn } from '../../../support/logs/backups.js';
 
+const SCRIPT = /```sh\n(set -e\n[^`]*rclone[^`]*)```/.exec(
+  readFileSync(join(root, 'docs/operate/backups.md'), 'utf8'),
+)![1]!;
+/** Asks this process to run the command line, which is faster than loading it again. */
+const NPX = 'npx() { shift; echo "$@"; read -r code; return "$code"; }\n';
+const DONE = { code: 0 };
+
+/** Runs the manual's script, with a local folder as the remote. */
+async function upload(machine: string, remote: string, settings: Record<string, string> = {}) {
+  const script = SCRIPT.replace('/backup/data', `${machine}/backup`)
+    .replace('./data', `${machine}/data`)
+    .replace('remote:shop', remote);
+  const shell = spawn('sh', ['-c', NPX + script], { env: { ...process.env, RCLONE_CONFIG: '/dev/null', ...settings } });
+  const ended = Promise.all([text(shell.stderr), once(shell, 'close')]);
+  for await (const line of createInterface(shell.stdout))
+    shell.stdin.write(`${(await memoir(...line.split(' '))).code}\n`);
+  const [err] = await ended;
+  return { code: shell.exitCode, err };
+}
+
+async function restored(copy: string): Promise<readonly number[]> {
+  const log = fileLog({ dir: join(scratch(), 'data') });
+  await log.restore(copy);
+  return idsIn(log);
+}
+
+const openOn = (machine: string) => openPeople(fileLog({ dir: join(machine, 'data') }));
+
 it('has a whole copy off site after an interrupted upload, and no erased value after the next one', async () => {
-  const root = scratch();
-  const path = (name: string) => join(root, name);
-  // The command in docs/operate/backups.md, with local folders as the remote.
-  const sync = (from: string, to: string, ...flags: string[]) =>
-    spawnSync('rclone', ['sync', '--checksum', '--exclude', 'lock-*', path(from), path(to), '--config', '', ...flags])
-      .status;
-  const upload = () => [sync('backup', 'a'), sync('backup', 'b')];
-  const restored = async (remote: string) => {
-    sync(remote, 'download');
-    const log = fileLog({ dir: join(scratch(), 'data') });
-    await log.restore(path('download'));
-    return idsIn(log);
-  };
-  const log = fileLog({ dir: path('data') });
-  await using program = await openPeople(log);
+  const machine = scratch();
+  const remote = join(scratch(), 'shop');
+  await using program = await openOn(machine);
   await program.add(2);
   await program.store.saveSnapshot();
-  await log.updateBackup(path('backup'));
-  expect(upload()).toEqual([0, 0]);
+  expect(await upload(machine, remote)).toMatchObject(DONE);
 
   await program.add(1, 'x'.repeat(100_000));
   await program.store.erase({ table: 'people', key: 1 });
-  await log.updateBackup(path('backup'));
-  const interrupted = ['--max-transfer', '50k', '--transfers', '1', '--check-first', '--order-by', 'name'];
-  expect(sync('backup', 'a', ...interrupted)).not.toBe(0);
-  expect((await memoir('verify', path('a'))).code).toBe(4);
-  await expect(restored('a')).rejects.toMatchObject({ code: 'Damaged' });
-  expect(await restored('b')).toEqual([1, 2]);
+  const interrupted = {
+    RCLONE_MAX_TRANSFER: '50k',
+    RCLONE_TRANSFERS: '1',
+    RCLONE_CHECK_FIRST: 'true',
+    RCLONE_ORDER_BY: 'name',
+  };
+  expect(await upload(machine, remote, interrupted)).not.toMatchObject(DONE);
+  expect((await memoir('verify', `${remote}/a`)).code).toBe(4);
+  await expect(restored(`${remote}/a`)).rejects.toMatchObject({ code: 'Damaged' });
+  expect(await restored(`${remote}/b`)).toEqual([1, 2]);
 
-  expect(upload()).toEqual([0, 0]);
-  expect(await restored('a')).toEqual([2, 3]);
-  expect(textIn(path('a')) + textIn(path('b'))).not.toContain('Person 1.');
+  expect(await upload(machine, remote)).toMatchObject(DONE);
+  expect(await restored(`${remote}/a`)).toEqual([2, 3]);
+  expect(textIn(remote)).not.toContain('Person 1.');
+});
+
+it('changes nothing off site from a rebuilt machine, or from an old image of the machine', async () => {
+  const lost = scratch();
+  const image = scratch();
+  const remote = join(scratch(), 'shop');
+  await using program = await openOn(lost);
+  await program.add(1);
+  expect(await upload(lost, remote)).toMatchObject(DONE);
+  cpSync(lost, image, { recursive: true, filter: (path) => !path.includes('/lock-') });
+  await program.add(1);
+  expect(await upload(lost, remote)).toMatchObject(DONE);
+
+  const rebuilt = scratch();
+  await using _empty = await openOn(rebuilt);
+  for (const machine of [rebuilt, rebuilt, image])
+    expect(await upload(machine, remote)).toEqual({ code: 1, err: expect.stringContaining('has another backup') });
+  for (const copy of ['a', 'b']) expect(await restored(join(remote, copy))).toEqual([1, 2]);
 });
