@@ -1,33 +1,84 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join, sep } from 'node:path';
 
 /** This is cli/starter in a checkout, and dist/starter in the package. */
 const TEMPLATES = join(import.meta.dirname, '../starter');
 
-/** The packages that the starter needs in addition to memoir. */
+/** The subfolder with the templates of a cluster. */
+const CLUSTER = 'cluster';
+
+/** The files of the single server that a cluster uses too. */
+const SHARED_FILES = new Set([
+  'Dockerfile.dockerignore',
+  'config.ts',
+  'login.ts',
+  'package.json',
+  'tsconfig.json',
+  'vitest.config.ts',
+]);
+
+/** The packages that a starter needs in addition to memoir. */
 export const STARTER_PACKAGES = {
   dependencies: ['tsx', 'zod'],
   devDependencies: ['@types/node', 'typescript', 'vitest'],
 } as const;
 
-export function starterScripts(folder: string): Readonly<Record<string, string>> {
+interface StarterFile {
+  /** Relative to the starter's folder. */
+  readonly path: string;
+  readonly text: string;
+}
+
+export interface Starter {
+  readonly files: readonly StarterFile[];
+  readonly scripts: Readonly<Record<string, string>>;
+  readonly nextSteps: readonly string[];
+}
+
+export function serverStarter(folder: string): Starter {
   return {
-    dev: `tsx watch ${folder}/main.ts --dev`,
+    files: readTemplates(TEMPLATES, folder).filter(({ path }) => !path.startsWith(CLUSTER + sep)),
+    scripts: { dev: `tsx watch ${folder}/main.ts --dev`, ...scriptsOf(folder, ['seed', 'reset', 'plan']) },
+    nextSteps: ['npm install', 'npm run test', 'npm run seed', 'npm run dev'],
+  };
+}
+
+export function clusterStarter(folder: string): Starter {
+  const shared = serverStarter(folder).files.filter(({ path }) => SHARED_FILES.has(path));
+  // The shared files are one level up among the templates, but in the same folder in a project.
+  const own = readTemplates(join(TEMPLATES, CLUSTER), folder).map(({ path, text }) => ({
+    path,
+    text: dirname(path) === '.' ? text.replaceAll("from '../", "from './") : text,
+  }));
+  return {
+    files: [...shared, ...own],
+    scripts: {
+      dev: `memoir-raftd build && node --import tsx ${folder}/scripts/dev.ts`,
+      ...scriptsOf(folder, ['freeze', 'certificates']),
+    },
+    nextSteps: ['npm install', 'npm run test', 'npm run dev'],
+  };
+}
+
+/** The scripts of every starter, and one for each of the named files in its folder `scripts`. */
+function scriptsOf(folder: string, names: readonly string[]): Starter['scripts'] {
+  return {
     start: `node --import tsx ${folder}/main.ts`,
     test: `vitest run --root ${folder}`,
     typecheck: `tsc -p ${folder}`,
-    seed: `node --import tsx ${folder}/scripts/seed.ts`,
-    reset: `node --import tsx ${folder}/scripts/reset.ts`,
-    plan: `node --import tsx ${folder}/scripts/plan.ts`,
+    ...Object.fromEntries(names.map((name) => [name, `node --import tsx ${folder}/scripts/${name}.ts`])),
   };
 }
 
 /**
- * Returns the starter's files, with paths relative to its folder. The suffix `.template` hides a file from tools: npm
- * does not pack a .gitignore (see "files" in `npm help package.json`), and a tsconfig.json would override ours.
+ * The suffix `.template` hides a file from tools: npm does not pack a .gitignore (see "files" in
+ * `npm help package.json`), and a tsconfig.json would override ours.
  */
-export function starterFiles(): readonly { readonly path: string; readonly text: string }[] {
-  return readdirSync(TEMPLATES, { recursive: true, encoding: 'utf8' })
-    .filter((path) => statSync(join(TEMPLATES, path)).isFile())
-    .map((path) => ({ path: path.replace(/\.template$/, ''), text: readFileSync(join(TEMPLATES, path), 'utf8') }));
+function readTemplates(dir: string, folder: string): readonly StarterFile[] {
+  return readdirSync(dir, { recursive: true, encoding: 'utf8' })
+    .filter((path) => statSync(join(dir, path)).isFile())
+    .map((path) => ({
+      path: path.replace(/\.template$/, ''),
+      text: readFileSync(join(dir, path), 'utf8').replaceAll('__folder__', folder),
+    }));
 }

@@ -37,7 +37,7 @@ export function deployedConfig(env = process.env): Config {
   if (!existsSync(DATA_DIR)) throw new Error(`DATA_DIR does not exist: mount a volume at ${DATA_DIR}, or create it.`);
   const dir = realpathSync.native(DATA_DIR);
   if (existsSync(DEVELOPMENT_DIR) && (dir + sep).startsWith(realpathSync.native(DEVELOPMENT_DIR) + sep))
-    throw new Error(`DATA_DIR must be outside ${DEVELOPMENT_DIR}, which "npm run reset" deletes.`);
+    throw new Error(`DATA_DIR must be outside ${DEVELOPMENT_DIR}, which holds disposable development data.`);
   return {
     mode: 'production',
     environment: APP_ENV,

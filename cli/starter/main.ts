@@ -8,6 +8,7 @@ import { nodeHandler } from 'memoir/server/node';
 import { openApp } from './app.js';
 import { deployedConfig, developmentConfig } from './config.js';
 
+process.umask(0o077); // only this user can read the data
 const config = process.argv.includes('--dev') ? developmentConfig() : deployedConfig();
 const { store, handler } = await openApp(config);
 

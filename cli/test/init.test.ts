@@ -3,6 +3,7 @@ import { dirname, join } from 'node:path';
 
 import { describe, expect, it } from 'vitest';
 
+import { nodeConfig } from '../starter/cluster/node-config.js';
 import { deployedConfig, developmentConfig } from '../starter/config.js';
 import { memoir, scratch } from './support/memoir.js';
 
@@ -23,7 +24,9 @@ describe('memoir init', () => {
     const { dir, read } = projectWith(installed());
     expect(await memoir('init', dir, '--folder', 'api')).toMatchObject({ code: 0, err: '' });
     expect(readdirSync(dir).toSorted()).toEqual(['api', 'package.json']);
-    expect(read('api/.gitignore')).toBe('data/\n');
+    expect(read('api/.gitignore')).toBe('.env\ndata/\n');
+    expect(read('api/Dockerfile')).toContain('COPY api api');
+    expect(readdirSync(join(dir, 'api'))).not.toContain('cluster');
     const manifest: unknown = JSON.parse(read('package.json'));
     expect(manifest).toMatchObject({ dependencies, scripts: { test: 'vitest run --root api' } });
     expect(manifest).toHaveProperty('devDependencies.vitest');
@@ -74,6 +77,13 @@ describe("the starter's configuration", () => {
     for (const name of Object.keys(env)) expect(() => deployedConfig({ ...env, [name]: undefined })).toThrow(name);
     expect(() => deployedConfig({ ...env, API_TOKENS: 'ada:ada' })).toThrow('32 characters');
     expect(() => deployedConfig({ ...env, DATA_DIR: join(env.DATA_DIR, 'missing') })).toThrow('does not exist');
+  });
+
+  it('requires the members, an id among them and certificates for a node', () => {
+    const env = { ...deployed(), NODE_ID: 'a', MEMBERS: 'a=one:7400, b=[::1]:7400', TLS_DIR: 'tls' };
+    expect(nodeConfig(false, env).members).toEqual({ a: 'one:7400', b: '[::1]:7400' });
+    for (const name of Object.keys(env)) expect(() => nodeConfig(false, { ...env, [name]: undefined })).toThrow(name);
+    expect(() => nodeConfig(false, { ...env, NODE_ID: 'c' })).toThrow('one of a, b');
   });
 
   it('keeps development away from deployments', () => {

@@ -13,6 +13,7 @@ declare module 'vitest' {
   export interface ProvidedContext {
     /** A project that has installed the package, with program.ts and client.ts compiled. */
     readonly installed: string;
+    readonly tarball: string;
   }
 }
 
@@ -32,6 +33,7 @@ export function setup(project: TestProject): () => void {
   buildSync({ ...options, entryPoints, outdir: folder });
   buildReleased('7e9f0c6d', join(folder, '0.5'), ['--modules']);
   buildReleased('6a2800aa', join(folder, '0.6'), []);
+  project.provide('tarball', tarball);
   project.provide('installed', folder);
   return () => rmSync(folder, { recursive: true });
 }

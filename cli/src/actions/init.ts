@@ -15,13 +15,11 @@ import { messageOf } from 'memoir';
 import memoirManifest from '../../../package.json' with { type: 'json' };
 import { EXIT, Failure } from '../failure.js';
 import type { Terminal } from '../output/terminal.js';
-import { STARTER_PACKAGES, starterFiles, starterScripts } from '../starter.js';
+import { clusterStarter, serverStarter, STARTER_PACKAGES, type Starter } from '../starter.js';
 
 const DEPENDENCY_SECTIONS = ['dependencies', 'devDependencies', 'optionalDependencies', 'peerDependencies'] as const;
 
 type Manifest = Partial<Record<(typeof DEPENDENCY_SECTIONS)[number] | 'scripts', Record<string, string>>>;
-
-const NEXT_STEPS = ['npm install', 'npm run test', 'npm run seed', 'npm run dev'];
 
 /**
  * The starter gets a folder of its own, with its own module type, tsconfig.json and .gitignore, so that it neither
@@ -30,7 +28,7 @@ const NEXT_STEPS = ['npm install', 'npm run test', 'npm run seed', 'npm run dev'
 export async function runInit(
   terminal: Terminal,
   project: string,
-  { folder }: { readonly folder: string },
+  { folder, cluster }: { readonly folder: string; readonly cluster?: boolean },
 ): Promise<void> {
   // The name appears unquoted in scripts.
   if (!/^\w[\w-]*$/.test(folder))
@@ -43,13 +41,14 @@ export async function runInit(
       EXIT.usage,
       `${target} already exists, so nothing was changed: choose another name with --folder`,
     );
-  const renamed = addScripts(manifest, folder);
+  const starter = cluster ? clusterStarter(folder) : serverStarter(folder);
+  const renamed = addScripts(manifest, starter, folder);
   addPackages(manifest);
   accessSync(manifestPath, constants.W_OK);
 
   // The instructions must not point to a script of the project, whose `reset` could do anything.
   const withScriptNames = (text: string) => text.replaceAll(/(?<=npm run )\w+/g, (name) => renamed.get(name) ?? name);
-  for (const { path, text } of starterFiles()) {
+  for (const { path, text } of starter.files) {
     mkdirSync(dirname(join(target, path)), { recursive: true });
     writeFileSync(join(target, path), withScriptNames(text), { flag: 'wx' });
   }
@@ -59,7 +58,7 @@ export async function runInit(
     `Created ${target}, and added its scripts and dependencies to ${manifestPath}.`,
     ...[...renamed].map(([name, other]) => `Kept your script "${name}"; the starter's is "${other}".`),
     '\nNext, run in the project:',
-    ...NEXT_STEPS.map((step) => `  ${withScriptNames(step)}`),
+    ...starter.nextSteps.map((step) => `  ${withScriptNames(step)}`),
     `\n${join(target, 'README.md')} shows how to send a request, and how to deploy.`,
   ];
   await terminal.write(`${lines.join('\n')}\n`);
@@ -91,10 +90,10 @@ function isOccupied(path: string): boolean {
 }
 
 /** Returns the new names of the scripts whose usual names are taken. */
-function addScripts(manifest: Manifest, folder: string): ReadonlyMap<string, string> {
+function addScripts(manifest: Manifest, starter: Starter, folder: string): ReadonlyMap<string, string> {
   const scripts = (manifest.scripts ??= {});
   const renamed = new Map<string, string>();
-  for (const [name, command] of Object.entries(starterScripts(folder))) {
+  for (const [name, command] of Object.entries(starter.scripts)) {
     const prefixed = `${folder}:${name}`;
     const free = [name, prefixed].find((one) => scripts[one] === undefined || scripts[one] === command);
     if (free === undefined)

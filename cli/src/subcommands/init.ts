@@ -9,6 +9,7 @@ export function initCommand(terminal: Terminal): Command {
     .description('Add a small server, with tests and scripts, to a project. Overwrites nothing.')
     .argument('[project]', 'the folder in which memoir is installed', '.')
     .option('--folder <name>', 'the subfolder for the new files', 'server')
+    .option('--cluster', 'write a server for three Raft nodes, with files for Compose and Kubernetes')
     .addHelpText(
       'after',
       examples({

@@ -7,6 +7,7 @@ const tasks = [
   { id: 't2', owner: 'bob', title: 'Add a table', done: false },
 ];
 
+process.umask(0o077);
 const config = developmentConfig();
 await exitIfInUse(config.dir);
 const { store, handler } = await openApp(config);

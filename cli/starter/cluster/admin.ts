@@ -1,0 +1,34 @@
+import type { RequestListener } from 'node:http';
+
+import type { NodeStatus } from 'memoir/fsm';
+import type { StoreMetrics } from 'memoir/metrics';
+import type { RaftConsensus } from 'memoir/raft';
+
+interface Node {
+  readonly consensus: RaftConsensus;
+  status(): NodeStatus;
+}
+
+/** Serves the probes and the metrics. They need no login, so keep their port private. */
+export function adminHandler(node: Node, metrics: StoreMetrics): RequestListener {
+  return ({ url }, response) => {
+    const answer = (isOk: boolean) =>
+      response.writeHead(isOk ? 200 : 503, { 'content-type': 'application/json' }).end(JSON.stringify(node.status()));
+    if (url === '/health') answer(isAlive(node));
+    else if (url === '/ready') isReady(node).then(answer, () => answer(false));
+    else if (url === '/metrics') response.setHeader('content-type', metrics.contentType).end(metrics.text());
+    else response.writeHead(404).end();
+  };
+}
+
+/** A restart does not help a node that is waiting for its peers, or catching up. */
+function isAlive(node: Node): boolean {
+  return node.status().state !== 'halted';
+}
+
+/** A rolling update stops the next node as soon as this one is ready, so it must have caught up, and have its vote. */
+async function isReady(node: Node): Promise<boolean> {
+  const { members, joinProblem } = await node.consensus.status();
+  const { id, state } = node.status();
+  return state === 'running' && !joinProblem && members.some((member) => member.id === id && member.isVoter);
+}

@@ -1,0 +1,37 @@
+import { join } from 'node:path';
+
+import { openNode, type Consensus, type ConsensusPlan } from 'memoir/fsm';
+import { fileLog } from 'memoir/log/file';
+import { serve } from 'memoir/server';
+
+import type { Config } from '../config.js';
+import { tokenLogin } from '../login.js';
+import type { Releases } from './releases.js';
+
+/** Receives warnings and background failures, such as a halted or diverged node. Send them to your error tracker. */
+export function onError(error: unknown): void {
+  console.error(error);
+}
+
+export async function openApp<K extends Consensus>(config: Config, releases: Releases, consensus: ConsensusPlan<K>) {
+  const [newest, previous] = releases;
+  const node = await openNode({
+    ...newest.definitions,
+    ...(previous && { previous: previous.definitions }), // runs until all members have the newest release
+    consensus,
+    log: fileLog({ dir: join(config.dir, 'state') }),
+    mode: config.mode,
+    environment: config.environment,
+    onError,
+  });
+  const handler = serve(node, {
+    ...newest.served,
+    ...(previous && { previous: previous.served }),
+    authenticate: tokenLogin(config.tokens),
+    hideInResults: true, // a command's result omits the fields that a rule hides
+    reconnectMs: 60_000, // how often an open stream must authenticate again
+    secret: config.secret, // lets a client resume on another node
+    onError,
+  });
+  return { node, handler };
+}

@@ -1,0 +1,19 @@
+import { commandOn } from 'memoir/commands';
+import * as z from 'zod';
+
+import type { User } from './access.js';
+import { tables } from './schema.js';
+
+const command = commandOn(tables).forUser<User>();
+
+// Every node runs every command, and must get the same result. Use `tx.at` and `newId`, not the clock or randomness.
+export const commands = {
+  add: command(
+    z.object({ title: z.string().min(1).max(200) }),
+    (tx, { title }, { user, newId }) => tx.tasks.insert({ id: newId(), owner: user.id, title, done: false }),
+    { allow: true },
+  ),
+  complete: command(z.object({ id: z.string() }), (tx, { id }) => void tx.tasks.update(id, { done: true }), {
+    allow: (tx, user, { id }) => tx.tasks.get(id)?.owner === user.id,
+  }),
+};

@@ -1,0 +1,12 @@
+// `openNode` receives this module's exports, so export `events`, `migrate`, `drop` and other definitions here too.
+// Export nothing else, except types. Import nothing from the commands or the access rules.
+import { table } from 'memoir';
+import { sessionTables } from 'memoir/server';
+import * as z from 'zod';
+
+const Task = z.object({ id: z.string(), owner: z.string(), title: z.string(), done: z.boolean() });
+
+export const tables = {
+  tasks: table(Task, { primaryKey: 'id', indexes: { byOwner: ['owner'] } }),
+  ...sessionTables(), // with these, a command that is retried on another node runs only once
+};

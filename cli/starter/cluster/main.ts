@@ -1,0 +1,40 @@
+import { once } from 'node:events';
+import { createServer, type Server } from 'node:http';
+import { join } from 'node:path';
+
+import { openControlSocket } from 'memoir/control';
+import { metrics } from 'memoir/metrics';
+import { nodeHandler } from 'memoir/server/node';
+
+import { adminHandler } from './admin.js';
+import { openApp } from './app.js';
+import { nodeConfig } from './node-config.js';
+import { raftOf, watchCertificates } from './raft.js';
+import { loadDraft, loadFrozen } from './releases.js';
+
+process.umask(0o077); // only this user can read the data
+const stopRequested = new Promise((resolve) => process.on('SIGINT', resolve).on('SIGTERM', resolve));
+
+const isDevelopment = process.argv.includes('--dev');
+const config = nodeConfig(isDevelopment);
+const releases = isDevelopment ? await loadDraft() : await loadFrozen();
+const { node, handler } = await openApp(config, releases, raftOf(config));
+const control = await openControlSocket(node, { dir: join(config.dir, 'state') }); // for `memoir cluster`
+if (config.tlsDir) watchCertificates(node.consensus, config.tlsDir);
+
+const servers = [
+  createServer(nodeHandler(handler)).listen(config.port, config.host),
+  createServer(adminHandler(node, metrics({ tasks: node }))).listen(config.adminPort, config.host),
+];
+await Promise.all(servers.map((server) => once(server, 'listening')));
+console.log(`${config.id} listens on http://${config.host}:${config.port} (process ${process.pid})`);
+
+await stopRequested;
+handler.close(); // ends HTTP streams, so that their clients move to another node
+await Promise.all([...servers.map(drain), control.close()]);
+await node.close(); // a leader hands over first
+
+async function drain(server: Server): Promise<void> {
+  setTimeout(() => server.closeAllConnections(), 5000).unref(); // for stalled clients
+  await once(server.close(), 'close');
+}

@@ -1,0 +1,171 @@
+import { spawn } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { afterAll, beforeAll, expect, it } from 'vitest';
+
+import { freePorts } from '../support/databases/database-cluster.js';
+import { createContainers, PATIENTLY, post, type Container } from './starter/container.js';
+import { buildImage, rebuildImage, type Image } from './starter/image.js';
+import { Load, type Task } from './starter/load.js';
+import { composeSpecs, kubernetesResources, podSpecs, secretsOf } from './starter/manifests.js';
+import { createProject, edit, shell } from './starter/project.js';
+
+const scratch = mkdtempSync(join(tmpdir(), 'starter-'));
+const project = join(scratch, 'app');
+const file = (path: string) => join(project, 'server', path);
+const run = (command: string) => shell(command, project);
+const certificate = () => new X509Certificate(readFileSync(file('tls/node/tls.crt')));
+
+const ADD = { id: '1', name: 'add', input: { title: 'Hello' } };
+const TASKS = { query: { from: 'tasks' } };
+
+beforeAll(async () => {
+  await createProject(project);
+  const [, firstDeploy] = /## Deploy.*?```sh(.*?)```/s.exec(readFileSync(file('README.md'), 'utf8'))!;
+  await run(`set -e; ${firstDeploy!.replace('certificates', 'certificates 127.0.0.1')}`);
+}, 300_000);
+afterAll(() => rmSync(scratch, { recursive: true, maxRetries: 5 }), 300_000);
+
+it('has valid types, Dockerfiles and Kubernetes resources', async () => {
+  const typed = (await kubernetesResources(project)).map((resource) => {
+    const module = `kubernetes-types/${resource.apiVersion.replace(/^v1$/, 'core/v1')}.js`;
+    return `(${JSON.stringify(resource)}) satisfies import('${module}').${resource.kind};`;
+  });
+  writeFileSync(file('resources.ts'), typed.join('\n'));
+  await run('npm run typecheck');
+  for (const folder of ['server', 'single'])
+    expect(await run(`node_modules/.bin/dockerfile-utils lint ${folder}/Dockerfile`)).toBe('');
+});
+
+it('lets founders reach each other before they are ready', async () => {
+  const [{ spec }, ...others] = await kubernetesResources(project);
+  expect(spec).toMatchObject({ podManagementPolicy: 'Parallel' });
+  const service = others.find(({ metadata }) => metadata.name === spec.serviceName);
+  expect(service).toMatchObject({ spec: { clusterIP: 'None', publishNotReadyAddresses: true } });
+  for (const { env } of [...(await composeSpecs(project)), ...(await podSpecs(project))])
+    for (const host of env['MEMBERS']!.match(/(?<==)[^:]+/g)!) expect(certificate().checkHost(host)).toBe(host);
+});
+
+it("runs the single server's Dockerfile", async () => {
+  const [container] = (await createContainers(project, 1)) as [Container];
+  container.start(await buildImage(project, 'single'), {
+    env: { ...secretsOf(project), APP_ENV: 'production', DATA_DIR: '/data' },
+    mounts: { data: '/data', tls: '/tls' },
+    isReady: async (local) => (await fetch(local('http://127.0.0.1:3000/health'))).ok,
+  });
+  await container.whenReady();
+  expect(await container.post('/commands', ADD)).toMatchObject({ status: 200 });
+  await container.stop();
+  expectPrivate(container.volume);
+});
+
+it('starts three local nodes with one command', async () => {
+  // The script needs a range of ports, which lies below those of the other tests.
+  const port = 10_000 + ((await freePorts(1))[0]! % 300) * 30;
+  const env = { ...process.env, PORT: String(port) };
+  const npm = spawn('npm', ['run', 'dev'], { cwd: project, env, detached: true });
+  const closed = once(npm, 'close');
+  try {
+    await expect.poll(() => post(port, '/commands', 'ada', ADD), PATIENTLY).toMatchObject({ status: 200 });
+    for (const other of [port + 1, port + 2])
+      await expect.poll(() => post(other, '/query', 'ada', TASKS), PATIENTLY).toHaveProperty('body.result.length', 1);
+  } finally {
+    process.kill(-npm.pid!, 'SIGINT');
+    await closed;
+  }
+});
+
+it('goes through a handler fix, a new field and a rollback under load, with no failed command', async () => {
+  const image = await buildImage(project, 'server');
+  for (const name of ['.env', 'tls', 'data']) expect(readdirSync(join(image.cwd, 'server'))).not.toContain(name);
+
+  edit(file('definitions/commands.ts'), 'title, done', 'title: title.trim(), done');
+  await expect(run('npm test')).rejects.toThrow('changes that are in no release');
+  await run('npm run freeze && npm test');
+
+  const nodes = await found(image);
+  const load = new Load(nodes);
+  expect(await load.laterTask()).toMatchObject({ title: ' Ship ' });
+  await run('npm run certificates 127.0.0.1');
+  await expectStatus(nodes, { certificateExpiresAt: Date.parse(certificate().validTo) });
+  await rollOut(nodes, image, 2);
+  expect(await load.laterTask()).toMatchObject({ title: 'Ship' });
+
+  const restoreSchema = edit(file('definitions/schema.ts'), 'done:', 'tag: z.string(), done:');
+  edit(file('definitions/schema.ts'), 'indexes:', "fields: { tag: { default: 'none' } }, indexes:");
+  const restoreCommands = edit(file('definitions/commands.ts'), 'max(200)', 'max(200), tag: z.string().optional()');
+  edit(file('definitions/commands.ts'), '{ title }', "{ title, tag = 'new' }");
+  edit(file('definitions/commands.ts'), 'done: false', 'tag, done: false');
+  await run('npm run freeze');
+  await rollOut(nodes, image, 3);
+  expect(await load.laterTask()).toMatchObject({ tag: 'new' });
+  await expect.poll(() => tasksOf(nodes[0]!), PATIENTLY).toContainEqual({ ...load.added[0], tag: 'none' });
+
+  restoreSchema();
+  restoreCommands();
+  edit(file('definitions/schema.ts'), 'export const', "export const drop = ['tasks.tag'];\nexport const");
+  await run('npm run freeze');
+  nodes[1]!.volume = mkdtempSync(`${project}-volume-`); // this node also loses its disk in the middle of the rollout
+  await rollOut(nodes, image, 4);
+  expect(await load.laterTask()).not.toHaveProperty('tag');
+
+  await load.stop();
+  const acknowledged = sorted(load.added.map(({ tag: _tag, ...task }) => task));
+  for (const node of nodes) {
+    await expect.poll(() => tasksOf(node), PATIENTLY).toEqual(acknowledged);
+    expect(await (await node.admin('/metrics')).text()).toContain('memoir_transactions_total{store="tasks"}');
+    expect(node.stderr).not.toMatch(/NodeHalted|NodeDiverged/);
+  }
+  expect(await run(`node_modules/.bin/memoir cluster ${nodes[1]!.volume}/state status`)).toContain('tasks-2');
+  await Promise.all(nodes.map((node) => node.stop()));
+  expectPrivate(nodes[1]!.volume);
+});
+
+/** Starts the services of the Compose file. Until the last one runs, the others are alive, but not ready. */
+async function found(image: Image): Promise<Container[]> {
+  const specs = await composeSpecs(project);
+  const nodes = await createContainers(project, specs.length);
+  for (const i of [0, 1]) nodes[i]!.start(image, specs[i]!);
+  await expect.poll(() => nodes[0]!.admin('/health'), PATIENTLY).toHaveProperty('status', 200);
+  expect(await nodes[0]!.isReady()).toBe(false);
+  nodes[2]!.start(image, specs[2]!);
+  await expectStatus(nodes, { state: 'running' });
+  for (const node of nodes) await node.whenReady();
+  return nodes;
+}
+
+/** Updates the pods as a StatefulSet does: from the last to the first, each as soon as the one before is ready. */
+async function rollOut(nodes: readonly Container[], base: Image, release: number): Promise<void> {
+  const image = rebuildImage(base, project, 'server');
+  const specs = await podSpecs(project);
+  for (const [ordinal, node] of [...nodes.entries()].toReversed()) {
+    await node.stop();
+    const { appliedIndex } = await nodes.at(ordinal - 1)!.status();
+    node.start(image, specs[ordinal]!);
+    await node.whenReady();
+    expect((await node.status()).appliedIndex).toBeGreaterThanOrEqual(appliedIndex);
+  }
+  await expectStatus(nodes, { release });
+}
+
+async function expectStatus(nodes: readonly Container[], wanted: object): Promise<void> {
+  for (const node of nodes) await expect.poll(() => node.status(), PATIENTLY).toMatchObject(wanted);
+}
+
+async function tasksOf(node: Container): Promise<Task[]> {
+  return sorted((await node.post('/query', TASKS)).body['result'] as Task[]);
+}
+
+function sorted(tasks: readonly Task[]): Task[] {
+  return tasks.toSorted((a, b) => (a.id < b.id ? -1 : 1));
+}
+
+function expectPrivate(dir: string): void {
+  const paths = readdirSync(dir, { recursive: true, encoding: 'utf8' });
+  expect(paths).not.toEqual([]);
+  expect(paths.filter((path) => statSync(join(dir, path)).mode & 0o077)).toEqual([]);
+}

@@ -1,0 +1,40 @@
+import { execFile } from 'node:child_process';
+import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+
+import { expect, inject } from 'vitest';
+
+export type Variables = Readonly<Record<string, string>>;
+
+const VALIDATORS = ['dockerfile-utils@0.16.3', 'kubernetes-types@1.30.0', 'yaml@2.9.1'];
+const NPM = { npm_config_prefer_offline: 'true', npm_config_audit: 'false', npm_config_fund: 'false' };
+
+/** Runs a shell command, and returns its output. A failure has the output in its message. */
+export async function shell(command: string, cwd: string, variables: Variables = {}): Promise<string> {
+  const env = { ...process.env, ...NPM, ...variables };
+  try {
+    return (await promisify(execFile)('sh', ['-c', command], { cwd, env })).stdout;
+  } catch (error) {
+    const { message, stdout } = error as Error & { stdout: string };
+    throw new Error(`${message}\n${stdout}`, { cause: error });
+  }
+}
+
+/** Creates a project with the cluster starter in `server`, and the plain one in `single`. */
+export async function createProject(dir: string): Promise<void> {
+  mkdirSync(dir);
+  copyFileSync(inject('tarball'), join(dir, 'memoir.tgz'));
+  writeFileSync(join(dir, 'package.json'), '{"type":"commonjs","dependencies":{"memoir":"file:memoir.tgz"}}');
+  const memoir = join(inject('installed'), 'node_modules/.bin/memoir');
+  await shell(`${memoir} init --cluster && ${memoir} init --folder single`, dir);
+  await shell(`npm install --save-dev ${VALIDATORS.join(' ')}`, dir);
+}
+
+/** Replaces a text in a file, and returns a function that restores the file. */
+export function edit(path: string, from: string, to: string): () => void {
+  const text = readFileSync(path, 'utf8');
+  expect(text).toContain(from);
+  writeFileSync(path, text.replace(from, to));
+  return () => writeFileSync(path, text);
+}
