@@ -13,6 +13,9 @@ import { ReadProgress } from '../output/read-progress.js';
 import { printable, type Terminal } from '../output/terminal.js';
 import { isPostgresUrl } from '../postgres/connection-url.js';
 import { needsAvro, PostgresLog } from '../postgres/postgres-log.js';
+import { backUpToS3 } from '../s3/backup.js';
+import { isS3Url, refuseS3Flags } from '../s3/bucket.js';
+import { restoreFromS3 } from '../s3/restore.js';
 import { finishReplacing, openCatalog } from '../stores/claim-store.js';
 import { runUpdate, type UpdateOptions } from './update-backup.js';
 
@@ -28,6 +31,8 @@ const IN_AVRO = 'its rows are in Avro: pass `codec: avro` from memoir/avro to';
 type OnRead = (bytes: number) => void;
 
 export function runBackup(terminal: Terminal, from: string, to: string, options: UpdateOptions): Promise<void> {
+  if (isS3Url(to)) return backUpToS3(terminal, from, to, options);
+  refuseS3Flags(options);
   if (options.update === true || options.every !== undefined) return runUpdate(terminal, from, to, options);
   if (options.keepHistory === true) throw new Failure(EXIT.usage, '--keep-history needs --update or --every');
   if (isPostgresUrl(to)) return copyToPostgres(terminal, from, to, options);
@@ -35,8 +40,21 @@ export function runBackup(terminal: Terminal, from: string, to: string, options:
 }
 
 export async function runRestore(terminal: Terminal, from: string, to: string, options: Options): Promise<void> {
+  if (options.replace === true && options.store === undefined) throw new Failure(EXIT.usage, '--replace needs --store');
+  const restoreFrom = (source: string): Promise<void> => restoreLog(terminal, source, to, options);
+  if (!isS3Url(from)) {
+    refuseS3Flags(options);
+    return restoreFrom(from);
+  }
+  // Refuses a wrong moment before the download.
+  momentOf(terminal, options);
+  const print = (report: LogReport): Promise<void> =>
+    printCopy(terminal, folderAt(to), report, sizeOf(report), options);
+  return restoreFromS3(terminal, from, to, options, { restoreFrom, print });
+}
+
+async function restoreLog(terminal: Terminal, from: string, to: string, options: Options): Promise<void> {
   if (options.store !== undefined) return restoreStore(terminal, from, to, options.store, options);
-  if (options.replace === true) throw new Failure(EXIT.usage, '--replace needs --store');
   if (isPostgresUrl(to)) return copyToPostgres(terminal, from, to, options);
   const moment = momentOf(terminal, options);
   if (moment.at !== undefined && isPostgresUrl(from))

@@ -9,12 +9,15 @@ import { countOf, schemaJson, schemaLines } from '../output/log-facts.js';
 import { printable, type Terminal } from '../output/terminal.js';
 import { printPostgresInfo } from '../postgres/info.js';
 import { PostgresLog } from '../postgres/postgres-log.js';
+import { isS3Url } from '../s3/bucket.js';
+import { printS3Info } from '../s3/inspect.js';
 
 export async function runInfo(
   terminal: Terminal,
   data: string,
   { json = false, ...options }: DataOptions & { readonly json?: boolean },
 ): Promise<void> {
+  if (isS3Url(data)) return printS3Info(terminal, data, json);
   const stored = await locate(data, options);
   if (stored instanceof PostgresLog) return printPostgresInfo(terminal, stored, json);
   const { dir } = stored;

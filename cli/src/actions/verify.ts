@@ -9,12 +9,15 @@ import { ReadProgress } from '../output/read-progress.js';
 import { printable, type Terminal } from '../output/terminal.js';
 import { verifyPostgres } from '../postgres/damage.js';
 import { PostgresLog } from '../postgres/postgres-log.js';
+import { isS3Url } from '../s3/bucket.js';
+import { verifyS3 } from '../s3/inspect.js';
 
 export async function runVerify(
   terminal: Terminal,
   data: string,
   { json = false, ...options }: DataOptions & { readonly json?: boolean },
 ): Promise<void> {
+  if (isS3Url(data)) return verifyS3(terminal, data, json);
   const stored = await locate(data, options);
   if (stored instanceof PostgresLog) return verifyPostgres(terminal, stored, json);
   const { dir } = stored;

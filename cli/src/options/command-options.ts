@@ -40,3 +40,12 @@ export function parseSeconds(text: string): number {
   if (seconds > 0 && seconds <= SECONDS_MAX) return seconds;
   throw new InvalidArgumentError(`It must be a number of seconds above 0, and at most ${SECONDS_MAX}.`);
 }
+
+const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, h: 3_600_000, d: 86_400_000 };
+
+/** Returns ms. There is no unit `m`, which could mean minutes or months. */
+export function parseDuration(text: string): number {
+  const [, count, unit] = /^([1-9]\d*)([shd])$/.exec(text) ?? [];
+  if (unit === undefined) throw new InvalidArgumentError('It must be days, hours or seconds: 30d, 12h or 90s.');
+  return Number(count) * UNIT_MS[unit]!;
+}

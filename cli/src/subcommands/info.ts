@@ -7,7 +7,7 @@ import type { Terminal } from '../output/terminal.js';
 export function infoCommand(terminal: Terminal): Command {
   return new Command('info')
     .description('Tell what a log holds: its size, batches and tables, and who writes to it.')
-    .argument('<data>', 'the data folder, or a PostgreSQL URL')
+    .argument('<data>', 'the data folder, a PostgreSQL URL, or a backup in s3://bucket/prefix')
     .option('--json', 'print JSON')
     .addHelpText(
       'after',

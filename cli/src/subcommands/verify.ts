@@ -7,7 +7,7 @@ import type { Terminal } from '../output/terminal.js';
 export function verifyCommand(terminal: Terminal): Command {
   return new Command('verify')
     .description('Read the whole log and check every byte. Changes nothing. Exit code 4 means damage.')
-    .argument('<data>', 'the data folder, or a PostgreSQL URL')
+    .argument('<data>', 'the data folder, a PostgreSQL URL, or a backup in s3://bucket/prefix')
     .addOption(jsonOption())
     .addHelpText(
       'after',

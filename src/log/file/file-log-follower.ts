@@ -390,7 +390,7 @@ async function headerOf(file: DiskFile, size: number): Promise<SegmentHeader> {
 /** Codes of a sync through a file that is open for reading: Windows and read-only file systems refuse it. */
 const SYNC_REFUSED = ['EPERM', 'EACCES', 'EROFS', 'EINVAL', 'EBADF', 'ENOTSUP'];
 
-async function syncIfAllowed(sync: () => Promise<void>): Promise<void> {
+export async function syncIfAllowed(sync: () => Promise<void>): Promise<void> {
   try {
     await sync();
   } catch (error) {

@@ -17,8 +17,12 @@ export function environmentChangedAt(sequences: Sequences): number | undefined {
   return sequences.get(CHANGED);
 }
 
+export function environmentNamedAt(sequences: Sequences): number {
+  return sequences.get(SINCE) ?? 0;
+}
+
 export function isNamed(sequences: Sequences): boolean {
-  return (sequences.get(SINCE) ?? 0) > 0;
+  return environmentNamedAt(sequences) > 0;
 }
 
 /** True if the log has a name, and the program has another one or none. */

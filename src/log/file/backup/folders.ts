@@ -6,6 +6,7 @@ import {
   BACKUP_RECORD,
   CONSUMERS,
   indexesIn,
+  RESTORE_RECORD,
   segmentsIn,
   SHUTDOWN_MARKER,
   snapshotsIn,
@@ -34,7 +35,7 @@ export function contentsIn(names: readonly string[]): readonly string[] {
 /** The names that make up a log or a backup. */
 export function logFilesIn(names: readonly string[]): readonly string[] {
   const numbered = [...segmentsIn(names), ...snapshotsIn(names), ...indexesIn(names)].map(([, name]) => name);
-  const others = names.filter((name) => [SHUTDOWN_MARKER, CONSUMERS, BACKUP_RECORD].includes(name));
+  const others = names.filter((name) => [SHUTDOWN_MARKER, CONSUMERS, BACKUP_RECORD, RESTORE_RECORD].includes(name));
   return [...numbered, ...setAsideIn(names), ...others].filter((name) => name !== UNFINISHED);
 }
 

@@ -5,7 +5,7 @@ const DIGITS = 16;
 /** The names that files get by a rename. Other programs may use the same suffixes as memoir, so these are checked. */
 const FINAL_NAME = [
   /(?:log|snapshot|cut)-\d{16}\.avro|index-\d{16}(?:\.migrated)?|begin-[0-9a-f]{32}\.avro/.source,
-  'clean|consumers|memoir-node|backup-of',
+  'clean|consumers|memoir-node|backup-of|restored-from',
 ].join('|');
 const TEMPORARY_NAME = new RegExp(String.raw`^(?:(?:${FINAL_NAME})(?:\.[0-9a-f]{8})?|lock-[0-9a-f]{32})\.tmp$`);
 const REPLACED_NAME = new RegExp(String.raw`^(${FINAL_NAME})\.replaced$`);
@@ -24,6 +24,8 @@ export const CONSUMERS = 'consumers';
 export const NODE_MARK = 'memoir-node';
 /** The file that says of which log a folder is a backup. */
 export const BACKUP_RECORD = 'backup-of';
+/** The file that says from which backup in S3 a folder was restored. */
+export const RESTORE_RECORD = 'restored-from';
 /** A folder with a whole copy, which is replacing the files of a backup. */
 export const NEXT_BACKUP = 'backup-next';
 /** An empty file with this name is a damaged segment, so what a killed process leaves does not open as a log. */

@@ -1,0 +1,55 @@
+import type * as S3 from 'memoir/internal/s3';
+
+import { EXIT, Failure, isMemoirError } from '../failure.js';
+
+/** The prefix that a command works on, and the code for it, which needs an optional peer. */
+export interface Bucket {
+  readonly s3: typeof S3;
+  readonly store: S3.S3Store;
+}
+
+export function isS3Url(text: string): boolean {
+  return /^s3:\/\//i.test(text);
+}
+
+export async function withBucket<A>(
+  url: string,
+  settings: S3.S3Settings,
+  use: (bucket: Bucket) => Promise<A>,
+): Promise<A> {
+  const s3 = await import('memoir/internal/s3').catch((error: unknown) => {
+    if ((error as NodeJS.ErrnoException).code !== 'ERR_MODULE_NOT_FOUND') throw error;
+    throw new Failure(EXIT.failed, 's3:// needs the AWS client: run "npm install @aws-sdk/client-s3"');
+  });
+  const store = new s3.S3Store(url, settings);
+  try {
+    return await use({ s3, store });
+  } catch (error) {
+    if (settings.signal?.aborted === true) throw new Failure(EXIT.interrupted, 'interrupted');
+    if (!isMemoirError(error)) throw error;
+    if (error.code === 'LineageChanged') throw new Failure(EXIT.usage, error.message);
+    // The usual advice is for folders.
+    if (error.code === 'Damaged' && isS3Url(error.file ?? ''))
+      throw new Failure(EXIT.damaged, `${error.message}. If the data folder is intact, back it up to another prefix`);
+    throw error;
+  } finally {
+    store.close();
+  }
+}
+
+export function noBackup(url: string): Failure {
+  return new Failure(EXIT.unreadable, `${url} has no backup`);
+}
+
+const S3_FLAGS = {
+  retain: '--retain',
+  environment: '--environment',
+  newGeneration: '--new-generation',
+  generation: '--generation',
+  ifEmpty: '--if-empty',
+};
+
+export function refuseS3Flags(options: object): void {
+  for (const [name, flag] of Object.entries(S3_FLAGS))
+    if (name in options) throw new Failure(EXIT.usage, `${flag} needs a backup in s3://bucket/prefix`);
+}

@@ -1,0 +1,69 @@
+import { rangeText } from '../output/log-facts.js';
+import { printable, type Terminal } from '../output/terminal.js';
+import { noBackup, type Bucket } from './bucket.js';
+import { readBucket, temporaryFolder } from './download.js';
+
+interface GenerationSummary {
+  readonly generation: number;
+  readonly floor: number;
+  readonly head: number;
+  readonly lastBatchAt: string | undefined;
+  readonly environment: string | undefined;
+}
+
+/** Reads only the head and the catalog, so a monitor can call it often. */
+export function printS3Info(terminal: Terminal, url: string, json: boolean): Promise<void> {
+  return readBucket(terminal, url, async (bucket) => {
+    const { chains, ...age } = await summarize(bucket);
+    const generations = chains.flat();
+    const lines = [
+      `${url}: up to date ${age.ageSeconds} s ago, at ${age.checkedAt}`,
+      ...generations.map(generationText),
+    ];
+    await print(terminal, json, { url, ...age, ...generations.at(-1), generations }, lines);
+  });
+}
+
+/** Restores the newest generation of each chain, which includes the batches of the others. */
+export function verifyS3(terminal: Terminal, url: string, json: boolean): Promise<void> {
+  return readBucket(terminal, url, async (bucket) => {
+    const { s3, store } = bucket;
+    const { chains, ...age } = await summarize(bucket);
+    for (const chain of chains) {
+      await using temporary = await temporaryFolder();
+      // An erasure can replace the current generation meanwhile.
+      const generation = chain === chains.at(-1) ? undefined : chain.at(-1)!.generation;
+      if ((await s3.downloadBackup(s3.nodeHost(), store, temporary.dir, { generation })) === undefined)
+        throw noBackup(url);
+    }
+    const generations = chains.flat();
+    const current = generations.at(-1)!;
+    const lines = [
+      ...generations.map(generationText),
+      `all intact: ${rangeText(current)}, up to date at ${age.checkedAt}`,
+    ];
+    await print(terminal, json, { url, isWhole: true, ...age, ...current, generations }, lines);
+  });
+}
+
+async function summarize({ s3, store }: Bucket) {
+  const state = (await s3.readCommit(store))?.state;
+  if (state === undefined) throw noBackup(store.url);
+  const chains = s3.chainsOf(state).map(({ floor, generations }) =>
+    generations.map(({ number, head, last, environment }): GenerationSummary => {
+      return { generation: number, floor, head, lastBatchAt: last && new Date(last.at).toJSON(), environment };
+    }),
+  );
+  const ageSeconds = Math.round((Date.now() - state.checkedAt) / 1000);
+  return { checkedAt: new Date(state.checkedAt).toJSON(), ageSeconds, chains };
+}
+
+function generationText(summary: GenerationSummary): string {
+  const { generation, lastBatchAt, environment } = summary;
+  const last = lastBatchAt === undefined ? '' : `, last batch at ${lastBatchAt}`;
+  return `generation ${generation}: ${rangeText(summary)}${last}${environment === undefined ? '' : `, in ${environment}`}`;
+}
+
+function print(terminal: Terminal, json: boolean, facts: object, lines: readonly string[]): Promise<void> {
+  return terminal.write(`${json ? JSON.stringify(facts) : lines.map(printable).join('\n')}\n`);
+}

@@ -1,0 +1,70 @@
+import type { LogReport } from 'memoir/log/file';
+
+import { Folder } from '../data/folder.js';
+import { locate, locateStores, targetFolderAt, type DataOptions } from '../data/locate.js';
+import { EXIT, Failure } from '../failure.js';
+import type { Terminal } from '../output/terminal.js';
+import { isPostgresUrl } from '../postgres/connection-url.js';
+import { noBackup, type Bucket } from './bucket.js';
+import { readBucket, temporaryFolder } from './download.js';
+
+interface Options extends DataOptions {
+  readonly json?: boolean;
+  readonly at?: string;
+  readonly generation?: number;
+  readonly ifEmpty?: boolean;
+}
+
+/** The parts of the command that work on folders. */
+interface FolderSteps {
+  readonly restoreFrom: (dir: string) => Promise<void>;
+  readonly print: (report: LogReport) => Promise<void>;
+}
+
+export function restoreFromS3(
+  terminal: Terminal,
+  url: string,
+  to: string,
+  options: Options,
+  steps: FolderSteps,
+): Promise<void> {
+  const { json = false, ifEmpty = false } = options;
+  const skip = (reason: string): Promise<void> =>
+    terminal.write(`${json ? JSON.stringify({ isRestored: false, reason }) : `nothing to restore: ${reason}`}\n`);
+  return readBucket(terminal, url, async (bucket) => {
+    if (ifEmpty && (await hasData(bucket, to, options))) return skip(`${options.store ?? to} has data`);
+    if (await restore(bucket, to, options, steps)) return;
+    if (!ifEmpty) throw noBackup(url);
+    await skip(noBackup(url).message);
+  });
+}
+
+/** Makes no request, so a program that has its data starts while S3 is down. */
+async function hasData({ s3 }: Bucket, to: string, options: Options): Promise<boolean> {
+  if (isPostgresUrl(to)) throw new Failure(EXIT.usage, '--if-empty needs a folder to restore to');
+  const { store } = options;
+  const target = store === undefined ? targetFolderAt(to) : await (await locateStores(to, options)).find(store, {});
+  return target instanceof Folder && (await s3.hasData(s3.nodeHost().disk, target.dir));
+}
+
+/** Returns false if there is no backup. */
+async function restore({ s3, store }: Bucket, to: string, options: Options, steps: FolderSteps): Promise<boolean> {
+  const host = s3.nodeHost();
+  const choice = { generation: options.generation, isMinimal: true };
+  if (options.at === undefined && options.store === undefined && !isPostgresUrl(to)) {
+    const download = await s3.downloadBackup(host, store, targetFolderAt(to).dir, choice);
+    if (download !== undefined) await steps.print(download.report);
+    return download !== undefined;
+  }
+  await using temporary = await temporaryFolder();
+  const download = await s3.downloadBackup(host, store, temporary.dir, choice);
+  if (download === undefined) return false;
+  await steps.restoreFrom(temporary.dir);
+  const target = await locate(to, options);
+  if (target instanceof Folder) {
+    // A kill before this leaves a complete folder, whose backup needs --new-generation.
+    const { head, lineage } = await target.inspect();
+    await s3.writeRestoreRecord(host.disk, target.dir, { ...download.record, head, lineage });
+  }
+  return true;
+}

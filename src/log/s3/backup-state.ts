@@ -1,0 +1,85 @@
+// What a backup consists of. These types are stored as JSON: see "Backups in S3" in docs/internals/format.md.
+import type { BlobRef } from './blobs.js';
+
+/** Consecutive batches with one schema. Both offsets are inclusive. */
+export interface BatchRange extends BlobRef {
+  readonly from: number;
+  readonly to: number;
+  /** The fingerprint. */
+  readonly schema: string;
+}
+
+export interface StoredSnapshot extends BlobRef {
+  readonly offset: number;
+  /** A checksum of its schema and the history of that. */
+  readonly release: string;
+  /** The generation that has uploaded it. Earlier ones do not use it. */
+  readonly generation: number;
+  readonly uploadedAt: number;
+}
+
+/** The part of a backup that one log has written, and what that log was like at its last round. */
+export interface Generation {
+  readonly number: number;
+  readonly lineage: string;
+  /** Grows with each erasure and deletion of history in that log. */
+  readonly erasure: number;
+  readonly head: number;
+  /** The batch at the head, unless the log had removed it. */
+  readonly last: { readonly at: number; readonly checksum: string } | undefined;
+  /** The name that the writer of the backup was given. */
+  readonly environment: string | undefined;
+  /** The fingerprint of the newest schema, which may have no batch yet. */
+  readonly schema: string | undefined;
+  readonly retention: string | undefined;
+  /** The text of the file with this name. */
+  readonly consumers: string;
+}
+
+/** A whole copy of a log, and the batches that have followed it without a gap. */
+export interface Chain {
+  readonly id: string;
+  readonly floor: number;
+  readonly ranges: readonly BatchRange[];
+  /** Oldest first. Of two at one offset, the later one counts. */
+  readonly snapshots: readonly StoredSnapshot[];
+  /** By fingerprint. */
+  readonly schemas: Readonly<Record<string, BlobRef>>;
+  /** Each has the chain up to its own head. */
+  readonly generations: readonly Generation[];
+}
+
+/** The part of a backup that most rounds leave unchanged. */
+export interface Catalog {
+  readonly earlier: readonly Chain[];
+  /** The newest chain, without the current generation and the recent ranges. */
+  readonly chain: Chain;
+}
+
+export interface BackupState extends Catalog {
+  /** Stays the same for the life of the backup. */
+  readonly id: string;
+  readonly current: Generation;
+  /** The ranges since the last merge. */
+  readonly recent: readonly BatchRange[];
+  /** When the source had nothing that the backup lacks, in ms since 1970. */
+  readonly checkedAt: number;
+}
+
+/** All chains, oldest first, each with all its ranges and generations. */
+export function chainsOf({ earlier, chain, current, recent }: BackupState): readonly Chain[] {
+  return [...earlier, { ...chain, ranges: [...chain.ranges, ...recent], generations: [...chain.generations, current] }];
+}
+
+export function blobsOf(state: BackupState): readonly BlobRef[] {
+  return chainsOf(state).flatMap(({ ranges, snapshots, schemas }) => [
+    ...ranges,
+    ...snapshots,
+    ...Object.values(schemas),
+  ]);
+}
+
+/** True for the oldest snapshot, the newest, and the first of each release. The others only serve retention. */
+export function isEssential(snapshots: readonly { readonly release: string }[], index: number): boolean {
+  return index === snapshots.length - 1 || snapshots[index]!.release !== snapshots[index - 1]?.release;
+}

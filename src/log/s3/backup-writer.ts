@@ -1,0 +1,225 @@
+// A round reads the head unless it knows it, looks at the source, checks that it continues the backup, uploads what is
+// new, and commits. Maintenance follows in a commit of its own. After any failure, the writer forgets the head, so a
+// retry and a new process take the same path. ADR 090 has the reasons.
+import { MemoirError } from '../../platform/errors.js';
+import type { FrozenLog } from '../file/backup/copy-contents.js';
+import { toMemoirError } from '../file/files/file-errors.js';
+import type { Host } from '../file/host/host.js';
+import { chainsOf, type BackupState } from './backup-state.js';
+import { mergeRecent } from './batch-ranges.js';
+import { continuityOf, type Continuity } from './continuity.js';
+import { collectGarbage, deleteReplaced } from './garbage.js';
+import { checkConditionalWrites, readCommit, uploadAfter, writeCommit, type Commit } from './head.js';
+import type { ObjectStore } from './object-store.js';
+import { readRestoreRecord } from './restore-record.js';
+import { dropBefore, renewSnapshot } from './retention.js';
+import { SourceFolder } from './source-folder.js';
+import { SourceSnapshots } from './source-snapshots.js';
+import { generationOf, uploadLog, type Transfer } from './upload-log.js';
+import { lostBatches, lostText, uploadChain, verifyUpload, type LostBatches } from './whole-copy.js';
+
+export interface BackupSettings {
+  readonly host: Host;
+  readonly dir: string;
+  readonly store: ObjectStore;
+  readonly now: () => number;
+  readonly onWarning: (message: string) => void;
+  /** Once a backup has a name, it refuses writers with another one or none. */
+  readonly environment?: string | undefined;
+  /** Begins with a whole copy, even if the log does not continue the backup. */
+  readonly newGeneration?: boolean | undefined;
+  /** Refuses a replacement after an erasure that would lose batches. */
+  readonly keepHistory?: boolean | undefined;
+  /** Default: forever. */
+  readonly retainMs?: number | undefined;
+  /** The number of recent ranges at which they are merged. */
+  readonly mergeAt?: number;
+}
+
+interface Copied {
+  /** The number of batches that were uploaded. */
+  readonly copied: number;
+  /** True if all objects were replaced, because of an erasure. */
+  readonly isReplaced: boolean;
+  readonly lost?: readonly LostBatches[];
+}
+
+/** What a round has done. */
+export interface Round extends Copied {
+  readonly generation: number;
+  readonly floor: number;
+  readonly head: number;
+}
+
+const MERGE_AT = 64;
+
+/** An idle writer commits this often, so that the age of a backup tells it from a dead one. */
+const HEARTBEAT_MS = 60_000;
+
+/** A request of a dead process can arrive after the collection at the start. */
+const COLLECTION_INTERVAL_MS = 3_600_000;
+
+/** For rounds during which the program replaces files, or another writer commits. */
+const ATTEMPTS = 3;
+
+/** Keeps the backup of a folder in an object store up to date. */
+export class BackupWriter {
+  readonly #settings: BackupSettings;
+  readonly #folder: SourceFolder;
+  readonly #snapshots: SourceSnapshots;
+  /** The chains that it has tried to commit. A commit that has failed may have taken effect. */
+  readonly #ownChains = new Set<string>();
+  #base: Commit | undefined;
+  #hasCommitted = false;
+  #collectedAt = -Infinity;
+
+  constructor(settings: BackupSettings) {
+    this.#settings = settings;
+    this.#folder = new SourceFolder(settings.host, settings.dir);
+    this.#snapshots = new SourceSnapshots(settings.host.disk, settings.onWarning);
+  }
+
+  /**
+   * Runs a round. Returns undefined if the folder has no data yet.
+   *
+   * @throws (rejects) `LogRefused` and `LogLocked`, which may pass; `LineageChanged`, `OffsetCompacted`, `Damaged`
+   */
+  async update(): Promise<Round | undefined> {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await this.#round();
+      } catch (error) {
+        this.#base = undefined;
+        this.#collectedAt = -Infinity;
+        if (error instanceof MemoirError && error.code === 'LogRefused') throw error;
+        await this.#folder.close();
+        if (attempt === ATTEMPTS) throw toMemoirError(error, `cannot back up ${this.#settings.dir}`);
+      }
+    }
+  }
+
+  close(): Promise<void> {
+    return this.#folder.close();
+  }
+
+  get #isForced(): boolean {
+    const hasOwnChain = this.#base !== undefined && this.#ownChains.has(this.#state.chain.id);
+    return this.#settings.newGeneration === true && !this.#hasCommitted && !hasOwnChain;
+  }
+
+  get #state(): BackupState {
+    return this.#base!.state;
+  }
+
+  async #round(): Promise<Round | undefined> {
+    const { store, now } = this.#settings;
+    this.#base ??= await readCommit(store);
+    const checkedAt = now();
+    const source = await this.#folder.look();
+    if (source === undefined) return undefined;
+    const continuity = await this.#check(source);
+    if (source.log.head === 0) return undefined;
+    if (!this.#hasCommitted) await checkConditionalWrites(store);
+    const done =
+      continuity === undefined || continuity.hasErased || continuity.hasGap || this.#isForced
+        ? await this.#folder.withAllFiles((whole) => this.#copyAll(whole, checkedAt))
+        : await this.#copyNew(source, continuity, checkedAt);
+    if (done.isReplaced || now() - this.#collectedAt >= COLLECTION_INTERVAL_MS) {
+      await collectGarbage(store, this.#base!);
+      this.#collectedAt = now();
+    }
+    const { current, chain } = this.#state;
+    return { generation: current.number, floor: chain.floor, head: current.head, ...done };
+  }
+
+  /** Undefined if there is no backup yet. @throws (rejects) `LineageChanged` */
+  async #check(source: FrozenLog): Promise<Continuity | undefined> {
+    if (this.#base === undefined) return undefined;
+    const { host, dir, store, environment } = this.#settings;
+    const restored = await readRestoreRecord(host.disk, dir);
+    const continuity = await continuityOf({ source, restored, environment }, this.#state);
+    if (continuity.refusal === undefined || this.#isForced) return continuity;
+    const advice = 'Restore the backup, use another prefix, or pass --new-generation once if this log is to take over';
+    throw new MemoirError('LineageChanged', `${store.url} was not updated: ${continuity.refusal}. ${advice}`);
+  }
+
+  async #copyNew(source: FrozenLog, { isRestored }: Continuity, checkedAt: number): Promise<Copied> {
+    const before = this.#state;
+    const previous = before.current;
+    const number = isRestored ? previous.number + 1 : previous.number;
+    const current = await generationOf(source, number, this.#settings.environment);
+    const copied = current.head - previous.head;
+    const isDue = !this.#hasCommitted || Math.abs(checkedAt - before.checkedAt) >= HEARTBEAT_MS;
+    // A restored log that is only read takes nothing over.
+    if (isRestored && copied === 0 && current.schema === previous.schema) {
+      if (isDue) await this.#commit({ ...before, checkedAt });
+      return { copied, isReplaced: false };
+    }
+    if (copied > 0) await this.#folder.sync();
+    const chain = isRestored ? { ...before.chain, generations: [...before.chain.generations, previous] } : before.chain;
+    const state = await uploadLog(this.#transfer(source), { ...before, chain, current, checkedAt }, previous.head + 1);
+    await this.#folder.checkUnchanged();
+    const isChanged = state.chain !== before.chain || JSON.stringify(current) !== JSON.stringify(previous);
+    if (isChanged || isDue) await this.#commit(state);
+    await this.#maintain(source);
+    return { copied, isReplaced: false };
+  }
+
+  async #maintain(source: FrozenLog): Promise<void> {
+    const { store, now, retainMs = Infinity, mergeAt = MERGE_AT } = this.#settings;
+    const transfer = this.#transfer(source);
+    let state = await dropBefore(store, this.#state, now() - retainMs);
+    state = await renewSnapshot(transfer, state, retainMs);
+    if (state.recent.length >= mergeAt) state = await mergeRecent(transfer.upload, state);
+    if (state === this.#state) return;
+    await this.#folder.checkUnchanged();
+    await this.#commit(state);
+  }
+
+  async #copyAll(source: FrozenLog, checkedAt: number): Promise<Copied> {
+    const { host, store, environment, keepHistory, onWarning } = this.#settings;
+    const { floor, head } = source.log;
+    const before = this.#base?.state;
+    // The folder may have changed since the first check.
+    const { hasErased = false, hasGap = false, refusal } = (await this.#check(source)) ?? {};
+    const lost = hasErased ? lostBatches(this.#state, refusal === undefined ? floor : Infinity) : [];
+    if (lost.length > 0 && keepHistory === true) throw historyLossError(store, lost);
+    await this.#folder.sync();
+    // These files may be older than those that have their names now, so nothing is remembered of them.
+    const transfer = { ...this.#transfer(source), snapshots: new SourceSnapshots(host.disk, onWarning) };
+    const state = await uploadChain(transfer, host.token(), {
+      id: before?.id ?? host.token(),
+      earlier: before === undefined || hasErased ? [] : chainsOf(before),
+      current: await generationOf(source, (before?.current.number ?? 0) + 1, environment),
+      checkedAt,
+    });
+    if (hasErased) await verifyUpload(store, state);
+    // Before the commit, since no later process could tell.
+    if (lost.length > 0)
+      onWarning(`after an erasure, ${store.url} loses ${lostText(lost)}. --keep-history refuses that`);
+    else if (hasGap) onWarning(`the source has removed batches too soon: a new generation begins with batch ${floor}`);
+    this.#ownChains.add(state.chain.id);
+    await this.#commit(state);
+    return { copied: head + 1 - floor, isReplaced: hasErased, ...(lost.length > 0 && { lost }) };
+  }
+
+  #transfer({ log }: FrozenLog): Transfer {
+    const { store, now } = this.#settings;
+    return { upload: uploadAfter(store, this.#base), log, snapshots: this.#snapshots, now };
+  }
+
+  async #commit(state: BackupState): Promise<void> {
+    const { store } = this.#settings;
+    const before = this.#base;
+    this.#base = await writeCommit(store, before, state);
+    this.#hasCommitted = true;
+    if (before !== undefined) await deleteReplaced(store, before, this.#base);
+  }
+}
+
+function historyLossError({ url }: ObjectStore, lost: readonly LostBatches[]): MemoirError {
+  const message =
+    `${url} was not updated, and still has erased values: replacing it would lose ${lostText(lost)}. ` +
+    'Back up to another prefix, or without --keep-history';
+  return new MemoirError('OffsetCompacted', message);
+}

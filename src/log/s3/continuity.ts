@@ -1,0 +1,100 @@
+// Decides whether a log may write to a backup. Nothing is uploaded before that.
+import { avro } from '../../codecs/avro/avro-codec.js';
+import { json } from '../../codecs/json/json-codec.js';
+import { show } from '../../platform/errors.js';
+import type { ReadableLog } from '../byte-log.js';
+import { originOf, type FrozenLog } from '../file/backup/copy-contents.js';
+import { readSnapshotHeader } from '../format/snapshot-decoder.js';
+import { entryAt, sequencesOf, timeOf } from '../format/stored-entries.js';
+import { isSameLog } from '../lineage.js';
+import { environmentChangedAt, environmentNamedAt } from '../system-catalog/environment.js';
+import { chainsOf, type BackupState, type Generation } from './backup-state.js';
+import { checksumOf } from './blobs.js';
+import type { RestoreRecord } from './restore-record.js';
+
+export interface Candidate {
+  readonly source: FrozenLog;
+  readonly restored: RestoreRecord | undefined;
+  readonly environment: string | undefined;
+}
+
+/** How a log relates to the current generation of a backup. */
+export interface Continuity {
+  /** Why it does not continue the backup, if so. */
+  readonly refusal?: string;
+  /** It was restored from the backup, and has no generation of its own yet. */
+  readonly isRestored: boolean;
+  /** It has erased values, or deleted history, that the backup may have. */
+  readonly hasErased: boolean;
+  /** It has removed the batches that would connect it to the backup. */
+  readonly hasGap: boolean;
+}
+
+const UNRELATED = 'the source is another log, or was repaired, emptied, or restored from elsewhere';
+
+export async function continuityOf(candidate: Candidate, state: BackupState): Promise<Continuity> {
+  const { id, current } = state;
+  const { source, environment } = candidate;
+  const { log } = source;
+  const { head } = current;
+  const origin = originOf(source);
+  const isSame = isSameLog(origin.lineage, current.lineage);
+  const restored = !isSame && candidate.restored?.backup === id ? candidate.restored : undefined;
+  const isRestored = restored !== undefined;
+  const expected = isRestored ? { lineage: restored.lineage, erasure: 0 } : current;
+  const hasErased = origin.erasure > knownErasure(state, origin.lineage, restored);
+  const refuse = (refusal: string): Continuity => ({ refusal, isRestored, hasErased, hasGap: false });
+
+  const isSameBatch = await hasLastBatch(log, current, hasErased);
+  if (isRestored && (restored.generation !== current.number || restored.head !== head))
+    return refuse(
+      `the source was restored from batch ${restored.head} of generation ${restored.generation}, but the backup ends ` +
+        `with batch ${head} of generation ${current.number}`,
+    );
+  // A restored folder gets another lineage if it is moved to another disk before it is opened.
+  if (!isSameLog(origin.lineage, expected.lineage) && !(isRestored && isSameBatch === true)) return refuse(UNRELATED);
+  if (log.head < head) return refuse(`it has the batches up to ${head}, but the source ends with ${log.head}`);
+  if (isSameBatch === false || origin.erasure < expected.erasure)
+    return refuse(`the source does not continue its batch ${head}`);
+  if (current.environment !== undefined && environment !== current.environment)
+    return refuse(`it is written with --environment ${show(current.environment)}`);
+  if (await hasOtherEnvironment(log, head, isRestored)) return refuse('the source has recorded another environment');
+  const isConnected = isSameBatch ?? (log.floor <= head + 1 && origin.lineage === expected.lineage);
+  return { isRestored, hasErased, hasGap: !isConnected };
+}
+
+/** The last erasure of a log that the backup has applied. Those of an unrelated log must delete nothing. */
+function knownErasure(state: BackupState, lineage: string, restored: RestoreRecord | undefined): number {
+  const generations = chainsOf(state).flatMap((chain) => chain.generations);
+  const own = generations.findLast((one) => isSameLog(one.lineage, lineage));
+  if (own !== undefined) return own.erasure;
+  // A restored folder counts from zero. Applying one of its erasures would have deleted the generation it came from.
+  return generations.some(({ number }) => number === restored?.generation) ? 0 : Infinity;
+}
+
+export async function describeBatch(log: ReadableLog, offset: number): Promise<Generation['last']> {
+  const entry = await entryAt(log, offset);
+  return entry && { at: timeOf(entry), checksum: checksumOf(entry.body) };
+}
+
+/** Undefined if either side lacks the batch. An erasure can change all of it but its offset and its time. */
+async function hasLastBatch(
+  log: ReadableLog,
+  { head, last }: Generation,
+  hasErased: boolean,
+): Promise<boolean | undefined> {
+  const own = await describeBatch(log, head);
+  if (own === undefined || last === undefined) return undefined;
+  return hasErased ? own.at === last.at : own.checksum === last.checksum;
+}
+
+/** True if the name has changed after an offset. The original log may get its first name, but a restored one not. */
+async function hasOtherEnvironment(log: ReadableLog, after: number, isRestored: boolean): Promise<boolean> {
+  const isOther = (sequences: ReadonlyMap<string, number>): boolean =>
+    (environmentChangedAt(sequences) ?? 0) > after || (isRestored && environmentNamedAt(sequences) > after);
+  for await (const entry of log.read(Math.max(log.floor, after + 1)))
+    if (isOther(new Map(sequencesOf(entry)))) return true;
+  const [newest] = await log.shelf.list();
+  if (log.floor <= after + 1 || newest === undefined) return false;
+  return isOther(readSnapshotHeader(await log.shelf.open(newest), [avro, json]).dependencies);
+}

@@ -1,0 +1,40 @@
+export interface StoredObject {
+  readonly bytes: Uint8Array;
+  /** Changes with the bytes. */
+  readonly etag: string;
+}
+
+/**
+ * The objects under one prefix of a bucket. Reads see all completed writes.
+ *
+ * Every method can reject with `LogRefused`. A write that has rejected may have taken effect, or take effect later.
+ */
+export interface ObjectStore {
+  /** For messages. */
+  readonly url: string;
+  /** Undefined only if the object certainly does not exist. */
+  get(key: string): Promise<StoredObject | undefined>;
+  put(key: string, bytes: Uint8Array): Promise<void>;
+  /**
+   * Writes an object if it has this ETag, or without one, if it does not exist. Returns the new ETag, or undefined if
+   * the condition has failed. That includes a retry whose first attempt has succeeded.
+   */
+  putIf(key: string, bytes: Uint8Array, etag: string | undefined): Promise<string | undefined>;
+  /** Succeeds if the object does not exist. */
+  delete(key: string): Promise<void>;
+  /** All keys that begin with a text. */
+  list(prefix: string): AsyncIterable<string>;
+}
+
+const CONCURRENT_REQUESTS = 8;
+
+/** Makes a request for each item, several at a time. None is still running when it rejects. */
+export async function requestEach<A, B>(items: readonly A[], request: (item: A) => Promise<B>): Promise<B[]> {
+  const results: B[] = [];
+  for (let i = 0; i < items.length; i += CONCURRENT_REQUESTS) {
+    const running = items.slice(i, i + CONCURRENT_REQUESTS).map(request);
+    await Promise.allSettled(running);
+    results.push(...(await Promise.all(running)));
+  }
+  return results;
+}

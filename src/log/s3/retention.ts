@@ -1,0 +1,60 @@
+// Which snapshots a backup takes and keeps, and what it deletes before them.
+import { readIntactSnapshot } from '../file/backup/verify-contents.js';
+import { isEssential, type BackupState, type BatchRange, type StoredSnapshot } from './backup-state.js';
+import { bytesOf } from './batch-ranges.js';
+import type { ObjectStore } from './object-store.js';
+import { StoredGeneration } from './stored-generation.js';
+import { uploadSnapshot, type Transfer } from './upload-log.js';
+
+/** The least time between two snapshots that only shorten the start after a restore. */
+const SNAPSHOT_INTERVAL_MS = 600_000;
+
+/** Snapshots kept in each retention period. History is deleted in as many steps. */
+const SNAPSHOTS_PER_PERIOD = 4;
+
+/** Adds the source's newest snapshot if retention needs one, or if it is smaller than the batches since the last. */
+export async function renewSnapshot(transfer: Transfer, state: BackupState, retainMs: number): Promise<BackupState> {
+  const last = state.chain.snapshots.at(-1);
+  if (last === undefined) return state;
+  const spacingMs = retainMs / SNAPSHOTS_PER_PERIOD;
+  const ageMs = transfer.now() - last.uploadedAt;
+  if (ageMs < Math.min(spacingMs, SNAPSHOT_INTERVAL_MS)) return state;
+  const newest = (await transfer.snapshots.list(transfer.log, last.offset)).at(-1);
+  if (newest === undefined || newest.offset === last.offset) return state;
+  const since = [...state.chain.ranges, ...state.recent].filter(({ to }) => to > last.offset);
+  if (ageMs < spacingMs && bytesOf(since) < newest.bytes) return state;
+  const { chain } = await uploadSnapshot(transfer, state, newest.offset);
+  return { ...state, chain: { ...chain, snapshots: thinOut(chain.snapshots, spacingMs) } };
+}
+
+function thinOut(snapshots: readonly StoredSnapshot[], spacingMs: number): readonly StoredSnapshot[] {
+  const kept: StoredSnapshot[] = [];
+  for (const [i, snapshot] of snapshots.entries())
+    if (isEssential(snapshots, i) || snapshot.uploadedAt - kept.at(-1)!.uploadedAt >= spacingMs) kept.push(snapshot);
+  return kept;
+}
+
+/** Drops all that precedes the newest snapshot from before a time, once that has been read back and verified. */
+export async function dropBefore(store: ObjectStore, state: BackupState, time: number): Promise<BackupState> {
+  const { chain, earlier, recent } = state;
+  const index = chain.snapshots.findLastIndex(({ uploadedAt }) => uploadedAt <= time);
+  const base = chain.snapshots[index];
+  if (base === undefined) return state;
+  // The snapshot's own batch stays, since a restore to a time looks for it.
+  const floor = Math.max(chain.floor, base.offset);
+  if (index === 0 && floor === chain.floor && earlier.length === 0) return state;
+  await readIntactSnapshot(new StoredGeneration(store, state), base.offset);
+  const isKept = ({ to }: BatchRange): boolean => to >= floor;
+  return {
+    ...state,
+    earlier: [],
+    recent: recent.filter(isKept),
+    chain: {
+      ...chain,
+      floor,
+      ranges: chain.ranges.filter(isKept),
+      snapshots: chain.snapshots.slice(index),
+      generations: chain.generations.filter(({ number }) => number >= base.generation),
+    },
+  };
+}

@@ -1,0 +1,120 @@
+import { MemoirError } from '../../platform/errors.js';
+import { readCompletedBackup } from '../file/backup/backup-record.js';
+import { contentsId } from '../file/backup/contents-id.js';
+import type { FrozenLog } from '../file/backup/copy-contents.js';
+import { withFrozenFolder } from '../file/backup/frozen-folder.js';
+import { retryReading } from '../file/backup/retry-reading.js';
+import { followFileLog, syncIfAllowed } from '../file/file-log-follower.js';
+import { isUnfinishedCopy, segmentsIn } from '../file/files/file-names.js';
+import { filePositionStore } from '../file/files/file-position-store.js';
+import { listIfExists } from '../file/host/disk.js';
+import type { Host } from '../file/host/host.js';
+import { readDeletions } from '../file/node/node-mark.js';
+
+type Follower = FrozenLog['log'] & Awaited<ReturnType<typeof followFileLog>>;
+
+/** The folder that is backed up. Its follower stays open, so a round reads only what is new. */
+export class SourceFolder {
+  readonly #host: Host;
+  readonly #dir: string;
+  #follower: Follower | undefined;
+  /** What `#readVersion` returned before the follower was opened. */
+  #version: string | undefined;
+
+  constructor(host: Host, dir: string) {
+    this.#host = host;
+    this.#dir = dir;
+  }
+
+  /** The log up to its present head; undefined if there is none yet. Call `checkUnchanged` after reading from it. */
+  async look(): Promise<FrozenLog | undefined> {
+    const { disk } = this.#host;
+    const dir = this.#dir;
+    const names = await listIfExists(disk, dir);
+    if (names.length === 0 || isUnfinishedCopy(names)) return undefined;
+    // Before the entries, so that no consumer is ahead of them.
+    const positions = await filePositionStore(disk, dir).load();
+    const log = await retryReading(this.#host, dir, async () => {
+      const follower = await this.#follow();
+      const value = follower && (await this.#freeze(follower));
+      return value && { value };
+    });
+    if (log.lineage === '') return undefined;
+    return { log, positions, deletions: await readDeletions(disk, dir), record: await readCompletedBackup(disk, dir) };
+  }
+
+  /** @throws (rejects) `LogLocked` if files were replaced since `look`: what was read may be a mix of old and new */
+  async checkUnchanged(): Promise<void> {
+    if ((await this.#readVersion()) !== this.#version)
+      throw new MemoirError('LogLocked', `the files of ${this.#dir} were replaced while they were read`);
+  }
+
+  /** For a whole copy, during which the program may remove files. */
+  withAllFiles<A>(use: (source: FrozenLog) => Promise<A>): Promise<A> {
+    return withFrozenFolder(this.#host, this.#dir, use);
+  }
+
+  /** Makes all that was read durable. After a power cut, the log could otherwise give its offsets to other batches. */
+  async sync(): Promise<void> {
+    const { disk } = this.#host;
+    // The writer syncs a segment before it begins the next.
+    const newest = segmentsIn(await disk.list(this.#dir)).at(-1);
+    if (newest === undefined) return;
+    const file = await disk.open(`${this.#dir}/${newest[1]}`, 'read');
+    try {
+      await syncIfAllowed(() => file.sync());
+    } finally {
+      await file.close();
+    }
+  }
+
+  /** The next `look` opens the folder again. */
+  async close(): Promise<void> {
+    await this.#follower?.close();
+    this.#follower = undefined;
+  }
+
+  /** Undefined while the files are being replaced. */
+  async #follow(): Promise<Follower | undefined> {
+    const version = await this.#readVersion();
+    if (version === undefined) return undefined;
+    // Without segments, a follower would not notice another lineage.
+    if (version !== this.#version || this.#follower?.head === 0) await this.close();
+    this.#version = version;
+    if (this.#follower === undefined) {
+      this.#follower = await followFileLog(this.#host, this.#dir);
+      // A follower reports damage at the end once it has seen it three times.
+      await this.#follower.look();
+    }
+    await this.#follower.look();
+    return this.#follower;
+  }
+
+  /** Undefined if a snapshot is ahead of the follower: it may have replaced one that these batches need. */
+  async #freeze(follower: Follower): Promise<FrozenLog['log'] | undefined> {
+    const { lineage, floor, head, erasure, retention } = follower;
+    const schema = await follower.newestSchema?.();
+    const snapshots = await follower.shelf.list();
+    const [newest = 0] = snapshots;
+    if (newest > follower.head)
+      throw new MemoirError('Damaged', `${this.#dir} has lost the entries ${follower.head + 1} to ${newest}`);
+    if (newest > head) return undefined;
+    return {
+      lineage,
+      floor,
+      head,
+      erasure,
+      retention,
+      read: (from, to = head) => follower.read(from, to),
+      newestSchema: () => Promise.resolve(schema),
+      shelf: { ...follower.shelf, list: () => Promise.resolve(snapshots) },
+    };
+  }
+
+  /** Changes with the lineage, an erasure, and a deletion of history. */
+  async #readVersion(): Promise<string | undefined> {
+    const { disk } = this.#host;
+    const contents = await contentsId(disk, this.#dir);
+    return contents === undefined ? undefined : `${contents} ${await readDeletions(disk, this.#dir)}`;
+  }
+}

@@ -1,0 +1,174 @@
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { createServer, request, type IncomingMessage } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+
+import { S3Store } from 'memoir/internal/s3';
+import { fileLog } from 'memoir/log/file';
+import { fileLogs, openStores } from 'memoir/stores';
+import { afterAll, afterEach, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
+
+import { memoir, memoirIn, scratch, valuesIn } from '../../../../cli/test/support/memoir.js';
+import { requestEach } from '../../../../src/log/s3/object-store.js';
+import { S3Server } from '../../../support/databases/s3-server.js';
+import { idsIn, openPeople, people } from '../../../support/logs/backups.js';
+
+let server: S3Server;
+beforeAll(async () => void (server = await S3Server.start()), 120_000);
+afterAll(() => server.stop());
+afterEach(() => void vi.unstubAllEnvs());
+
+const newDir = () => join(scratch(), 'data');
+
+async function add(dir: string, count: number): Promise<string> {
+  await using program = await openPeople(fileLog({ dir }));
+  await program.add(count);
+  return dir;
+}
+
+async function succeed(...args: string[]) {
+  const ended = await memoir(...args, '--json');
+  expect(ended.code, ended.err).toBe(0);
+  return valuesIn(ended)[0];
+}
+
+async function restoredIds(url: string, ...flags: string[]) {
+  const dir = newDir();
+  await succeed('restore', url, dir, ...flags);
+  return idsIn(fileLog({ dir }));
+}
+
+function storeAt(url: string, stallMs?: number): S3Store {
+  const store = new S3Store(url, stallMs === undefined ? {} : { stallMs });
+  onTestFinished(() => store.close());
+  return store;
+}
+
+async function keysIn(store: S3Store): Promise<string[]> {
+  const keys: string[] = [];
+  for await (const key of store.list('')) keys.push(key);
+  return keys;
+}
+
+type Fault = 409 | 503 | 'lost answer' | 'no answer' | 'half an answer' | undefined;
+
+/** Sends later clients through a proxy. */
+async function injectFaults(faultOf: (incoming: IncomingMessage) => Fault): Promise<void> {
+  const proxy = createServer((incoming, response) => {
+    const fault = faultOf(incoming);
+    if (fault === 'no answer') return;
+    if (fault === 'half an answer') return void response.writeHead(200, { 'content-length': 2 }).write('x');
+    if (typeof fault === 'number') return void response.writeHead(fault).end('<Error><Code>Injected</Code></Error>');
+    const { method, url: path, headers } = incoming;
+    const forwarded = request({ host: '127.0.0.1', port: server.port, method, path, headers }, (answer) => {
+      if (fault === 'lost answer') answer.resume().on('end', () => response.destroy());
+      else answer.pipe(response.writeHead(answer.statusCode!, answer.headers));
+    });
+    incoming.pipe(forwarded.on('error', () => response.destroy()));
+  });
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => proxy.close().closeAllConnections());
+  vi.stubEnv('AWS_ENDPOINT_URL', `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`);
+}
+
+it('backs up, verifies, and restores moments and generations', async () => {
+  const url = server.url('a life/ü');
+  const first = await add(newDir(), 3);
+  expect(await succeed('backup', first, `${url}/`, '--retain', '30d')).toMatchObject({ generation: 1, copied: 3 });
+  const second = newDir();
+  await succeed('restore', url, second, '--if-empty');
+  expect(await succeed('backup', await add(second, 1), url)).toMatchObject({ generation: 2, copied: 1 });
+  expect(await memoir('backup', first, url)).toMatchObject({ code: 2, err: expect.stringContaining('another log') });
+  const third = newDir();
+  await succeed('restore', url, third, '--at', '1970-01-01T00:00:02');
+  expect((await memoir('backup', third, url)).err).toContain('restored from batch 2 of generation 2');
+  await succeed('backup', third, url, '--new-generation');
+  expect(await restoredIds(url)).toEqual([1, 2]);
+  expect(await restoredIds(url, '--generation', '2', '--at', '3')).toEqual([1, 2, 3]);
+  const generations = [{ head: 3 }, { head: 4 }, { head: 2 }];
+  expect(await succeed('info', url)).toMatchObject({ ageSeconds: expect.any(Number), generations });
+  expect((await memoir('verify', url)).out).toContain('all intact');
+  const store = storeAt(url);
+  await store.delete((await keysIn(store)).find((key) => key.startsWith('data/2-'))!);
+  expect(await memoir('verify', url)).toMatchObject({ code: 4, err: expect.stringContaining('is missing') });
+});
+
+it('tells a prefix without a backup from one that it cannot read', async () => {
+  const dir = newDir();
+  const restore = (url: string) => memoir('restore', url, dir, '--if-empty');
+  const url = server.url('nothing');
+  expect(await restore(url)).toMatchObject({ code: 0, out: expect.stringContaining('has no backup') });
+  for (const args of [
+    ['restore', url, dir],
+    ['verify', url],
+    ['backup', dir, url],
+  ])
+    expect((await memoir(...args)).code).toBe(3);
+  expect(await restore('s3://absent/prefix')).toMatchObject({ code: 1, err: expect.stringContaining('NoSuchBucket') });
+  vi.stubEnv('AWS_SECRET_ACCESS_KEY', 'mistyped');
+  expect(await restore(url)).toMatchObject({ code: 1, err: expect.stringContaining('403') });
+  expect(existsSync(dir)).toBe(false);
+  await add(dir, 1);
+  expect(await restore(url)).toMatchObject({ code: 0, out: expect.stringContaining('has data') });
+  expect((await memoir('backup', dir, newDir(), '--retain', '1d')).code).toBe(2);
+});
+
+it.each(['0.05', '3600'])('waits for the folder and ends with a last round, with --every %s', async (seconds) => {
+  const dir = newDir();
+  const url = server.url(`every-${seconds}`);
+  let requests = 0;
+  await injectFaults(() => (++requests <= 3 ? 503 : undefined));
+  const stop = new AbortController();
+  const running = memoirIn({ signal: stop.signal }, 'backup', dir, url, '--every', seconds);
+  await expect.poll(() => requests, { timeout: 30_000 }).toBeGreaterThanOrEqual(seconds === '3600' ? 3 : 6);
+  await add(dir, 2);
+  stop.abort();
+  expect(await running).toMatchObject({ code: 0, err: expect.stringMatching(/503.*Trying again/) });
+  expect(await restoredIds(url)).toEqual([1, 2]);
+});
+
+it.each([409, 503, 'lost answer'] as const)('commits once despite a %s', async (fault) => {
+  const url = server.url(`fault-${fault}`);
+  const dir = newDir();
+  const faults: Fault[] = [];
+  await injectFaults(({ method, url: path }) =>
+    method === 'PUT' && path!.includes('head') ? faults.pop() : undefined,
+  );
+  for (const head of [1, 2]) {
+    faults.push(fault);
+    expect([await succeed('backup', await add(dir, 1), url), faults]).toMatchObject([{ head, copied: 1 }, []]);
+  }
+  expect(await restoredIds(url)).toEqual([1, 2]);
+});
+
+it.each(['no answer', 'half an answer'] as const)('gives up a request that gets %s', async (fault) => {
+  await injectFaults(() => fault);
+  await expect(storeAt(server.url('stalled'), 100).get('key')).rejects.toThrow('does not answer');
+});
+
+it('collects more than one page of garbage', async () => {
+  const url = server.url('pages');
+  const store = storeAt(url);
+  const keys = Array.from({ length: 1010 }, (_, i) => `data/1-${String(i).padStart(32, '0')}.gz`);
+  await requestEach(keys, (key) => store.put(key, new Uint8Array()));
+  await succeed('backup', await add(newDir(), 1), url);
+  expect(await keysIn(store)).toHaveLength(4);
+  expect(await restoredIds(url)).toEqual([1]);
+}, 120_000);
+
+it('backs up and restores one tenant, which continues its backup', async () => {
+  const url = server.url('tenant');
+  const insert = async (dir: string, name: string, id: number) => {
+    await using stores = await openStores({ tables: { people }, logs: fileLogs({ dir }) });
+    if (id === 1) await stores.create(name);
+    await stores.use(name, (store) => store.transact((tx) => tx.people.insert({ id, name })));
+    return dir;
+  };
+  await succeed('backup', await insert(newDir(), 'Acme', 1), url, '--store', 'Acme');
+  const root = await insert(newDir(), 'other', 1);
+  expect(await succeed('restore', url, root, '--store', 'Acme', '--if-empty')).toMatchObject({ head: 1 });
+  expect(await succeed('restore', url, root, '--store', 'Acme', '--if-empty')).toMatchObject({ isRestored: false });
+  await insert(root, 'Acme', 2);
+  expect(await succeed('backup', root, url, '--store', 'Acme')).toMatchObject({ generation: 2, copied: 1 });
+});
