@@ -10,7 +10,7 @@ function setUp() {
     return () => void timers.delete(act);
   }
   const runtime = { ...REAL_RUNTIME, elapsed: () => time.now, after };
-  return { timers, time, runtime, deadlines: new Deadlines(runtime) };
+  return { timers, time, runtime, deadlines: new Deadlines(runtime, () => Infinity) };
 }
 
 it('fires the pending timers when a runtime ends, and starts no more', () => {
