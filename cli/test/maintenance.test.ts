@@ -41,6 +41,27 @@ it('reports damage, and repairs it', async () => {
   expect((await memoir('repair', dir)).out).toContain('nothing to repair');
 });
 
+it('repairs a folder from its backup, and refuses that of another log', async () => {
+  const [dir, backup] = [await tasks(), join(scratch(), 'backup')];
+  await memoir('backup', dir, backup, '--update');
+  damage(dir, 30);
+  const refused = await memoir('repair', dir, '--from', await tasks());
+  expect([refused.code, refused.err]).toEqual([2, expect.stringContaining('another log')]);
+  expect((await memoir('repair', dir, '--from', `${backup}-2`)).err).toContain('does not exist');
+  expect((await memoir('repair', dir, '--from', backup)).out).toContain('kept batches 1 to 3');
+  expect((await memoir('verify', dir)).code).toBe(0);
+});
+
+it.each(['consumers', 'clean'])('reports and repairs a damaged file %s', async (name) => {
+  const dir = await tasks();
+  writeFileSync(join(dir, name), 'damaged');
+  const { code, out } = await memoir('verify', dir);
+  expect([code, out]).toEqual([4, expect.stringMatching(`${name} +DAMAGED`)]);
+  expect((await memoir('backup', dir, join(scratch(), 'backup'))).err).toContain(`${dir}/${name}`);
+  expect((await memoir('repair', dir)).out).toContain('kept batches 1 to 3');
+  await (await openTasks(dir)).close();
+});
+
 it('counts the intact batches of a damaged block, which a repair keeps', async () => {
   const dir = await tasks();
   const store = await openTasks(dir);
@@ -111,7 +132,6 @@ it('deletes old batches, and keeps those that no snapshot replaces', async () =>
   expect((await memoir('compact', dir, '--keep', '1', '--definitions', modulePath)).code).toBe(0);
   expect(readdirSync(dir).some((name) => name.startsWith('snapshot-'))).toBe(true);
   const before = await memoir('rows', dir, 'tasks');
-  // Small files stay for a minute, in case that something copies the folder.
   for (let i = 0; i < 3; i++) {
     const store = await openTasks(dir);
     const note = 'x'.repeat(400_000);

@@ -8,6 +8,7 @@ export type { Disk, DiskFile } from '../log/file/host/disk.js';
 export type { Host, Owner } from '../log/file/host/host.js';
 export type { FollowedLog } from '../log/byte-log.js';
 export type { LogRepair, RepairOptions } from '../log/file/repair/repair.js';
+export type { CompactedLog, CompactOptions } from '../log/file/compaction/compact-folder.js';
 export type { FileReport } from '../log/file/repair/file-report.js';
 export type { LogReport } from '../log/file/repair/verify.js';
 export type { IndexReport } from '../log/file/segment-indexes/verify-indexes.js';

@@ -7,6 +7,7 @@ export interface Skipped {
    * - `Stale`: the projection is not up to date with its folds.
    * - `NoBackfill`: a cluster has added or changed the projection with `skipBackfill`.
    * - `UnknownFormat`: a snapshot has a newer format or another codec.
+   * - `Damaged`: a backup has left out a damaged snapshot.
    * - `NoInput`: a test has no input for a command.
    * - `NotRun`: a replay could not run a command again.
    * - `NotValidated`: a replay cannot tell whether the schema of a command still accepts its input.
@@ -20,6 +21,7 @@ export interface Skipped {
     | 'Stale'
     | 'NoBackfill'
     | 'UnknownFormat'
+    | 'Damaged'
     | 'NoInput'
     | 'NotRun'
     | 'NotValidated';
@@ -37,6 +39,10 @@ export function skippedBefore(floor: number): readonly Skipped[] {
   if (floor <= 1) return [];
   const to = floor - 1;
   return [{ reason: 'NotRetained', message: `batches 1 to ${to}, which the log no longer has`, from: 1, to }];
+}
+
+export function skippedSnapshot(offset: number): Skipped {
+  return { reason: 'Damaged', message: `the snapshot at offset ${offset}, which is damaged: repair the source` };
 }
 
 /** To spread into a report. */

@@ -96,6 +96,7 @@ export interface ErrorFields {
     | 'HistoryErased'
     | 'DiskFilling'
     | 'NodeFolder'
+    | 'SnapshotMissing'
     | 'DependencyChanged'
     | 'ProjectionDiffers'
     | 'LogRewound'

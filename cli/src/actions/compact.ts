@@ -1,11 +1,9 @@
-import { readSnapshot } from 'memoir';
-import type { ByteLog } from 'memoir/log';
-import { avro } from 'memoir/avro';
+import { firstNeededBatch } from 'memoir/internal';
 import { fileLog } from 'memoir/log/file';
 
 import { formatBytes } from '../output/byte-size.js';
 import { loadDefinitions } from '../data/definitions.js';
-import { EXIT, Failure } from '../failure.js';
+import { EXIT, Failure, isMemoirError } from '../failure.js';
 import type { Folder } from '../data/folder.js';
 import { locate, type DataOptions } from '../data/locate.js';
 import type { WritingStore } from '../data/stored-log.js';
@@ -23,15 +21,21 @@ interface Options extends DataOptions {
 const SNAPSHOTS_KEPT = 2;
 
 export async function runCompact(terminal: Terminal, data: string, options: Options): Promise<void> {
-  const { keep, definitions, json = false } = options;
-  await using _claim = await claimStore(data, options);
+  const { json = false } = options;
   const stored = await locate(data, options);
   const before = await sizeOf(stored);
-  if (stored instanceof PostgresLog) {
-    if (definitions !== undefined) await saveSnapshot(await stored.openToWrite(await loadDefinitions(definitions)));
-    await compactLog(await stored.join(), stored.label, keep);
-  } else if (definitions === undefined) await compactLog(await fileLog({ dir: stored.dir }).open(), stored.label, keep);
-  else await compactWith(definitions, stored, keep);
+  try {
+    await (stored instanceof PostgresLog
+      ? compactPostgres(data, stored, options)
+      : compactFolder(data, stored, options));
+  } catch (error) {
+    if (!isMemoirError(error) || error.reason !== 'SnapshotMissing') throw error;
+    const advice =
+      options.definitions === undefined
+        ? 'pass --definitions, and one is saved first'
+        : 'make room on the disk for one';
+    throw new Failure(EXIT.usage, `${stored.label} has no intact snapshot, so every batch is needed: ${advice}`);
+  }
   const { floor, head } = await stored.inspect();
   const bytes = await sizeOf(stored);
   if (json) return await terminal.write(`${JSON.stringify({ floor, head, before, bytes })}\n`);
@@ -43,35 +47,41 @@ async function sizeOf(stored: Folder | PostgresLog): Promise<number> {
   return stored instanceof PostgresLog ? stored.existing.size() : (await stored.inspect()).bytes!;
 }
 
-/** Deletes the batches that the newest snapshots make unnecessary, and closes the log. */
-async function compactLog(log: ByteLog, label: string, keep: number): Promise<void> {
+async function compactPostgres(data: string, stored: PostgresLog, options: Options): Promise<void> {
+  const { keep, definitions } = options;
+  await using _claim = await claimStore(data, options);
+  if (definitions !== undefined) await saveSnapshot(await stored.openToWrite(await loadDefinitions(definitions)));
+  const log = await stored.join();
   try {
-    const snapshots = await intactSnapshots(log);
-    const oldest = snapshots.at(-1);
-    if (oldest === undefined)
-      throw new Failure(
-        EXIT.usage,
-        `${label} has no intact snapshot, so every batch is needed: pass --definitions, and one is saved first`,
-      );
-    const consumers = ((await log.positions?.load()) ?? []).filter(({ lineage }) => lineage === log.lineage);
-    const needed = consumers.filter(({ status }) => status !== 'invalid').map(({ offset }) => offset + 1);
-    await log.compact(Math.min(oldest + 1, log.head - keep + 1, ...needed));
+    await log.compact(await firstNeededBatch(log, (await log.positions?.load()) ?? [], keep));
     // Later ones are checkpoints of the batches that are left.
-    await log.shelf.prune(Math.min(oldest, log.floor - 1), SNAPSHOTS_KEPT);
+    await log.shelf.prune(log.floor - 1, SNAPSHOTS_KEPT);
   } finally {
     await log.close();
   }
 }
 
-/** The offsets of the newest snapshots that can be loaded, newest first. */
-async function intactSnapshots({ shelf, head }: ByteLog): Promise<readonly number[]> {
-  const intact: number[] = [];
-  for (const offset of await shelf.list()) {
-    if (offset > head || intact.length === SNAPSHOTS_KEPT) continue;
-    const snapshot = await readSnapshot(await shelf.open(offset), { codec: avro }).catch(() => undefined);
-    if (snapshot !== undefined) intact.push(offset);
+async function compactFolder(data: string, folder: Folder, options: Options): Promise<void> {
+  const { keep, definitions } = options;
+  const log = fileLog({ dir: folder.dir });
+  const claimAndCompact = async (): Promise<void> => {
+    await using _claim = await claimStore(data, options);
+    await (definitions === undefined ? log.compact({ keep }) : compactWith(definitions, folder, keep));
+  };
+  try {
+    await claimAndCompact();
+  } catch (error) {
+    if (!isDiskFull(error)) throw error;
+    // A claim and a snapshot need space. This step needs none, and frees some.
+    await log.compact({ keep });
+    if (definitions !== undefined) await claimAndCompact();
   }
-  return intact;
+}
+
+function isDiskFull(error: unknown): boolean {
+  if (!(error instanceof Error)) return false;
+  const { code } = error as NodeJS.ErrnoException;
+  return code === 'ENOSPC' || code === 'EDQUOT' || isDiskFull(error.cause);
 }
 
 /** Saves a snapshot, after which the store itself deletes what it does not need. */

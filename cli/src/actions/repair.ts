@@ -1,8 +1,8 @@
 import { fileLog } from 'memoir/log/file';
 
 import { inspectFolder } from '../data/folder.js';
-import { locate, type DataOptions } from '../data/locate.js';
-import { EXIT, Failure } from '../failure.js';
+import { folderAt, locate, type DataOptions } from '../data/locate.js';
+import { EXIT, Failure, isMemoirError } from '../failure.js';
 import { sizeOf } from '../output/byte-size.js';
 import { rangeText } from '../output/log-facts.js';
 import { ReadProgress } from '../output/read-progress.js';
@@ -14,20 +14,34 @@ import { claimStore } from '../stores/claim-store.js';
 export async function runRepair(
   terminal: Terminal,
   data: string,
-  { json = false, ...options }: DataOptions & { readonly json?: boolean },
+  { json = false, from, ...options }: DataOptions & { readonly json?: boolean; readonly from?: string },
 ): Promise<void> {
   await using _claim = await claimStore(data, options);
   const stored = await locate(data, options);
-  if (stored instanceof PostgresLog) return repairPostgres(terminal, stored, json);
+  if (stored instanceof PostgresLog) {
+    if (from !== undefined) throw new Failure(EXIT.usage, '--from repairs only a folder: restore the backup instead');
+    return repairPostgres(terminal, stored, json);
+  }
+  // Fails with a sentence that says what is missing.
+  if (from !== undefined) await folderAt(from).inspect();
   const { dir } = stored;
   const summary = await inspectFolder(dir);
   const { bytes } = new ReadProgress(terminal, `repairing ${dir}`, sizeOf(summary));
-  const { before, after, aside, dropped } = await fileLog({ dir, onRead: bytes }).repair();
+  const log = fileLog({ dir, onRead: bytes });
+  const { before, after, aside, dropped } = await log.repair({ from }).catch((error: unknown) => {
+    throw isMemoirError(error) && error.code === 'LineageChanged' ? new Failure(EXIT.usage, error.message) : error;
+  });
   if (json) await terminal.write(`${JSON.stringify({ before, after, aside, dropped })}\n`);
   const moved = aside === undefined ? '' : `. Moved to ${aside}: ${dropped.join(', ')}`;
   if (after.missing !== undefined)
     throw new Failure(EXIT.damaged, `${dir} still lacks ${after.missing.join(', ')}: use another backup${moved}`);
+  if (!after.isWhole) throw new Failure(EXIT.damaged, `${dir} is still damaged: check the disk${moved}`);
+  if (dropped.includes('consumers')) {
+    const outcome = from === undefined ? 'start as new ones do' : 'continue from those in the backup';
+    terminal.warn(`memoir: the positions of named consumers were damaged: they ${outcome}`);
+  }
   if (json) return;
   const range = rangeText(after);
-  await terminal.write(before.isWhole ? `nothing to repair: ${range}\n` : `kept ${range}${moved}\n`);
+  const isUnchanged = before.isWhole && dropped.length === 0;
+  await terminal.write(isUnchanged ? `nothing to repair: ${range}\n` : `kept ${range}${moved}\n`);
 }

@@ -31,7 +31,8 @@ export async function runVerify(
   if (report.isWhole || isTorn) return;
   if (!hasState(report)) throw new Failure(EXIT.damaged, `${dir} is damaged beyond repair: use another backup`);
   const repair = `"memoir repair ${dir}" keeps batches up to ${report.head}`;
-  if (!(await isBackup(dir))) throw new Failure(EXIT.damaged, `${dir} is damaged. ${repair}`);
+  if (!(await isBackup(dir)))
+    throw new Failure(EXIT.damaged, `${dir} is damaged. ${repair}. With --from, it restores the rest from a backup`);
   const lastResort = `Only if there is no whole one: ${repair}, but a partial copy can have values that were erased`;
   throw new Failure(
     EXIT.damaged,
@@ -48,7 +49,8 @@ function hasState({ files, floor }: LogReport): boolean {
  * True if the only fault is an append that is under way, or that a crash has interrupted: a reader of the log, which
  * tells that from damage, accepts the log.
  */
-async function hasTornTail(dir: string, { files, lost, missing }: LogReport): Promise<boolean> {
+async function hasTornTail(dir: string, { files, lost, missing, faults: others }: LogReport): Promise<boolean> {
+  if (others !== undefined) return false;
   const newest = files.findLast(({ kind }) => kind === 'segment');
   const faults = files.filter(({ fault }) => fault !== undefined);
   if (lost !== undefined || missing !== undefined || faults.some((file) => file !== newest)) return false;
@@ -76,6 +78,8 @@ function reportText(report: LogReport, isTorn: boolean): string {
     const damage = isTorn ? 'ends with an unfinished append' : `DAMAGED at byte ${fault?.byte}: ${fault?.message}`;
     return `${file.padEnd(width)}  ${what.padEnd(16)}  ${fault === undefined ? 'ok' : damage}`;
   });
+  for (const { file, message } of report.faults ?? [])
+    lines.push(`${file.padEnd(width)}  ${''.padEnd(16)}  DAMAGED: ${message}`);
   for (const { file, fault } of indexes) {
     const state = fault === undefined ? 'ok' : `${fault}; nothing is lost, and "memoir repair" has it built again`;
     lines.push(`${file.padEnd(width)}  ${'index'.padEnd(16)}  ${state}`);

@@ -11,11 +11,13 @@ export function repairCommand(terminal: Terminal): Command {
         'them. Stop the program first. In PostgreSQL, it only removes damaged snapshots.',
     )
     .argument('<data>', 'the data folder, or a PostgreSQL URL')
+    .option('--from <backup>', 'restore what is damaged from this backup folder, and drop no batch')
     .addOption(jsonOption())
     .addHelpText(
       'after',
       examples({
         'See first what a repair would keep': 'memoir verify ./data',
+        'Lose nothing, with a backup': 'memoir repair ./data --from /backup/data',
         'Copy the folder, then repair it': 'cp -a ./data ./data-damaged && memoir repair ./data',
       }),
     )

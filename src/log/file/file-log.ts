@@ -7,6 +7,7 @@ import { json } from '../../codecs/json/json-codec.js';
 import type { FollowedLog, LogPlan, SnapshotEvery } from '../byte-log.js';
 import { NODE_FOLDER, type NodePlan } from '../node-log.js';
 import { keepOptionError, type Keep } from '../retention-options.js';
+import { compactFolder, type CompactedLog, type CompactOptions } from './compaction/compact-folder.js';
 import type { FileLogSettings } from './file-log-settings.js';
 import { openFileLog } from './open-file-log.js';
 import { followFileLog } from './file-log-follower.js';
@@ -111,9 +112,20 @@ export interface FileLogPlan extends LogPlan {
    * Repairs a damaged log. Keeps the entries up to the newest valid one that can be reached from the start of the log
    * or from a snapshot, and moves the dropped data to a separate folder. With `latest`, it also corrects batches that a
    * wrong clock has dated too late. The log gets a new lineage.
-   * @throws `LogLocked`, `OptionInvalid`
+   * Damaged positions of consumers are set aside, so that these start again.
+   *
+   * With `from`, it restores what is damaged from a backup instead, and drops no batch. The lineage stays, unless the
+   * damage hides where the log ended.
+   * @throws `LogLocked`, `OptionInvalid`; `LineageChanged` for a backup of another history, or from before the last
+   *   erasure; `Damaged` if the backup lacks what is needed
    */
   repair(options?: RepairOptions): Promise<LogRepair>;
+  /**
+   * Deletes old history for good, also on a disk without free space. It removes whole files, and keeps the batches that
+   * follow the two newest intact snapshots, and those that a named consumer has not read. The log must be closed.
+   * @throws `LogLocked`, `OptionInvalid`, `Damaged`; `LogRefused` without a snapshot, and for the folder of a node
+   */
+  compact(options: CompactOptions): Promise<CompactedLog>;
   /**
    * Copies the log, with its history and snapshots, to a new folder, while it may be written to. The copy is verified,
    * and can be opened like any log; it has a lineage of its own. @throws `LogNotEmpty`, `Damaged`
@@ -181,6 +193,7 @@ export function fileLog(options: FileLogOptions): FileLogPlan {
       checkRepair(changes);
       return repairFileLog(settings.host, dir, codecs, changes);
     },
+    compact: (given) => compactFolder(settings.host, dir, given),
     backup: (to) => copyLog(settings, dir, to, 'backup'),
     updateBackup: (to, given = {}) => updateBackupOfFolder(settings, to, given),
     restore: (from, given = {}) => restoreFolder(settings, from, given),
@@ -245,8 +258,10 @@ function checkEvery(every: SnapshotEvery): void {
 }
 
 function checkRepair(options: RepairOptions): void {
-  checkOptions('repair', options, ['latest']);
-  const { latest } = options as { readonly latest?: unknown };
+  checkOptions('repair', options, ['from', 'latest']);
+  const { from, latest } = options as { readonly from?: unknown; readonly latest?: unknown };
+  if (from !== undefined && (typeof from !== 'string' || from === ''))
+    throw new MemoirError('OptionInvalid', `from must be the path of a folder, got ${show(from)}`, { path: 'from' });
   if (latest !== undefined && !(latest instanceof Date && Number.isFinite(latest.getTime())))
     throw new MemoirError('OptionInvalid', `latest must be a valid Date, got ${show(latest)}`, { path: 'latest' });
 }

@@ -78,6 +78,11 @@ export function follows(bytes: Uint8Array, { end }: Frame, digest: Uint8Array): 
   return true;
 }
 
+/** The digest that a frame names as that of the previous frame. */
+export function previousOf(bytes: Uint8Array, { end }: Frame): Uint8Array {
+  return bytes.subarray(end - DIGEST_BYTES - CRC_BYTES, end - CRC_BYTES);
+}
+
 /** The length of the frame at a position, unverified. @throws a `ValueError` `Damaged` if it cannot be right */
 export function frameLength(bytes: Uint8Array, at: number, end: number): number {
   const length = lengthAt(bytes, at, end);

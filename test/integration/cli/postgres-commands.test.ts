@@ -252,7 +252,8 @@ it('removes a damaged snapshot, and says why it cannot repair a block', async ()
     where log = 'damaged' and substring(value for 3) = 'Obj'`,
   );
   expect((await on('damaged', 'verify')).code).toBe(4);
-  expect((await on('damaged', 'backup', join(scratch(), 'copy'))).code).toBe(4);
+  const { code, err } = await on('damaged', 'backup', join(scratch(), 'copy'));
+  expect([code, err]).toEqual([0, expect.stringContaining('skipped the snapshot')]);
   expect((await on('damaged', 'repair')).out).toContain('Removed the damaged snapshots');
   expect((await on('damaged', 'verify')).code).toBe(0);
   await sql(server.url, `delete from memoir_blocks where log = 'damaged' and index = 2`);

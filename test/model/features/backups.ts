@@ -1,6 +1,9 @@
 // A backup that is updated now and then, while the store runs. Each of its moments restores to the model's state there.
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+
 import { openStore, type Projection } from '../../../src/entries/index.js';
 import { fileLog, type RestoredLog } from '../../../src/entries/log-file.js';
+import { segmentsIn } from '../../../src/log/file/files/file-names.js';
 import { isSameLog } from '../../../src/log/lineage.js';
 import { feature } from '../harness/feature.js';
 import { IN_FILES } from '../harness/kinds.js';
@@ -100,8 +103,28 @@ export const backups = feature({
       if (at > 0) tookEffect();
     }
 
+    /** Flips a bit of a segment while the store is closed. The model does not change, since nothing may be lost. */
+    async function damageAndRepair(place: number): Promise<void> {
+      const dir = world.dir();
+      const segments = segmentsIn(readdirSync(dir));
+      if (segments.length === 0) return;
+      const from = world.newDir();
+      await logIn(dir).updateBackup(from);
+      const path = `${dir}/${segments[place % segments.length]![1]}`;
+      const bytes = readFileSync(path);
+      bytes[bytes.length - 1 - (place % bytes.length)]! ^= 1;
+      writeFileSync(path, bytes);
+      const { before, after } = await logIn(dir).repair({ from });
+      expectMatch('whether a log is whole before and after its repair', [before.isWhole, after.isWhole], [false, true]);
+      tookEffect();
+    }
+
     return {
       steps: {
+        'repair from a backup': step({
+          draw: (random) => random.below(2000),
+          run: (place) => world.reopen(undefined, () => damageAndRepair(place)),
+        }),
         'update the backup': step({ weight: 2, run: async () => void (await update()) }),
         'restore the backup to a moment': step({
           weight: 2,

@@ -6,7 +6,10 @@ import type { ByteLog, ConsumerPosition, LogEntry, ReadableLog, WrittenSchema } 
 import { batchFormat } from '../../format/batch-schema.js';
 import { codecOf, schemaInNotes } from '../../format/schema-notes.js';
 import type { RetentionRecorder } from '../../retention-record.js';
+import { skippedSnapshot, type Skipped } from '../../skipped.js';
+import { isDamage } from '../node/node-snapshots.js';
 import type { BackupRecord } from './backup-record.js';
+import { isLogOfNode } from './later-releases.js';
 import { missingStateError, readIntactSnapshot, usableSnapshots } from './verify-contents.js';
 
 /** A log as it was at one moment, whatever its program appends, compacts or erases afterwards. */
@@ -40,6 +43,8 @@ export interface CopySettings {
   /** The codecs that rows may be written with. */
   readonly codecs: readonly ByteCodec[];
   readonly onRead?: OnRead;
+  /** If set, damaged snapshots that the copy does not need are left out, and added to this list. */
+  readonly skipped?: Skipped[];
 }
 
 /** Entries are appended in groups of this size, in bytes. A read of one entry may load its whole group. */
@@ -57,7 +62,8 @@ export async function copyContents(settings: CopySettings, source: FrozenLog, to
   const snapshots = await usableSnapshots(from);
   if (from.floor > 1 && snapshots.length === 0) throw missingStateError(from);
   await copyEntries(settings, from, to, from.floor);
-  await copySnapshots(settings, from, to, snapshots);
+  const copied = await copySnapshots(settings, from, to, snapshots);
+  if (from.floor > 1 && copied === 0) throw missingStateError(from);
   const positions = source.movesConsumers === true ? positionsFor(to.lineage, source) : source.positions;
   if (positions.length > 0) await to.positions!.save(positions);
 }
@@ -84,17 +90,28 @@ export async function copyEntries(
   if (newest !== undefined) await to.recordSchema?.(withCurrentFrames(newest, codecs));
 }
 
+/** Returns how many were copied. @param snapshots oldest first */
 export async function copySnapshots(
-  { onRead }: CopySettings,
+  { onRead, skipped }: CopySettings,
   from: ReadableLog,
   to: CopyTarget,
   snapshots: readonly number[],
-): Promise<void> {
+): Promise<number> {
+  let copied = 0;
   for (const offset of snapshots) {
-    const bytes = await readIntactSnapshot(from, offset);
+    const bytes = await readIntactSnapshot(from, offset).catch(async (error: unknown) => {
+      if (skipped === undefined || !isDamage(error)) throw error;
+      // An activation changes the state without a batch, so a node needs its newest snapshot.
+      if (offset === snapshots.at(-1) && (await isLogOfNode(from))) throw error;
+      skipped.push(skippedSnapshot(offset));
+      return undefined;
+    });
+    if (bytes === undefined) continue;
     onRead?.(bytes.length);
     await to.shelf.save(offset, asChunks(bytes));
+    copied++;
   }
+  return copied;
 }
 
 /** The positions of consumers for a copy with another lineage. Those that were invalid stay so. */

@@ -1,7 +1,8 @@
 import { MemoirError } from '../../../platform/errors.js';
+import { skippedSnapshot } from '../../skipped.js';
 import { readRange, writeAll } from '../files/atomic-write.js';
 import { toMemoirError } from '../files/file-errors.js';
-import { CONSUMERS, indexesIn, segmentsIn, snapshotName } from '../files/file-names.js';
+import { CONSUMERS, indexesIn, NODE_MARK, segmentsIn, snapshotName } from '../files/file-names.js';
 import type { FileLogSettings } from '../file-log-settings.js';
 import { removeFaultyIndexes } from '../segment-indexes/verify-indexes.js';
 import { openFileLog } from '../open-file-log.js';
@@ -15,7 +16,7 @@ import { completeBackup, readCompletedBackup, type BackupRecord } from './backup
 import { contentsFolder, contentsId, newestHeader } from './contents-id.js';
 import { checkOutside, removeAll } from './folders.js';
 import { momentReached, type MomentReached } from './moment.js';
-import { causeOfDamage, checkComplete, damagedFileError } from './source-damage.js';
+import { causeOfDamage, checkComplete, damagedFileError, otherFaultError } from './source-damage.js';
 import { stageCopy } from './staged-copy.js';
 import type { CopyKind } from './write-folder.js';
 
@@ -77,11 +78,26 @@ async function copyAndVerify(
       file: from,
     });
   await removeFaultyIndexes(disk, partial);
-  const report = await verifyFileLog(host, partial, codecs);
+  const copied = await verifyFileLog(host, partial, codecs);
+  const report = kind === 'backup' ? await dropDamagedSnapshots(settings, from, copied) : copied;
   checkComplete(from, report.missing ?? []);
-  if (!report.isWhole) throw damagedFileError(report) ?? new Error('the disk has not stored what was written');
+  if (!report.isWhole)
+    throw damagedFileError(report) ?? otherFaultError(report) ?? new Error('the disk has not stored what was written');
   if (kind === 'backup') await completeBackup(disk, partial, { ...source, head: report.head });
   return kind === 'restore' ? { ...report, ...reached } : report;
+}
+
+/** Removes the damaged snapshots of a copy, and verifies that it is complete without them. */
+async function dropDamagedSnapshots(settings: FileLogSettings, from: string, copy: LogReport): Promise<LogReport> {
+  const { host, codecs } = settings;
+  const damaged = copy.files.filter(({ kind, fault }) => kind === 'snapshot' && fault !== undefined);
+  if (damaged.length === 0) return copy;
+  // An activation changes the state without a batch, so a node needs its newest snapshot.
+  if (damaged.at(-1) === copy.files.at(-1) && (await host.disk.list(from)).includes(NODE_MARK)) return copy;
+  for (const { file } of damaged) await host.disk.remove(`${copy.dir}/${file}`);
+  await host.disk.syncDir(copy.dir);
+  const report = await verifyFileLog(host, copy.dir, codecs);
+  return { ...report, skipped: [...(report.skipped ?? []), ...damaged.map(({ offset }) => skippedSnapshot(offset))] };
 }
 
 interface CopiedLog extends Omit<BackupRecord, 'head'> {

@@ -26,6 +26,14 @@ export function damagedFileError({ dir, files, floor, head }: LogReport): Memoir
   return new MemoirError('Damaged', `${file} ${message}, at byte ${byte}. ${advice}`, { file, byte, offset });
 }
 
+/** The error for a damaged file of a source that has neither batches nor a snapshot. */
+export function otherFaultError({ dir, faults: [fault] = [] }: LogReport): MemoirError | undefined {
+  if (fault === undefined) return undefined;
+  const file = `${dir}/${fault.file}`;
+  const summary = `${file} ${fault.message}`;
+  return new MemoirError('Damaged', `${summary}. Call \`repair\`, which keeps all batches`, { summary, file, byte: 0 });
+}
+
 /** A reader may see only a consequence of damage, such as a log that ends early. This looks for the cause. */
 export async function causeOfDamage(host: Host, dir: string, error: unknown): Promise<unknown> {
   if (!(error instanceof MemoirError) || error.code !== 'Damaged') return error;

@@ -4,6 +4,7 @@
 import { equalBytes } from '../../../codecs/bytes/byte-arrays.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { encodePositions } from '../../format/consumer-positions.js';
+import { skippedField, type Skipped } from '../../skipped.js';
 import { cleanUpFolder, writeAtomically } from '../files/atomic-write.js';
 import { toMemoirError, unfinishedCopyError } from '../files/file-errors.js';
 import { BACKUP_RECORD, isUnfinishedCopy, NEXT_BACKUP, snapshotName, UNFINISHED } from '../files/file-names.js';
@@ -33,6 +34,8 @@ export interface BackupUpdate {
   readonly isReplaced: boolean;
   /** The batches that only the backup had, and that are gone since it was replaced. Both offsets are inclusive. */
   readonly lost?: { readonly from: number; readonly to: number };
+  /** The damaged snapshots of the source, which were left out. */
+  readonly skipped?: readonly Skipped[];
 }
 
 export interface UpdateSettings extends FolderCopySettings {
@@ -60,7 +63,10 @@ export async function updateBackup(settings: UpdateSettings, read: ReadSource, d
       throw withBackupAdvice(error, dir);
     });
     try {
-      return await updateLocked({ ...settings, host: { ...host, disk: fencedDisk(host.disk, lock) } }, read, dir);
+      const skipped: Skipped[] = [];
+      const fenced = { ...host, disk: fencedDisk(host.disk, lock) };
+      const update = await updateLocked({ ...settings, host: fenced, skipped }, read, dir);
+      return { ...update, ...skippedField(skipped) };
     } finally {
       await lock.release();
     }
@@ -160,8 +166,7 @@ async function updateSnapshots(
   const present = await writer.shelf.list();
   const offered = await log.shelf.list();
   const newer = offered.filter((offset) => offset > (present[0] ?? 0) && offset <= log.head).reverse();
-  if (newer.length === 0) return;
-  await copySnapshots(settings, log, writer, newer);
+  if ((await copySnapshots(settings, log, writer, newer)) === 0) return;
   const needed = end.floor > 1 ? present.findLast((offset) => offset >= end.floor - 1) : undefined;
   const removed = present.filter((offset) => offset !== needed && !offered.includes(offset));
   await removeAll(settings.host.disk, dir, removed.map(snapshotName));

@@ -52,6 +52,14 @@ export async function readIntactSnapshot({ shelf }: ReadableLog, offset: number)
   return bytes;
 }
 
+/** Returns undefined for a damaged snapshot. */
+export function readSnapshotIfIntact(log: ReadableLog, offset: number): Promise<Uint8Array | undefined> {
+  return readIntactSnapshot(log, offset).catch((error: unknown) => {
+    if (error instanceof MemoirError && error.code === 'Damaged') return undefined;
+    throw error;
+  });
+}
+
 export function missingStateError({ floor, head }: ReadableLog): MemoirError {
   const message = `the log starts at offset ${floor}, and no intact snapshot has the state before it`;
   return new MemoirError('Damaged', message, { floor, head });

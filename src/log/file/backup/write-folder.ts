@@ -1,5 +1,6 @@
 import { DIGEST_BYTES } from '../../format/frame.js';
 import { lineageOfCopy } from '../../lineage.js';
+import { skippedField, type Skipped } from '../../skipped.js';
 import { writeAtomically } from '../files/atomic-write.js';
 import { toMemoirError } from '../files/file-errors.js';
 import { UNFINISHED } from '../files/file-names.js';
@@ -36,9 +37,10 @@ export async function writeFolder(
   const fill = async (dir: string): Promise<LogReport> => {
     // A folder without a lock file would get another lineage when it is opened.
     await (await acquireWriterLock(host, dir)).release();
-    const report = await fillFolder(settings, from, dir);
+    const skipped: Skipped[] = [];
+    const report = await fillFolder({ ...settings, ...(kind === 'backup' && { skipped }) }, from, dir);
     if (kind === 'backup') await completeBackup(host.disk, dir, originOf(from));
-    return { ...report, dir: to };
+    return { ...report, ...skippedField([...(report.skipped ?? []), ...skipped]), dir: to };
   };
   return stageCopy(host, to, fill).catch((error: unknown) => {
     throw toMemoirError(error, `cannot copy the log to ${to}`);

@@ -38,6 +38,6 @@ export function filePositionStore(disk: Disk, dir: string): PositionStore {
 function decode(bytes: Uint8Array, path: string): readonly ConsumerPosition[] {
   const positions = decodePositions(bytes);
   if (positions !== undefined) return positions;
-  const message = `${path} is damaged: remove it, and consumers start again from where you tell them`;
-  throw new MemoirError('Damaged', message, { file: path, byte: 0 });
+  const message = `${path} is damaged: call \`repair\`, and consumers start again from where you tell them`;
+  throw new MemoirError('Damaged', message, { summary: `${path} is damaged`, file: path, byte: 0 });
 }

@@ -20,8 +20,16 @@ export function syncAccessTo(disk: SyncDisk, lock: WriterLock): Access {
  * taken over while it was paused does not replace or remove the files of the new one.
  */
 export function fencedDisk(disk: Disk, lock: WriterLock): Disk {
+  return {
+    ...guardedDisk(disk, () => lock.assertHeld()),
+    ...(disk.blocking && { blocking: fencedSyncDisk(disk.blocking, lock) }),
+  };
+}
+
+/** A disk that runs a check before each asynchronous change of a name. */
+export function guardedDisk(disk: Disk, check: () => Promise<void>): Disk {
   const fenced = async (change: () => Promise<void>): Promise<void> => {
-    await lock.assertHeld();
+    await check();
     await change();
   };
   return {
@@ -30,7 +38,6 @@ export function fencedDisk(disk: Disk, lock: WriterLock): Disk {
     link: (from, to) => fenced(() => disk.link(from, to)),
     remove: (path) => fenced(() => disk.remove(path)),
     ...(disk.removeEmptyDir && { removeEmptyDir: (path) => fenced(() => disk.removeEmptyDir!(path)) }),
-    ...(disk.blocking && { blocking: fencedSyncDisk(disk.blocking, lock) }),
   };
 }
 

@@ -30,6 +30,13 @@ export function asideFolder(dir: string, token: string): string {
   return `${dir}/aside-${token}`;
 }
 
+/** Moves a file that nothing replaces to that folder. */
+export async function moveAside(disk: Disk, dir: string, name: string, token: string): Promise<void> {
+  await setAside(disk, [name], dir, asideFolder(dir, token));
+  await disk.remove(`${dir}/${name}`);
+  await disk.syncDir(dir);
+}
+
 /** Replaces the files of a log by those in the replacement folder. */
 export async function commitReplacement(disk: Disk, dir: string, token: string): Promise<void> {
   await disk.rename(replacementFolder(dir, token), `${dir}/replace-${token}`);

@@ -85,7 +85,7 @@ export async function scanToEnd(file: DiskFile, segment: Segment, digest: Digest
 }
 
 /** The position of the first entry of a block that may be incomplete. */
-function entriesStart(bytes: Uint8Array): number {
+export function entriesStart(bytes: Uint8Array): number {
   const reader = new ByteReader(bytes);
   try {
     reader.long();

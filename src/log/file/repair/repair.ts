@@ -5,22 +5,29 @@ import { removeIndexes } from '../segment-indexes/folder-indexes.js';
 import { removeFaultyIndexes } from '../segment-indexes/verify-indexes.js';
 import { NewerFormatError, readSegmentHeader } from '../segments/segment-header.js';
 import { correctTimes } from './correct-times.js';
-import { asideFolder, finishReplacement } from '../recovery/replacement-files.js';
+import { asideFolder, finishReplacement, moveAside } from '../recovery/replacement-files.js';
 import { finishReset } from '../recovery/log-reset.js';
 import { readMarkerIfIntact, writeShutdownMarker } from '../recovery/shutdown-marker.js';
 import { damagedError, toMemoirError, unfinishedCopyError } from '../files/file-errors.js';
-import { isUnfinishedCopy, resetSnapshotsIn, segmentsIn } from '../files/file-names.js';
+import { CONSUMERS, isUnfinishedCopy, resetSnapshotsIn, segmentsIn } from '../files/file-names.js';
 import type { FileReport, IntactSegment } from './file-report.js';
+import { listIfExists } from '../host/disk.js';
 import type { Host } from '../host/host.js';
 import { fencedDisk } from '../lock/fenced-disk.js';
 import { acquireWriterLock } from '../lock/writer-lock.js';
 import { refuseNodeFolder } from '../node/node-mark.js';
+import { repairFromBackup } from './repair-from-backup.js';
 import type { ValidRange } from './valid-ranges.js';
-import { inspectLog, verifyFileLog, type LogReport } from './verify.js';
+import { inspectLog, verifyFileLog, withConsumers, type LogReport } from './verify.js';
 import { cleanUpFolder, readRange, writeAtomically } from '../files/atomic-write.js';
 
 /** Options of `FileLogPlan.repair`. */
 export interface RepairOptions {
+  /**
+   * The folder of a backup of this log. Damaged batches, snapshots and positions of consumers are restored from it, and
+   * the newer batches stay. If a batch is in neither folder, the repair is refused.
+   */
+  readonly from?: string | undefined;
   /** The latest valid commit time. Batches with a later time, for example from a wrong clock, get this time instead. */
   readonly latest?: Date;
 }
@@ -38,27 +45,28 @@ export interface LogRepair {
 }
 
 /**
- * Repairs a log: keeps the valid range that reaches the newest entry, under a new lineage. The original files that are
- * truncated or dropped are moved to a folder beside. @throws `LogLocked`
+ * Repairs a log. Without a backup, it keeps the valid range that reaches the newest entry, under a new lineage. The
+ * original files that are changed or dropped are moved to a folder beside. @throws `LogLocked`
  */
 export async function repairFileLog(
   host: Host,
   dir: string,
   codecs: readonly ByteCodec[],
-  { latest }: RepairOptions,
+  { from, latest }: RepairOptions,
 ): Promise<LogRepair> {
   try {
     if (latest !== undefined) await refuseNodeFolder(host.disk, dir);
     const lock = await acquireWriterLock(host, dir);
     try {
       const fenced = { ...host, disk: fencedDisk(host.disk, lock) };
-      const repaired = await repairLocked(fenced, dir, codecs);
+      const repaired = await (from === undefined
+        ? keepIntact(fenced, dir, codecs)
+        : restoreDamaged(fenced, dir, codecs, from));
       if (latest === undefined) return repaired;
       await removeManifest(fenced.disk, dir);
       // Their segments are about to be replaced.
       await removeIndexes(fenced.disk, dir, []);
-      // The original files of both repairs go to the same folder.
-      const token = repaired.aside?.slice(-32) ?? host.token();
+      const token = asideToken(host, repaired);
       const names = await correctTimes(fenced, dir, codecs, latest.getTime(), token);
       const after = await verifyFileLog(host, dir, codecs);
       const dropped = [...new Set([...repaired.dropped, ...names])];
@@ -71,6 +79,39 @@ export async function repairFileLog(
   }
 }
 
+/** The original files of all steps of a repair go to the same folder. */
+function asideToken(host: Host, { aside }: LogRepair): string {
+  return aside?.slice(-32) ?? host.token();
+}
+
+async function keepIntact(host: Host, dir: string, codecs: readonly ByteCodec[]): Promise<LogRepair> {
+  const repaired = await repairLocked(host, dir, codecs);
+  const before = await withConsumers(host, repaired.before);
+  if (before.faults?.some(({ file }) => file === CONSUMERS) !== true) return repaired;
+  const token = asideToken(host, repaired);
+  await removeManifest(host.disk, dir);
+  await moveAside(host.disk, dir, CONSUMERS, token);
+  const after = await verifyFileLog(host, dir, codecs);
+  return { before, after, aside: asideFolder(dir, token), dropped: [...repaired.dropped, CONSUMERS] };
+}
+
+async function restoreDamaged(host: Host, dir: string, codecs: readonly ByteCodec[], from: string): Promise<LogRepair> {
+  const token = host.token();
+  const aside = asideFolder(dir, token);
+  await prepareFolder(host.disk, dir);
+  const before = await repairFromBackup(host, dir, codecs, from, token);
+  await removeFaultyIndexes(host.disk, dir);
+  const dropped = await listIfExists(host.disk, aside);
+  return { before, after: await verifyFileLog(host, dir, codecs), dropped, ...(dropped.length > 0 && { aside }) };
+}
+
+async function prepareFolder(disk: Host['disk'], dir: string): Promise<void> {
+  // A repair would make a log of the part that is there.
+  if (isUnfinishedCopy(await disk.list(dir))) throw unfinishedCopyError(dir);
+  await finishReplacement(disk, dir);
+  await refuseNewerFormat(disk, dir);
+}
+
 /** Repairs a log whose lock is held. @param needsState as in `inspectLog` */
 export async function repairLocked(
   host: Host,
@@ -79,10 +120,7 @@ export async function repairLocked(
   needsState = false,
 ): Promise<LogRepair> {
   const { disk } = host;
-  // A repair would make a log of the part that is there.
-  if (isUnfinishedCopy(await disk.list(dir))) throw unfinishedCopyError(dir);
-  await finishReplacement(disk, dir);
-  await refuseNewerFormat(disk, dir);
+  await prepareFolder(disk, dir);
   const { report: before } = await inspectLog(host, dir, codecs, needsState);
   await removeFaultyIndexes(disk, dir);
   if (before.isWhole) return { before, after: before, dropped: [] };

@@ -1,6 +1,7 @@
 import { equalBytes } from '../../../codecs/bytes/byte-arrays.js';
 import type { ByteCodec } from '../../../codecs/schema/byte-codec.js';
 import { messageOf } from '../../../platform/error-message.js';
+import { decodePositions } from '../../format/consumer-positions.js';
 import { skippedBefore, skippedField, type Skipped } from '../../skipped.js';
 import { missingBatches, missingFiles } from '../backup/backup-manifest.js';
 import { readCompletedBackup } from '../backup/backup-record.js';
@@ -11,6 +12,8 @@ import { logFilesOf, type LogFiles } from '../recovery/log-reset.js';
 import { isReplacing } from '../recovery/replacement-files.js';
 import { readMarkerIfIntact, type ShutdownMarker } from '../recovery/shutdown-marker.js';
 import { checkAccess, unreadableError } from '../files/file-errors.js';
+import { readIfExists } from '../files/atomic-write.js';
+import { CONSUMERS, SHUTDOWN_MARKER } from '../files/file-names.js';
 import type { FileReport } from './file-report.js';
 import type { Host } from '../host/host.js';
 import { hasState, newestRange, inspectFiles, type ValidRange } from './valid-ranges.js';
@@ -42,9 +45,13 @@ export interface LogReport {
   readonly skipped?: readonly Skipped[];
   /** Segments, then snapshots, oldest first. */
   readonly files: readonly FileReport[];
+  /** The faults of other files that prevent opening: `clean` and `consumers`. */
+  readonly faults?: readonly { readonly file: string; readonly message: string }[];
   /** The index files, if there are any. They are derived from the segments, so `isWhole` does not depend on them. */
   readonly indexes?: readonly IndexReport[];
 }
+
+const UNREADABLE = 'has a wrong checksum, or cannot be read';
 
 export interface InspectedLog {
   readonly report: LogReport;
@@ -74,7 +81,20 @@ export function verifyLiveLog(host: Host, dir: string, codecs: readonly ByteCode
 export async function verifyFileLog(host: Host, dir: string, codecs: readonly ByteCodec[]): Promise<LogReport> {
   const { report } = await inspectLog(host, dir, codecs);
   const indexes = await verifyIndexes(host.disk, dir, await host.disk.list(dir));
-  return indexes.length === 0 ? report : { ...report, indexes };
+  return withConsumers(host, indexes.length === 0 ? report : { ...report, indexes });
+}
+
+/** Verifies the positions of consumers, and adds their fault to a report. The entries do not depend on them. */
+export async function withConsumers({ disk }: Host, report: LogReport): Promise<LogReport> {
+  const { dir, faults = [] } = report;
+  if (!(await disk.list(dir)).includes(CONSUMERS)) return report;
+  const path = `${dir}/${CONSUMERS}`;
+  const isIntact = await readIfExists(disk, path).then(
+    (bytes) => bytes === undefined || decodePositions(bytes) !== undefined,
+    (error: unknown) => checkAccess(path, error),
+  );
+  if (isIntact === true) return report;
+  return { ...report, isWhole: false, faults: [...faults, { file: CONSUMERS, message: UNREADABLE }] };
 }
 
 /**
@@ -127,6 +147,7 @@ export async function inspectLog(
     ...(missing.length > 0 && { missing }),
     ...skippedField([...skippedBefore(firstOffset(files)), ...reports.flatMap(skippedRows)]),
     files: reports,
+    ...(marker === 'unreadable' && { faults: [{ file: SHUTDOWN_MARKER, message: UNREADABLE }] }),
   };
   return { report, range, files };
 }

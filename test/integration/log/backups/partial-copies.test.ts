@@ -144,7 +144,9 @@ it.each([
   damage(path('other', name));
   for (const [command, ...flags] of [['restore'], ['restore', '--at', '3'], ['backup', '--update']]) {
     const { code, err } = await memoir(command!, path('other'), join(scratch(), 'new'), ...flags);
-    expect([code, err]).toEqual([4, expect.stringMatching(`${name} .*repair.* to ${head} can then be restored`)]);
+    const isSkipped = command === 'backup' && name.startsWith('snapshot');
+    if (isSkipped) expect([code, err]).toEqual([0, expect.stringContaining('skipped the snapshot at offset 2')]);
+    else expect([code, err]).toEqual([4, expect.stringMatching(`${name} .*repair.* to ${head} can then be restored`)]);
   }
   await logIn('other').repair();
   expect(await logIn('past').restore(path('other'), { at: head })).toMatchObject({ head });
