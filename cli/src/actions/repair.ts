@@ -1,4 +1,4 @@
-import { fileLog } from 'memoir/log/file';
+import { fileLog, type FileLogPlan, type LogRepair } from 'memoir/log/file';
 
 import { inspectFolder } from '../data/folder.js';
 import { folderAt, locate, type DataOptions } from '../data/locate.js';
@@ -9,6 +9,8 @@ import { ReadProgress } from '../output/read-progress.js';
 import type { Terminal } from '../output/terminal.js';
 import { repairPostgres } from '../postgres/damage.js';
 import { PostgresLog } from '../postgres/postgres-log.js';
+import { isS3Url, noBackup } from '../s3/bucket.js';
+import { readBucket, temporaryFolder } from '../s3/download.js';
 import { claimStore } from '../stores/claim-store.js';
 
 export async function runRepair(
@@ -22,15 +24,11 @@ export async function runRepair(
     if (from !== undefined) throw new Failure(EXIT.usage, '--from repairs only a folder: restore the backup instead');
     return repairPostgres(terminal, stored, json);
   }
-  // Fails with a sentence that says what is missing.
-  if (from !== undefined) await folderAt(from).inspect();
   const { dir } = stored;
   const summary = await inspectFolder(dir);
   const { bytes } = new ReadProgress(terminal, `repairing ${dir}`, sizeOf(summary));
   const log = fileLog({ dir, onRead: bytes });
-  const { before, after, aside, dropped } = await log.repair({ from }).catch((error: unknown) => {
-    throw isMemoirError(error) && error.code === 'LineageChanged' ? new Failure(EXIT.usage, error.message) : error;
-  });
+  const { before, after, aside, dropped } = await (from === undefined ? log.repair() : repairFrom(terminal, log, from));
   if (json) await terminal.write(`${JSON.stringify({ before, after, aside, dropped })}\n`);
   const moved = aside === undefined ? '' : `. Moved to ${aside}: ${dropped.join(', ')}`;
   if (after.missing !== undefined)
@@ -44,4 +42,20 @@ export async function runRepair(
   const range = rangeText(after);
   const isUnchanged = before.isWhole && dropped.length === 0;
   await terminal.write(isUnchanged ? `nothing to repair: ${range}\n` : `kept ${range}${moved}\n`);
+}
+
+async function repairFrom(terminal: Terminal, log: FileLogPlan, from: string): Promise<LogRepair> {
+  if (isS3Url(from)) {
+    await using temporary = await temporaryFolder();
+    const download = await readBucket(terminal, from, ({ s3, store }) =>
+      s3.downloadBackup(s3.nodeHost(), store, temporary.dir, { isMinimal: true }, 'backup'),
+    );
+    if (download === undefined) throw noBackup(from);
+    return await repairFrom(terminal, log, temporary.dir);
+  }
+  // Fails with a sentence that says what is missing.
+  await folderAt(from).inspect();
+  return log.repair({ from }).catch((error: unknown) => {
+    throw isMemoirError(error) && error.code === 'LineageChanged' ? new Failure(EXIT.usage, error.message) : error;
+  });
 }

@@ -11,7 +11,7 @@ export function repairCommand(terminal: Terminal): Command {
         'them. Stop the program first. In PostgreSQL, it only removes damaged snapshots.',
     )
     .argument('<data>', 'the data folder, or a PostgreSQL URL')
-    .option('--from <backup>', 'restore what is damaged from this backup folder, and drop no batch')
+    .option('--from <backup>', 'restore what is damaged from this folder or s3://bucket/prefix, and drop no batch')
     .addOption(jsonOption())
     .addHelpText(
       'after',

@@ -1,7 +1,8 @@
 import { avro } from '../../codecs/avro/avro-codec.js';
 import { json } from '../../codecs/json/json-codec.js';
+import { completeBackup } from '../file/backup/backup-record.js';
 import { stageCopy } from '../file/backup/staged-copy.js';
-import { fillFolder } from '../file/backup/write-folder.js';
+import { fillFolder, type CopyKind } from '../file/backup/write-folder.js';
 import { toMemoirError } from '../file/files/file-errors.js';
 import { isUnfinishedCopy, segmentsIn, snapshotsIn } from '../file/files/file-names.js';
 import { listIfExists, type Disk } from '../file/host/disk.js';
@@ -25,6 +26,7 @@ export interface Download {
  * Restores a generation into an empty folder, which opens only once it is complete and verified. Returns undefined if
  * the prefix has no backup.
  *
+ * @param kind `backup` for a folder that names its source, as a repair needs it
  * @throws (rejects) `LogNotEmpty`, `LogLocked`, `LogRefused`, `Damaged`, `FormatUnknown`, `OptionInvalid`
  */
 export async function downloadBackup(
@@ -32,12 +34,13 @@ export async function downloadBackup(
   store: ObjectStore,
   dir: string,
   choice: GenerationChoice = {},
+  kind: CopyKind = 'restore',
 ): Promise<Download | undefined> {
   let commit = await readCommit(store);
   if (commit === undefined) return undefined;
   for (;;) {
     try {
-      return await writeGeneration(host, commit.state, new StoredGeneration(store, commit.state, choice), dir);
+      return await writeGeneration(host, commit.state, new StoredGeneration(store, commit.state, choice), dir, kind);
     } catch (error) {
       const key = (isDamage(error) ? error.file?.replace(`${store.url}/`, '') : undefined) ?? '';
       if (sequenceOf(key) === undefined) throw toMemoirError(error, `cannot copy ${store.url} to ${dir}`);
@@ -49,7 +52,13 @@ export async function downloadBackup(
   }
 }
 
-async function writeGeneration(host: Host, { id }: BackupState, log: StoredGeneration, dir: string): Promise<Download> {
+async function writeGeneration(
+  host: Host,
+  { id }: BackupState,
+  log: StoredGeneration,
+  dir: string,
+  kind: CopyKind,
+): Promise<Download> {
   const { number, consumers } = log.generation;
   const positions = decodePositions(new TextEncoder().encode(consumers))!;
   // A copy into an existing folder is staged within it, where the next attempt removes what a kill has left.
@@ -57,7 +66,8 @@ async function writeGeneration(host: Host, { id }: BackupState, log: StoredGener
   return stageCopy(host, dir, async (staged) => {
     const report = await fillFolder({ host, codecs: [avro, json] }, { log, positions }, staged);
     const record = { backup: id, generation: number, head: report.head, lineage: report.lineage };
-    await writeRestoreRecord(host.disk, staged, record);
+    if (kind === 'backup') await completeBackup(host.disk, staged, log);
+    else await writeRestoreRecord(host.disk, staged, record);
     return { report: { ...report, dir }, record };
   });
 }

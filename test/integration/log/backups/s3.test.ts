@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer, request, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -171,4 +171,15 @@ it('backs up and restores one tenant, which continues its backup', async () => {
   expect(await succeed('restore', url, root, '--store', 'Acme', '--if-empty')).toMatchObject({ isRestored: false });
   await insert(root, 'Acme', 2);
   expect(await succeed('backup', root, url, '--store', 'Acme')).toMatchObject({ generation: 2, copied: 1 });
+});
+
+it('repairs a folder, whose backup then continues', async () => {
+  const url = server.url('repair');
+  const dir = await add(newDir(), 3);
+  await succeed('backup', dir, url);
+  const file = join(await add(dir, 1), 'log-0000000000000001.avro');
+  writeFileSync(file, readFileSync(file, 'latin1').replace('Person 2', 'Parson 2'), 'latin1');
+  const repaired = { before: { head: 1 }, after: { isWhole: true, floor: 1, head: 4 } };
+  expect(await succeed('repair', dir, '--from', url)).toMatchObject(repaired);
+  expect(await succeed('backup', dir, url)).toMatchObject({ generation: 1, copied: 1 });
 });
