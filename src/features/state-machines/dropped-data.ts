@@ -30,7 +30,26 @@ export function warnOfDroppedData(
   }
 }
 
-export function droppedParts(settings: EncodingParts['settings'], written: StoreSchema): readonly DroppedPart[] {
+/** What a single store has, or keeps without a definition, and a machine would drop. */
+export function partsLostFromStore(settings: EncodingParts['settings'], written: StoreSchema): readonly DroppedPart[] {
+  const mapping = SchemaMapping.of(written, currentSchema(settings));
+  const since = written.record?.history.releases.length ?? 0;
+  const defined = new Set(written.tables.map(({ name }) => mapping.identityOf('tables', name)));
+  const isNewDrop = ({ dropped = -1 }: Identity): boolean => dropped >= since;
+  const kept = mapping.history.tables.filter(
+    (one) => isNewDrop(one) && !defined.has(one) && !one.name.startsWith('memoir.'),
+  );
+  // A migration step has removed the fields of earlier versions.
+  const parts = droppedParts(settings, written, (field, version) => isNewDrop(field) && field.version === version);
+  return [...parts, ...kept.map(({ name }) => ({ table: name }))];
+}
+
+/** @param counts selects among the dropped fields of a table with this version */
+export function droppedParts(
+  settings: EncodingParts['settings'],
+  written: StoreSchema,
+  counts: (field: Identity, version: number) => boolean = () => true,
+): readonly DroppedPart[] {
   const mapping = SchemaMapping.of(written, currentSchema(settings));
   return written.tables.flatMap((stored): DroppedPart[] => {
     const { name: table, version } = stored;
@@ -40,12 +59,16 @@ export function droppedParts(settings: EncodingParts['settings'], written: Store
     const now = mapping.tableOf(table);
     // A migration step can move a field, and a projection can compute it again.
     if (now?.version !== version || now.isDerived === true) return [];
-    return droppedFields(mapping.identityOf('tables', table)).map((path) => ({ table, path }));
+    return droppedFields(mapping.identityOf('tables', table), (field) => counts(field, version)).map((path) => ({
+      table,
+      path,
+    }));
   });
 }
 
-function droppedFields(parent: Identity | undefined): readonly string[] {
-  return (parent?.fields ?? []).flatMap((field) =>
-    field.dropped === undefined ? droppedFields(field).map((path) => `${field.name}.${path}`) : [field.name],
-  );
+function droppedFields(parent: Identity | undefined, counts: (field: Identity) => boolean): readonly string[] {
+  return (parent?.fields ?? []).flatMap((field) => {
+    if (field.dropped !== undefined) return counts(field) ? [field.name] : [];
+    return droppedFields(field, counts).map((path) => `${field.name}.${path}`);
+  });
 }

@@ -1,6 +1,6 @@
 import { newestStoredSchema } from '../../features/encoding/log-history.js';
 import type { ReplacementState } from '../../features/snapshots/read-state.js';
-import { droppedParts } from '../../features/state-machines/dropped-data.js';
+import { partsLostFromStore } from '../../features/state-machines/dropped-data.js';
 import type { ReadableLog } from '../../log/byte-log.js';
 import { NO_EVENTS } from '../../log/format/batch-coder.js';
 import { activeReleaseIn } from '../../log/system-catalog/active-release.js';
@@ -22,10 +22,12 @@ export function isOfSingleStore({ head, sequences, newest }: ReplacementState): 
  * @throws (rejects) `SchemaIncompatible` if the machine would drop a table or a field
  */
 export async function asMachineState(state: ReplacementState, settings: FullSettings, log: ReadableLog) {
-  const dropped = droppedParts(settings, (await newestStoredSchema(log))!);
+  const dropped = partsLostFromStore(settings, (await newestStoredSchema(log))!);
   const reasons = dropped.map(({ table, path }) => (path === undefined ? table : `${table}.${path}`));
   if (reasons.length > 0) {
-    const message = `the store has ${reasons.join(', ')}, which this node lacks: give both the same definitions`;
+    const message =
+      `the store has ${reasons.join(', ')}, which this node lacks: give both the same definitions. ` +
+      `If the store only keeps these data, open it once with drop: ${JSON.stringify(reasons)}`;
     throw new MemoirError('SchemaIncompatible', message, { reason: 'ReleaseDiffers', reasons });
   }
   const { head: offset, at } = state;

@@ -177,6 +177,40 @@ describe('a single store', () => {
     await expect(firstValueFrom(messages)).rejects.toMatchObject({ code: 'LineageChanged' });
   });
 
+  const wider = table(z.object({ id: z.string(), name: z.string(), old: z.string().optional() }), { primaryKey: 'id' });
+  it.each([
+    ['jobs.old', { jobs: wider }],
+    ['others', { others: v1.tables.jobs }],
+  ])('is refused while it keeps %s without a definition, but not after a drop', async (name, earlier) => {
+    const { open, root } = testCluster();
+    const log = fileLog({ dir: join(root, 'single') });
+    async function write(options: object): Promise<void> {
+      await using store = await openStore({ tables: v1.tables, log, ...options });
+      await store.transact((tx) => tx.jobs.put(job('a')));
+    }
+    await write({ tables: { ...v1.tables, ...earlier } });
+    await write({});
+    const node = await open('n1');
+    await expect(node.restore(log)).rejects.toMatchObject({ code: 'SchemaIncompatible', reasons: [name] });
+    await write({ drop: [name] });
+    await node.restore(log);
+    expect(await idsOf(node)).toEqual(['a']);
+  });
+
+  it('is accepted after a step has removed a field, and a release its effects', async () => {
+    const { open, root } = testCluster();
+    const log = fileLog({ dir: join(root, 'single') });
+    const { effects: mails } = definitions(() => undefined);
+    const store = await openStore({ tables: { ...v1.tables, jobs: wider }, events, effects: mails, log });
+    await store.transact((tx) => tx.jobs.put({ ...job('a'), old: 'x' }));
+    await store.close();
+    const later = { events, migrate: { jobs: { 2: ({ id }: { id: string }) => job(id) } } };
+    await (await openStore({ tables: v1.tables, ...later, log, onError: () => undefined })).close();
+    const node = await open('n1', { ...v1, ...later });
+    await node.restore(log);
+    expect(await idsOf(node)).toEqual(['a']);
+  });
+
   it('is refused if the node would drop its data', async () => {
     const { open, root } = testCluster();
     const log = fileLog({ dir: join(root, 'single') });
