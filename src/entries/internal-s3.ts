@@ -3,6 +3,6 @@ export { nodeHost } from '../log/file/host/node-host.js';
 export { chainsOf } from '../log/s3/backup-state.js';
 export { BackupWriter, type Round } from '../log/s3/backup-writer.js';
 export { downloadBackup, hasData } from '../log/s3/download.js';
-export { readCommit } from '../log/s3/head.js';
-export { writeRestoreRecord } from '../log/s3/restore-record.js';
+export { readBackup } from '../log/s3/head.js';
+export { markRestored } from '../log/s3/restore-record.js';
 export { S3Store, type S3Settings } from '../log/s3/s3-store.js';

@@ -9,6 +9,8 @@ import { EXIT, Failure } from '../failure.js';
 import { printStatus } from '../output/cluster-status.js';
 import { changeLines, recoveredLines, recoveryPreview } from '../output/cluster-text.js';
 import { printable, type Terminal } from '../output/terminal.js';
+import { isS3Url } from '../s3/bucket.js';
+import { withBackupFolder } from '../s3/download.js';
 
 interface Options {
   readonly yes?: boolean;
@@ -29,6 +31,8 @@ const GRACE_MS = 1000;
 export async function runCluster(terminal: Terminal, ...[dir, action, target, options]: Arguments): Promise<void> {
   const { yes = false, json = false, advertise, binary, timeout } = options;
   checkArguments(action, target, options);
+  if (action === 'restore' && target !== undefined && isS3Url(target))
+    return withBackupFolder(terminal, target, (folder) => runCluster(terminal, dir, action, folder, options));
   const dryRun = !yes && ['remove', 'restore', 'recover'].includes(action);
   const print = (facts: object, lines: readonly string[]): Promise<void> =>
     terminal.write(`${json ? JSON.stringify({ action, ...facts, dryRun }) : lines.map(printable).join('\n')}\n`);

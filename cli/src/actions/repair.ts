@@ -9,8 +9,8 @@ import { ReadProgress } from '../output/read-progress.js';
 import type { Terminal } from '../output/terminal.js';
 import { repairPostgres } from '../postgres/damage.js';
 import { PostgresLog } from '../postgres/postgres-log.js';
-import { isS3Url, noBackup } from '../s3/bucket.js';
-import { readBucket, temporaryFolder } from '../s3/download.js';
+import { isS3Url } from '../s3/bucket.js';
+import { withBackupFolder } from '../s3/download.js';
 import { claimStore } from '../stores/claim-store.js';
 
 export async function runRepair(
@@ -45,14 +45,7 @@ export async function runRepair(
 }
 
 async function repairFrom(terminal: Terminal, log: FileLogPlan, from: string): Promise<LogRepair> {
-  if (isS3Url(from)) {
-    await using temporary = await temporaryFolder();
-    const download = await readBucket(terminal, from, ({ s3, store }) =>
-      s3.downloadBackup(s3.nodeHost(), store, temporary.dir, { isMinimal: true }, 'backup'),
-    );
-    if (download === undefined) throw noBackup(from);
-    return await repairFrom(terminal, log, temporary.dir);
-  }
+  if (isS3Url(from)) return withBackupFolder(terminal, from, (folder) => repairFrom(terminal, log, folder));
   // Fails with a sentence that says what is missing.
   await folderAt(from).inspect();
   return log.repair({ from }).catch((error: unknown) => {

@@ -59,7 +59,7 @@ function sourceDir(from: string, { store }: Options): string {
   return join(from, 'stores', toFileName(store));
 }
 
-/** The last round begins after the signal, so it has all that was written before. Its failure is that of the command. */
+/** The last round begins after the signal, so it has all earlier writes. If it fails, so does the command. */
 async function repeat(
   terminal: Terminal,
   { dir, run, print }: Rounds,

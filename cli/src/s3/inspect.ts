@@ -47,7 +47,7 @@ export function verifyS3(terminal: Terminal, url: string, json: boolean): Promis
 }
 
 async function summarize({ s3, store }: Bucket) {
-  const state = (await s3.readCommit(store))?.state;
+  const state = (await s3.readBackup(store))?.state;
   if (state === undefined) throw noBackup(store.url);
   const chains = s3.chainsOf(state).map(({ floor, generations }) =>
     generations.map(({ number, head, last, environment }): GenerationSummary => {
@@ -61,7 +61,8 @@ async function summarize({ s3, store }: Bucket) {
 function generationText(summary: GenerationSummary): string {
   const { generation, lastBatchAt, environment } = summary;
   const last = lastBatchAt === undefined ? '' : `, last batch at ${lastBatchAt}`;
-  return `generation ${generation}: ${rangeText(summary)}${last}${environment === undefined ? '' : `, in ${environment}`}`;
+  const place = environment === undefined ? '' : `, in ${environment}`;
+  return `generation ${generation}: ${rangeText(summary)}${last}${place}`;
 }
 
 function print(terminal: Terminal, json: boolean, facts: object, lines: readonly string[]): Promise<void> {

@@ -64,7 +64,7 @@ async function restore({ s3, store }: Bucket, to: string, options: Options, step
   if (target instanceof Folder) {
     // A kill before this leaves a complete folder, whose backup needs --new-generation.
     const { head, lineage } = await target.inspect();
-    await s3.writeRestoreRecord(host.disk, target.dir, { ...download.record, head, lineage });
+    await s3.markRestored(host.disk, target.dir, { ...download.record, head, lineage });
   }
   return true;
 }

@@ -14,7 +14,7 @@ export function clusterCommand(terminal: Terminal): Command {
     )
     .argument('<dir>', "the folder of the node's control socket; with recover, its Raft folder")
     .addArgument(new Argument('[action]', 'what to do').choices(ACTIONS).default('status'))
-    .argument('[target]', 'with transfer and remove: a member; with restore: a backup folder or a snapshot file')
+    .argument('[target]', 'with transfer and remove: a member; with restore: a backup, also in S3, or a snapshot file')
     .option('--yes', 'confirm remove, restore or recover, which otherwise only show the consequences')
     .option('--force', 'with remove: even if no reachable majority remains')
     .option('--keep-history', "with restore: give all members the backup's history, so that subscriptions continue")

@@ -9,7 +9,7 @@ import { chainsOf, type BackupState } from './backup-state.js';
 import { mergeRecent } from './batch-ranges.js';
 import { continuityOf, type Continuity } from './continuity.js';
 import { collectGarbage, deleteReplaced } from './garbage.js';
-import { checkConditionalWrites, readCommit, uploadAfter, writeCommit, type Commit } from './head.js';
+import { checkConditionalWrites, readBackup, uploadAfter, writeCommit, type Commit } from './head.js';
 import type { ObjectStore } from './object-store.js';
 import { readRestoreRecord } from './restore-record.js';
 import { dropBefore, renewSnapshot } from './retention.js';
@@ -113,7 +113,7 @@ export class BackupWriter {
 
   async #round(): Promise<Round | undefined> {
     const { store, now } = this.#settings;
-    this.#base ??= await readCommit(store);
+    this.#base ??= await readBackup(store);
     const checkedAt = now();
     const source = await this.#folder.look();
     if (source === undefined) return undefined;

@@ -12,9 +12,9 @@ import type { LogReport } from '../file/repair/verify.js';
 import { decodePositions } from '../format/consumer-positions.js';
 import type { BackupState } from './backup-state.js';
 import { sequenceOf } from './blobs.js';
-import { keysOf, readCommit } from './head.js';
+import { keysOf, readBackup } from './head.js';
 import type { ObjectStore } from './object-store.js';
-import { writeRestoreRecord, type RestoreRecord } from './restore-record.js';
+import { markRestored, type RestoreRecord } from './restore-record.js';
 import { StoredGeneration, type GenerationChoice } from './stored-generation.js';
 
 export interface Download {
@@ -36,7 +36,7 @@ export async function downloadBackup(
   choice: GenerationChoice = {},
   kind: CopyKind = 'restore',
 ): Promise<Download | undefined> {
-  let commit = await readCommit(store);
+  let commit = await readBackup(store);
   if (commit === undefined) return undefined;
   for (;;) {
     try {
@@ -45,7 +45,7 @@ export async function downloadBackup(
       const key = (isDamage(error) ? error.file?.replace(`${store.url}/`, '') : undefined) ?? '';
       if (sequenceOf(key) === undefined) throw toMemoirError(error, `cannot copy ${store.url} to ${dir}`);
       // It is no damage if retention or an erasure has deleted the object meanwhile.
-      const newer = await readCommit(store);
+      const newer = await readBackup(store);
       if (newer === undefined || keysOf(newer).has(key)) throw error;
       commit = newer;
     }
@@ -67,7 +67,7 @@ async function writeGeneration(
     const report = await fillFolder({ host, codecs: [avro, json] }, { log, positions }, staged);
     const record = { backup: id, generation: number, head: report.head, lineage: report.lineage };
     if (kind === 'backup') await completeBackup(host.disk, staged, log);
-    else await writeRestoreRecord(host.disk, staged, record);
+    else await markRestored(host.disk, staged, record);
     return { report: { ...report, dir }, record };
   });
 }

@@ -36,7 +36,7 @@ export interface Commit extends Pick<Head, 'sequence' | 'catalog'> {
 }
 
 /** Undefined only if the prefix certainly has no backup. @throws (rejects) `Damaged`, `FormatUnknown`, `LogRefused` */
-export async function readCommit(store: ObjectStore): Promise<Commit | undefined> {
+export async function readBackup(store: ObjectStore): Promise<Commit | undefined> {
   let object = await store.get(HEAD);
   for (;;) {
     try {

@@ -13,7 +13,8 @@ export interface RestoreRecord {
   readonly lineage: string;
 }
 
-export async function writeRestoreRecord(disk: Disk, dir: string, record: RestoreRecord): Promise<void> {
+/** Lets the folder continue the backup that it came from. */
+export async function markRestored(disk: Disk, dir: string, record: RestoreRecord): Promise<void> {
   await writeAtomically(disk, dir, RESTORE_RECORD, [encodeJson(record)]);
 }
 

@@ -13,6 +13,7 @@ import { messageOf } from '../../platform/error-message.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { ObjectStore, StoredObject } from './object-store.js';
 
+/** How requests are watched and stopped. */
 export interface S3Settings {
   readonly signal?: AbortSignal | undefined;
   /** Called with the size of each piece that was sent or received. */

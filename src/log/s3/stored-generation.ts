@@ -12,7 +12,7 @@ import {
 } from './backup-state.js';
 import { decodeRange } from './batch-ranges.js';
 import { decodeJson, readBlob } from './blobs.js';
-import { readCommit } from './head.js';
+import { readBackup } from './head.js';
 import type { ObjectStore } from './object-store.js';
 
 export interface GenerationChoice {
@@ -82,7 +82,7 @@ export class StoredGeneration implements ReadableLog {
       return { range, content: await readBlob(this.#store, range) };
     } catch (error) {
       if (!isDamage(error)) throw error;
-      const newest = await readCommit(this.#store);
+      const newest = await readBackup(this.#store);
       const ranges = (newest && chainsOf(newest.state).find(({ id }) => id === this.#chain.id)?.ranges) ?? [];
       const merged = ranges.find(hasOffset);
       if (merged === undefined || merged.keys[0] === range.keys[0]) throw error;

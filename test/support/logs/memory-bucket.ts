@@ -5,7 +5,7 @@ import { nodeHost } from '../../../src/log/file/host/node-host.js';
 import { BackupWriter, type BackupSettings } from '../../../src/log/s3/backup-writer.js';
 import { checksumOf } from '../../../src/log/s3/blobs.js';
 import { downloadBackup } from '../../../src/log/s3/download.js';
-import { keysOf, readCommit } from '../../../src/log/s3/head.js';
+import { keysOf, readBackup } from '../../../src/log/s3/head.js';
 import type { ObjectStore } from '../../../src/log/s3/object-store.js';
 import { MemoirError } from '../../../src/platform/errors.js';
 import { SimulatedDisk } from './simulated-disk.js';
@@ -41,7 +41,7 @@ export class MemoryBucket implements ObjectStore {
   }
 
   async garbage(): Promise<readonly string[]> {
-    const named = keysOf((await readCommit(this.otherClient()))!);
+    const named = keysOf((await readBackup(this.otherClient()))!);
     return [...this.objects.keys()].filter((key) => key !== 'head.json.gz' && !named.has(key));
   }
 

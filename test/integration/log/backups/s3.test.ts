@@ -4,6 +4,7 @@ import { createServer, request, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 
+import { openControlSocket } from 'memoir/control';
 import { S3Store } from 'memoir/internal/s3';
 import { fileLog } from 'memoir/log/file';
 import { fileLogs, openStores } from 'memoir/stores';
@@ -13,6 +14,7 @@ import { memoir, memoirIn, scratch, valuesIn } from '../../../../cli/test/suppor
 import { requestEach } from '../../../../src/log/s3/object-store.js';
 import { S3Server } from '../../../support/databases/s3-server.js';
 import { idsIn, openPeople, people } from '../../../support/logs/backups.js';
+import { idsOf, testCluster } from '../../../support/state-machines/nodes.js';
 
 let server: S3Server;
 beforeAll(async () => void (server = await S3Server.start()), 120_000);
@@ -182,4 +184,20 @@ it('repairs a folder, whose backup then continues', async () => {
   const repaired = { before: { head: 1 }, after: { isWhole: true, floor: 1, head: 4 } };
   expect(await succeed('repair', dir, '--from', url)).toMatchObject(repaired);
   expect(await succeed('backup', dir, url)).toMatchObject({ generation: 1, copied: 1 });
+});
+
+it.each([[[]], [['--keep-history']]])('restores a cluster with the flags %j', async (flags) => {
+  const url = server.url(`cluster-${flags.length}`);
+  const lost = testCluster({ hasFolders: true });
+  const source = await lost.open('n1');
+  await source.run('add', { id: 'a', name: 'a' });
+  await source.close();
+  await succeed('backup', join(lost.root, 'n1'), url);
+  const { open, root } = testCluster({ hasFolders: true });
+  const node = await open('n1');
+  await node.run('add', { id: 'b', name: 'b' });
+  const control = await openControlSocket(node, { dir: root });
+  onTestFinished(() => control.close());
+  await succeed('cluster', root, 'restore', url, '--yes', ...flags);
+  expect(await idsOf(node)).toEqual(['a']);
 });

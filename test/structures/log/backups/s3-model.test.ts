@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 import { z } from 'zod';
 
 import { chainsOf } from '../../../../src/log/s3/backup-state.js';
-import { readCommit } from '../../../../src/log/s3/head.js';
+import { readBackup } from '../../../../src/log/s3/head.js';
 import { Machine, MemoryBucket, REQUEST_FAULTS } from '../../../support/logs/memory-bucket.js';
 import { testSeeds } from '../../../support/random/random-seed.js';
 import { TestRandom } from '../../../support/random/test-random.js';
@@ -162,7 +162,7 @@ class Life {
   }
 
   async checkRestores() {
-    const { state } = (await readCommit(this.bucket))!;
+    const { state } = (await readBackup(this.bucket))!;
     const numbers = chainsOf(state).flatMap(({ generations }) => generations.map(({ number }) => number));
     if (this.retainMs === Infinity) expect([numbers, state.chain.floor]).toEqual([[...this.generations.keys()], 1]);
     for (const number of this.generations.keys()) if (!numbers.includes(number)) this.generations.delete(number);

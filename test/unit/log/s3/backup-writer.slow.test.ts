@@ -8,7 +8,7 @@ import { describe, expect, it } from 'vitest';
 import { fileLog } from '../../../../src/log/file/file-log.js';
 import { nodeHost } from '../../../../src/log/file/host/node-host.js';
 import { downloadBackup, hasData } from '../../../../src/log/s3/download.js';
-import { readCommit } from '../../../../src/log/s3/head.js';
+import { readBackup } from '../../../../src/log/s3/head.js';
 import { localCluster } from '../../../../src/tools/testing/local-cluster.js';
 import { idsIn, openPeople, people } from '../../../support/logs/backups.js';
 import { Machine, MemoryBucket } from '../../../support/logs/memory-bucket.js';
@@ -202,7 +202,7 @@ describe('damage', () => {
     if (kind === 'an erasure') await erase(machine, 1);
     const put = bucket.put.bind(bucket);
     bucket.put = (key, bytes) => put(key, gunzipSync(bytes).indexOf('Obj') === 0 ? gzipSync('') : bytes);
-    const [range] = (await readCommit(bucket))!.state.chain.ranges;
+    const [range] = (await readBackup(bucket))!.state.chain.ranges;
     await expect(machine.writer(bucket, { retainMs: 0 }).update()).rejects.toThrow('is damaged');
     expect(bucket.objects.has(range!.keys[0]!)).toBe(true);
   });
@@ -242,7 +242,7 @@ it('makes two requests for new batches, none without, and one a minute to show t
   await add(machine, 3);
   expect([await requests(), await requests()]).toEqual([['put', 'putIf'], []]);
   time = 60_000;
-  expect([await requests(), (await readCommit(bucket))!.state.checkedAt]).toEqual([['putIf'], time]);
+  expect([await requests(), (await readBackup(bucket))!.state.checkedAt]).toEqual([['putIf'], time]);
 });
 
 it('deletes history as time passes, and keeps few objects', async () => {
@@ -282,6 +282,8 @@ it('follows a node through an activation and a deletion of history', async () =>
   };
   let node = await open('n1');
   for (const id of ['a', 'secret']) await node.run('add', { id, name: id });
+  // This saves a snapshot, which the activation replaces.
+  await node.deleteHistory((await node.run('count', null)).index);
   await node.close();
   await writer.update();
   node = await open('n1', { ...v2, previous: v1 });
@@ -289,9 +291,15 @@ it('follows a node through an activation and a deletion of history', async () =>
   await node.close();
   await writer.update();
   expect(await restore('activated')).toEqual(['a', 'secret']);
+  const snapshot = readdirSync(join(root, 'n1')).findLast((name) => name.startsWith('snapshot-'))!;
+  expect(readFileSync(join(root, 'activated', snapshot))).toEqual(readFileSync(join(root, 'n1', snapshot)));
+  node = await open('n1', { ...v2, previous: v1 });
+  await node.run('count', null);
+  await node.close();
+  await writer.update();
   node = await open('n1', { ...v2, previous: v1 });
   await node.deleteHistory((await node.run('remove', 'secret')).index);
-  expect(await writer.update()).toMatchObject({ isReplaced: true, lost: [{ from: 1 }] });
+  expect(await writer.update()).toMatchObject({ isReplaced: true, lost: [{ generation: 1 }] });
   expect(bucket.text).not.toContain('secret');
   await node.run('add', { id: 'b', name: 'b', urgent: true });
   await node.close();
