@@ -7,7 +7,7 @@ import { toMemoirError } from '../file/files/file-errors.js';
 import type { Host } from '../file/host/host.js';
 import { chainsOf, type BackupState } from './backup-state.js';
 import { mergeRecent } from './batch-ranges.js';
-import { continuityOf, type Continuity } from './continuity.js';
+import { continuityOf, hasChanged, type Continuity } from './continuity.js';
 import { collectGarbage, deleteReplaced } from './garbage.js';
 import { checkConditionalWrites, readBackup, uploadAfter, writeCommit, type Commit } from './head.js';
 import type { ObjectStore } from './object-store.js';
@@ -151,7 +151,7 @@ export class BackupWriter {
     const copied = current.head - previous.head;
     const isDue = !this.#hasCommitted || Math.abs(checkedAt - before.checkedAt) >= HEARTBEAT_MS;
     // A restored log that is only read takes nothing over.
-    if (isRestored && copied === 0 && current.schema === previous.schema) {
+    if (isRestored && !(await hasChanged(source.log, previous))) {
       if (isDue) await this.#commit({ ...before, checkedAt });
       return { copied, isReplaced: false };
     }

@@ -7,7 +7,7 @@ import { originOf, type FrozenLog } from '../file/backup/copy-contents.js';
 import { readSnapshotHeader } from '../format/snapshot-decoder.js';
 import { entryAt, sequencesOf, timeOf } from '../format/stored-entries.js';
 import { isSameLog } from '../lineage.js';
-import { environmentChangedAt, environmentNamedAt } from '../system-catalog/environment.js';
+import { environmentChangedAt, environmentIn, environmentNamedAt } from '../system-catalog/environment.js';
 import { chainsOf, type BackupState, type Generation } from './backup-state.js';
 import { checksumOf } from './blobs.js';
 import type { RestoreRecord } from './restore-record.js';
@@ -59,6 +59,12 @@ export async function continuityOf(candidate: Candidate, state: BackupState): Pr
   if (current.environment !== undefined && environment !== current.environment)
     return refuse(`it is written with --environment ${show(current.environment)}`);
   if (await hasOtherEnvironment(log, head, isRestored)) return refuse('the source has recorded another environment');
+  // A program in another environment writes without recording its name, so the caller has to state it.
+  if (isRestored && current.environment === undefined && (await hasChanged(log, current))) {
+    const recorded = await recordedEnvironment(log);
+    if (recorded !== undefined && recorded !== environment)
+      return refuse(`a restored log continues it only with --environment ${show(recorded)}`);
+  }
   const isConnected = isSameBatch ?? (log.floor <= head + 1 && origin.lineage === expected.lineage);
   return { isRestored, hasErased, hasGap: !isConnected };
 }
@@ -96,5 +102,22 @@ async function hasOtherEnvironment(log: ReadableLog, after: number, isRestored: 
     if (isOther(new Map(sequencesOf(entry)))) return true;
   const [newest] = await log.shelf.list();
   if (log.floor <= after + 1 || newest === undefined) return false;
-  return isOther(readSnapshotHeader(await log.shelf.open(newest), [avro, json]).dependencies);
+  return isOther(await sequencesOfSnapshot(log, newest));
+}
+
+/** True if a log has batches or a release beyond a generation. */
+export async function hasChanged(log: ReadableLog, { head, schema }: Generation): Promise<boolean> {
+  return log.head > head || (await log.newestSchema?.())?.fingerprint !== schema;
+}
+
+async function recordedEnvironment(log: ReadableLog): Promise<string | undefined> {
+  const [newest] = await log.shelf.list();
+  const sequences = new Map(newest === undefined ? [] : await sequencesOfSnapshot(log, newest));
+  for await (const entry of log.read((newest ?? 0) + 1))
+    for (const [name, value] of sequencesOf(entry)) sequences.set(name, value);
+  return environmentIn(sequences);
+}
+
+async function sequencesOfSnapshot(log: ReadableLog, offset: number): Promise<ReadonlyMap<string, number>> {
+  return readSnapshotHeader(await log.shelf.open(offset), [avro, json]).dependencies;
 }

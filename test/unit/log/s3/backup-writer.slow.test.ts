@@ -95,6 +95,18 @@ describe('a prefix with a backup', () => {
     await expectRefused(copy, bucket, 'another environment', { environment: 'production' });
   });
 
+  it.each([false, true])("demands the log's environment if the backup has none (snapshot: %s)", async (hasSnapshot) => {
+    const { machine, bucket } = await prepare();
+    await using store = await openStore({ tables: { people }, log: machine.log(), environment: 'production' });
+    if (hasSnapshot) await store.saveSnapshot();
+    await machine.writer(bucket).update();
+    const copy = await Machine.restored(bucket);
+    await add(copy, 1);
+    await expectRefused(copy, bucket, '--environment "production"');
+    await expectRefused(copy, bucket, '--environment "production"', { environment: 'staging' });
+    expect(await copy.writer(bucket, { environment: 'production' }).update()).toMatchObject({ generation: 2 });
+  });
+
   it('accepts a restored folder that got another lineage when it was opened', async () => {
     const { bucket } = await prepare();
     const next = await Machine.restored(bucket);
