@@ -3,7 +3,7 @@ import { fileLog, type LogReport, type RestoreBackupOptions, type RestoredLog } 
 
 import { OWN_LIBRARY } from '../data/definitions.js';
 import { Folder, isBeingReplaced } from '../data/folder.js';
-import { folderAt, locate, locateStores, targetFolderAt, type DataOptions } from '../data/locate.js';
+import { folderAt, locate, locateTargetStores, targetFolderAt, type DataOptions } from '../data/locate.js';
 import { parseTime } from '../data/source.js';
 import type { Contents, StoredLog } from '../data/stored-log.js';
 import { EXIT, Failure, isMemoirError } from '../failure.js';
@@ -122,7 +122,7 @@ async function restoreStore(
   const moment = momentOf(terminal, options);
   if (isPostgresUrl(from)) throw new Failure(EXIT.usage, 'the backup of a store must be a folder');
   if (!(await isBeingReplaced(from))) await folderAt(from).inspect();
-  const catalog = await openCatalog(await locateStores(to, options));
+  const catalog = await openCatalog(await locateTargetStores(to, options));
   await using _closing = { [Symbol.asyncDispose]: () => catalog.close() };
   const { staleProjections } = await catalog.copies.import(store, from, { ...moment, replace: options.replace });
   if (options.replace === true) await finishReplacing(terminal, catalog, store);

@@ -5,7 +5,7 @@ import { printable } from '../output/terminal.js';
 import { isPostgresUrl, resemblesAddress } from '../postgres/connection-url.js';
 import { PostgresLog, type PostgresLogOptions } from '../postgres/postgres-log.js';
 import { storesInPostgres } from '../stores/postgres-stores.js';
-import { isRoot, storeAt, storesInFolder } from '../stores/root-folder.js';
+import { createRootIfEmpty, isRoot, storeAt, storesInFolder } from '../stores/root-folder.js';
 import { SetReader, type StoreSet } from '../stores/store-set.js';
 import { Folder } from './folder.js';
 import type { SetPart } from './stored-log.js';
@@ -45,6 +45,15 @@ export async function locateStores(data: string, options: DataOptions): Promise<
   checkPath(data);
   checkFolderOptions(options);
   return storesInFolder(data);
+}
+
+/** As `locateStores`, but a folder need not have stores yet. */
+export async function locateTargetStores(data: string, options: DataOptions): Promise<StoreSet> {
+  if (!isPostgresUrl(data)) {
+    checkPath(data);
+    await createRootIfEmpty(data);
+  }
+  return locateStores(data, options);
 }
 
 export function missingStore({ label }: StoreSet, name: string): Failure {

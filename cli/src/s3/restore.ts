@@ -1,7 +1,7 @@
 import type { LogReport } from 'memoir/log/file';
 
 import { Folder } from '../data/folder.js';
-import { locate, locateStores, targetFolderAt, type DataOptions } from '../data/locate.js';
+import { locate, locateTargetStores, targetFolderAt, type DataOptions } from '../data/locate.js';
 import { EXIT, Failure } from '../failure.js';
 import type { Terminal } from '../output/terminal.js';
 import { isPostgresUrl } from '../postgres/connection-url.js';
@@ -33,17 +33,27 @@ export function restoreFromS3(
     terminal.write(`${json ? JSON.stringify({ isRestored: false, reason }) : `nothing to restore: ${reason}`}\n`);
   return readBucket(terminal, url, async (bucket) => {
     if (ifEmpty && (await hasData(bucket, to, options))) return skip(`${options.store ?? to} has data`);
+    if (options.at !== undefined && options.generation === undefined) await warnOfOtherHistories(terminal, bucket);
     if (await restore(bucket, to, options, steps)) return;
     if (!ifEmpty) throw noBackup(url);
     await skip(noBackup(url).message);
   });
 }
 
+/** After a rollback, two generations have different states for the same moment. */
+async function warnOfOtherHistories(terminal: Terminal, { s3, store }: Bucket): Promise<void> {
+  const state = (await s3.readBackup(store))?.state;
+  if (state === undefined || state.earlier.length === 0) return;
+  const others = state.earlier.map(({ generations }) => generations.at(-1)!.number).join(' or ');
+  terminal.warn(`memoir: this reads generation ${state.current.number}. --generation ${others} has an earlier history`);
+}
+
 /** Makes no request, so a program that has its data starts while S3 is down. */
 async function hasData({ s3 }: Bucket, to: string, options: Options): Promise<boolean> {
   if (isPostgresUrl(to)) throw new Failure(EXIT.usage, '--if-empty needs a folder to restore to');
   const { store } = options;
-  const target = store === undefined ? targetFolderAt(to) : await (await locateStores(to, options)).find(store, {});
+  const target =
+    store === undefined ? targetFolderAt(to) : await (await locateTargetStores(to, options)).find(store, {});
   return target instanceof Folder && (await s3.hasData(s3.nodeHost().disk, target.dir));
 }
 

@@ -1,4 +1,4 @@
-import { existsSync, realpathSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 
 import { fromFileName, toFileName } from 'memoir/internal';
@@ -26,6 +26,12 @@ export function storeAt(dir: string): { readonly root: string; readonly name: st
   // Windows and macOS also find the folder as `Stores`.
   if (realpathSync.native(parent) !== realpathSync.native(join(root, 'stores'))) return undefined;
   return { root, name: fromFileName(basename(path)) ?? basename(path) };
+}
+
+/** Makes a missing or empty folder a root without stores, as on a new machine. */
+export async function createRootIfEmpty(dir: string): Promise<void> {
+  const isEmpty = isFolder(dir) ? readdirSync(dir).every((name) => name === 'lost+found') : !existsSync(dir);
+  if (isEmpty) await (await fileLogs({ dir }).open()).close();
 }
 
 export function storesInFolder(root: string): StoreSet {

@@ -125,11 +125,21 @@ export class BackupWriter {
         ? await this.#folder.withAllFiles((whole) => this.#copyAll(whole, checkedAt))
         : await this.#copyNew(source, continuity, checkedAt);
     if (done.isReplaced || now() - this.#collectedAt >= COLLECTION_INTERVAL_MS) {
-      await collectGarbage(store, this.#base!);
+      const [missing] = await collectGarbage(store, this.#base!);
+      if (missing !== undefined) await this.#copyAfterLoss(missing, source, checkedAt);
       this.#collectedAt = now();
     }
     const { current, chain } = this.#state;
     return { generation: current.number, floor: chain.floor, head: current.head, ...done };
+  }
+
+  /** With an object missing, no later batch could be restored. */
+  async #copyAfterLoss(key: string, source: FrozenLog, checkedAt: number): Promise<void> {
+    const { store, onWarning } = this.#settings;
+    // Another writer may have merged it. A restored log that is only read takes nothing over.
+    if ((await readBackup(store))?.etag !== this.#base!.etag || (await this.#check(source))!.isRestored) return;
+    onWarning(`${store.url}/${key} is missing, so a new generation begins. Check that no rule expires objects`);
+    await this.#folder.withAllFiles((whole) => this.#copyAll(whole, checkedAt));
   }
 
   /** Undefined if there is no backup yet. @throws (rejects) `LineageChanged` */
@@ -152,7 +162,7 @@ export class BackupWriter {
     const isDue = !this.#hasCommitted || Math.abs(checkedAt - before.checkedAt) >= HEARTBEAT_MS;
     // A restored log that is only read takes nothing over.
     if (isRestored && !(await hasChanged(source.log, previous))) {
-      if (isDue) await this.#commit({ ...before, checkedAt });
+      if (isDue && current.environment === previous.environment) await this.#commit({ ...before, checkedAt });
       return { copied, isReplaced: false };
     }
     if (copied > 0) await this.#folder.sync();

@@ -9,19 +9,17 @@ export async function deleteReplaced(store: ObjectStore, before: Commit, after: 
   if (before.catalog !== after.catalog) await deleteUnnamed(store, after, keysOf(before));
 }
 
-/** Also deletes what failed rounds have left. It lists all objects. */
-export function collectGarbage(store: ObjectStore, commit: Commit): Promise<void> {
-  return deleteUnnamed(store, commit, store.list(DATA_PREFIX));
+/** Also deletes what failed rounds have left. It lists all objects, and returns those that the newest chain lacks. */
+export async function collectGarbage(store: ObjectStore, commit: Commit): Promise<readonly string[]> {
+  const present = new Set<string>();
+  for await (const key of store.list(DATA_PREFIX)) present.add(key);
+  await deleteUnnamed(store, commit, present);
+  const needed = keysOf({ ...commit, state: { ...commit.state, earlier: [] } });
+  return [...needed].filter((key) => !present.has(key));
 }
 
-async function deleteUnnamed(
-  store: ObjectStore,
-  commit: Commit,
-  keys: Iterable<string> | AsyncIterable<string>,
-): Promise<void> {
+async function deleteUnnamed(store: ObjectStore, commit: Commit, keys: ReadonlySet<string>): Promise<void> {
   const named = keysOf(commit);
-  const garbage: string[] = [];
-  for await (const key of keys)
-    if (!named.has(key) && (sequenceOf(key) ?? Infinity) <= commit.sequence) garbage.push(key);
+  const garbage = [...keys].filter((key) => !named.has(key) && (sequenceOf(key) ?? Infinity) <= commit.sequence);
   await requestEach(garbage, (key) => store.delete(key));
 }

@@ -88,6 +88,7 @@ it('backs up, verifies, and restores moments and generations', async () => {
   await succeed('backup', third, url, '--new-generation');
   expect(await restoredIds(url)).toEqual([1, 2]);
   expect(await restoredIds(url, '--generation', '2', '--at', '3')).toEqual([1, 2, 3]);
+  expect((await memoir('restore', url, newDir(), '--at', '1')).err).toContain('--generation 2');
   const generations = [{ head: 3 }, { head: 4 }, { head: 2 }];
   expect(await succeed('info', url)).toMatchObject({ ageSeconds: expect.any(Number), generations });
   expect((await memoir('verify', url)).out).toContain('all intact');
@@ -169,6 +170,7 @@ it('backs up and restores one tenant, which continues its backup', async () => {
   };
   await succeed('backup', await insert(newDir(), 'Acme', 1), url, '--store', 'Acme');
   const root = await insert(newDir(), 'other', 1);
+  expect(await succeed('restore', url, newDir(), '--store', 'Acme', '--if-empty')).toMatchObject({ head: 1 });
   expect(await succeed('restore', url, root, '--store', 'Acme', '--if-empty')).toMatchObject({ head: 1 });
   expect(await succeed('restore', url, root, '--store', 'Acme', '--if-empty')).toMatchObject({ isRestored: false });
   await insert(root, 'Acme', 2);

@@ -81,6 +81,27 @@ describe('a prefix with a backup', () => {
     await expectRefused(drill, bucket, 'restored from batch 2 of generation 1');
   });
 
+  it('keeps its age while a drill is idle', async () => {
+    const { bucket } = await prepare();
+    const before = await readBackup(bucket);
+    await (await Machine.restored(bucket)).writer(bucket, { environment: 'drill' }).update();
+    expect(await readBackup(bucket)).toEqual(before);
+  });
+
+  it('gets a whole copy once, if it has lost an object', async () => {
+    const { machine, bucket } = await prepare();
+    bucket.objects.delete((await readBackup(bucket))!.state.chain.ranges[0]!.keys[0]!);
+    const warnings: string[] = [];
+    for (const ids of [
+      [1, 2, 3],
+      [1, 2, 3, 4],
+    ]) {
+      await add(machine, 1);
+      await machine.writer(bucket, { onWarning: (text) => void warnings.push(text) }).update();
+      expect([await restoredIds(bucket), warnings]).toEqual([ids, [expect.stringContaining('is missing')]]);
+    }
+  });
+
   it('refuses a copy in another environment', async () => {
     const { machine, bucket } = await prepare();
     const open = (on: Machine, environment: string) =>
