@@ -8,9 +8,9 @@ import type { Host } from '../file/host/host.js';
 import { chainsOf, type BackupState } from './backup-state.js';
 import { mergeRecent } from './batch-ranges.js';
 import { continuityOf, hasChanged, type Continuity } from './continuity.js';
-import { collectGarbage, deleteReplaced } from './garbage.js';
+import { collectGarbage, droppedKeys } from './garbage.js';
 import { checkConditionalWrites, readBackup, uploadAfter, writeCommit, type Commit } from './head.js';
-import type { ObjectStore } from './object-store.js';
+import { requestEach, type ObjectStore } from './object-store.js';
 import { readRestoreRecord } from './restore-record.js';
 import { dropBefore, renewSnapshot } from './retention.js';
 import { SourceFolder } from './source-folder.js';
@@ -53,6 +53,9 @@ export interface Round extends Copied {
 
 const MERGE_AT = 64;
 
+/** New batches wait while objects are deleted, so a round deletes only this many, unless it collects all garbage. */
+const DELETIONS_PER_ROUND = 8;
+
 /** An idle writer commits this often, so that the age of a backup tells it from a dead one. */
 const HEARTBEAT_MS = 60_000;
 
@@ -69,6 +72,8 @@ export class BackupWriter {
   readonly #snapshots: SourceSnapshots;
   /** The chains that it has tried to commit. A commit that has failed may have taken effect. */
   readonly #ownChains = new Set<string>();
+  /** The keys that its commits have dropped, and that it has not deleted yet. */
+  #dropped: string[] = [];
   #base: Commit | undefined;
   #hasCommitted = false;
   #collectedAt = -Infinity;
@@ -126,9 +131,11 @@ export class BackupWriter {
         : await this.#copyNew(source, continuity, checkedAt);
     if (done.isReplaced || now() - this.#collectedAt >= COLLECTION_INTERVAL_MS) {
       const [missing] = await collectGarbage(store, this.#base!);
+      this.#dropped = [];
       if (missing !== undefined) await this.#copyAfterLoss(missing, source, checkedAt);
       this.#collectedAt = now();
     }
+    await requestEach(this.#dropped.splice(0, DELETIONS_PER_ROUND), (key) => store.delete(key));
     const { current, chain } = this.#state;
     return { generation: current.number, floor: chain.floor, head: current.head, ...done };
   }
@@ -223,7 +230,7 @@ export class BackupWriter {
     const before = this.#base;
     this.#base = await writeCommit(store, before, state);
     this.#hasCommitted = true;
-    if (before !== undefined) await deleteReplaced(store, before, this.#base);
+    if (before !== undefined) this.#dropped = this.#dropped.concat(droppedKeys(before, this.#base));
   }
 }
 

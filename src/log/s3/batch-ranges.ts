@@ -13,6 +13,9 @@ const MERGED_BYTES = 2 ** 20;
 /** The most bytes that the length of a batch takes. */
 const LENGTH_BYTES = 5;
 
+/** The contents of the small recent ranges that this process has uploaded, so that a merge need not download them. */
+const unmerged = new WeakMap<BatchRange, Uint8Array>();
+
 interface EncodedRange {
   readonly from: number;
   to: number;
@@ -38,6 +41,13 @@ export async function* encodeRanges(entries: AsyncIterable<LogEntry>): AsyncGene
   if (range !== undefined) yield range;
 }
 
+export async function writeRange(upload: Upload, { from, to, schema, writer }: EncodedRange): Promise<BatchRange> {
+  const content = writer.since(0);
+  const range = { from, to, schema: schema.fingerprint, ...(await writeBlob(upload, content)) };
+  if (range.bytes < MERGED_BYTES) unmerged.set(range, content);
+  return range;
+}
+
 export function* decodeRange(
   { from, to }: BatchRange,
   content: Uint8Array,
@@ -53,6 +63,7 @@ export async function mergeRecent(upload: Upload, state: BackupState): Promise<B
   const ranges = chain.ranges.slice(0, -1);
   for (const group of groupsToMerge([...chain.ranges.slice(-1), ...recent]))
     ranges.push(group.length === 1 ? group[0]! : await merge(upload, group));
+  for (const range of recent) unmerged.delete(range);
   return { ...state, chain: { ...chain, ranges }, recent: [] };
 }
 
@@ -69,7 +80,10 @@ function groupsToMerge(ranges: readonly BatchRange[]): readonly (readonly BatchR
 }
 
 async function merge(upload: Upload, group: readonly BatchRange[]): Promise<BatchRange> {
-  const contents = await requestEach(group, (range) => readBlob(upload.store, range));
+  const contents = await requestEach(
+    group,
+    async (range) => unmerged.get(range) ?? (await readBlob(upload.store, range)),
+  );
   return { ...group[0]!, to: group.at(-1)!.to, ...(await writeBlob(upload, concatBytes(contents))) };
 }
 

@@ -4,12 +4,14 @@ import { DATA_PREFIX, sequenceOf } from './blobs.js';
 import { keysOf, type Commit } from './head.js';
 import { requestEach, type ObjectStore } from './object-store.js';
 
-/** Deletes what a commit has dropped. */
-export async function deleteReplaced(store: ObjectStore, before: Commit, after: Commit): Promise<void> {
-  if (before.catalog !== after.catalog) await deleteUnnamed(store, after, keysOf(before));
+/** The keys that a commit has dropped. */
+export function droppedKeys(before: Commit, after: Commit): readonly string[] {
+  if (before.catalog === after.catalog) return [];
+  const named = keysOf(after);
+  return [...keysOf(before)].filter((key) => !named.has(key));
 }
 
-/** Also deletes what failed rounds have left. It lists all objects, and returns those that the newest chain lacks. */
+/** Deletes what a commit does not name. It lists all objects, and returns those that the newest chain lacks. */
 export async function collectGarbage(store: ObjectStore, commit: Commit): Promise<readonly string[]> {
   const present = new Set<string>();
   for await (const key of store.list(DATA_PREFIX)) present.add(key);

@@ -3,7 +3,7 @@ import type { ReadableLog, WrittenSchema } from '../byte-log.js';
 import { originOf, type FrozenLog } from '../file/backup/copy-contents.js';
 import { encodePositions } from '../format/consumer-positions.js';
 import type { BackupState, Chain, Generation } from './backup-state.js';
-import { encodeRanges } from './batch-ranges.js';
+import { encodeRanges, writeRange } from './batch-ranges.js';
 import { encodeJson, writeBlob, type Upload } from './blobs.js';
 import { describeBatch } from './continuity.js';
 import { releaseOf, type SourceSnapshots } from './source-snapshots.js';
@@ -39,9 +39,9 @@ export async function uploadLog(transfer: Transfer, state: BackupState, first: n
   // Snapshots first, since the program removes them sooner than batches.
   let { chain } = await uploadReleases(transfer, state);
   const recent = [...state.recent];
-  for await (const { from, to, schema, writer } of encodeRanges(log.read(first, state.current.head))) {
-    chain = await withSchema(upload, chain, schema);
-    recent.push({ from, to, schema: schema.fingerprint, ...(await writeBlob(upload, writer.since(0))) });
+  for await (const range of encodeRanges(log.read(first, state.current.head))) {
+    chain = await withSchema(upload, chain, range.schema);
+    recent.push(await writeRange(upload, range));
   }
   chain = await withSchema(upload, chain, await log.newestSchema?.());
   return { ...state, chain, recent };

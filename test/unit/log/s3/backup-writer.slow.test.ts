@@ -278,6 +278,21 @@ it('makes two requests for new batches, none without, and one a minute to show t
   expect([await requests(), (await readBackup(bucket))!.state.checkedAt]).toEqual([['putIf'], time]);
 });
 
+it('delays no round by many requests when it merges', async () => {
+  const { machine, bucket } = await prepare();
+  const writer = machine.writer(bucket, { mergeAt: 20 });
+  await writer.update();
+  await using program = await openPeople(machine.log());
+  for (let round = 0; round < 22; round++) {
+    await program.add(1);
+    bucket.requests.length = 0;
+    await writer.update();
+    expect(bucket.requests.length).toBeLessThan(16);
+  }
+  expect(bucket.objects.size).toBeLessThan(10);
+  expect([await bucket.garbage(), (await restoredIds(bucket)).length]).toEqual([[], 24]);
+});
+
 it('deletes history as time passes, and keeps few objects', async () => {
   const { machine, bucket } = await prepare();
   let time = 2;
