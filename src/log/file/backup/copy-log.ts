@@ -66,7 +66,12 @@ async function copyAndVerify(
     throw new Error('the source has no log');
   // Opening the copy drops a torn write at its end.
   const copy = await openFileLog({ ...settings, dir: partial, isCopy: true });
-  const reached = await momentReached(copy).finally(() => copy.close());
+  let reached: MomentReached;
+  try {
+    reached = await momentReached(copy);
+  } finally {
+    await copy.close();
+  }
   if (copy.warning !== undefined) {
     const message =
       `${from} lacks files or entries: open it once for writing, so that it continues from its newest state, and ` +
