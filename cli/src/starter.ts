@@ -1,6 +1,8 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, sep } from 'node:path';
 
+import type manifest from '../../package.json';
+
 /** This is cli/starter in a checkout, and dist/starter in the package. */
 const TEMPLATES = join(import.meta.dirname, '../starter');
 
@@ -17,11 +19,13 @@ const SHARED_FILES = new Set([
   'vitest.config.ts',
 ]);
 
-/** The packages that a starter needs in addition to memoir. */
-export const STARTER_PACKAGES = {
+/** The packages that every starter needs in addition to memoir. */
+const STARTER_PACKAGES = {
   dependencies: ['tsx', 'zod'],
   devDependencies: ['@types/node', 'typescript', 'vitest'],
 } as const;
+
+type TestedPackage = keyof typeof manifest.devDependencies;
 
 interface StarterFile {
   /** Relative to the starter's folder. */
@@ -31,6 +35,7 @@ interface StarterFile {
 
 export interface Starter {
   readonly files: readonly StarterFile[];
+  readonly packages: Readonly<Record<keyof typeof STARTER_PACKAGES, readonly TestedPackage[]>>;
   readonly scripts: Readonly<Record<string, string>>;
   readonly nextSteps: readonly string[];
 }
@@ -38,6 +43,7 @@ export interface Starter {
 export function serverStarter(folder: string): Starter {
   return {
     files: readTemplates(TEMPLATES, folder).filter(({ path }) => !path.startsWith(CLUSTER + sep)),
+    packages: { ...STARTER_PACKAGES, dependencies: ['@aws-sdk/client-s3', ...STARTER_PACKAGES.dependencies] },
     scripts: { dev: `tsx watch ${folder}/main.ts --dev`, ...scriptsOf(folder, ['seed', 'reset', 'plan']) },
     nextSteps: ['npm install', 'npm run test', 'npm run seed', 'npm run dev'],
   };
@@ -52,6 +58,7 @@ export function clusterStarter(folder: string): Starter {
   }));
   return {
     files: [...shared, ...own],
+    packages: STARTER_PACKAGES,
     scripts: {
       dev: `memoir-raftd build && node --import tsx ${folder}/scripts/dev.ts`,
       ...scriptsOf(folder, ['freeze', 'certificates']),

@@ -10,5 +10,6 @@ RUN install -d -o 1000 -g 1000 -m 700 /data
 USER 1000:1000
 ENV NODE_ENV=production
 EXPOSE 3000
+# With BACKUP_URL, the server also restores and backs up its data.
 # Without npm or a shell in between, the server receives SIGTERM.
 CMD ["node", "--import", "tsx", "__folder__/main.ts"]

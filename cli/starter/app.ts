@@ -8,7 +8,7 @@ import { tokenLogin } from './login.js';
 import * as schema from './schema.js';
 
 /** Receives warnings and background failures. Send them to your error tracker before you go live. */
-function onError(error: unknown): void {
+export function onError(error: unknown): void {
   console.error(error);
 }
 

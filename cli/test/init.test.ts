@@ -30,6 +30,7 @@ describe('memoir init', () => {
     const manifest: unknown = JSON.parse(read('package.json'));
     expect(manifest).toMatchObject({ dependencies, scripts: { test: 'vitest run --root api' } });
     expect(manifest).toHaveProperty('devDependencies.vitest');
+    expect(manifest).toHaveProperty(['dependencies', '@aws-sdk/client-s3']);
     expect(manifest).not.toHaveProperty('type');
   });
 

@@ -15,7 +15,7 @@ import { messageOf } from 'memoir';
 import memoirManifest from '../../../package.json' with { type: 'json' };
 import { EXIT, Failure } from '../failure.js';
 import type { Terminal } from '../output/terminal.js';
-import { clusterStarter, serverStarter, STARTER_PACKAGES, type Starter } from '../starter.js';
+import { clusterStarter, serverStarter, type Starter } from '../starter.js';
 
 const DEPENDENCY_SECTIONS = ['dependencies', 'devDependencies', 'optionalDependencies', 'peerDependencies'] as const;
 
@@ -43,7 +43,7 @@ export async function runInit(
     );
   const starter = cluster ? clusterStarter(folder) : serverStarter(folder);
   const renamed = addScripts(manifest, starter, folder);
-  addPackages(manifest);
+  addPackages(manifest, starter);
   accessSync(manifestPath, constants.W_OK);
 
   // The instructions must not point to a script of the project, whose `reset` could do anything.
@@ -105,9 +105,9 @@ function addScripts(manifest: Manifest, starter: Starter, folder: string): Reado
 }
 
 /** Adds the missing packages, in the versions that memoir is tested with. */
-function addPackages(manifest: Manifest): void {
+function addPackages(manifest: Manifest, { packages }: Starter): void {
   for (const section of ['dependencies', 'devDependencies'] as const)
-    for (const name of STARTER_PACKAGES[section])
+    for (const name of packages[section])
       if (!dependsOn(manifest, name)) (manifest[section] ??= {})[name] = memoirManifest.devDependencies[name];
 }
 
