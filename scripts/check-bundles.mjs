@@ -106,7 +106,7 @@ const PROGRAMS = [
   },
   {
     entry: 'memoir/fsm',
-    kBMax: 315,
+    kBMax: 319,
     prints: [1],
     source: `
       import * as t from 'io-ts';

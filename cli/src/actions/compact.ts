@@ -8,12 +8,13 @@ import type { Folder } from '../data/folder.js';
 import { locate, type DataOptions } from '../data/locate.js';
 import type { WritingStore } from '../data/stored-log.js';
 import { rangeText } from '../output/log-facts.js';
-import type { Terminal } from '../output/terminal.js';
+import { printable, type Terminal } from '../output/terminal.js';
 import { PostgresLog } from '../postgres/postgres-log.js';
 import { claimStore } from '../stores/claim-store.js';
 
 interface Options extends DataOptions {
   readonly keep: number;
+  readonly ignoreConsumers?: boolean;
   readonly json?: boolean;
 }
 
@@ -27,7 +28,7 @@ export async function runCompact(terminal: Terminal, data: string, options: Opti
   try {
     await (stored instanceof PostgresLog
       ? compactPostgres(data, stored, options)
-      : compactFolder(data, stored, options));
+      : compactFolder(terminal, data, stored, options));
   } catch (error) {
     if (!isMemoirError(error) || error.reason !== 'SnapshotMissing') throw error;
     const advice =
@@ -49,6 +50,8 @@ async function sizeOf(stored: Folder | PostgresLog): Promise<number> {
 
 async function compactPostgres(data: string, stored: PostgresLog, options: Options): Promise<void> {
   const { keep, definitions } = options;
+  if (options.ignoreConsumers === true)
+    throw new Failure(EXIT.usage, '--ignore-consumers is for folders: use "memoir consumers" to remove one');
   await using _claim = await claimStore(data, options);
   if (definitions !== undefined) await saveSnapshot(await stored.openToWrite(await loadDefinitions(definitions)));
   const log = await stored.join();
@@ -61,19 +64,24 @@ async function compactPostgres(data: string, stored: PostgresLog, options: Optio
   }
 }
 
-async function compactFolder(data: string, folder: Folder, options: Options): Promise<void> {
-  const { keep, definitions } = options;
-  const log = fileLog({ dir: folder.dir });
+async function compactFolder(terminal: Terminal, data: string, folder: Folder, options: Options): Promise<void> {
+  const { keep, definitions, ignoreConsumers } = options;
+  const removeFiles = async (): Promise<void> => {
+    const { heldBy = [] } = await fileLog({ dir: folder.dir }).compact({ keep, ignoreConsumers });
+    for (const name of heldBy)
+      terminal.warn(printable(`memoir: kept what the consumer ${name} has not read. --ignore-consumers deletes it`));
+  };
   const claimAndCompact = async (): Promise<void> => {
     await using _claim = await claimStore(data, options);
-    await (definitions === undefined ? log.compact({ keep }) : compactWith(definitions, folder, keep));
+    if (definitions !== undefined) await compactWith(definitions, folder, keep);
+    if (definitions === undefined || ignoreConsumers === true) await removeFiles();
   };
   try {
     await claimAndCompact();
   } catch (error) {
     if (!isDiskFull(error)) throw error;
     // A claim and a snapshot need space. This step needs none, and frees some.
-    await log.compact({ keep });
+    await removeFiles();
     if (definitions !== undefined) await claimAndCompact();
   }
 }

@@ -29,12 +29,14 @@ export function verifyS3(terminal: Terminal, url: string, json: boolean): Promis
   return readBucket(terminal, url, async (bucket) => {
     const { s3, store } = bucket;
     const { chains, ...age } = await summarize(bucket);
-    for (const chain of chains) {
+    for (const chain of chains.toReversed()) {
       await using temporary = await temporaryFolder();
       // An erasure can replace the current generation meanwhile.
       const generation = chain === chains.at(-1) ? undefined : chain.at(-1)!.generation;
       if ((await s3.downloadBackup(s3.nodeHost(), store, temporary.dir, { generation })) === undefined)
         throw noBackup(url);
+      if (generation === undefined && chains.length > 1)
+        terminal.warn('memoir: the current generation is intact. Verifying the earlier ones');
     }
     const generations = chains.flat();
     const current = generations.at(-1)!;

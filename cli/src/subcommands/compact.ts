@@ -14,6 +14,7 @@ export function compactCommand(terminal: Terminal): Command {
     .argument('<data>', 'the data folder, or a PostgreSQL URL')
     .addOption(countOption('--keep <batches>', 'how many of the newest batches to keep').makeOptionMandatory())
     .option('--definitions <module>', "the program's definitions, to save a new snapshot: then more can be deleted")
+    .option('--ignore-consumers', 'in a folder, also delete what named consumers have not read')
     .addOption(jsonOption())
     .addHelpText(
       'after',

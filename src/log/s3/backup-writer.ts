@@ -6,7 +6,7 @@ import type { FrozenLog } from '../file/backup/copy-contents.js';
 import { toMemoirError } from '../file/files/file-errors.js';
 import type { Host } from '../file/host/host.js';
 import { chainsOf, type BackupState } from './backup-state.js';
-import { mergeRecent } from './batch-ranges.js';
+import { isMergeDue, mergeRecent } from './batch-ranges.js';
 import { continuityOf, hasChanged, type Continuity } from './continuity.js';
 import { collectGarbage, droppedKeys } from './garbage.js';
 import { checkConditionalWrites, readBackup, uploadAfter, writeCommit, type Commit } from './head.js';
@@ -187,7 +187,7 @@ export class BackupWriter {
     const transfer = this.#transfer(source);
     let state = await dropBefore(store, this.#state, now() - retainMs);
     state = await renewSnapshot(transfer, state, retainMs);
-    if (state.recent.length >= mergeAt) state = await mergeRecent(transfer.upload, state);
+    if (isMergeDue(state, mergeAt)) state = await mergeRecent(transfer.upload, state);
     if (state === this.#state) return;
     await this.#folder.checkUnchanged();
     await this.#commit(state);

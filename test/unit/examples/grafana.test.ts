@@ -45,7 +45,14 @@ async function exported(): Promise<ReadonlyMap<string, ReadonlySet<string>>> {
   using _view = store.asOf(0);
   const following = store.follow({ name: 'export', hold: true });
   const commands = { ping: commandOn({})(t.null, () => null) };
-  await using node = await openNode({ tables: { tasks }, commands, consensus: localCluster().member('a') });
+  const health = () => Promise.resolve({ certificateExpiresAt: 1 });
+  await using node = await openNode({
+    tables: { tasks },
+    commands,
+    consensus: {
+      start: async (listener) => Object.assign(await localCluster().member('a').start(listener), { health }),
+    },
+  });
   await expect.poll(() => node.status()).toMatchObject({ state: 'running', members: [{ isReachable: true }] });
   const found = new Map<string, ReadonlySet<string>>();
   for (const { samples } of parsePrometheus(metrics({ node, store }).text()).values())

@@ -1,6 +1,6 @@
 // - A compaction needs no free space: it reads the log as a follower does, and removes whole files.
 // - It removes segments oldest first, and never the newest, so the log is valid after every step.
-import { checkOptions, MemoirError, show } from '../../../platform/errors.js';
+import { checkFlag, checkOptions, MemoirError, show } from '../../../platform/errors.js';
 import { removeManifest } from '../backup/backup-record.js';
 import { removeAll } from '../backup/folders.js';
 import { followFileLog } from '../file-log-follower.js';
@@ -18,23 +18,28 @@ import { finishReset } from '../recovery/log-reset.js';
 import { finishReplacement } from '../recovery/replacement-files.js';
 import { readShutdownMarker } from '../recovery/shutdown-marker.js';
 import { isNoSpace } from '../segments/segment-file.js';
-import { firstNeededBatch } from './first-needed.js';
+import { firstNeededBatch, validPositions } from './first-needed.js';
 
 /** Options of `FileLogPlan.compact`. */
 export interface CompactOptions {
   /** The number of newest batches that must stay. */
   readonly keep: number;
+  /** Also deletes what named consumers have not read. They then fail, or load their copy again. Default: false. */
+  readonly ignoreConsumers?: boolean | undefined;
 }
 
 /** The batches that a log has after a compaction. */
 export interface CompactedLog {
   readonly floor: number;
   readonly head: number;
+  /** The named consumers that still need more batches than `keep`, if any. */
+  readonly heldBy?: readonly string[];
 }
 
 /** Implements `FileLogPlan.compact`. */
 export async function compactFolder(host: Host, dir: string, options: CompactOptions): Promise<CompactedLog> {
-  checkOptions('compact', options, ['keep']);
+  checkOptions('compact', options, ['keep', 'ignoreConsumers']);
+  checkFlag('ignoreConsumers', options.ignoreConsumers);
   const { keep } = options;
   if (!Number.isInteger(keep) || keep < 0)
     throw new MemoirError('OptionInvalid', `keep must be a whole number from 0, got ${show(keep)}`, { path: 'keep' });
@@ -43,7 +48,7 @@ export async function compactFolder(host: Host, dir: string, options: CompactOpt
     const lock = await acquireWriterLock(host, dir).catch(ignoreNoSpace);
     try {
       const disk = lock === undefined ? await diskWithoutWriter(host, dir) : fencedDisk(host.disk, lock);
-      return await removeOldFiles({ ...host, disk }, dir, keep);
+      return await removeOldFiles({ ...host, disk }, dir, options);
     } finally {
       await lock?.release();
     }
@@ -52,14 +57,18 @@ export async function compactFolder(host: Host, dir: string, options: CompactOpt
   }
 }
 
-async function removeOldFiles(host: Host, dir: string, keep: number): Promise<CompactedLog> {
+async function removeOldFiles(
+  host: Host,
+  dir: string,
+  { keep, ignoreConsumers = false }: CompactOptions,
+): Promise<CompactedLog> {
   const { disk } = host;
   // A killed writer may not have synced the names of the files that stay.
   await disk.syncDir(dir);
   await finishReplacement(disk, dir);
   await cleanUpFolder(disk, dir);
   await finishReset(disk, dir, await readShutdownMarker(disk, dir));
-  const positions = await filePositionStore(disk, dir).load();
+  const positions = ignoreConsumers ? [] : await filePositionStore(disk, dir).load();
   // It keeps no file open between reads, so it need not be closed.
   const log = await followFileLog(host, dir);
   const needed = await firstNeededBatch(log, positions, keep);
@@ -74,7 +83,8 @@ async function removeOldFiles(host: Host, dir: string, keep: number): Promise<Co
   await removeAll(disk, dir, unused);
   await disk.syncDir(dir);
   await removeManifest(disk, dir);
-  return { floor, head: log.head };
+  const lagging = validPositions(log, positions).filter(({ offset }) => offset < log.head - keep);
+  return { floor, head: log.head, ...(lagging.length > 0 && { heldBy: lagging.map(({ name }) => name) }) };
 }
 
 function ignoreNoSpace(error: unknown): undefined {

@@ -29,6 +29,9 @@ export async function firstNeededBatch(
     const message = 'the log has no intact snapshot, so every batch is needed: call `saveSnapshot` of its store first';
     throw new MemoirError('LogRefused', message, { reason: 'SnapshotMissing' });
   }
-  const consumers = positions.filter(({ lineage, status }) => lineage === log.lineage && status !== 'invalid');
-  return Math.min(log.head - keep, ...snapshots, ...consumers.map(({ offset }) => offset)) + 1;
+  return Math.min(log.head - keep, ...snapshots, ...validPositions(log, positions).map(({ offset }) => offset)) + 1;
+}
+
+export function validPositions(log: ReadableLog, positions: readonly ConsumerPosition[]): readonly ConsumerPosition[] {
+  return positions.filter(({ lineage, status }) => lineage === log.lineage && status !== 'invalid');
 }

@@ -70,11 +70,11 @@ async function readRemains(
   return { header: original ?? header, bytes, frames, end };
 }
 
-/** The digest that the oldest segment continues. */
+/** The digest that the oldest segment continues. After a reset, as of a node's folder, even entry 1 has one. */
 function digestBefore(bytes: Uint8Array, base: number): Uint8Array | undefined {
-  if (base === 1) return NO_DIGEST;
   const first = findFrame(bytes, 0, base - 1);
-  return first?.offset === base ? previousOf(bytes, first) : undefined;
+  if (first?.offset === base) return previousOf(bytes, first);
+  return base === 1 ? NO_DIGEST : undefined;
 }
 
 /** The lineage is not enough: a crash keeps a part of it, and a disk that is rolled back keeps all of it. */

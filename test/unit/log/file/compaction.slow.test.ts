@@ -1,3 +1,4 @@
+import { firstValueFrom } from 'rxjs';
 import { expect, it } from 'vitest';
 
 import { SimulatedDisk, type System } from '../../../support/logs/simulated-disk.js';
@@ -15,12 +16,12 @@ async function written(system?: System): Promise<SimulatedFolder> {
 }
 
 /** Compacts on a disk that stays full, because others take what is freed. */
-async function compactWhenFull({ disk, log }: SimulatedFolder, keep = 0) {
+async function compactWhenFull({ disk, log }: SimulatedFolder, keep = 0, ignoreConsumers = false) {
   const { faults } = disk;
   const needsSpace = (call: string, path: string): boolean =>
     ['write', 'link', 'makeDir'].includes(call) || (call === 'open' && path.endsWith('.tmp'));
   disk.faults = (number, call, path) => faults(number, call, path) ?? (needsSpace(call, path) ? 'ENOSPC' : undefined);
-  return log.compact({ keep }).finally(() => (disk.faults = faults));
+  return log.compact({ keep, ignoreConsumers }).finally(() => (disk.faults = faults));
 }
 
 it('keeps the newest batches, and those that snapshots and consumers need', async () => {
@@ -31,9 +32,12 @@ it('keeps the newest batches, and those that snapshots and consumers need', asyn
   const log = await folder.log.open();
   await log.positions!.save([{ name: 'mail', lineage: log.lineage, offset: 1, maxBytes: 1e9, maxAgeMs: 1e9 }]);
   await log.close();
-  expect(await compactWhenFull(folder)).toEqual({ floor: 2, head: 8 });
+  expect(await compactWhenFull(folder)).toEqual({ floor: 2, head: 8, heldBy: ['mail'] });
+  expect(await compactWhenFull(folder, 0, true)).toEqual({ floor: 5, head: 8 });
   await using program = await folder.open();
   expect(program.store.now().people.size).toBe(8);
+  const next = async () => firstValueFrom(program.store.changes({ name: 'mail' }));
+  await expect(next()).rejects.toMatchObject({ code: 'OffsetCompacted' });
 });
 
 it('deletes nothing without an intact snapshot, for a wrong limit, or in the folder of a node', async () => {
