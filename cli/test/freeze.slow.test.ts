@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
@@ -11,7 +11,7 @@ const node = (...args: string[]) =>
   execFileSync(process.execPath, ['--import', 'tsx', ...args], { encoding: 'utf8', stdio: 'pipe' });
 
 /** The cluster starter, with definitions that need no packages. */
-async function frozenProject() {
+async function frozenProject(files: Readonly<Record<string, string>> = {}) {
   const project = scratch();
   const path = (name: string) => join(project, 'server', name);
   const write = (name: string, text: string) => {
@@ -27,23 +27,57 @@ async function frozenProject() {
 
   writeFileSync(join(project, 'package.json'), '{"dependencies":{"memoir":"*"}}');
   await memoir('init', project, '--cluster');
-  write('definitions/schema.ts', "export { tables } from './tables/all.js';");
-  write('definitions/tables/all.ts', "export const tables = ['old'];");
+  write('definitions/schema.ts', "export { default as tables } from './tables/all.js';");
+  write('definitions/tables/all.ts', "export default ['old'];");
   write('definitions/commands.ts', "export const commands = 'old';\n");
+  for (const [name, text] of Object.entries(files)) write(`definitions/${name}`, text);
   freeze();
   return { path, write, freeze, load };
 }
 
-it('shares the schema until one of its files changes, and keeps the previous release on --replace', async () => {
-  const { path, write, freeze, load } = await frozenProject();
+it('shares the schema until one of its files changes, and follows the release that --after names', async () => {
+  const { write, freeze, load } = await frozenProject();
   const previous = { release: 1, tables: ['old'], commands: 'old' };
-  write('definitions/commands.ts', "export const commands = 'new';");
+  write('definitions/commands.ts', "import all from './tables/all.js'; export const commands = all && 'new';");
+  expect(load).toThrow('changes that are in no release');
   freeze();
   expect(load()).toEqual({ newest: { release: 2, tables: ['old'], commands: 'new' }, previous, isShared: true });
-  write('definitions/tables/all.ts', "export const tables = ['new'];");
-  freeze('--replace');
-  expect(load()).toEqual({ newest: { release: 3, tables: ['new'], commands: 'new' }, previous, isShared: false });
-  expect(readdirSync(path('releases')).toSorted()).toEqual(['1', '3', 'manifest.json']);
+  write('definitions/tables/all.ts', "export default ['new'];");
+  freeze();
+  freeze('--after', '1');
+  expect(load()).toEqual({ newest: { release: 4, tables: ['new'], commands: 'new' }, previous, isShared: false });
+  expect(() => freeze('--after', '9')).toThrow('no release 9');
+});
+
+it('shares a schema across several releases, and verifies the one that holds it', async () => {
+  const { write, freeze, load } = await frozenProject();
+  for (const fix of [1, 2]) {
+    write('definitions/commands.ts', `export const commands = ${fix};`);
+    freeze();
+  }
+  expect(load()).toMatchObject({ newest: { commands: 2 }, previous: { commands: 1 }, isShared: true });
+  write('releases/1/tables/all.ts', 'export default [];');
+  expect(load).toThrow('was edited');
+});
+
+it('does not share a schema that imports from the commands', async () => {
+  const { write, freeze, load } = await frozenProject({
+    'tables/all.ts': "import { MAX } from '../commands/limits.js'; export default [MAX];",
+    'commands/limits.ts': 'export const MAX = 200;',
+  });
+  write('definitions/commands/limits.ts', 'export const MAX = 5;');
+  expect(freeze()).toContain('will convert all rows');
+  expect(load()).toMatchObject({ newest: { tables: [5] }, previous: { tables: [200] } });
+});
+
+it('changes nothing if the release does not load', async () => {
+  const { path, write, freeze } = await frozenProject();
+  const state = () => [readdirSync(path('releases')), readFileSync(path('releases/manifest.json'), 'utf8')];
+  const before = state();
+  write('outside.ts', "export const commands = 'new';");
+  write('definitions/commands.ts', "export { commands } from '../outside.js';");
+  expect(freeze).toThrow('Nothing was frozen');
+  expect(state()).toEqual(before);
 });
 
 it('ignores tests and line endings, and refuses a release that was edited', async () => {

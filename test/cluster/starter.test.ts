@@ -5,7 +5,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 
 import { freePorts } from '../support/databases/database-cluster.js';
 import { createContainers, PATIENTLY, post, type Container } from './starter/container.js';
@@ -22,11 +22,18 @@ const certificate = () => new X509Certificate(readFileSync(file('tls/node/tls.cr
 
 const ADD = { id: '1', name: 'add', input: { title: 'Hello' } };
 const TASKS = { query: { from: 'tasks' } };
+const WITHOUT_SKIP_BACKFILL = `
+  import { projection } from 'memoir';
+  export const events = { Added: Task };
+  const seen = table(Task, { primaryKey: 'id' });
+  export const projections = [projection({ name: 'seen', version: 1, events, tables: { seen }, on: { Added() {} } })];
+`;
 
 beforeAll(async () => {
+  vi.stubEnv('NODE_COMPILE_CACHE', process.env['NODE_COMPILE_CACHE'] ?? join(scratch, 'compiled'));
   await createProject(project);
   const [, firstDeploy] = /## Deploy.*?```sh(.*?)```/s.exec(readFileSync(file('README.md'), 'utf8'))!;
-  await run(`set -e; ${firstDeploy!.replace('certificates', 'certificates 127.0.0.1')}`);
+  await run(`set -e; ${firstDeploy!.replace('certificates', 'certificates 127.0.0.1 db.example')}`);
 }, 300_000);
 afterAll(() => rmSync(scratch, { recursive: true, maxRetries: 5 }), 300_000);
 
@@ -83,16 +90,19 @@ it('goes through a handler fix, a new field and a rollback under load, with no f
   const image = await buildImage(project, 'server');
   for (const name of ['.env', 'tls', 'data']) expect(readdirSync(join(image.cwd, 'server'))).not.toContain(name);
 
+  const removeProjection = edit(file('definitions/schema.ts'), 'export const', `${WITHOUT_SKIP_BACKFILL}export const`);
+  await expect(run('npm run freeze && npm test')).rejects.toThrow('skipBackfill');
+  removeProjection();
   edit(file('definitions/commands.ts'), 'title, done', 'title: title.trim(), done');
-  await expect(run('npm test')).rejects.toThrow('changes that are in no release');
-  await run('npm run freeze && npm test');
+  await run('npm run freeze -- --after 1 && npm test');
 
   const nodes = await found(image);
   const load = new Load(nodes);
   expect(await load.laterTask()).toMatchObject({ title: ' Ship ' });
-  await run('npm run certificates 127.0.0.1');
+  await run('npm run certificates');
+  expect(certificate().subjectAltName).toContain('IP Address:127.0.0.1, DNS:db.example');
   await expectStatus(nodes, { certificateExpiresAt: Date.parse(certificate().validTo) });
-  await rollOut(nodes, image, 2);
+  await rollOut(nodes, image, 3);
   expect(await load.laterTask()).toMatchObject({ title: 'Ship' });
 
   const restoreSchema = edit(file('definitions/schema.ts'), 'done:', 'tag: z.string(), done:');
@@ -101,7 +111,7 @@ it('goes through a handler fix, a new field and a rollback under load, with no f
   edit(file('definitions/commands.ts'), '{ title }', "{ title, tag = 'new' }");
   edit(file('definitions/commands.ts'), 'done: false', 'tag, done: false');
   await run('npm run freeze');
-  await rollOut(nodes, image, 3);
+  await rollOut(nodes, image, 4);
   expect(await load.laterTask()).toMatchObject({ tag: 'new' });
   await expect.poll(() => tasksOf(nodes[0]!), PATIENTLY).toContainEqual({ ...load.added[0], tag: 'none' });
 
@@ -110,7 +120,7 @@ it('goes through a handler fix, a new field and a rollback under load, with no f
   edit(file('definitions/schema.ts'), 'export const', "export const drop = ['tasks.tag'];\nexport const");
   await run('npm run freeze');
   nodes[1]!.volume = mkdtempSync(`${project}-volume-`); // this node also loses its disk in the middle of the rollout
-  await rollOut(nodes, image, 4);
+  await rollOut(nodes, image, 5);
   expect(await load.laterTask()).not.toHaveProperty('tag');
 
   await load.stop();

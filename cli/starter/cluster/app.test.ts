@@ -9,18 +9,23 @@ import { developmentConfig } from '../config.js';
 import { openApp } from './app.js';
 import { frozenReleases, loadDraft, loadFrozen, type Releases } from './releases.js';
 
-/** Opens a cluster of one node, without Raft or a network. */
-async function open(releases: Releases) {
+/** Starts a cluster of one node, without Raft or a network. */
+async function start(first: Releases) {
+  const cluster = localCluster();
   const config = { ...developmentConfig({}), dir: await mkdtemp(join(tmpdir(), 'tasks-')) };
   onTestFinished(() => rm(config.dir, { recursive: true }));
-  const app = await openApp(config, releases, localCluster().member('a'));
-  onTestFinished(() => app.node.close());
-  await app.node.waitForRelease();
-  return app;
+  const open = async (releases: Releases) => {
+    const app = await openApp(config, releases, cluster.member('a'));
+    onTestFinished(() => app.node.close());
+    return app;
+  };
+  const { node, handler } = await open(first);
+  await node.waitForRelease();
+  return { node, handler, restart: (releases: Releases) => node.close().then(() => open(releases)) };
 }
 
 it('lets only the owner complete a task', async () => {
-  const { node, handler } = await open(await loadDraft());
+  const { node, handler } = await start(await loadDraft());
   const { id } = await handler.run('add', { title: 'Deploy' }, { user: { id: 'ada' } });
   await expect(handler.run('complete', { id }, { user: { id: 'bob' } })).rejects.toMatchObject({ code: 'NotAllowed' });
   await handler.run('complete', { id }, { user: { id: 'ada' } });
@@ -29,5 +34,12 @@ it('lets only the owner complete a task', async () => {
 
 it('has every change in a release that can follow the previous one', async () => {
   // Until the first freeze, nothing can be deployed, and the definitions can change freely.
-  if (frozenReleases().length > 0) await open(await loadFrozen());
+  if (frozenReleases().length === 0) return;
+  const [newest, previous] = await loadFrozen();
+  const { handler, restart } = await start([previous ?? newest]);
+  // Write to each of your tables here, so that the activation has rows to convert.
+  await handler.run('add', { title: 'Upgrade' }, { user: { id: 'ada' } });
+  const { node } = await restart([newest, previous]);
+  await node.activate();
+  expect(node.status().release).toBe(newest.definitions.release);
 });

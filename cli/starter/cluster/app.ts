@@ -6,6 +6,7 @@ import { serve } from 'memoir/server';
 
 import type { Config } from '../config.js';
 import { tokenLogin } from '../login.js';
+import type { Run } from './definitions/effects.js';
 import type { Releases } from './releases.js';
 
 /** Receives warnings and background failures, such as a halted or diverged node. Send them to your error tracker. */
@@ -15,15 +16,26 @@ export function onError(error: unknown): void {
 
 export async function openApp<K extends Consensus>(config: Config, releases: Releases, consensus: ConsensusPlan<K>) {
   const [newest, previous] = releases;
-  const node = await openNode({
+  const run: Run = async (name, input, options) => {
+    await opening; // an effect can be due while the node starts
+    return handler.run(name, input, options);
+  };
+  const effects = newest.createEffects(run);
+  // Releases that share their schema must share these objects too, or the activation converts all rows.
+  const previousEffects =
+    previous && previous.createEffects !== newest.createEffects ? previous.createEffects(run) : effects;
+  const opening = openNode({
     ...newest.definitions,
-    ...(previous && { previous: previous.definitions }), // runs until all members have the newest release
+    effects,
+    // The previous release runs until all members have the newest one.
+    ...(previous && { previous: { ...previous.definitions, effects: previousEffects } }),
     consensus,
     log: fileLog({ dir: join(config.dir, 'state') }),
     mode: config.mode,
     environment: config.environment,
     onError,
   });
+  const node = await opening;
   const handler = serve(node, {
     ...newest.served,
     ...(previous && { previous: previous.served }),

@@ -1,7 +1,8 @@
 import { join } from 'node:path';
 
 import { deployedConfig, developmentConfig, type Config } from '../config.js';
-import { checksumOf, DEFINITIONS } from './releases.js';
+import { checksumOf } from './files.js';
+import { DEFINITIONS } from './releases.js';
 
 export interface NodeConfig extends Config {
   readonly id: string;

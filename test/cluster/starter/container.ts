@@ -10,7 +10,7 @@ import { freePorts } from '../../support/databases/database-cluster.js';
 import type { Image } from './image.js';
 import type { ContainerSpec } from './manifests.js';
 
-export const PATIENTLY = { timeout: 90_000, interval: 100 };
+export const PATIENTLY = { timeout: 90_000, interval: 250 };
 
 interface Ports {
   readonly http: number;
@@ -48,7 +48,8 @@ export class Container {
     const mounts = { [spec.mounts.data]: this.volume, [spec.mounts.tls]: join(this.#project, 'server/tls/node') };
     const own = Object.entries(spec.env).map(([name, value]) => [name, mounts[value] ?? this.#local(value)]);
     const listening = { HOST: '127.0.0.1', PORT: this.#ports.http, ADMIN_PORT: this.#ports.admin };
-    const env = { PATH: process.env['PATH'], ...ofImage, ...Object.fromEntries(own), ...listening };
+    const { PATH, NODE_COMPILE_CACHE } = process.env;
+    const env = { PATH, NODE_COMPILE_CACHE, ...ofImage, ...Object.fromEntries(own), ...listening };
     this.#spec = spec;
     this.#child = spawn(command[0]!, command.slice(1), { cwd, env, stdio: ['ignore', 'ignore', 'pipe'] });
     this.#child.stderr!.on('data', (text) => (this.stderr += text));

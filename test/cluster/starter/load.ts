@@ -45,7 +45,7 @@ export class Load {
   async #write(): Promise<void> {
     while (!this.#isStopped) {
       await this.#add().catch((error: unknown) => this.#failures.push(error));
-      await setTimeout(100);
+      await setTimeout(250);
     }
   }
 

@@ -53,9 +53,12 @@ export async function composeSpecs(project: string): Promise<ContainerSpec[]> {
   });
 }
 
+let resourcesJson: string | undefined;
+
+/** Parses the file only once, since no test edits it. */
 export async function kubernetesResources(project: string) {
-  const json = await shell('node_modules/.bin/yaml --json --strict < server/kubernetes.yaml', project);
-  return JSON.parse(json) as [StatefulSet, ...Resource[]];
+  resourcesJson ??= await shell('node_modules/.bin/yaml --json --strict < server/kubernetes.yaml', project);
+  return JSON.parse(resourcesJson) as [StatefulSet, ...Resource[]];
 }
 
 export async function podSpecs(project: string): Promise<ContainerSpec[]> {

@@ -1,5 +1,6 @@
 // `openNode` receives this module's exports, so export `events`, `migrate`, `drop` and other definitions here too.
-// Export nothing else, except types. Import nothing from the commands or the access rules.
+// Export nothing else, except types. If this module imports values from the commands or the access rules, every
+// release converts all rows.
 import { table } from 'memoir';
 import { sessionTables } from 'memoir/server';
 import * as z from 'zod';

@@ -1,7 +1,8 @@
 // Issues the certificate that the nodes share, for a year. The first run also creates the cluster's own authority.
-// Arguments name further hosts or IP addresses. Needs OpenSSL 3.
+// Arguments name further hosts or IP addresses, which renewals keep. Needs OpenSSL 3.
 import { execFileSync } from 'node:child_process';
-import { chmodSync, copyFileSync, existsSync, mkdirSync, readdirSync } from 'node:fs';
+import { X509Certificate } from 'node:crypto';
+import { chmodSync, copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 
@@ -15,6 +16,12 @@ function issue(name: string, options: string, extensions: readonly string[] = []
   execFileSync('openssl', [...args, ...extensions.flatMap((one) => ['-addext', one])], { stdio: 'pipe' });
 }
 
+function existingNames(): string[] {
+  if (!existsSync('node/tls.crt')) return [];
+  const { subjectAltName } = new X509Certificate(readFileSync('node/tls.crt'));
+  return subjectAltName?.replaceAll('IP Address:', 'IP:').split(', ') ?? [];
+}
+
 process.umask(0o077);
 mkdirSync(join(dir, 'node'), { recursive: true });
 process.chdir(dir);
@@ -22,7 +29,7 @@ if (!existsSync('ca.crt')) issue('ca', '-subj /CN=tasks-authority -days 3650');
 issue('node/tls', '-subj /CN=tasks -days 365 -CA ca.crt -CAkey ca.key', [
   'basicConstraints=critical,CA:FALSE',
   'extendedKeyUsage=serverAuth,clientAuth',
-  `subjectAltName=${names.join(',')}`,
+  `subjectAltName=${[...new Set([...existingNames(), ...names])].join(',')}`,
 ]);
 copyFileSync('ca.crt', 'node/ca.crt');
 // Compose mounts each file with its mode, and the container runs as another user. Here, the folder keeps them private.

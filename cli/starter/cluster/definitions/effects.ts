@@ -1,0 +1,17 @@
+import type { InputOf } from 'memoir/commands';
+
+import type { User } from './access.js';
+import type { commands } from './commands.js';
+
+/** Runs a command as a user, whom its `allow` must accept. A repeated `id` runs only once. */
+export type Run = <N extends keyof typeof commands>(
+  name: N,
+  input: InputOf<(typeof commands)[N]>,
+  options: { readonly user: User; readonly id?: string },
+) => Promise<unknown>;
+
+// List your effects here. Their handlers write with `run`:
+//   effects({ name: 'finish', events, on: {
+//     Added: ({ data }) => run('complete', { id: data.id }, { user: { id: data.owner } }),
+//   } })
+export const createEffects = (_run: Run) => [];
