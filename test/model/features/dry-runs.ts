@@ -3,7 +3,7 @@ import { feature } from '../harness/feature.js';
 import { ERASABLE, WRITABLE } from '../harness/kinds.js';
 import { expectMatch, expectTrue } from '../harness/match.js';
 import { difference } from '../harness/model.js';
-import { attempt, attemptAsync } from '../harness/outcome.js';
+import { attempt, attemptAsync, until } from '../harness/outcome.js';
 import { step } from '../harness/part.js';
 import { drawErasure } from './erasure.js';
 
@@ -16,7 +16,10 @@ export const dryRuns = feature({
       steps: {
         'try a transaction': step({
           draw: (random) => ({ calls: transactions.drawCalls(random) }),
-          run(script) {
+          async run(script) {
+            // A dry run sees pending batches, such as the expiry with which an async transaction begins.
+            await until('all batches are written', () => world.writer.stats().writes.pendingBytes === 0);
+            await world.settle();
             const tried = world.share(world.writer.with((tx) => transactions.runCalls(tx as never, script)));
             const draft = model.begin(world.time);
             const result = transactions.runCalls(draft.tx, script);
