@@ -98,12 +98,12 @@ describe.each([
 
   it.each([
     ['the dry run of an activation', 1],
-    ['an activation', 2],
+    ['an activation', 2], // the second conversion is the follower's
   ])('during %s', async (_, conversions) => {
     const { open, leftovers } = setUp(hasFolders);
-    const old = await open('n1');
-    await add(old, 'a');
-    await old.close();
+    const old = [await open('n1'), await open('n2')] as const;
+    await add(old[1], 'a');
+    await closeAll(old);
     let onReached!: () => void;
     const reached = new Promise<void>((resolve) => (onReached = resolve));
     let count = 0;
@@ -111,9 +111,10 @@ describe.each([
       if (++count === conversions) onReached();
       return { ...job, urgent: false };
     };
-    const node = await open('n1', { ...v2, migrate: { jobs: { 2: convert } }, previous: v1, mode: 'production' });
+    const release = { ...v2, migrate: { jobs: { 2: convert } }, previous: v1, mode: 'production' };
+    const nodes = [await open('n1', release), await open('n2', release)];
     await reached;
-    await node.close();
+    await closeAll(nodes);
     expect(leftovers()).toEqual([]);
   });
 
