@@ -21,7 +21,9 @@ const { hash, oldest, entries } = JSON.parse(readFileSync(join(GOLDEN, 'node-ent
 
 /** A node that gets only what the test gives it. */
 async function follower(options: object = {}, release: object = second) {
-  const { open, errors } = testCluster();
+  const { open, errors, skews } = testCluster();
+  // It starts before the entries, as a founder. A later node would ask the leader for their results.
+  skews.set('a', -Date.now());
   const cluster = localCluster();
   let listener!: ConsensusListener;
   const ignore = () => Promise.resolve();
