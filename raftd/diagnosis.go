@@ -45,8 +45,6 @@ func (n *node) addDiagnosis(status map[string]any) {
 	}
 }
 
-type indexRange struct{ first, last uint64 }
-
 // noteUnfinished records the entries that Node was applying when it ended. If the file exists, Node was still starting,
 // and has recorded the exact entry (src/fsm/host/applying/crash-tracker.ts).
 func (n *node) noteUnfinished() {

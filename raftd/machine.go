@@ -17,6 +17,8 @@ const (
 	entryOverheadBytes = 256
 )
 
+type indexRange struct{ first, last uint64 }
+
 // machine is the state machine in the process at the other end of the link. Raft calls ApplyBatch, Snapshot and Restore
 // from one goroutine (runFSM in fsm.go).
 type machine struct {

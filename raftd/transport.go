@@ -72,7 +72,8 @@ func isHeartbeat(request *raft.AppendEntriesRequest) bool {
 func heartbeatOf(leader options, term uint64) *raft.AppendEntriesRequest {
 	address := []byte(leader.Advertise)
 	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(leader.ID), Addr: address}
-	return &raft.AppendEntriesRequest{RPCHeader: header, Term: term, Leader: address} // memoir 0.5 reads only Leader
+	//lint:ignore SA1019 memoir 0.5 reads only the field Leader
+	return &raft.AppendEntriesRequest{RPCHeader: header, Term: term, Leader: address}
 }
 
 // after returns the request without entries that follows another.
