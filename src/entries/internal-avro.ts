@@ -1,4 +1,4 @@
-// Internal code for the Avro files of the command line. It can change in any release.
+// Internal code of the command line that needs Avro. It can change in any release.
 export { AvroObject, LogicalValue, schemaReader } from '../codecs/avro/schema-reader.js';
 export { beginBlock, containerHead, MAGIC, SYNC_BYTES } from '../codecs/bytes/avro-container.js';
 export { ByteReader } from '../codecs/bytes/byte-reader.js';
@@ -7,3 +7,4 @@ export { ValueError } from '../codecs/bytes/value-error.js';
 export { eventNamespace, tableNamespace } from '../codecs/schema/store-schema.js';
 export { matchesShape } from '../codecs/shapes/union-branch.js';
 export { isPlainObject } from '../codecs/values/plain-data.js';
+export { firstNeededBatch } from '../log/file/compaction/first-needed.js';

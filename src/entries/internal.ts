@@ -22,7 +22,6 @@ export type { CommandNames, CommandStacks, StackTop, UndoStep } from '../feature
 export type { AnyBatch, AnyChange } from '../log/batch.js';
 export { RECORDING, withoutRecording } from '../log/command-record.js';
 export { erasesOf } from '../log/erasure-batch.js';
-export { firstNeededBatch } from '../log/file/compaction/first-needed.js';
 export { offsetAtTime, sequencesOf, timeOfHead } from '../log/format/stored-entries.js';
 export { isLogPool } from '../log/log-pools.js';
 export { skippedBefore, skippedField } from '../log/skipped.js';

@@ -1,4 +1,4 @@
-import { firstNeededBatch } from 'memoir/internal';
+import { firstNeededBatch } from 'memoir/internal/avro';
 import { fileLog } from 'memoir/log/file';
 
 import { formatBytes } from '../output/byte-size.js';
