@@ -180,6 +180,8 @@ export class Leader {
         const waitMs = await this.#step();
         if (waitMs > 0) await pause(this.#ended, waitMs);
       } catch (error) {
+        // The clock has jumped within the step. The next one waits for the members' reports, not for a timer.
+        if (messageOf(error) === CLOCK_UNCONFIRMED) continue;
         // An adapter can fail with any error when its node loses the leadership.
         if (error instanceof MemoirError ? !EXPECTED.includes(error.code) : error instanceof TypeError)
           state.report(error);
