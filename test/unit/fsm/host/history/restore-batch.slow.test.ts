@@ -200,8 +200,8 @@ describe('a single store', () => {
   it('is accepted after a step has removed a field, and a release its effects', async () => {
     const { open, root } = testCluster();
     const log = fileLog({ dir: join(root, 'single') });
-    const { effects: mails } = definitions(() => undefined);
-    const store = await openStore({ tables: { ...v1.tables, jobs: wider }, events, effects: mails, log });
+    const { effects: emails } = definitions(() => undefined);
+    const store = await openStore({ tables: { ...v1.tables, jobs: wider }, events, effects: emails, log });
     await store.transact((tx) => tx.jobs.put({ ...job('a'), old: 'x' }));
     await store.close();
     const later = { events, migrate: { jobs: { 2: ({ id }: { id: string }) => job(id) } } };
