@@ -265,7 +265,7 @@ export function replaceHistory(parts: FullParts, state: ReplacementState, histor
     retention.reset();
     for (const batch of kept) {
       log.append([batch], { expect: log.head });
-      retention.recordBatch(engine.version, approximateBytes(batch), batch.meta);
+      retention.recordBatch(engine.version, approximateBytes(batch), batch);
     }
     retention.startAt(state.head);
   });

@@ -1,10 +1,10 @@
-import { sizeOf } from '../../codecs/values/plain-data.js';
-import type { Meta } from '../../log/batch.js';
+import type { AnyBatch } from '../../log/batch.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import type { Keep } from '../../log/retention-options.js';
 import type { Log } from '../../log/log.js';
 import type { PinnedState } from '../views/view.js';
 import type { Engine } from '../tables/engine.js';
+import { overheadOf } from './batch-overhead.js';
 import { BatchTimes, type BatchClocks } from './batch-times.js';
 import { Pins, type Holder, type Pin, type StoredFollowers } from './pins.js';
 import { VersionByOffset } from './version-by-offset.js';
@@ -225,9 +225,9 @@ export class Retention {
     };
   }
 
-  /** Call when a batch has been appended to the log. */
-  recordBatch(version: number, bytes: number, meta?: Meta): void {
-    this.versions.push(version, bytes, sizeOf(meta));
+  /** Call when a batch has been appended to the log. @param batch undefined if it stays encoded */
+  recordBatch(version: number, bytes: number, batch?: AnyBatch): void {
+    this.versions.push(version, bytes, batch === undefined ? 0 : overheadOf(batch));
     this.#untrimmedBytes += bytes;
     this.times.recordNewest();
   }

@@ -6,8 +6,8 @@ const TRIMMED_MIN = 4096;
 /** What V8 needs for a batch beside its values, in bytes. */
 const BATCH_BYTES = 322;
 
-/** Metadata is counted in steps of at least this many bytes, so that small batches need no entry for it. */
-const META_STEP = 4096;
+/** Overhead is counted in steps of at least this many bytes, so that small batches need no entry for it. */
+const OVERHEAD_STEP = 4096;
 
 /** The engine's version after each batch of the log, by offset, and the size of the batches between two offsets. */
 export class VersionByOffset {
@@ -16,10 +16,10 @@ export class VersionByOffset {
   #versions: number[] = [];
   /** The total size of all batches up to and including each one. */
   #bytes: number[] = [];
-  /** The batches that complete a step of metadata, each with the total of the earlier steps. */
-  #metaSteps: { readonly offset: number; readonly before: number }[] = [];
-  #countedMeta = 0;
-  #uncountedMeta = 0;
+  /** The batches that complete a step of overhead, each with the total of the earlier steps. */
+  #overheadSteps: { readonly offset: number; readonly before: number }[] = [];
+  #countedOverhead = 0;
+  #uncountedOverhead = 0;
   #totalMemory = 0;
   #start = 0;
 
@@ -31,8 +31,8 @@ export class VersionByOffset {
     this.#base = base;
     this.#versions = [version];
     this.#bytes = [0];
-    this.#metaSteps = [];
-    this.#countedMeta = this.#uncountedMeta = this.#totalMemory = 0;
+    this.#overheadSteps = [];
+    this.#countedOverhead = this.#uncountedOverhead = this.#totalMemory = 0;
     this.#start = 0;
   }
 
@@ -52,22 +52,22 @@ export class VersionByOffset {
 
   /** The memory of the batches from an offset on. */
   memoryFrom(offset: number): number {
-    const steps = this.#metaSteps;
+    const steps = this.#overheadSteps;
     const step = steps[binarySearch(0, steps.length, (i) => steps[i]!.offset >= offset)];
-    const meta = step === undefined ? 0 : this.#countedMeta - step.before;
-    return BATCH_BYTES * (this.head + 1 - offset) + this.bytesBetween(offset - 1, this.head) + meta;
+    const overhead = step === undefined ? 0 : this.#countedOverhead - step.before;
+    return BATCH_BYTES * (this.head + 1 - offset) + this.bytesBetween(offset - 1, this.head) + overhead;
   }
 
   /** @param bytes what limits count: rows and events */
-  push(version: number, bytes: number, metaBytes = 0): void {
-    this.#totalMemory += BATCH_BYTES + bytes + metaBytes;
+  push(version: number, bytes: number, overheadBytes = 0): void {
+    this.#totalMemory += BATCH_BYTES + bytes + overheadBytes;
     this.#bytes.push(this.#bytes.at(-1)! + bytes);
     this.#versions.push(version);
-    this.#uncountedMeta += metaBytes;
-    if (this.#uncountedMeta < META_STEP) return;
-    this.#metaSteps.push({ offset: this.head, before: this.#countedMeta });
-    this.#countedMeta += this.#uncountedMeta;
-    this.#uncountedMeta = 0;
+    this.#uncountedOverhead += overheadBytes;
+    if (this.#uncountedOverhead < OVERHEAD_STEP) return;
+    this.#overheadSteps.push({ offset: this.head, before: this.#countedOverhead });
+    this.#countedOverhead += this.#uncountedOverhead;
+    this.#uncountedOverhead = 0;
   }
 
   at(offset: number): number {
@@ -97,7 +97,7 @@ export class VersionByOffset {
     if (this.#start < TRIMMED_MIN || this.#start * 2 < this.#versions.length) return;
     this.#versions = this.#versions.slice(this.#start);
     this.#bytes = this.#bytes.slice(this.#start);
-    this.#metaSteps = this.#metaSteps.filter(({ offset }) => offset > this.#base);
+    this.#overheadSteps = this.#overheadSteps.filter(({ offset }) => offset > this.#base);
     this.#start = 0;
   }
 }

@@ -2,6 +2,7 @@ import type { EventLocation } from '../../log/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { EventIndex, MemoryLog } from '../../log/memory/memory-log.js';
 import { assert } from '../../platform/assert.js';
+import { binarySearch } from '../../platform/collections/binary-search.js';
 
 /** The index of a log that was created with one. */
 export function streamIndexOf({ eventIndex }: MemoryLog): StreamIndex {
@@ -9,7 +10,7 @@ export function streamIndexOf({ eventIndex }: MemoryLog): StreamIndex {
   return eventIndex;
 }
 
-/** The minimum number of removed entries before an array is compacted. */
+/** The minimum number of removed entries before the list of all events is compacted. */
 const REMOVED_MIN = 1024;
 
 /**
@@ -31,13 +32,10 @@ export class StreamIndex implements EventIndex {
     for (let at = 0; at < events.length; at++) {
       const { stream, position } = events[at]!;
       if (stream === undefined) continue;
-      let entries = this.#byName.get(stream);
+      const entries = this.#byName.get(stream);
       // The name of a forgotten stream can begin a new one.
-      if (entries === undefined || position === 1) {
-        entries = new StreamEntries();
-        this.#byName.set(stream, entries);
-      }
-      entries.push(position!, offset, at);
+      if (entries === undefined || position === 1) this.#byName.set(stream, new StreamEntries(position!, offset, at));
+      else entries.push(position!, offset, at);
       this.#order.push(stream);
       this.#offsets.push(offset);
     }
@@ -89,54 +87,57 @@ export class StreamIndex implements EventIndex {
   }
 }
 
+/** The numbers of an event: its position, its offset, and its index in the batch. */
+const FIELDS = 3;
+
 /** The events of one stream, by position. */
 class StreamEntries {
-  #positions: number[] = [];
-  #offsets: number[] = [];
-  #indexes: number[] = [];
+  #numbers: number[];
+  /** The rank of the first event that is not removed. */
   #start = 0;
 
+  constructor(position: number, offset: number, at: number) {
+    // Many streams have one event. A literal has no spare capacity, which `push` would add.
+    this.#numbers = [position, offset, at];
+  }
+
+  get #end(): number {
+    return this.#numbers.length / FIELDS;
+  }
+
   get size(): number {
-    return this.#positions.length - this.#start;
+    return this.#end - this.#start;
   }
 
   get firstOffset(): number {
-    return this.#offsets[this.#start]!;
+    return this.#numbers[FIELDS * this.#start + 1]!;
   }
 
   push(position: number, offset: number, at: number): void {
-    this.#positions.push(position);
-    this.#offsets.push(offset);
-    this.#indexes.push(at);
+    this.#numbers.push(position, offset, at);
   }
 
   shift(): void {
     this.#start++;
-    if (this.#start < REMOVED_MIN || this.#start * 2 < this.#positions.length) return;
-    this.#positions = this.#positions.slice(this.#start);
-    this.#offsets = this.#offsets.slice(this.#start);
-    this.#indexes = this.#indexes.slice(this.#start);
+    if (this.#start * 2 < this.#end) return;
+    this.#numbers = this.#numbers.slice(FIELDS * this.#start);
     this.#start = 0;
   }
 
-  /** The array index of the first event at or after a position. Positions have gaps if an event type was removed. */
+  /** The rank of the first event at or after a position. Positions have gaps if an event type was removed. */
   rank(position: number): number {
-    const positions = this.#positions;
-    let low = this.#start;
-    let high = positions.length;
-    // Without gaps, the index follows from the position.
-    const guess = low + position - (positions[low] ?? 0);
-    if (guess >= low && positions[guess] === position) return guess;
-    while (low < high) {
-      const middle = Math.floor((low + high) / 2);
-      if (positions[middle]! < position) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    const numbers = this.#numbers;
+    const start = this.#start;
+    // Without gaps, the rank follows from the position.
+    const guess = start + position - numbers[FIELDS * start]!;
+    if (guess >= start && numbers[FIELDS * guess] === position) return guess;
+    return binarySearch(start, this.#end, (rank) => numbers[FIELDS * rank]! >= position);
   }
 
   at(rank: number): EventLocation | undefined {
-    if (rank < this.#start || rank >= this.#positions.length) return undefined;
-    return { position: this.#positions[rank]!, offset: this.#offsets[rank]!, indexInBatch: this.#indexes[rank]! };
+    if (rank < this.#start || rank >= this.#end) return undefined;
+    const numbers = this.#numbers;
+    const first = FIELDS * rank;
+    return { position: numbers[first]!, offset: numbers[first + 1]!, indexInBatch: numbers[first + 2]! };
   }
 }

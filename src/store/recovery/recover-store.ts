@@ -180,7 +180,7 @@ async function replayBatches(
     if (metadata.lastPartial === batch.offset) metadata.partial.add(batch.offset);
     gaps.addBatch(batch);
     log.append([batch], { expect: log.head });
-    retention.recordBatch(engine.version, approximateBytes(batch), batch.meta);
+    retention.recordBatch(engine.version, approximateBytes(batch), batch);
   }
 }
 

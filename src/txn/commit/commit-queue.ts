@@ -353,7 +353,7 @@ export class CommitQueue implements Committer {
     for (const { batch, version, bytes, body, format } of group) {
       log.append([batch], { expect: log.head });
       log.keepBytes(body, format.schema.fingerprint);
-      retention.recordBatch(version, bytes, batch.meta);
+      retention.recordBatch(version, bytes, batch);
       metadata.apply(batch);
       this.counts.add(batch, body.length);
       size += body.length;

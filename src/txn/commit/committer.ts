@@ -101,7 +101,7 @@ export class MemoryCommitter implements Committer {
 
   commit(batch: AnyBatch, version: number, bytes: number): void {
     this.counts.add(batch, bytes);
-    this.#retention.recordBatch(version, bytes, batch.meta);
+    this.#retention.recordBatch(version, bytes, batch);
     this.#feed.drain();
     // A subscriber may read the past of the batch that it is given, so history is kept until all have returned.
     if (!this.#feed.draining) this.#retention.trim();
