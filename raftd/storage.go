@@ -55,7 +55,15 @@ func openStorage(o options, logger hclog.Logger) (s *storage, err error) {
 		}
 	}
 	s.FileSnapshotStore, err = raft.NewFileSnapshotStoreWithLogger(o.Dir, snapshotsKept, logger)
-	return s, err
+	if err != nil {
+		return nil, err
+	}
+	// Raft lets all users read its snapshots (file_snapshot.go), and o.Dir may be a volume that they can enter.
+	// Some volumes refuse a change of mode, which must not keep the node from starting.
+	if err := os.Chmod(s.snapshotsDir, 0o700); err != nil {
+		logger.Warn("other users may be able to read the snapshots", "error", err)
+	}
+	return s, nil
 }
 
 func (s *storage) isNew() (bool, error) {

@@ -63,6 +63,18 @@ func TestDeletesUnfinishedSnapshots(t *testing.T) {
 	}
 }
 
+func TestKeepsSnapshotsPrivateInAnExistingFolder(t *testing.T) {
+	for _, existing := range []string{".", "snapshots"} {
+		o := optionsOf(t, 100)
+		check(os.MkdirAll(filepath.Join(o.Dir, existing), 0o755))
+		check(os.Chmod(filepath.Join(o.Dir, existing), 0o755))
+		start(t, o)
+		if mode := must(os.Stat(filepath.Join(o.Dir, "snapshots"))).Mode().Perm(); mode != 0o700 {
+			t.Errorf("with an existing %q, the snapshots have mode %o", existing, mode)
+		}
+	}
+}
+
 func TestEndsIfItCannotWriteItsLog(t *testing.T) {
 	s := startFollower(t, "sh", "-c", `ulimit -f 1024 && exec "$@"`, "sh")
 	large := request(1, 1, 0, 2)
