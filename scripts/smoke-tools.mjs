@@ -171,8 +171,23 @@ export function checkTools(project) {
   });
 }
 
+const FAKE_EXPIRY = `import { expect, jest, test } from '@jest/globals';
+import * as t from 'io-ts';
+import { createStore, table } from 'memoir';
+
+const sessions = table(t.strict({ id: t.string, until: t.number }), { primaryKey: 'id', expires: 'until' });
+
+test('a session ends after an hour', () => {
+  jest.useFakeTimers();
+  const store = createStore({ tables: { sessions } });
+  store.transact((tx) => tx.sessions.insert({ id: 's1', until: tx.at + 3_600_000 }));
+  jest.advanceTimersByTime(3_600_000);
+  expect(store.now().sessions.size).toBe(0);
+});
+`;
+
 function checkJest({ folder, check, write, run }) {
-  write('docs.test.js', blockIn('reference/install.md', '## Fake timers', 'js'));
+  write('expiry.test.js', FAKE_EXPIRY);
   write('timers.test.js', FAKE_TIMERS);
   const jest = (name, ...flags) => {
     const options = ['--runInBand', '--no-watchman', '--cacheDirectory', join(folder, 'jest-cache')];

@@ -47,6 +47,8 @@ export interface CoreOptions<S extends Tables> extends Partial<Limits> {
    * Which copy of the row the callback of `update` gets. It may modify a `deep` copy at any depth. A `shallow` one
    * shares its nested objects with earlier reads, so `===` and `indexOf` find them; they are frozen in both modes.
    * Tables with a field for Dates, bytes or untyped data always give a deep copy. Default: `deep`.
+   *
+   * An update that changes a list stores copies of its items, so reread the list afterwards.
    */
   readonly updateCopy?: 'deep' | 'shallow';
   /** Returns milliseconds since 1970. Default: `Date.now`. Commit times never go back, even if the clock does. */

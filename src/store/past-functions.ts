@@ -50,6 +50,10 @@ export async function readAt<S extends Tables, E extends Events, A>(
  * the store closes. It fails with `LineageChanged` after a restore, and after an erasure, then with the reason
  * `HistoryErased`.
  *
+ * With `every`, days, weeks, months and years keep their local time when the clocks change. Hours and shorter units are
+ * elapsed time. Each point shows the state at its time, so the point of 3 March includes the changes of 2 March. Points
+ * do not wait for a slow subscriber.
+ *
  * @example
  * ```ts
  * import { createStore, table, timeline } from 'memoir';

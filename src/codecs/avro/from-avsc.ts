@@ -26,6 +26,9 @@ export interface FromAvscOptions {
  * It does not validate. The values of your logical types and custom longs, such as Dates and bigints, stay as they are.
  * So do records that were decoded with avsc's `omitRecordMethods`, because nothing identifies them as records.
  *
+ * A schema does not mark tuples, so with `schema`, an object whose fields are `0`, `1` and so on becomes an array, and
+ * an empty tuple becomes an object.
+ *
  * @param value a value from avsc 5, such as the result of `type.fromBuffer`
  * @returns the plain value, with the type that the caller expects
  * @throws `OptionInvalid` for a record that memoir wrote, unless `schema` describes it

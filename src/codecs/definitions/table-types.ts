@@ -216,6 +216,9 @@ export interface TableOptions<R, P, I> {
    *
    * An undo restores neither expired rows nor what their deletion did to other rows. With `expect`, expired rows are
    * deleted in a batch before the check, so an expectation of the head, or of a query that reads them, fails.
+   *
+   * An expired row can get stuck if `setNull` is refused, for example by a unique index without `sparse: 'null'`.
+   * `onError` gets `ExpiredRowStuck`, and transactions that read the row fail. Change or delete its children.
    */
   readonly expires?: NoInfer<TimeField<R>>;
 }

@@ -44,6 +44,9 @@ export interface ValueCoder<A, W = A> {
  * Creates an encoder and decoder for the values of a codec, in the format of table rows. Use it for messages and
  * commands whose bytes must be the same on every machine.
  *
+ * Save the coder's `schema`, because `decode` can misread the bytes of an earlier definition. Read those with
+ * `fromAvsc(avsc.Type.forSchema(schema).fromBuffer(Buffer.from(bytes)), { schema })`; avsc accepts only Buffers.
+ *
  * @param codec an io-ts codec, or a Standard Schema, which runs when a value is encoded
  * @param bytes the format: `json` by default, or `avro` from `memoir/avro`
  * @returns the encoder and decoder

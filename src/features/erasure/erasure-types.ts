@@ -125,6 +125,12 @@ export interface EraseMethod<S extends Tables> {
    * data on request. The values are also removed from events, `meta`, transaction ids, projections and the log's files.
    * Transactions and followers continue during the erasure.
    *
+   * If the folds of a background projection fail on the erased log, it tells `onError`, discards its rows and starts
+   * over. A stopped one is emptied.
+   *
+   * An event stream that is named after the person is removed, such as `user-u1` when the whole row is erased. Its
+   * events stay in their batches, and its stream position falls to 0.
+   *
    * @param row the table and the primary key
    * @param options the replacement values of the erased fields, and other settings; see {@link EraseOptions}
    * @returns once the log is rewritten, a receipt whose `isComplete` says if some may remain

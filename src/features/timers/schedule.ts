@@ -17,6 +17,10 @@ import type { ScheduleOptions } from './timer-types.js';
  * store its event, as Avro cannot a bigint of more than 64 bits. Timers are not synced to clients: the local run of a
  * command ignores this call, and one that reads timers waits for the server.
  *
+ * Undo restores timers like rows. Undoing a cancellation sets the timer again. Undoing `schedule` fails with `Conflict`
+ * once the timer has fired or changed, and undoing the batch that fired it does not bring it back. An erasure changes a
+ * key that contains erased text, and the timer still fires. Make keys and stream names from ids.
+ *
  * @param type a name in the store's `events`
  * @param data data of that type; they are checked and copied at once
  * @throws `EventUnknown`, `EventInvalid`, `OptionInvalid`, `MetaInvalid`, `RowTooLarge`, `TransactionEnded`

@@ -144,6 +144,13 @@ export interface ReadableStore<S extends Tables, E extends Events = NoEvents, Ti
   /**
    * Starts a projection that follows this store at its own pace, outside its transactions, with tables of its own.
    *
+   * An asynchronous read at a date waits for the batches up to that date. One without an end waits for all, as does the
+   * marker `caughtUp`. Synchronous reads show only what is folded.
+   *
+   * An erasure in its input removes the details of parked batches' errors. Once the projection has stopped, waits and
+   * streams fail, and live queries end. Its rows stay readable until the next erasure, and it stays in the metrics
+   * until you close it.
+   *
    * @param projection created by `projection` or `pipeline`; it may read and follow any of the store's tables
    * @returns (a promise of) the projection as a read-only store. It may still be empty or behind the store, unless it
    *   is a pipeline or you pass `catchUp: true`

@@ -158,6 +158,8 @@ export interface ForkMethod<S extends Tables, E extends Events = NoEvents> {
    * Makes a fork with other definitions, to rehearse a release. Rows are converted, upgrades run and projections are
    * rebuilt, as when a store is opened.
    *
+   * With `tables`, it does not warn if you omit `upgrades` or `drop`.
+   *
    * @throws (rejects) also `DefinitionInvalid`, `SchemaIncompatible`, and errors for rows that do not fit
    */
   fork<const T extends Tables, F extends Events = NoEvents, const P extends readonly Projection[] = readonly []>(

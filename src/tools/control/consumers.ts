@@ -11,6 +11,9 @@ import {
 /**
  * Lists the named consumers. Unlike `store.stats()`, it waits for the newest positions and batches of a shared log.
  *
+ * The lag counts all batches after the acknowledged offset, even those that a filter leaves out, but not the rows of a
+ * load. The age of a released consumer counts only the batches that remain.
+ *
  * @param store a store from `openStore` that can write
  * @returns the position, lag and age of each
  * @throws (rejects) `OptionInvalid`, `StoreClosed`

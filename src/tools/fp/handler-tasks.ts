@@ -35,6 +35,8 @@ type Outcome = { readonly _tag: 'Left' | 'Right' };
  * When the context's `signal` aborts, an Observable is unsubscribed, and the delivery stays due. A task cannot be
  * interrupted, so pass the signal to what it calls.
  *
+ * A `none` counts as success.
+ *
  * @example
  * ```ts
  * import { task as T } from 'fp-ts';

@@ -40,6 +40,10 @@ const OPTIONS = ['title', 'allowUndo', 'actor', 'queries', 'projections', 'sql',
  * A long search yields to the event loop every few milliseconds. Of a state that is not in memory, only the open table
  * is loaded. As with `readAt`, the functions in `queries` may then run more than once.
  *
+ * `server.close()` waits for an open page, which polls for up to 25 s at a time. Close the store first, or call
+ * `server.closeAllConnections()`. Workers of `node:cluster` need a port each if they have different stores. On a shared
+ * port, the requests of one page would reach different stores.
+ *
  * @param store any store, also a read-only one; or the result of `openStores`, with the option `store`
  * @param options what else the page shows and allows; see {@link InspectorOptions}
  * @returns a handler for the requests below any path, such as `app.use('/store', inspector(store))`

@@ -15,6 +15,18 @@ import { mirrorSettings } from './settings.js';
  * tables over all the same, stop the other process and delete the mirror's row in `memoir_mirrors`. Delete it also
  * after taking a replica or a state machine back to an older state of the same lineage, which looks like lag.
  *
+ * In SQLite, a mirror that memoir 0.4 has made writes no sort keys before Dates outside the years 0 to 9999, until you
+ * delete its row in `memoir_mirrors`.
+ *
+ * A mirror changes only tables that it has made, which have a constraint named `memoir_mirror_…`. If a name is taken,
+ * it writes nothing, and reports `SchemaIncompatible`. It recreates a dropped table. If the database is restored, the
+ * mirror continues from the restored position within 30 seconds. An obsolete column that a view uses is renamed if its
+ * name is needed. PostgreSQL drops an index together with its column, and `onError` names the index.
+ *
+ * A name is replaced, in the same way on every machine, if it is empty, is longer than 63 bytes, contains a control
+ * character, or is that of a system column. So is a table's name that begins with `memoir_` or `sqlite_`. Of names that
+ * differ only in case, the one in lower case stays.
+ *
  * @throws `OptionInvalid`, `StoreClosed`
  * @example
  * ```ts

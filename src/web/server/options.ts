@@ -55,7 +55,12 @@ export interface ServeOptions<
   X = unknown,
   C = Commands<S, E>,
 > extends AccessOptions<S, E, U, X> {
-  /** Identifies the user of a request. If it finds no user, the response is 401. */
+  /**
+   * Identifies the user of a request. If it finds no user, the response is 401.
+   *
+   * A single-use token fails when the server authenticates the HTTP stream again. Cache the result in a `WeakMap` keyed
+   * by `request`, which is the same object each time.
+   */
   readonly authenticate: Authenticate<U>;
   /**
    * The longest time between two calls of `authenticate` for an open stream, in ms. The stream ends if the call finds
