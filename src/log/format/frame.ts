@@ -36,16 +36,21 @@ export interface Seal {
   readonly isDigest: boolean;
 }
 
-/** A verified entry and its position. */
-export interface Frame {
-  /** Its first byte, and the byte after its last. */
-  readonly at: number;
-  readonly end: number;
-  readonly offset: number;
-  /** A view of the bytes that were read, not a copy. */
-  readonly body: Uint8Array;
-  /** The digest of the frame that this one has replaced, if the next frame refers to that. */
-  readonly digest?: Uint8Array;
+/**
+ * A verified entry and its position. An object literal would share its hidden class with those whose `at` is a time,
+ * and V8 would then convert every frame at its first use (`--trace-migration` on Node 26).
+ */
+export class Frame {
+  constructor(
+    /** Its first byte, and the byte after its last. */
+    readonly at: number,
+    readonly end: number,
+    readonly offset: number,
+    /** A view of the bytes that were read, not a copy. */
+    readonly body: Uint8Array,
+    /** The digest of the frame that this one has replaced, if the next frame refers to that. */
+    readonly digest?: Uint8Array,
+  ) {}
 }
 
 export function writeFrame(to: ByteWriter, body: Uint8Array, previous: Uint8Array, seal?: Seal): void {
@@ -67,8 +72,8 @@ export function readFrame(bytes: Uint8Array, at: number, end: number): Frame {
   const flags = uint32At(bytes, at);
   const sealAt = previousAt - (flags >= HAS_SEAL ? DIGEST_BYTES : 0);
   const body = bytes.subarray(at + LENGTH_BYTES, sealAt);
-  const frame = { at, end: at + length, offset: offsetOfBody(body), body };
-  return (flags & IS_DIGEST) === 0 ? frame : { ...frame, digest: bytes.subarray(sealAt, previousAt) };
+  const digest = (flags & IS_DIGEST) === 0 ? undefined : bytes.subarray(sealAt, previousAt);
+  return new Frame(at, at + length, offsetOfBody(body), body, digest);
 }
 
 /** True if a frame names this digest as that of the previous frame. */
