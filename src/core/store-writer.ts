@@ -1,5 +1,5 @@
-import type { AnyBatch } from '../log/batch.js';
 import type { AnyBody, AnyTransactOptions } from '../txn/transaction-runner.js';
+import type { BatchSequence } from '../log/batch-sequence.js';
 
 /** How a store commits: in memory at once, or to a log outside the process. */
 export interface StoreWriter {
@@ -28,6 +28,6 @@ export interface StoreWriter {
   /** Only on a log that processes share: as `commit`, when no other batch of this process is pending. */
   commitAlone?<A>(append: () => A): Promise<A>;
   /** Reads the batches from the first one to `last` where the log outside the process still has them all. */
-  readOlder(last: number): AsyncIterable<AnyBatch> | undefined;
+  readOlder(last: number): BatchSequence | undefined;
   close(): void | Promise<void>;
 }

@@ -1,5 +1,6 @@
 import { MemoirError, showOutline, type ErrorCode, type ErrorFields } from '../../platform/errors.js';
 import { isValidDate } from '../values/plain-data.js';
+import { isDate } from '../values/is-date.js';
 
 /** A value that can be part of a primary key or an index key. */
 export type KeyPart = string | number | bigint | boolean | Date | null;
@@ -114,7 +115,7 @@ export function toKey(parts: readonly unknown[], index: IndexName): Key {
   for (let i = 0; i < parts.length; i++) {
     const part: unknown = parts[i];
     if (isKeyPart(part)) {
-      dates ||= part instanceof Date;
+      dates ||= isDate(part);
       continue;
     }
     const allowed = 'a well-formed string, a number but not NaN, a bigint, a boolean, a valid Date or null';
@@ -122,7 +123,7 @@ export function toKey(parts: readonly unknown[], index: IndexName): Key {
     throw indexError('KeyInvalid', index, message, { key: parts, path: String(i) });
   }
   const key = parts as Key;
-  return dates ? key.map((part) => (part instanceof Date ? new Date(part) : part)) : key;
+  return dates ? key.map((part) => (isDate(part) ? new Date(part) : part)) : key;
 }
 
 function rankOf(part: KeyPart): Rank {

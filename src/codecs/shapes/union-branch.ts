@@ -3,6 +3,7 @@ import { ValueError } from '../bytes/value-error.js';
 import { dereference, type NamedShapes } from './named-shapes.js';
 import { isPlainObject, getOwn } from '../values/plain-data.js';
 import type { EnumValue, RecordShape, Shape, UnionShape } from './shape.js';
+import { isDate } from '../values/is-date.js';
 
 /** Whether the codec of a branch accepts a value. */
 export interface BranchPredicate {
@@ -53,7 +54,7 @@ function kindOf(value: unknown): string {
   if (typeof value !== 'object') return typeof value;
   if (value === null) return 'null';
   if (Array.isArray(value)) return 'list';
-  return value instanceof Date ? 'date' : value instanceof Uint8Array ? 'bytes' : 'object';
+  return isDate(value) ? 'date' : value instanceof Uint8Array ? 'bytes' : 'object';
 }
 
 function selectByTag(

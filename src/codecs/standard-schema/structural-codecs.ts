@@ -4,6 +4,7 @@ import * as t from 'io-ts';
 
 import type { Codec, Tagged } from '../values/codec.js';
 import { getOwn, isPlainObject } from '../values/plain-data.js';
+import { isDate } from '../values/is-date.js';
 
 export interface Structure extends Codec {
   readonly _tag?: string;
@@ -24,7 +25,7 @@ export function structure(name: string, is: (value: unknown) => boolean, tags?: 
 /** Any data but a missing value. */
 export const PLAIN = structure('plain data', (value) => value !== undefined);
 
-const date = structure('date', (value) => value instanceof Date, { _tag: 'DateType' });
+const date = structure('date', isDate, { _tag: 'DateType' });
 
 const SCALARS: Readonly<Record<string, Structure>> = {
   string: t.string,

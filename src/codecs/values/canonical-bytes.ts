@@ -1,6 +1,7 @@
 import { generate } from '../../platform/runtime/generated-code.js';
 import { ByteWriter } from '../bytes/byte-writer.js';
 import { codeOfBytes } from '../bytes/constant-bytes.js';
+import { isDate } from './is-date.js';
 
 type Data = Readonly<Record<string, unknown>>;
 
@@ -66,7 +67,7 @@ function writeObject(value: object, to: ByteWriter, writeFields: WriteFields): v
     for (let i = 0; i < value.length; i++) writeValue(value[i], to, writeFields);
     return;
   }
-  if (value instanceof Date) {
+  if (isDate(value)) {
     to.byte(TAG.date);
     return to.double(value.getTime());
   }

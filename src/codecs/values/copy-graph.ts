@@ -1,4 +1,5 @@
 import { isPlainObject } from './plain-data.js';
+import { isDate } from './is-date.js';
 
 /** Objects that a copy shares with the original. */
 export interface SharedObjects {
@@ -38,7 +39,7 @@ class GraphCopier {
   /** Returns the copy of a value, whose items may be filled in later. */
   #begin(value: unknown, earlier?: unknown): unknown {
     if (!isReference(value) || value === earlier) return value;
-    if (value instanceof Date) return new Date(value);
+    if (isDate(value)) return new Date(value);
     if (value instanceof Uint8Array) return new Uint8Array(value);
     if (isPlainObject(value)) {
       if (this.#isShared?.(value) === true) return value;

@@ -1,5 +1,6 @@
 import { equalBytes } from '../bytes/byte-arrays.js';
 import { isPlainObject } from './plain-data.js';
+import { isDate } from './is-date.js';
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -54,8 +55,7 @@ function equalValues(a: unknown, b: unknown, nesting: Nesting): boolean {
 
 function equalObjects(a: object, b: object, nesting: Nesting): boolean {
   if (Array.isArray(a)) return Array.isArray(b) && equalArrays(a, b, nesting);
-  if (a instanceof Date || b instanceof Date)
-    return a instanceof Date && b instanceof Date && Object.is(a.getTime(), b.getTime());
+  if (isDate(a) || isDate(b)) return isDate(a) && isDate(b) && Object.is(a.getTime(), b.getTime());
   if (a instanceof Uint8Array || b instanceof Uint8Array)
     return a instanceof Uint8Array && b instanceof Uint8Array && equalBytes(a, b);
   // Live queries may return Maps and Sets, which are compared by their entries in order.

@@ -1,6 +1,7 @@
 import { show, type ErrorCode } from '../../platform/errors.js';
 import { ValueError, atPath } from '../bytes/value-error.js';
 import { TraversalLimits } from './traversal-limits.js';
+import { isDate } from './is-date.js';
 
 /** True for objects from a literal, `JSON.parse` or `Object.create(null)`; false for arrays and class instances. */
 export function isPlainObject(value: unknown): value is Readonly<Record<string, unknown>> {
@@ -14,7 +15,7 @@ export function isPlainObject(value: unknown): value is Readonly<Record<string, 
 /** False for an invalid Date, and for an object that only inherits from Date, whose `getTime` throws. */
 export function isValidDate(value: unknown): value is Date {
   try {
-    return value instanceof Date && !Number.isNaN(value.getTime());
+    return isDate(value) && !Number.isNaN(value.getTime());
   } catch {
     return false;
   }
@@ -81,7 +82,7 @@ export function copyPlain(value: unknown, code: ErrorCode, limits = new Traversa
 }
 
 function copyObject(value: object, code: ErrorCode, limits: TraversalLimits): unknown {
-  if (value instanceof Date) {
+  if (isDate(value)) {
     if (Number.isNaN(value.getTime())) throw new ValueError(code, 'is an invalid Date');
     return new Date(value);
   }
@@ -127,7 +128,7 @@ function copyFields(value: object, code: ErrorCode, limits: TraversalLimits): Re
 export function cloneData<A>(value: A): A {
   if (typeof value !== 'object' || value === null) return value;
   if (Array.isArray(value)) return value.map(cloneData) as A;
-  if (value instanceof Date) return new Date(value) as A;
+  if (isDate(value)) return new Date(value) as A;
   if (value instanceof Uint8Array) return new Uint8Array(value) as A;
   const copy: Record<string, unknown> = { ...(value as object) };
   for (const name in copy) if (typeof copy[name] === 'object') copy[name] = cloneData(copy[name]);
@@ -137,7 +138,7 @@ export function cloneData<A>(value: A): A {
 /** Estimates the size in bytes, for limits and retention: strings count by length, other scalars as 8. */
 export function sizeOf(value: unknown): number {
   if (typeof value === 'string') return value.length + 2;
-  if (typeof value !== 'object' || value === null || value instanceof Date) return 8;
+  if (typeof value !== 'object' || value === null || isDate(value)) return 8;
   if (value instanceof Uint8Array) return value.length;
   let size = 8;
   // An index, since V8 does not know that it iterates over an array, and would allocate each step.
@@ -153,10 +154,20 @@ export function sizeOf(value: unknown): number {
 export function freezePlain(value: unknown): void {
   if (typeof value !== 'object' || value === null) return;
   if (Array.isArray(value)) for (let i = 0; i < value.length; i++) freezePlain(value[i]);
-  else if (value instanceof Date || value instanceof Uint8Array) return;
+  else if (isDate(value) || value instanceof Uint8Array) return;
   else {
     const fields = value as Readonly<Record<string, unknown>>;
     for (const name in fields) if (typeof fields[name] === 'object') freezePlain(fields[name]);
   }
   Object.freeze(value);
+}
+
+/** True if plain data are frozen deeply, and have neither Dates nor bytes. */
+export function isImmutable(value: unknown): boolean {
+  if (typeof value !== 'object' || value === null) return true;
+  if (!Object.isFrozen(value) || isDate(value) || value instanceof Uint8Array) return false;
+  if (Array.isArray(value)) return value.every(isImmutable);
+  const fields = value as Readonly<Record<string, unknown>>;
+  for (const name in fields) if (!isImmutable(fields[name])) return false;
+  return true;
 }

@@ -2,6 +2,7 @@ import { fromBase64Url, toBase64Url } from '../bytes/base64url.js';
 import { ValueError } from '../bytes/value-error.js';
 import { toSmallInteger, setOwn } from './plain-data.js';
 import { TraversalLimits } from './traversal-limits.js';
+import { isDate } from './is-date.js';
 
 // Plain data as canonical JSON: names are sorted, and values that JSON lacks are objects with a single property whose
 // name begins with `$`. If the data itself has such an object, its name gets one more `$`.
@@ -37,7 +38,7 @@ export function numberToJson(value: number): string {
 function objectText(value: object | null): string {
   if (value === null) return 'null';
   if (Array.isArray(value)) return `[${value.map(plainToJson).join()}]`;
-  if (value instanceof Date) return `{"$date":${value.getTime()}}`;
+  if (isDate(value)) return `{"$date":${value.getTime()}}`;
   if (value instanceof Uint8Array) return `{"$bytes":"${toBase64Url(value)}"}`;
   const data = value as Readonly<Record<string, unknown>>;
   const names = Object.keys(data);

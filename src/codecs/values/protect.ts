@@ -6,6 +6,7 @@ import { afterSetters, isWithinLimit } from './date-setters.js';
 import { equalPlain } from './equality.js';
 import { warnOfModified, type Watcher } from './modified-copies.js';
 import { setOwn } from './plain-data.js';
+import { isDate } from './is-date.js';
 
 interface Copy {
   readonly value: object;
@@ -58,14 +59,14 @@ function watchDates(stored: object, outer: object | undefined): void {
   if (copy === undefined) return;
   const owner = copy.watcher === undefined ? outer : stored;
   for (const [name, item] of Object.entries(copy.value)) {
-    if (!(item instanceof Date)) watchDates(Reflect.get(stored, name) as object, owner);
+    if (!isDate(item)) watchDates(Reflect.get(stored, name) as object, owner);
     else if (owner !== undefined) afterSetters(item, () => compareSoon(owner));
   }
 }
 
 function protectedForm<A>(value: A, watcher?: Watcher): A {
   if (typeof value !== 'object' || value === null) return value;
-  if (value instanceof Date) return new Date(value) as A;
+  if (isDate(value)) return new Date(value) as A;
   if (value instanceof Uint8Array) return new Uint8Array(value) as A;
   const known = copies.get(value);
   if (known !== undefined) {

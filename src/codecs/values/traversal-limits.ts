@@ -2,6 +2,7 @@ import type { ErrorCode } from '../../platform/errors.js';
 import { isStackFull } from '../../platform/runtime/stack-guard.js';
 import { retainHiddenClass } from '../../platform/runtime/v8-hidden-classes.js';
 import { ValueError } from '../bytes/value-error.js';
+import { isDate } from './is-date.js';
 
 /** Data nested deeper than this is assumed to be cyclic. */
 const DEPTH_MAX = 256;
@@ -60,7 +61,7 @@ function isTooDeep(value: unknown): boolean {
   const open = [{ item: value, depth: 1 }];
   for (let visited = 0; visited < OBJECTS_MAX && open.length > 0; visited++) {
     const { item, depth } = open.pop()!;
-    if (typeof item !== 'object' || item === null || item instanceof Date || item instanceof Uint8Array) continue;
+    if (typeof item !== 'object' || item === null || isDate(item) || item instanceof Uint8Array) continue;
     if (depth > DEPTH_MAX) return true;
     for (const inner of Object.values(item)) open.push({ item: inner, depth: depth + 1 });
   }

@@ -12,6 +12,7 @@ import { hashFields, hashKey } from './key-hash.js';
 import { encodeFieldsPrefix } from './tree/key-prefix.js';
 import { OrderedTree } from './tree/ordered-tree.js';
 import type { UniqueConflict, TableIndex } from './table-index.js';
+import { isDate } from '../../codecs/values/is-date.js';
 
 /** Receives the entry removed last. */
 const removedEntry = new EntryArray(1);
@@ -129,7 +130,7 @@ export class FieldIndex implements TableIndex, EntryKeyReader, KeyMatcher {
     for (let i = 0; i < this.width; i++) {
       const x = before[this.#fields[i]!];
       const y = after[this.#fields[i]!];
-      if (x !== y && !(x instanceof Date && y instanceof Date && x.getTime() === y.getTime())) return true;
+      if (x !== y && !(isDate(x) && isDate(y) && x.getTime() === y.getTime())) return true;
     }
     return false;
   }

@@ -19,6 +19,8 @@ let onImpure: ((global: string) => void) | undefined;
 let depth = 0;
 /** The number of running functions for which only `setInterval` is replaced. */
 let intervalDepth = 0;
+/** Set while `sharingGuard` runs a function. `restore` is set while the globals stay replaced for it. */
+let shared: { restore: (() => void) | undefined } | undefined;
 
 /**
  * Runs a function that must be pure. Throws if it returns a promise or uses an impure global: `Date.now()`,
@@ -66,20 +68,47 @@ function restoreInterval(): void {
   if (--intervalDepth === 0) INTERVAL.restore();
 }
 
+/**
+ * Runs work that calls many pure functions, and replaces the globals once for all of them, which takes longer than most
+ * folds. Between the calls, the replacements behave like the originals. A call that fails restores them, so that error
+ * handlers see the originals. The work must not call subscribers.
+ */
+export function sharingGuard<A>(work: () => A): A {
+  if (depth + intervalDepth > 0 || shared !== undefined) return work();
+  shared = { restore: undefined };
+  try {
+    return work();
+  } finally {
+    restoreShared();
+    shared = undefined;
+  }
+}
+
+function restoreShared(): void {
+  if (shared === undefined) return;
+  shared.restore?.();
+  shared.restore = undefined;
+}
+
 function guarded<A>(name: string, run: () => A, replace: () => void, restore: () => void): A {
   const outer = current;
   const own: PureCall = { name, violation: undefined };
+  const isOutermost = depth + intervalDepth === 0;
+  let hasFailed = true;
   current = own;
   replace();
   try {
     const result = run();
     if (isThenable(result)) throw promiseError(own, result);
-    if (own.violation === undefined) return result;
+    hasFailed = own.violation !== undefined;
+    if (!hasFailed) return result;
   } catch (error) {
     if (own.violation === undefined) throw error;
   } finally {
     current = outer;
-    restore();
+    if (isOutermost && shared !== undefined) shared.restore = restore;
+    else restore();
+    if (hasFailed && outer === undefined) restoreShared();
   }
   if (outer !== undefined) outer.violation ??= own.violation;
   throw own.violation;

@@ -41,16 +41,20 @@ export class BatchBacklog implements Backlog {
     // Batches stay in the log until they are folded.
   }
 
-  *fold(batch: AnyBatch): Generator<Step> {
-    const waits = this.#fold(batch);
-    if (waits !== undefined) yield* waits;
-    this.head = batch.offset;
-    this.at = batch.at;
-    yield undefined;
+  /** Folds a batch, and then those that `next` returns. */
+  *fold(first: AnyBatch | undefined, next: () => AnyBatch | undefined): Generator<Step> {
+    for (let batch = first; batch !== undefined; batch = next()) {
+      const waits = this.#fold(batch);
+      if (waits !== undefined) yield* waits;
+      this.head = batch.offset;
+      this.at = batch.at;
+      yield undefined;
+    }
   }
 
   *work(): Generator<Step> {
     const to = this.#log.head;
-    while (this.head < to) yield* this.fold(this.#log.at(this.head + 1));
+    const next = () => (this.head < to ? this.#log.at(this.head + 1) : undefined);
+    yield* this.fold(next(), next);
   }
 }

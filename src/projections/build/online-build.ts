@@ -12,6 +12,8 @@ import { FoldRetry, type FoldBatch, type RetryPolicy } from './fold-retry.js';
 import type { Parked } from './parked-batches.js';
 import { RowBacklog } from './row-backlog.js';
 import type { StandaloneProjection } from './standalone-projection.js';
+import type { BatchSequence } from '../../log/batch-sequence.js';
+import { sharingGuard } from '../../platform/runtime/purity-guard.js';
 
 /** Batches that may be left for `finish`, which blocks everything else. */
 const FINISH_MAX = 64;
@@ -38,6 +40,9 @@ const LEFT_WITHOUT_PROGRESS = 0.75;
 /** Slices grow by this factor after such a round. With 2, at least three times as many batches arrived. */
 const SLICE_GROWTH = 4;
 
+/** A slice can end only between groups of steps. */
+const GROUPS_PER_SLICE = 12;
+
 /** What a projection is built from, and how. */
 export interface OnlineBuildPlan {
   readonly log: RetainedLog;
@@ -48,7 +53,7 @@ export interface OnlineBuildPlan {
   /** Runs work during which transactions are refused: folds must not write to the store. */
   readonly forbidTransactions: <A>(work: () => A) => A;
   /** Reads the batches that are no longer in memory, from the first on; undefined if that is not possible. */
-  readonly older: () => AsyncIterable<AnyBatch> | undefined;
+  readonly older: () => BatchSequence | undefined;
   /**
    * If the first batches are gone: loads a state to continue from, and returns its offset; undefined if there is none.
    */
@@ -122,12 +127,13 @@ export class OnlineBuild {
       return;
     }
     const { sliceMs } = this.#plan;
-    const slice = new TimeSlice(this.#shared(SHARE_CATCHING_UP), { ms: sliceMs });
+    const slice = new TimeSlice(this.#shared(SHARE_CATCHING_UP), { ms: sliceMs, check: () => this.check() });
     for await (const batch of batches) {
       this.check();
-      await this.#runAll(backlog.fold(batch));
-      // The log reads many batches together, so awaiting one does not always yield to the event loop.
-      if (slice.isDue()) await slice.pause();
+      for (const ms of this.#grouped(backlog.fold(batch, () => batches.takeReady?.()))) {
+        if (ms !== undefined) await this.#wait(ms);
+        else if (slice.isDue(true)) await slice.pause();
+      }
     }
   }
 
@@ -222,14 +228,32 @@ export class OnlineBuild {
       this.#backlog.readLog();
     };
     this.check();
-    const steps = guardedSteps(work, this.#plan.forbidTransactions);
+    const steps = this.#grouped(work);
     for await (const ms of inSlices(steps, sliceMs, { elapsed: turns.elapsed, pause })) await this.#wait(ms);
     this.#backlog.readLog();
   }
 
   /** Runs all steps without a pause, except for waits between attempts. */
   async #runAll(work: Iterable<Step>): Promise<void> {
-    for (const ms of guardedSteps(work, this.#plan.forbidTransactions)) if (ms !== undefined) await this.#wait(ms);
+    for (const ms of this.#grouped(work)) if (ms !== undefined) await this.#wait(ms);
+  }
+
+  /** Runs steps in groups, which share the purity guard, and during which the store refuses transactions. */
+  *#grouped(work: Iterable<Step>): Generator<Step> {
+    const { turns, sliceMs, forbidTransactions } = this.#plan;
+    const steps = work[Symbol.iterator]();
+    const runGroup = (): IteratorResult<Step, undefined> => {
+      const time = new TimeSlice(turns, { ms: sliceMs, dueMs: sliceMs / GROUPS_PER_SLICE });
+      for (;;) {
+        const step = steps.next();
+        if (step.done === true || step.value !== undefined || time.isDue()) return step;
+      }
+    };
+    for (;;) {
+      const { done, value } = forbidTransactions(() => sharingGuard(runGroup));
+      yield value;
+      if (done === true) return;
+    }
   }
 
   async #wait(ms: number): Promise<void> {
@@ -253,13 +277,6 @@ export function buildAborted(projection: string): MemoirError {
     `the build of ${projection} was aborted by its signal, a restore of the store or an erasure: nothing has changed`,
     { projection },
   );
-}
-
-/** Wraps each step so that the store refuses transactions while it runs. */
-function* guardedSteps(work: Iterable<Step>, forbid: OnlineBuildPlan['forbidTransactions']): Generator<Step> {
-  const steps = work[Symbol.iterator]();
-  const next = (): IteratorResult<Step> => steps.next();
-  for (let step = forbid(next); step.done !== true; step = forbid(next)) yield step.value;
 }
 
 function missingLogError(

@@ -1,6 +1,7 @@
 // Days, ISO weeks and months in UTC. Times are in ms since 1970.
 
 import type { Period } from '../checked-query.js';
+import { isDate } from '../../codecs/values/is-date.js';
 
 const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;
@@ -36,7 +37,7 @@ function startOf(period: Period, day: number): number {
 function timeOf(value: unknown): number {
   if (typeof value === 'number') return value;
   if (typeof value === 'string') return parseToMinute(value);
-  return value instanceof Date ? value.getTime() : NaN;
+  return isDate(value) ? value.getTime() : NaN;
 }
 
 /** `Date.parse` reads a time without a zone as local, and guesses at other texts, differently in each engine. */

@@ -2,6 +2,7 @@ import { generateShared } from '../../platform/runtime/generated-code.js';
 import { compareParts, compareStrings, isKeyPart, type KeyPart } from '../../codecs/keys/key.js';
 import { plainToJson } from '../../codecs/values/plain-json.js';
 import type { OrderTerm, Path } from '../checked-query.js';
+import { isDate } from '../../codecs/values/is-date.js';
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -15,7 +16,7 @@ export function typeOf(value: unknown): string {
   if (value === undefined) return 'missing';
   if (typeof value !== 'object') return typeof value;
   if (value === null) return 'null';
-  if (value instanceof Date) return 'date';
+  if (isDate(value)) return 'date';
   return value instanceof Uint8Array ? 'bytes' : 'object';
 }
 

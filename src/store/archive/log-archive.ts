@@ -36,6 +36,7 @@ import { ScannedStreams } from './scanned-streams.js';
 import { readUpTo, storedSource, type StoredBatches, type StoredCursor } from './stored-reader.js';
 import type { RetentionRecorder } from '../../log/retention-record.js';
 import { recordsLimit } from './recorded-retention.js';
+import type { BatchSequence } from '../../log/batch-sequence.js';
 
 /** Up to this many batches in memory are read one by one, which needs no database. */
 const SCANNED_BATCHES_MAX = 2 ** 12;
@@ -181,14 +182,18 @@ export class LogArchive implements Archive, StoredBatches {
   cursor(): StoredCursor {
     const pacer = new TimeSlice(platform);
     const entries = new EntryCursor(this, pacer);
+    // Remembered, since the pacer reads the clock only in some of its calls.
+    let isDue = false;
     return {
       find: (offset) => {
-        const entry = pacer.isDue() ? undefined : entries.find(offset);
+        isDue ||= pacer.isDue();
+        const entry = isDue ? undefined : entries.find(offset);
         return entry && this.decoders.decode(entry);
       },
       load: async (offset) => {
         // Without I/O, a reader that never waits would keep the event loop to itself.
-        if (pacer.isDue()) await pacer.pause();
+        if (pacer.isDue(true)) await pacer.pause();
+        isDue = false;
         const entry = await runSteps(entries.at(offset));
         return this.decoders.decode(entry);
       },
@@ -206,7 +211,7 @@ export class LogArchive implements Archive, StoredBatches {
   }
 
   /** The batches from the first one to `last`; undefined if the log no longer has them all. */
-  readOlder(last: number): AsyncIterable<AnyBatch> | undefined {
+  readOlder(last: number): BatchSequence | undefined {
     return this.log.floor > 1 ? undefined : readUpTo(this.cursor(), last);
   }
 

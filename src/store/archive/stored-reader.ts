@@ -5,6 +5,7 @@ import { compactedError } from '../../log/position.js';
 import type { StoredSource, StoredSourceReader } from '../../log/streams/cursor.js';
 import type { HistoryStamp } from '../../log/history-stamp.js';
 import { MemoirError } from '../../platform/errors.js';
+import type { BatchSequence } from '../../log/batch-sequence.js';
 
 /** The batches of a log outside the process. */
 export interface StoredBatches {
@@ -31,8 +32,19 @@ export interface StoredCursor {
 }
 
 /** Reads the batches from the first one to `last`. */
-export async function* readUpTo(cursor: StoredCursor, last: number): AsyncGenerator<AnyBatch, void, undefined> {
-  for (let offset = 1; offset <= last; offset++) yield cursor.find(offset) ?? (await cursor.load(offset));
+export function readUpTo(cursor: StoredCursor, last: number): BatchSequence {
+  let next = 1;
+  const takeReady = (): AnyBatch | undefined => {
+    const batch = next <= last ? cursor.find(next) : undefined;
+    if (batch !== undefined) next++;
+    return batch;
+  };
+  return {
+    takeReady,
+    async *[Symbol.asyncIterator]() {
+      while (next <= last) yield takeReady() ?? (await cursor.load(next++));
+    },
+  };
 }
 
 interface StoredReaderParts {

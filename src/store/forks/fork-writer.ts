@@ -1,5 +1,4 @@
 import { StoredMetadata } from '../../features/encoding/stored-metadata.js';
-import type { AnyBatch } from '../../log/batch.js';
 import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import { Engine } from '../../engine/tables/engine.js';
 import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
@@ -8,6 +7,7 @@ import { replaceState } from '../restore.js';
 import { MemoryWriter } from '../writers/memory-writer.js';
 import type { ForkLifetime } from './fork-lifetime.js';
 import type { ParentArchive } from './parent-archive.js';
+import type { BatchSequence } from '../../log/batch-sequence.js';
 
 /** Commits to a fork. Closing it discards the data, since no erasure would reach them afterwards. */
 export class ForkWriter extends MemoryWriter {
@@ -39,7 +39,7 @@ export class ForkWriter extends MemoryWriter {
     return super.transactOnce(body, options);
   }
 
-  override readOlder(last: number): AsyncIterable<AnyBatch> | undefined {
+  override readOlder(last: number): BatchSequence | undefined {
     return this.#archive.readOlder(last);
   }
 

@@ -24,6 +24,7 @@ import { readUpTo, storedSource, type StoredBatches, type StoredCursor } from '.
 import type { FullParts } from '../full-parts.js';
 import { parentStream } from './parent-stream.js';
 import { batchToUndo } from './past-metadata.js';
+import type { BatchSequence } from '../../log/batch-sequence.js';
 
 /** The history of a fork up to its origin, read from its parent. It holds nothing back there. */
 export class ParentArchive implements Archive, StoredBatches {
@@ -111,7 +112,7 @@ export class ParentArchive implements Archive, StoredBatches {
   }
 
   /** The batches from the first one to `last`; undefined if not all are retained. */
-  readOlder(last: number): AsyncIterable<AnyBatch> | undefined {
+  readOlder(last: number): BatchSequence | undefined {
     return this.floor > 1 ? undefined : readUpTo(this.cursor(), last);
   }
 

@@ -43,6 +43,7 @@ import type { StandaloneProjection } from '../../projections/build/standalone-pr
 import { approximateBytes } from '../../features/encoding/stored-batches.js';
 import { projectedBatch } from '../../projections/projected-batch.js';
 import { isWholeBatch } from './parked-entries.js';
+import { sharingGuard } from '../../platform/runtime/purity-guard.js';
 
 /** A projection that follows a store at its own pace: a read-only store with tables, log and history of its own. */
 export class ProjectionFollower<S extends Tables>
@@ -197,11 +198,12 @@ export class ProjectionFollower<S extends Tables>
   }
 
   async #follow(): Promise<void> {
+    const foldSome = (): Promise<void> => this.#foldSome();
     try {
       while (!this.#isOver()) {
         this.#beginTurn();
         if (this.#isOutdated) await this.#work.run(() => this.#rebuild());
-        else if (this.lag > 0) await this.#work.run(() => this.#foldSome());
+        else if (this.lag > 0) await this.#work.run(() => (this.#waiter ? sharingGuard(foldSome) : foldSome()));
         else await this.#nextBatch();
         await platform.pause();
       }
@@ -238,11 +240,13 @@ export class ProjectionFollower<S extends Tables>
     return this.#closing.signal.aborted;
   }
 
+  /** While `project` waits, the projection has no subscribers, so nothing has to run between its batches. */
   async #foldSome(): Promise<void> {
     const { retained: log } = this.#start.source;
     for (let left = this.#start.plan.batches; left > 0 && this.lag > 0 && !this.#isOutdated; left--) {
       if (this.head + 1 < log.floor) return this.#overtaken();
-      await (this.#erasures.isPending ? this.#foldErased() : this.#foldNext(log.at(this.head + 1)));
+      const folding = this.#erasures.isPending ? this.#foldErased() : this.#foldNext(log.at(this.head + 1));
+      if (folding !== undefined || this.#waiter === undefined) await folding;
       if (this.#isOver()) return;
     }
   }
@@ -261,12 +265,15 @@ export class ProjectionFollower<S extends Tables>
   }
 
   /** Folds a batch, retries as the plan says, and skips it if that fails. A pipeline has only one attempt. */
-  async #foldNext(batch: AnyBatch, correction?: Correction): Promise<void> {
+  #foldNext(batch: AnyBatch, correction?: Correction): Promise<void> | void {
     const fold = (): void =>
       this.#apply(batch, (take) => this.#state.fold(batch, take, correction), correction?.sequences);
     if (this.#state.definition.pipeline !== undefined) return fold();
     const first = foldError(fold);
-    if (first === undefined) return;
+    return first && this.#retryOrPark(batch, fold, first, correction);
+  }
+
+  async #retryOrPark(batch: AnyBatch, fold: () => void, first: MemoirError, correction?: Correction): Promise<void> {
     const tries = retry(this.#start.plan, first, fold);
     let next = tries.next();
     for (; next.done !== true; next = tries.next()) {
@@ -278,10 +285,9 @@ export class ProjectionFollower<S extends Tables>
 
   /** Skips a batch and reports it. */
   #park(batch: AnyBatch, error: MemoirError, correction: Correction | undefined): void {
-    const { offset } = batch;
     const { plan } = this.#start;
-    this.#progress.parked = withParked(this.#progress.parked, { offset, error }, plan);
-    const sequences: Sequences = () => ({ ...correction?.sequences?.(), ...parkedSequences([offset]) });
+    this.#progress.parked = withParked(this.#progress.parked, { offset: batch.offset, error }, plan);
+    const sequences: Sequences = () => ({ ...correction?.sequences?.(), ...parkedSequences([batch.offset]) });
     this.#apply(batch, (take) => this.#state.skip(batch, take, correction), sequences);
     plan.onError(error);
   }

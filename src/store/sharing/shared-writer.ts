@@ -1,4 +1,3 @@
-import type { AnyBatch } from '../../log/batch.js';
 import { ANY_PROCESS, LogMoved } from '../../log/blocks/block.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
@@ -17,6 +16,7 @@ import { LOSSES_MIN, type AppendTurns } from './append-turns.js';
 import { BlockReceiver, type BlockReceiverParts } from './block-receiver.js';
 import { sharedErasureLog } from './shared-erasure.js';
 import { recordRelease } from '../../features/encoding/log-history.js';
+import type { BatchSequence } from '../../log/batch-sequence.js';
 
 export interface SharedWriterParts extends BlockReceiverParts {
   readonly writer: DurableWriter;
@@ -161,7 +161,7 @@ export class SharedWriter implements FullWriter {
     return this.#repeat(() => this.#parts.writer.restore(snapshot, options));
   }
 
-  readOlder(last: number): AsyncIterable<AnyBatch> | undefined {
+  readOlder(last: number): BatchSequence | undefined {
     return this.#parts.writer.readOlder(last);
   }
 

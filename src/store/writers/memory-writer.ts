@@ -8,7 +8,7 @@ import type { RestoreOptions } from '../types/options.js';
 import { ClockCheck } from '../../core/clock-check.js';
 import { memoryErasureLog, type ErasureLog } from '../../features/erasure/storage/erasure-log.js';
 import type { FullWriter } from './full-writer.js';
-import type { AnyBatch } from '../../log/batch.js';
+import type { BatchSequence } from '../../log/batch-sequence.js';
 
 /**
  * One transaction in so many is measured: two looks at the clock take a tenth of the time of a small one. A prime
@@ -58,7 +58,7 @@ export class MemoryWriter implements FullWriter {
     return append();
   }
 
-  readOlder(_last: number): AsyncIterable<AnyBatch> | undefined {
+  readOlder(_last: number): BatchSequence | undefined {
     return undefined;
   }
 

@@ -255,3 +255,17 @@ describe('a log that processes share', () => {
     await expect(open({ retain: { bytes: 1000 } })).rejects.toMatchObject({ path: 'retain.bytes' });
   });
 });
+
+describe('a stream of stored batches', () => {
+  it('lets other work run after each time slice', async () => {
+    const store = await (await new LedgerFolder().write(1000)).open(SMALL);
+    const pausedAt = [0];
+    let read = 0;
+    const clock = vi.spyOn(platform, 'elapsed').mockImplementation(() => read * 0.05);
+    const pause = vi.spyOn(platform, 'pause').mockImplementation(() => Promise.resolve(void pausedAt.push(read)));
+    onTestFinished(() => [clock, pause].forEach((spy) => spy.mockRestore()));
+    await new Promise((resolve) => store.changes({ from: 1 }).subscribe(() => ++read === 1000 && resolve(read)));
+    const slices = pausedAt.map((start, i) => (pausedAt[i + 1] ?? read) - start);
+    expect(Math.max(...slices)).toBeLessThan(100);
+  });
+});
