@@ -13,9 +13,13 @@ const Online = z.object({ team: z.string(), user: z.string(), until: z.number() 
 const tables = { online: table(Online, { primaryKey: ['team', 'user'], expires: 'until' }) };
 const command = commandOn(tables).forUser<{ id: string; team: string }>();
 const commands = {
-  heartbeat: command(z.null(), (tx, _, { user }) => {
-    tx.online.put({ team: user.team, user: user.id, until: tx.at + ONLINE_MS });
-  }),
+  heartbeat: command(
+    z.null(),
+    (tx, _, { user }) => {
+      tx.online.put({ team: user.team, user: user.id, until: tx.at + ONLINE_MS });
+    },
+    { allow: true },
+  ),
 };
 const whoIsOnline = queryOn(tables)('online', { select: ['user'] });
 

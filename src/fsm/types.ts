@@ -127,6 +127,10 @@ export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Event
   /**
    * Applies an entry as one batch, even if its command is rejected. An entry at or below `appliedIndex` has no effect,
    * unless its term shows that it is from another log: then it cannot be applied.
+   *
+   * After `EntryInvalid` or `ImpureFold`, deploy corrected code, and restore a snapshot; with the reason `NodeLocal`, a
+   * later one from another machine. If all machines halt at one entry, deploy a handler that rejects that `index`.
+   * `HistoryFull` is not a halt: close what `store.holders()` lists, and retry.
    * @throws `EntryInvalid` if the entry cannot be applied or needs history that this node lacks, and `ImpureFold`: both
    *   halt the machine; `HistoryFull`, after which the same entry can be applied again once history has been released;
    *   `OptionInvalid` during a restore

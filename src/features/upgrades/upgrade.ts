@@ -84,6 +84,8 @@ const PORTION_ROWS = 1000;
  * them on its `snapshot`. Read-only stores and `restore` refuse data that still need one, and state machines have none.
  * A unique index on a field that the upgrade fills must be `sparse`.
  *
+ * `old` does not show what earlier upgrades in the list have written, but `tx` does.
+ *
  * @param options the name, the old and the present tables, and the function; see {@link UpgradeOptions}
  * @returns the definition
  * @throws `DefinitionInvalid` with the path of the invalid option

@@ -106,6 +106,10 @@ export interface StoreOptions<S extends Tables, E extends Events = NoEvents> ext
    * reports the jump to `onError`, and both ignore the jump until you call `confirmClock()`. Default: one hour. Has
    * no effect on rows with `expiry: 'transactions'`, or on timers with `timers: 'manual'`. With `writers: 'many'`, the
    * clock of every process counts.
+   *
+   * After you correct a fast clock, `tx.at` keeps the wrong date until the real time reaches it. Timers that you
+   * compute from it are late, and repeating timers pause. Find them with `listTimers`, and reschedule them from
+   * `Date.now()`.
    */
   readonly clockJumpMax?: number;
   /**

@@ -42,6 +42,8 @@ const OPERATIONS = { insert: 'c', update: 'u', delete: 'd' } as const;
  * A truncation has no key, so a compacted Kafka topic refuses it. Send tombstones for the keys that the load lacks
  * instead, as the manual's Kafka recipe does.
  *
+ * A change has another `id` if its row enters or leaves a subscription's `where`.
+ *
  * @throws `OptionInvalid`, also if neither the batch nor the options have a `lineage`
  *
  * @example

@@ -112,6 +112,10 @@ export class SimulatedNodes<N extends AsyncDisposable> extends Simulation<HostRu
  * Simulates a cluster of nodes, with the faults of `simulateCluster`; see {@link SimulatedNodes}. While it runs, all
  * stores of the process wait in its virtual time, so run one at a time.
  *
+ * Time passes only in `run` and `settle`, so await a node's promise only after them. Give the nodes no real folders. If
+ * effects call `node.run`, define them inside `open`, so that each node has its own. To roll out a release, let `open`
+ * use it, then `crash` and `restart` each node.
+ *
  * @param options the seed, the function that opens a node, and the faults; see {@link NodesOptions}
  * @returns the cluster at time 0; nothing happens until you call `run`
  *
