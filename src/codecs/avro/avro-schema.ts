@@ -1,5 +1,5 @@
 import { fromEnumValue } from '../shapes/enum-value.js';
-import { avroName, fromAvroName } from '../shapes/avro-names.js';
+import { avroName, definableName, fromAvroName } from '../shapes/avro-names.js';
 import type { EnumValue, FieldShape, ScalarShape, Shape } from '../shapes/shape.js';
 
 /** An Avro schema as plain data. The attribute `memoir` marks types that Avro lacks; other tools ignore it. */
@@ -52,7 +52,7 @@ export class AvroSchemaBuilder {
       case 'map':
         return this.#from(shape, { type: 'map', values: this.of(shape.item) });
       case 'record': {
-        const fields = shape.fields.map((field) => this.#field(field, shape.name));
+        const fields = shape.fields.map((field) => this.#field(field, definableName(shape.name)));
         return this.#from(shape, { type: 'record', name: this.#full(shape.name), fields });
       }
       case 'tuple': {
@@ -85,7 +85,7 @@ export class AvroSchemaBuilder {
   }
 
   #full(name: string): string {
-    return `${this.#namespace}.${name}`;
+    return `${this.#namespace}.${definableName(name)}`;
   }
 
   #from<S extends AvroSchema>(origin: Origin, schema: S): S {

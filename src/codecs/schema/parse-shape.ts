@@ -78,8 +78,7 @@ function readName({ name }: Readonly<Record<string, unknown>>, { names }: ParseC
 function readFields(stored: unknown, context: ParseContext): FieldShape[] {
   const fields = each('fields', stored, (field) => {
     const { name, shape, optional, isUnknown } = objectOf(field);
-    if (typeof name !== 'string' || !name.isWellFormed())
-      throw damaged(`is called ${show(name)}, which is not a valid name`);
+    if (typeof name !== 'string') throw damaged(`is called ${show(name)}, which is not a valid name`);
     if (typeof optional !== 'boolean') throw damaged('does not say whether it is optional');
     const known = { name, shape: at(name, () => read(shape, context)), optional };
     return isUnknown === true ? { ...known, isUnknown } : known;

@@ -31,6 +31,14 @@ export function typeName(name: string): string {
   return name === ROW ? escape(name[0]!) + name.slice(1) : avroName(name);
 }
 
+/** Avro's specification, "Names": a primitive type's name cannot be defined in any namespace. */
+const PRIMITIVE_AT_END = /(?<=^|\.)(?:null|boolean|int|long|float|double|bytes|string)$/;
+
+/** The name of a shape in an Avro schema. The shape keeps its own name, which is part of stored fingerprints. */
+export function definableName(name: string): string {
+  return name.replace(PRIMITIVE_AT_END, (last) => escape(last[0]!) + last.slice(1));
+}
+
 /** Matches the names that io-ts generates. */
 const GENERATED = /^[{([]|^(Partial|Exact|Readonly|Array|ReadonlyArray|Record|Dictionary)<|^"/;
 
