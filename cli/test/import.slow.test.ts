@@ -62,6 +62,25 @@ describe('memoir import', () => {
     expect(out).toMatch(/^line 1: is not JSON.*\nline 2: .*say --map "remarks="/);
   });
 
+  const task = '{"id":"t1","queue":"http://a,]#","priority":1,"done":true}';
+  it.each([
+    [`{"tasks":[${task}]}`, `jq '."tasks"'`],
+    [`{\n"tasks": [\n${task},\n${task}\n]\n}`, 'If an object wraps the list'],
+    [`{"tasks": [\n${task}\n]}`, 'If an object wraps the list'],
+    [`[\n${task}\n// the end\n]`, 'remove the comment in line 3'],
+    [`/* tasks */\n[${task}]`, 'remove the comment in line 1'],
+    [`[\n${task},\n]`, 'remove the comma in line 2'],
+    [`${task}\n${task},`, 'remove the comma in line 2'],
+    ["[{'id':1}]", 'replace the single quotes in line 1'],
+    [task.replace('}', ',"due":null}'), 'leave an optional field out of the row'],
+  ])('says how to correct the JSON %j', async (content, advice) => {
+    const { file, args } = fileOf([]);
+    writeFileSync(file, content);
+    const { code, out, err } = await memoir(...args, '--format', 'json', '--create', '--dry-run');
+    expect(code).not.toBe(0);
+    expect(out + err).toContain(advice);
+  });
+
   it('keeps rows together that refer to later ones', async () => {
     const dir = scratch();
     const [file, data] = [join(dir, 'parts.csv'), join(dir, 'data')];

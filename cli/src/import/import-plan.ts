@@ -3,6 +3,7 @@ import { equalPlain } from 'memoir/internal';
 
 import type { TableSchema } from '../data/schema.js';
 import { isMemoirError } from '../failure.js';
+import { rowAdvice } from './advice.js';
 import type { GivenRow } from './input-rows.js';
 import { deferReferences, keyOf, writerOf, type OnConflict, type Writer } from './row-writer.js';
 
@@ -95,8 +96,7 @@ class Trial {
       this.#lastError = error;
       const needed = isLastTry ? undefined : this.#referencedBy(error);
       if (needed !== undefined && this.#states.get(needed) !== 'done') return needed;
-      const isUnknown = error.code === 'UnknownField' && error.path !== undefined && !error.path.includes('.');
-      const advice = isUnknown ? `. To leave it out, say --map "${error.path}="` : '';
+      const advice = rowAdvice(error, given.row, this.#table);
       this.#refusals.push({ line: given.line, reason: `${error.message}${advice}` });
     }
     this.#states.set(given, 'done');

@@ -7,6 +7,7 @@ import { EXIT, Failure } from '../failure.js';
 import { LongNumber, parseJson } from '../output/exact-numbers.js';
 import { JsonValues, ValueProblem } from '../output/json-values.js';
 import type { Row, TableSchema } from '../data/schema.js';
+import { syntaxAdvice } from './advice.js';
 import type { InputFile } from './input-file.js';
 import { mapFields, type InputRow } from './input-rows.js';
 
@@ -18,9 +19,17 @@ export interface JsonStyle extends DateStyle, Omit<NumberStyle, 'separator'> {
 /** Reads the rows of a file with one object a line, or with a list of objects. Then `line` counts the objects. */
 export async function* jsonRows(file: InputFile, table: TableSchema, style: JsonStyle): AsyncGenerator<InputRow> {
   const values = new JsonValues(table.row, readingOf(style));
+  let hasAdvised = false;
   for await (const { line, text, json } of objectsIn(file)) {
-    if (json === undefined) yield { line, problem: `is not JSON: ${text}` };
-    else yield rowOf(json, line, values, style.map);
+    if (text === undefined) {
+      yield rowOf(json, line, values, style.map);
+      continue;
+    }
+    // Only once: after an object that spans lines, advice about its other lines would mislead.
+    const advice: string = hasAdvised ? '' : syntaxAdvice(text, line);
+    hasAdvised ||= advice !== '';
+    const shown = JSON.stringify(text.length > 60 ? `${text.slice(0, 60)}…` : text);
+    yield { line, problem: `is not JSON: ${shown}${advice}` };
   }
 }
 
@@ -56,7 +65,7 @@ function* parsed(text: string, line: number): Generator<Item> {
   try {
     yield { line, json: parseJson(text) };
   } catch {
-    yield { line, text: JSON.stringify(text.length > 60 ? `${text.slice(0, 60)}…` : text) };
+    yield { line, text };
   }
 }
 
@@ -65,7 +74,7 @@ function* listOf(text: string, name: string): Generator<Item> {
   try {
     list = parseJson(text) as readonly unknown[];
   } catch (error) {
-    throw new Failure(EXIT.usage, `${name} is not valid JSON: ${(error as Error).message}`);
+    throw new Failure(EXIT.usage, `${name} is not valid JSON: ${(error as Error).message}${syntaxAdvice(text, 1)}`);
   }
   for (const [i, json] of list.entries()) yield { line: i + 1, json };
 }
