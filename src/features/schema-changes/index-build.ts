@@ -1,4 +1,6 @@
-import { MemoirError, show } from '../../platform/errors.js';
+import { type MemoirError, show } from '../../platform/errors.js';
+import { errorWithHint } from '../../platform/hints.js';
+import { nullHint } from '../../txn/writes/write-row.js';
 import type { IndexDefinition, Row } from '../../codecs/definitions/index-definition.js';
 import type { Key } from '../../codecs/keys/key.js';
 import { prefixInterval } from '../../codecs/keys/key-range.js';
@@ -168,11 +170,12 @@ export class IndexBuild implements UnfinishedIndex {
     const { name, rows } = this.#table;
     const keys = this.#primaryKeysWith(key);
     const listed = keys.map((one) => one.map(show).join(', ')).join(' and ');
-    return new MemoirError(
+    return errorWithHint(
       'UniqueViolation',
       `cannot create the unique index ${name}.${this.plan.name}: the rows with primary keys ${listed} share the key ` +
         `${key.map(show).join(', ')}. Change their keys, or exclude rows with \`where\``,
       { table: name, index: this.plan.name, key, keys, row: rows.at(slot) },
+      nullHint(this.plan.name, key),
     );
   }
 

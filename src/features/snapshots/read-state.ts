@@ -1,6 +1,8 @@
 import { StateHash, tableLabel } from '../../codecs/values/state-hash.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
-import { MemoirError, show } from '../../platform/errors.js';
+import { show } from '../../platform/errors.js';
+import { errorWithHint } from '../../platform/hints.js';
+import { nullHint } from '../../txn/writes/write-row.js';
 import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
 import { StoredMetadata, type MetadataStart } from '../encoding/stored-metadata.js';
@@ -101,10 +103,11 @@ export function checkUniqueKeys(engine: Engine): void {
   if (duplicate === undefined) return stopTrackingDuplicates(engine);
   const { table, index, key, slot } = duplicate;
   const { name } = index.plan;
-  throw new MemoirError(
+  throw errorWithHint(
     'UniqueViolation',
     `table ${table.name} has two rows with the key ${key.map(show).join(', ')} in the unique index ${name}: ` +
       'open the log without `unique`, and correct the rows',
     { table: table.name, index: name, key, row: table.rows.at(slot) },
+    nullHint(name, key),
   );
 }

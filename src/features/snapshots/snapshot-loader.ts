@@ -5,6 +5,8 @@ import { tableLabel, StateHash } from '../../codecs/values/state-hash.js';
 import { isCurrentSchema, type TableReader } from '../../codecs/evolution/schema-readers.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import { MemoirError, show } from '../../platform/errors.js';
+import { errorWithHint } from '../../platform/hints.js';
+import { nullHint } from '../../txn/writes/write-row.js';
 import type { AnyBatch, RememberedId } from '../../log/batch.js';
 import { duplicateKeyError } from '../../log/format/primary-key-migration.js';
 import type { VerifyingSink } from '../../log/format/snapshot-verifier.js';
@@ -259,11 +261,12 @@ export class LoadedState implements VerifyingSink, SnapshotMetadata {
   /** For an index that has become unique since the snapshot was made. */
   #violation({ table: { name: table, rows }, index, key, slot }: DuplicateKey): MemoirError {
     const { name } = index.plan;
-    return new MemoirError(
+    return errorWithHint(
       'UniqueViolation',
       `the snapshot has two rows of ${table} with ${name} ${key.map(show).join(', ')}. ` +
         'Load it without `unique`, and correct the rows',
       { table, index: name, key, row: rows.at(slot) },
+      nullHint(name, key),
     );
   }
 }

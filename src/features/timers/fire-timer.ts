@@ -9,6 +9,7 @@ import { systemTableOfChange, TIMERS_TABLE } from '../../codecs/schema/table-rol
 import type { AnyBatch, AnyChange, AnyEvent, Meta } from '../../log/batch.js';
 import { messageOf } from '../../platform/error-message.js';
 import { MemoirError, releaseTooOld, show } from '../../platform/errors.js';
+import { messageWithoutHints } from '../../platform/hints.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import { changeOf } from '../../txn/writes/row-change.js';
 import type { EventDefinitions } from '../events/emitted-events.js';
@@ -75,7 +76,7 @@ export function parkTimer(tx: OpenTransaction, row: TimerRow, error: string): re
 
 /** What a parked timer stores of an error. */
 export function storedMessage(error: unknown): string {
-  return messageOf(error).slice(0, ERROR_LENGTH_MAX).toWellFormed();
+  return messageWithoutHints(error).slice(0, ERROR_LENGTH_MAX).toWellFormed();
 }
 
 /** What `onError` gets when a timer is parked. */

@@ -103,10 +103,10 @@ export function lookUp<A>(known: ReadonlyMap<string, A> | undefined, what: strin
   throw unknownName(what, name, known?.keys() ?? [], path);
 }
 
-export function unknownName(what: string, name: unknown, known: Iterable<string>, path: string): Error {
+export function unknownName(what: string, name: unknown, known: Iterable<string>, path: string, hint?: string): Error {
   const names = [...new Set(known)].join(', ');
   const advice = names === '' ? '' : `: use ${names}`;
-  return invalidQuery(path, `there is no ${what} ${show(name)}${advice}`);
+  return invalidQuery(path, `there is no ${what} ${show(name)}${advice}`, hint);
 }
 
 /** The scope of a value that has one of some shapes. Unions are flattened, and references are resolved. */
@@ -242,5 +242,8 @@ export function fieldOf(scope: Scope, name: unknown, path: string): Field {
   const found = typeof name === 'string' ? findField(scope, name) : undefined;
   if (found !== undefined) return found;
   const names = scope.shapes.flatMap((shape) => ('fields' in shape ? shape.fields.map((field) => field.name) : []));
-  throw unknownName('field', name, names, path);
+  const hint = scope.relations?.has(name as string)
+    ? `It is a relation: test its rows with { $has: { ${show(name)}: { … } } }, or read them by the option \`with\``
+    : undefined;
+  throw unknownName('field', name, names, path, hint);
 }

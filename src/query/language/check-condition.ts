@@ -1,4 +1,4 @@
-import { showOutline } from '../../platform/errors.js';
+import { show, showOutline } from '../../platform/errors.js';
 import { isPlainObject } from '../../codecs/values/plain-data.js';
 import { ALWAYS, type Condition, type Link, type Value } from '../checked-query.js';
 import { isInequality } from '../engine/comparisons.js';
@@ -80,7 +80,8 @@ export function isParam(data: unknown, at: string, onParam: OnParam): boolean {
 
 function checkRow(scope: Scope, data: unknown, at: string, inherited: Inherited): Condition {
   const check = (inner: unknown, innerAt: string): Condition => checkRow(scope, inner, innerAt, inherited);
-  const conditions = entriesOf(data, at).map(([name, operand, operandAt]): Condition => {
+  const hint = Array.isArray(data) ? 'To combine conditions, write { $and: […] } or { $or: […] }' : undefined;
+  const conditions = entriesOf(data, at, hint).map(([name, operand, operandAt]): Condition => {
     switch (name) {
       case '$and':
         return { kind: 'and', of: mapList(operand, operandAt, check) };
@@ -162,7 +163,8 @@ function checkField(field: Field, data: unknown, at: string, { onParam, ignoreCa
 function checkOperator(field: Field, name: string, operand: unknown, at: string, inherited: Inherited): Condition {
   const { path, scope } = field;
   const { onParam, ignoreCase } = inherited;
-  const valueOf = (data: unknown, valueAt: string): Value => checkValue(scope, data, valueAt, onParam);
+  const valueOf = (data: unknown, valueAt: string): Value =>
+    checkValue(scope, data, valueAt, onParam, hintForValue(field, name, data));
   const list = (): Value[] => (isParam(operand, at, onParam) ? [] : mapList(operand, at, valueOf));
   const element = (): Condition => checkElement(elementsOf(scope), operand, at, inherited);
   const isIn = (values: readonly Value[]): Condition => ({ kind: 'in', path, values, ignoreCase });
@@ -181,7 +183,8 @@ function checkOperator(field: Field, name: string, operand: unknown, at: string,
     case 'startsWith':
     case 'endsWith':
     case 'contains':
-      if (!allows(typesFor(scope, ''), 'string')) throw invalidQuery(at, 'needs a field with strings');
+      if (!allows(typesFor(scope, ''), 'string'))
+        throw invalidQuery(at, 'needs a field with strings', hintForParts(field));
       return { kind: name, path, value: checkValue(STRINGS, operand, at, onParam), ignoreCase };
     case 'missing': {
       const isMissing: Condition = { kind: 'in', path, values: [undefined] };
@@ -196,7 +199,7 @@ function checkOperator(field: Field, name: string, operand: unknown, at: string,
     case 'every':
       return not(some(not(element())));
     default:
-      throw unknownName('operator', name, FIELD_OPERATORS, at);
+      throw unknownName('operator', name, FIELD_OPERATORS, at, hintForParts(field, name));
   }
 }
 
@@ -206,12 +209,27 @@ function checkElement(scope: Scope, data: unknown, at: string, inherited: Inheri
   return checkField({ path: [], scope }, data, at, inherited);
 }
 
-function checkValue(scope: Scope, data: unknown, at: string, onParam: OnParam): Value {
+function checkValue(scope: Scope, data: unknown, at: string, onParam: OnParam, hint?: string): Value {
   if (isParam(data, at, onParam)) return PLACEHOLDER;
-  const value = valueFromData(data, at);
+  const value = valueFromData(data, at, hint);
   const types = typesFor(scope, value);
   if (allows(types, typeOf(value))) return value;
-  throw invalidQuery(at, `must be of the type ${[...new Set(types)].join(' or ')}, got ${showOutline(value)}`);
+  throw invalidQuery(at, `must be of the type ${[...new Set(types)].join(' or ')}, got ${showOutline(value)}`, hint);
+}
+
+/** What to write instead, should the operand be refused. */
+function hintForValue(field: Field, operator: string, operand: unknown): string | undefined {
+  const isComparedWithList = Array.isArray(operand) && (operator === 'eq' || operator === 'ne');
+  const listHint = 'To compare with several values, write { in: […] } or { notIn: […] }';
+  return hintForParts(field) ?? (isComparedWithList ? listHint : undefined);
+}
+
+/** How to test a field that holds lists or objects, which cannot be compared as a whole. */
+function hintForParts({ path, scope }: Field, inner = '…'): string | undefined {
+  if (scope.shapes.some(({ kind }) => kind === 'list' || kind === 'tuple'))
+    return 'The field is a list: test its elements with { some: … }, { every: … } or { none: … }';
+  if (!hasFields(scope)) return undefined;
+  return `The field is an object: name a field in it by its path, as in { ${show([...path, inner].join('.'))}: … }`;
 }
 
 function checkFlag(data: unknown, at: string, onParam: OnParam): boolean {

@@ -90,30 +90,37 @@ function valueToData(value: unknown, path: string): unknown {
   const isValidDate = value instanceof Date && !Number.isNaN(value.getTime());
   if (typeof value === 'number' || typeof value === 'bigint' || value instanceof Uint8Array || isValidDate)
     return JSON.parse(plainToJson(value));
-  throw invalidQuery(path, `${showOutline(value)} is not a value`);
+  throw invalidQuery(path, `${showOutline(value)} is not a value`, hintForNonData(value));
 }
 
-/** The value that `toData` has encoded. */
-export function valueFromData(data: unknown, path: string): Value {
+function hintForNonData(value: unknown): string | undefined {
+  if (typeof value === 'function')
+    return 'A query is data: write a condition such as { points: { gt: 3 } }, or apply the function to its result';
+  if (value instanceof RegExp) return 'To match text, use startsWith, endsWith or contains, and ignoreCase';
+  return value instanceof Set ? 'To match any of its values, write { in: [...values] }' : undefined;
+}
+
+/** The value that `toData` has encoded. @param hint for data that are not a value */
+export function valueFromData(data: unknown, path: string, hint?: string): Value {
   if (data === undefined) throw invalidQuery(path, 'is undefined: leave it out, or ask for { missing: true }');
   try {
     if (typeOf(data) !== 'object' || tagOf(data) !== undefined) return plainFromJson(data) as Value;
   } catch {
     // A malformed value such as `{ $bigint: 'x' }` gets the same error as any other object.
   }
-  throw invalidQuery(path, `${show(data)} is not a value`);
+  throw invalidQuery(path, `${show(data)} is not a value`, hint);
 }
 
 /** A property of an object in a query, with the path that errors show for it. */
 export type Property = readonly [name: string, data: unknown, path: string];
 
-export function assertObject(data: unknown, path: string): asserts data is Fields {
-  if (!isPlainObject(data)) throw invalidQuery(path, `must be an object, got ${show(data)}`);
+export function assertObject(data: unknown, path: string, hint?: string): asserts data is Fields {
+  if (!isPlainObject(data)) throw invalidQuery(path, `must be an object, got ${show(data)}`, hint);
 }
 
 /** The properties of an object in a query. */
-export function entriesOf(data: unknown, path: string): readonly Property[] {
-  assertObject(data, path);
+export function entriesOf(data: unknown, path: string, hint?: string): readonly Property[] {
+  assertObject(data, path, hint);
   return Object.entries(data).map(([name, item]) => [name, item, `${path}.${name}`]);
 }
 

@@ -1,10 +1,12 @@
+import { PRIMARY } from '../../codecs/definitions/check-index.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { Key } from '../../codecs/keys/key.js';
 import { equalFields } from '../../codecs/values/equality.js';
 import { cloneData, freezePlain } from '../../codecs/values/plain-data.js';
 import { protectWatched } from '../../codecs/values/protect.js';
 import { keepUnknownFields } from '../../codecs/values/unknown-fields.js';
-import { MemoirError, show } from '../../platform/errors.js';
+import { show, type MemoirError } from '../../platform/errors.js';
+import { errorWithHint } from '../../platform/hints.js';
 import type { TableState } from '../../engine/tables/table-state.js';
 import { chargeWrite, type WriteContext } from './write-context.js';
 
@@ -55,9 +57,16 @@ export function removeRow(tx: WriteContext, table: TableState, slot: number): vo
 
 /** The error for a row whose key in an index is taken by another row. */
 export function uniqueViolation({ name }: { readonly name: string }, index: string, key: Key, row: Row): MemoirError {
-  return new MemoirError(
+  return errorWithHint(
     'UniqueViolation',
     `${name} already has a row with ${index} ${key.map(show).join(', ')}: update that row, or use another key`,
     { table: name, index, key: cloneData(key), row: cloneData(row) },
+    nullHint(index, key),
   );
+}
+
+/** The hint for two rows that share a key with null in it. */
+export function nullHint(index: string, key: Key): string | undefined {
+  if (index === PRIMARY || !key.includes(null)) return undefined;
+  return "Unlike in SQL, null counts as a value: to allow it in many rows, give the index `sparse: 'null'`";
 }
