@@ -169,4 +169,6 @@ export interface CallAnswer {
   readonly refusal?: Refusal | undefined;
   /** The index that caused a `UniqueViolation`. It is not stored, so the answer to a retry lacks it. */
   readonly violated?: { readonly table: string; readonly index: string };
+  /** True if the store refused the handler for a mistake, such as an invalid row. It is not stored either. */
+  readonly isUnexpected?: boolean;
 }

@@ -1,4 +1,4 @@
-import { MemoirError, messageOf, recognizeAcrossCopies } from '../core/facade.js';
+import { MemoirError, messageOf, recognizeAcrossCopies, type ErrorCode } from '../core/facade.js';
 import type { Refusal } from '../features/sessions/outcomes.js';
 
 /**
@@ -47,9 +47,30 @@ export class Rejection extends Error {
   }
 }
 
+/** What a handler did wrong, by code. A caller gets no details, because they may name hidden rows. */
+const HANDLER_MISTAKES: ReadonlyMap<string, string> = new Map([
+  ['RowInvalid', 'wrote an invalid row, or a reference to a missing one'],
+  ['UnknownField', 'wrote a field that the schema lacks'],
+  ['MissingValue', 'wrote a row without a value for an index'],
+  ['KeyInvalid', 'used an invalid key'],
+  ['KeyChanged', 'changed a primary key'],
+  ['EventInvalid', 'emitted an invalid event'],
+  ['CommandFailed', 'threw an error'],
+]);
+
+/** Explains a refusal that has no message; undefined for a code of the program. */
+export function explainRefusal(code: string): string | undefined {
+  const mistake = HANDLER_MISTAKES.get(code);
+  return (
+    mistake && `The handler ${mistake}. The server reports the details of a bug to onError, by default on its console`
+  );
+}
+
 /** What the caller of a command gets when a server has refused it. */
 export function rejectionOfRefusal(command: string, refusal: Refusal): Rejection {
-  const { code, message = `the server has refused the command ${command}: ${code}`, data, userMessage } = refusal;
+  const { code, data, userMessage } = refusal;
+  const sentences = [`the server has refused the command ${command}: ${code}`, explainRefusal(code)];
+  const message = refusal.message ?? sentences.filter(Boolean).join('. ');
   return new Rejection(code, message, data, { userMessage });
 }
 
@@ -65,6 +86,8 @@ export interface RejectionReason {
   readonly data?: unknown;
   readonly userMessage?: string;
   readonly violated?: ViolatedIndex;
+  /** True for an error of the store that a command does not meet in normal use. */
+  readonly isUnexpected?: boolean;
 }
 
 /** The code is stored in the batch, so its length is limited. */
@@ -79,11 +102,24 @@ export function rejectionReason(error: unknown): RejectionReason {
     const message = String(error instanceof Error ? error.message : error);
     if (error instanceof Rejection && isCode(error.code))
       return { code: error.code, message, data: error.data, ...userMessageOf(error) };
-    if (error instanceof MemoirError) return { code: error.code, message, ...violationOf(error) };
+    if (error instanceof MemoirError)
+      return {
+        code: error.code,
+        message,
+        ...violationOf(error),
+        ...(!isRefusedWrite(error) && { isUnexpected: true }),
+      };
     return { code: 'CommandFailed', message: message === '' ? messageOf(error) : message };
   } catch {
     return { code: 'CommandFailed', message: 'the command threw a value that cannot be converted to text' };
   }
+}
+
+/** A command can meet these in normal use, so they are not reported to the operator. */
+const REFUSED_WRITES: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['Conflict', 'RowNotFound', 'UniqueViolation']);
+
+export function isRefusedWrite(error: unknown): boolean {
+  return error instanceof MemoirError && (REFUSED_WRITES.has(error.code) || error.reason === 'ReferenceViolation');
 }
 
 function violationOf({ code, table, index }: MemoirError): Pick<RejectionReason, 'violated'> {

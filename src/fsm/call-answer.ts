@@ -9,8 +9,11 @@ export function answerOf(
   offset: number,
   cause?: RejectionReason,
 ): Answer<unknown> {
-  const call =
-    refusal === undefined ? { kind } : { kind, refusal, ...(cause?.violated && { violated: cause.violated }) };
+  const ofCause = {
+    ...(cause?.violated && { violated: cause.violated }),
+    ...(cause?.isUnexpected && { isUnexpected: true }),
+  };
+  const call = refusal === undefined ? { kind } : { kind, refusal, ...ofCause };
   if (kind === 'early')
     return { status: 'rejected', index, offset, code: 'Conflict', message: 'an earlier command is missing', call };
   if (refusal === undefined) return { status: 'accepted', index, offset, value, call };

@@ -1,3 +1,4 @@
+import { explainRefusal } from '../../../commands/rejection.js';
 import type { CommandOutcome } from '../../protocol/commands.js';
 import { toWire } from '../../protocol/wire-values.js';
 import { JSON_HEADERS, type Reply } from '../http/exchange.js';
@@ -38,7 +39,7 @@ export class CommandAnswer {
   /** @throws `ProblemError` if the memory is refused */
   add(outcome: CommandOutcome): void {
     if (!this.#request.isSingle || outcome.status === 'accepted') return this.#addItem(outcome);
-    const { status: _status, message, ...details } = outcome;
+    const { status: _status, message = explainRefusal(outcome.code), ...details } = outcome;
     this.#rejection = new ProblemError(422, message === undefined ? details : { ...details, detail: message });
     this.#count++;
   }

@@ -30,8 +30,8 @@ export function machineExecutor(
     if (answer.status === 'skipped') onError(new MemoirError('EntryInvalid', answer.message, { offset: answer.index }));
     if (answer.status === 'repeated' || answer.status === 'skipped' || answer.call === undefined)
       throw unknownOutcome();
-    const { kind, refusal, violated } = answer.call;
-    if (answer.status === 'rejected' && answer.code === 'CommandFailed' && kind === 'new')
+    const { kind, refusal, violated, isUnexpected = false } = answer.call;
+    if (answer.status === 'rejected' && (isUnexpected || answer.code === 'CommandFailed') && kind === 'new')
       onError(new Error(`the command ${command.name} of entry ${answer.index} has failed: ${answer.message}`));
     const value = answer.status === 'accepted' ? answer.value : undefined;
     // Only in this answer: the stored outcome is hashed, and must be the same on nodes of all versions.

@@ -1,4 +1,4 @@
-import { Rejection, rejectionReason } from '../../../commands/rejection.js';
+import { isRefusedWrite, Rejection, rejectionReason } from '../../../commands/rejection.js';
 import { infoOfCall, metaOfCall, refusalAfter, runOnce, type CallResult } from '../../../commands/run-once.js';
 import {
   cloneData,
@@ -46,9 +46,6 @@ const STORE_FAILURES: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
 
 /** Of those, the ones that need the operator. Callers get only the status 503. */
 const OUTAGES: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['HistoryFull', 'LogRefused', 'OutcomeUnknown']);
-
-/** A command can meet these in normal use, so they are not reported to the operator. */
-const REFUSED_WRITES: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['Conflict', 'RowNotFound', 'UniqueViolation']);
 
 /** Runs each command as a transaction of a store. */
 export class StoreExecutor {
@@ -161,10 +158,6 @@ function handlerWork({ command, input, call, record }: Job, warn: Warn | undefin
 function needsNewerRelease(): ProblemError {
   const detail = 'only a newer release of the server can run this command: send it again later';
   return new ProblemError(503, { code: 'SchemaIncompatible', detail });
-}
-
-export function isRefusedWrite(error: unknown): boolean {
-  return error instanceof MemoirError && (REFUSED_WRITES.has(error.code) || error.reason === 'ReferenceViolation');
 }
 
 function outcomeNotStored(): ProblemError {

@@ -7,7 +7,7 @@
 // 5. Reading the log is a job of the scheduler, so a user has one such read at a time, and users take turns.
 
 import type { AnyUndoOptions, UndoneCommand } from '../../../commands/command-types.js';
-import { Rejection } from '../../../commands/rejection.js';
+import { isRefusedWrite, Rejection } from '../../../commands/rejection.js';
 import { MemoirError, settled, type Steps, type Tables, type Transaction } from '../../../core/facade.js';
 import {
   COMMAND_STACKS,
@@ -19,7 +19,7 @@ import {
 import { UNDO, type UndoResult } from '../../protocol/undo.js';
 import type { Executed, Job, Work } from './executor.js';
 import type { ServedCommand } from './served-command.js';
-import { isRefusedWrite, type StoreExecutor } from './store-executor.js';
+import type { StoreExecutor } from './store-executor.js';
 
 interface Started {
   readonly executed: Promise<Executed>;

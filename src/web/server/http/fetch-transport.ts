@@ -1,3 +1,4 @@
+import { MemoirError } from '../../../core/facade.js';
 import type { Delivery } from '../delivery.js';
 import type { Chunk, Incoming } from './exchange.js';
 import type { Respond } from './outgoing.js';
@@ -6,6 +7,7 @@ const encoder = new TextEncoder();
 
 /** Answers a `Request` with a `Response`. */
 export async function respondToFetch(respond: Respond, request: Request, source: unknown): Promise<Response> {
+  checkRequest(request);
   const incoming = incomingOf(request, source);
   const { status, headers, body, delivery } = await respond(incoming);
   if (typeof body === 'object') {
@@ -15,6 +17,16 @@ export async function respondToFetch(respond: Respond, request: Request, source:
   // A short answer counts as read, because a caller may look only at its status.
   delivery.end();
   return new Response(body === '' ? null : body, { status, headers });
+}
+
+/** Not by `instanceof`: some frameworks have a `Request` class of their own. */
+function checkRequest(request: Partial<Request> | undefined): void {
+  if (typeof request?.headers?.get === 'function') return;
+  throw new MemoirError(
+    'OptionInvalid',
+    'the handler of serve takes a Request of the Fetch API. For node:http or Express, import nodeHandler from ' +
+      "'memoir/server/node', and write createServer(nodeHandler(handler)) or app.use(nodeHandler(handler))",
+  );
 }
 
 function incomingOf(request: Request, source: unknown): Incoming {

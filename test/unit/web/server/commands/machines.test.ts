@@ -26,6 +26,7 @@ import {
 
 const commands = {
   ...bankCommands,
+  broken: command(t.null, (tx) => tx.accounts.insert({ id: 'b', owner: 'ada', balance: 'secret' as never })),
   double: command(
     z
       .number()
@@ -50,6 +51,25 @@ function cluster(deliver = (apply: () => unknown): unknown => apply()) {
 }
 
 describe('a served state machine', () => {
+  it('reports the invalid row of a handler once, as a store does, and tells the caller where', async () => {
+    const machine = cluster();
+    const bank = servedBank({ commands });
+    for (const { post, errors } of [machine, bank]) {
+      await post(queue(1, [open('a'), open('a'), add(-1), { name: 'add' }]));
+      const request = { id: '1', name: 'broken', input: null };
+      const { body } = await post(request);
+      expect(body).toMatchObject({ code: 'RowInvalid', detail: expect.stringMatching(/invalid row.*onError/) });
+      expect(JSON.stringify(body)).not.toContain('secret');
+      await post(request);
+      expect(errors.map(String)).toEqual([expect.stringContaining('balance is "secret"')]);
+    }
+    const stored = machine.nodes[1]!.store.read((db) => db['memoir.commandIds'].get(['ada', '1']));
+    expect(stored?.refusal).toEqual({ code: 'RowInvalid' });
+    await expect(bank.handler.run('broken' as 'ids', null, { user: { id: 'ada' } })).rejects.toThrow(
+      /invalid row.*onError/,
+    );
+  });
+
   it('gives the answers of a store, on whichever node, and after a restore', async () => {
     const { nodes, post, postToOther } = cluster();
     const store = servedBank({ commands });

@@ -12,6 +12,14 @@ import { jsonOf, postRequest, servedBank, servedStream } from '../../../../suppo
 const echo = { id: '1', name: 'echo', input: ['grüß', { $date: 5 }] };
 
 describe('nodeHandler', () => {
+  it('is named by the error of a handler that node:http calls directly', async () => {
+    const { handler } = servedBank();
+    const url = await listen((request, response) => {
+      handler(request as never, response).catch((error: unknown) => response.end(String(error)));
+    });
+    expect(await (await fetch(url)).text()).toContain('createServer(nodeHandler(handler))');
+  });
+
   it('refuses a body without a length as soon as it is too large, and goes on', async () => {
     const url = `${await listen(nodeHandler(servedBank({ limits: { bodyBytes: 1000 } }).handler))}/commands`;
     const { headers } = postRequest('');
