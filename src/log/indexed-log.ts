@@ -60,10 +60,16 @@ export interface IndexedLog {
   snapshot(offset: number): Uint8Array;
   /** The approximate size of the entries from an offset to the head, in bytes. */
   bytesFrom(offset: number): number;
+  /** The size of the indexes in memory. */
+  readonly memoryBytes: number;
+  /** Drops the parts of them that were read from files. */
+  releaseMemory(): void;
 }
 
 /** The index of a log that can only be read with promises. */
 export interface AsyncIndex {
+  /** The size of what is in memory. Each lookup needs all of it. */
+  readonly memoryBytes: number;
   /**
    * As in `IndexedLog`. A search for tables returns undefined if their index is far behind, or if it would reach its
    * limit. @throws `OffsetCompacted`, `LineageChanged`

@@ -6,10 +6,12 @@ import type { ReadOnlyLog } from './log.js';
 import type { MemoryLog } from './memory/memory-log.js';
 import { compactedError, inFutureError } from './position.js';
 import { HistoryStamp } from './history-stamp.js';
+import { MemoryUsage } from './memory-usage.js';
 
 /** All batches that a store retains: the newest in memory, and older ones in the log outside the process. */
 export class RetainedLog implements ReadOnlyLog {
   readonly memory: MemoryLog;
+  readonly usage = new MemoryUsage();
   #archive: Archive | undefined;
   /** For synchronous reads, so that consecutive calls profit from what it has read ahead. */
   #reader: BatchReader | undefined;

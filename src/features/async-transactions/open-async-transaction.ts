@@ -91,8 +91,7 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
     this.#indexes = indexesOf(engine);
     this.#reverts = committer.head > log.head ? committer.reverts : undefined;
     // Looked up each time: after a snapshot, the next event replaces the map.
-    const streams = { get: (stream: string) => pending.streams.get(stream) };
-    this.#streams = new StreamReads(log, pendingEvents, streams, this.offset, (conflict) => {
+    this.#streams = new StreamReads(log, pendingEvents, pending.heads, this.offset, (conflict) => {
       throw this.giveUp(conflict);
     });
     this.#failed = new Promise((_, reject) => {
@@ -262,7 +261,7 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
     own.begin();
     const rows: ReadRow = (name, key) => this.table(name, true).get(name === STREAMS_TABLE ? key[0] : key);
     const openStream: OpenStream = (...given) => this.#withOldEvents(parts.openStream(...given));
-    const events = { definitions, openStream, streamState, checkSkipped, rows, metadata: { streams: this.#streams } };
+    const events = { definitions, openStream, streamState, checkSkipped, rows, heads: this.#streams };
     const at = this.#start.at ?? Math.max(Math.trunc(clock()), committer.lastAt);
     const { lineage, offset } = this;
     const labels = { lineage, offset: offset + 1, at, id, meta };

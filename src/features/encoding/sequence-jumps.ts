@@ -4,6 +4,9 @@ import { getOrInsert } from '../../platform/collections/maps.js';
 /** So many batches with jumps are recorded between two trims. */
 const TRIM_EVERY = 1024;
 
+/** The memory of the jumps of one batch, in bytes. */
+const BATCH_BYTES = 230;
+
 /**
  * Tells the value that a sequence had before a batch, which has only the new one. Most batches add one, so only the
  * others are recorded, for as long as they are in memory.
@@ -15,6 +18,10 @@ export class SequenceJumps {
   #trimAt = TRIM_EVERY;
   /** By offset, ascending, and by sequence. */
   readonly #before = new Map<number, Map<string, number | undefined>>();
+
+  get bytes(): number {
+    return BATCH_BYTES * this.#before.size;
+  }
 
   /** Records the batches after an offset. */
   startAfter(offset: number, log = this.#log): void {

@@ -1,3 +1,6 @@
+/** The memory of the entry of a stream, in bytes. */
+const STREAM_BYTES = 270;
+
 /** The events that were skipped, as far as they have been read, because the definitions lack their types. */
 export class SkippedEvents {
   /** By stream and by the id of the type, its last position. */
@@ -7,6 +10,10 @@ export class SkippedEvents {
   /** @param inherited those of another store, through which this one reads old batches */
   constructor(inherited?: SkippedEvents) {
     this.#inherited = inherited;
+  }
+
+  get bytes(): number {
+    return STREAM_BYTES * this.#streams.size;
   }
 
   add(stream: string, position: number, id: string): void {

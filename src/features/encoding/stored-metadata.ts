@@ -16,6 +16,14 @@ import { StateHashHistory } from '../state-hashes/state-hash-history.js';
 import { UnknownTables } from '../../log/format/unknown-tables.js';
 import { SequenceJumps } from './sequence-jumps.js';
 import type { Log } from '../../log/log.js';
+import { CommittedHeads, PendingHeads } from './stream-heads.js';
+
+/** What V8 needs for a sequence or an input digest, and for a number in a set, in bytes. */
+const ENTRY_BYTES = 120;
+const OFFSET_BYTES = 30;
+
+/** `partial` is trimmed after this many batches. */
+const TRIM_EVERY = 1024;
 
 /** The metadata at one offset. */
 export interface MetadataContent {
@@ -51,10 +59,12 @@ export class StoredMetadata extends StoreMetadata {
   /** The input digests of evicted batches, by offset. */
   #digests = new Map<number, Meta>();
   readonly #forgotten: ((id: RememberedId) => void) | undefined;
-  #streams = new Map<string, number>();
+  readonly #committedHeads: CommittedHeads;
+  /** The last position of each event stream. */
+  readonly heads: CommittedHeads | PendingHeads;
+  #log: Pick<Log, 'floor'> | undefined;
   /** True if the map was given out by `capture`, and must be copied before it changes. */
   #sequencesCaptured = false;
-  #streamsCaptured = false;
   #unknown = new UnknownTables();
   #unknownCaptured = false;
   /** The batch that was decoded last of those that changed tables which the definitions lack. */
@@ -75,11 +85,15 @@ export class StoredMetadata extends StoreMetadata {
     const hash = hasHash ? new StateHashHistory() : undefined;
     this.hash = hash;
     this.#durable = durable;
+    const committed = durable === undefined ? new CommittedHeads() : durable.#committedHeads;
+    this.#committedHeads = committed;
+    this.heads = durable === undefined ? committed : new PendingHeads(committed, () => durable.head);
     if (hash !== undefined) this.#forgotten = (id) => hash.replace('id', hashedId(id), undefined);
   }
 
   /** Keeps what is known of past states for as long as a log has their batches. */
   follow(log: Pick<Log, 'floor'>): void {
+    this.#log = log;
     if (this.hash !== undefined) this.hash.log = log;
     this.jumps.startAfter(this.head, log);
   }
@@ -100,8 +114,7 @@ export class StoredMetadata extends StoreMetadata {
     this.head = head;
     this.lastValues = new Map(sequences);
     this.#sequencesCaptured = false;
-    this.#streams = new Map(streams);
-    this.#streamsCaptured = false;
+    this.heads.reset(streams);
     if (this.hash === undefined || rows === undefined) return;
     this.hash.reset(rows);
     for (const sequence of hashedSequences(sequences)) this.hash.replace('sequence', undefined, sequence);
@@ -110,9 +123,24 @@ export class StoredMetadata extends StoreMetadata {
     this.hash.finishReset(head);
   }
 
-  /** The last position of each event stream. */
+  /** The last position of each event stream, without pending batches. Transactions read `heads`. */
   get streams(): ReadonlyMap<string, number> {
-    return this.#streams;
+    return this.#committedHeads.all;
+  }
+
+  get headBytes(): number {
+    return this.#committedHeads.bytes;
+  }
+
+  /** The memory of what recognizes repeated transactions. */
+  get idBytes(): number {
+    return this.ids.bytes + this.#generated.bytes + ENTRY_BYTES * this.#digests.size;
+  }
+
+  /** The memory of the sequences, and of what is known of past states. */
+  get otherBytes(): number {
+    const past = (this.hash?.bytes ?? 0) + this.jumps.bytes + OFFSET_BYTES * this.partial.size;
+    return ENTRY_BYTES * this.lastValues.size + past;
   }
 
   override find(id: string): RememberedId | undefined {
@@ -160,8 +188,9 @@ export class StoredMetadata extends StoreMetadata {
   override apply(batch: AnyBatch, head = batch.offset, hashed = batch): void {
     const { id, offset, at, hasGeneratedId, sequences, events } = batch;
     if (sequences !== undefined) this.#applySequences(sequences, offset);
-    if (events !== NO_EVENTS) this.#applyEvents(events);
-    if (sequences !== undefined) for (const name of forgottenStreams(batch, this.streamPrefixes)) this.#forget(name);
+    if (events !== NO_EVENTS) this.#applyEvents(events, offset);
+    if (sequences !== undefined)
+      for (const name of forgottenStreams(batch, this.streamPrefixes)) this.#forget(name, offset);
     if (id !== undefined && hasGeneratedId !== true && offset > head - this.idWindow) {
       const added = { id, offset, at };
       this.ids.add(added);
@@ -173,6 +202,12 @@ export class StoredMetadata extends StoreMetadata {
     this.#generated.forgetUpTo(floor);
     this.ids.forgetUpTo(this.#durable === undefined ? floor : Math.max(floor, this.#durable.head), this.#forgotten);
     this.hash?.apply(hashed);
+    if (offset % TRIM_EVERY === 0) this.#trimPartial();
+  }
+
+  #trimPartial(): void {
+    const floor = this.#log?.floor ?? 0;
+    for (const offset of this.partial) if (offset < floor) this.partial.delete(offset);
   }
 
   /** Returns to the metadata of the durable batches and of those still pending, after the ones behind were reverted. */
@@ -180,15 +215,10 @@ export class StoredMetadata extends StoreMetadata {
     const durable = this.#durable!;
     this.#useSettings(durable.settings);
     if (this.#sequencesCaptured) this.lastValues = new Map(this.lastValues);
-    if (this.#streamsCaptured) this.#streams = new Map(this.#streams);
     this.#sequencesCaptured = false;
-    this.#streamsCaptured = false;
-    for (const batch of batches) {
-      const { sequences = {}, events } = batch;
-      for (const stream of forgottenStreams(batch, [])) copyEntry(durable.#streams, this.#streams, stream);
+    for (const { sequences = {} } of batches)
       for (const name of Object.keys(sequences)) copyEntry(durable.lastValues, this.lastValues, name);
-      for (const { stream } of events) if (stream !== undefined) copyEntry(durable.#streams, this.#streams, stream);
-    }
+    this.heads.reset(durable.streams);
     this.ids = new RecentTransactionIds();
     this.newest = durable.newest;
     this.head = durable.head;
@@ -218,27 +248,23 @@ export class StoredMetadata extends StoreMetadata {
     }
   }
 
-  #applyEvents(events: AnyBatch['events']): void {
-    for (const { stream, position } of events) if (stream !== undefined) this.#advanceStream(stream, position!);
-    for (const { stream, position } of omittedFrom(events)?.skipped ?? []) this.#advanceStream(stream, position);
+  #applyEvents(events: AnyBatch['events'], offset: number): void {
+    for (const { stream, position } of events) if (stream !== undefined) this.#advance(stream, position!, offset);
+    for (const { stream, position } of omittedFrom(events)?.skipped ?? []) this.#advance(stream, position, offset);
   }
 
   /** Records that a stream has an event at a position. */
-  #advanceStream(stream: string, position: number): void {
-    if (position <= (this.#streams.get(stream) ?? 0)) return;
-    if (this.#streamsCaptured) this.#streams = new Map(this.#streams);
-    this.#streamsCaptured = false;
-    const before = this.#streams.get(stream);
+  #advance(stream: string, position: number, offset: number): void {
+    const before = this.heads.get(stream);
+    if (position <= (before ?? 0)) return;
     this.hash?.replace('stream', before === undefined ? undefined : [stream, before], [stream, position]);
-    this.#streams.set(stream, position);
+    this.heads.set(stream, position, offset);
   }
 
-  #forget(stream: string): void {
-    const last = this.#streams.get(stream);
+  #forget(stream: string, offset: number): void {
+    const last = this.heads.get(stream);
     if (last === undefined) return;
-    if (this.#streamsCaptured) this.#streams = new Map(this.#streams);
-    this.#streamsCaptured = false;
-    this.#streams.delete(stream);
+    this.heads.set(stream, undefined, offset);
     this.hash?.replace('stream', [stream, last], undefined);
   }
 
@@ -248,7 +274,8 @@ export class StoredMetadata extends StoreMetadata {
    */
   erase(batch: (batch: AnyBatch) => AnyBatch, isGone: (name: string) => boolean): void {
     this.newest = this.newest && batch(this.newest);
-    for (const stream of [...this.#streams.keys()].filter((name) => isGone(name))) this.#forget(stream);
+    if (this.heads instanceof PendingHeads) this.heads.trim();
+    else for (const stream of this.streams.keys()) if (isGone(stream)) this.#forget(stream, this.head);
     const ids = [...this.ids.capture()];
     const gone = ids.filter(({ id }) => isGone(id));
     if (gone.length > 0) this.ids = new RecentTransactionIds(ids.filter(({ id }) => !isGone(id)));
@@ -268,10 +295,9 @@ export class StoredMetadata extends StoreMetadata {
   capture(): MetadataContent {
     this.#unknownCaptured = true;
     this.#sequencesCaptured = true;
-    this.#streamsCaptured = true;
     return {
       sequences: this.lastValues,
-      streams: this.#streams,
+      streams: this.#committedHeads.capture(),
       ids: this.ids.capture(),
       newest: this.newest,
       unknown: this.#unknown,

@@ -32,7 +32,7 @@ export function addEvents(parts: Needed): EventStreams {
   const rows = rowsOf(engine);
   const context: EventContext = {
     definitions: settings.events,
-    metadata: pending,
+    heads: pending.heads,
     openStream,
     streamState,
     rows,

@@ -3,12 +3,12 @@ import { checkStream } from './emitted-events.js';
 import type { EventContext } from './transaction-events.js';
 
 /** Returns false if the expectation is not about a stream. @throws `Conflict`, `OptionInvalid` */
-export function checkStreamExpectation(given: object, { metadata, streamState, rows }: EventContext): boolean {
+export function checkStreamExpectation(given: object, { heads, streamState, rows }: EventContext): boolean {
   if (!('stream' in given)) return false;
   checkOptions('expect', given, ['stream', 'is']);
   const { stream, is } = given as { readonly stream: unknown; readonly is?: unknown };
   checkStream(stream);
-  checkStreamPosition(stream, is, metadata.streams.get(stream) ?? 0, streamState.startOf(stream, rows));
+  checkStreamPosition(stream, is, heads.get(stream) ?? 0, streamState.startOf(stream, rows));
   return true;
 }
 

@@ -19,7 +19,7 @@ import type { CheckSkipped } from './skipped-check.js';
 /** What a transaction needs to emit events and to read their streams. */
 export interface EventContext {
   readonly definitions: EventDefinitions;
-  readonly metadata: { readonly streams: StreamHeads };
+  readonly heads: StreamHeads;
   readonly openStream: OpenStream;
   readonly streamState: StreamReader;
   readonly checkSkipped: CheckSkipped;
@@ -42,7 +42,7 @@ export class TransactionEvents implements BatchEvents {
   constructor(tx: OpenTransaction, context: EventContext) {
     this.#tx = tx;
     this.#context = context;
-    this.#emitted = new EmittedEvents(tx, context.definitions, context.metadata.streams);
+    this.#emitted = new EmittedEvents(tx, context.definitions, context.heads);
   }
 
   get list(): readonly AnyEvent[] {
@@ -82,11 +82,11 @@ export class TransactionEvents implements BatchEvents {
 
   /** Forgets a stream of the state at the end of the transaction. @throws `OptionInvalid` */
   forget(stream: string): void {
-    const { metadata, rows } = this.#context;
+    const { heads, rows } = this.#context;
     const head = this.emitted.headOf(stream);
     if (head === 0) return;
     // The batch would have no change that names the stream.
-    if (rows(STREAMS_TABLE, [stream]) === undefined && (metadata.streams.get(stream) ?? 0) > 0) {
+    if (rows(STREAMS_TABLE, [stream]) === undefined && (heads.get(stream) ?? 0) > 0) {
       const problem = `the stream ${show(stream)} has not been written to since \`streamsAsState\` was set`;
       throw new MemoirError('OptionInvalid', `${problem}: delete it, and forget it in a later transaction`, { stream });
     }

@@ -2,7 +2,9 @@
 // - The windows that are caches always share a part of the heap's limit.
 // - The others have no size in bytes until the heap is nearly full.
 // - Each full collection that finds it nearly full lowers the budget. It grows again while half of the heap is free.
+// - Each such collection also empties the caches of all stores, at the next check or read of the past. See ADR 092.
 
+import type { MemoryUsage } from '../../log/memory-usage.js';
 import { WeakMembers } from '../../platform/collections/weak-members.js';
 import { heap, HEAP_SHARE, type HeapReading } from '../../platform/runtime/heap.js';
 import { windowBytes } from './memory-estimate.js';
@@ -19,12 +21,28 @@ export class MemoryBudget {
   /** The bytes of the batches since the last check. */
   #written = 0;
   #handled: HeapReading['nearlyFull'];
+  /** Of the stores that have cached something. They need not have written anything. */
+  readonly #caching = new WeakMembers<MemoryUsage>();
+  #releasedFor: HeapReading['nearlyFull'];
 
   /** Counts new batches of a store. */
   charge(store: BudgetParts, bytes: number): void {
     this.stores.add(store);
     this.#written += bytes;
     if (this.#written >= CHECK_EVERY * heap.limit) this.#check();
+  }
+
+  /** Call before a read adds to a cache. It shrinks no window, since the reader may be using it. */
+  beforeCaching(usage: MemoryUsage): void {
+    this.#caching.add(usage);
+    this.#releaseCaches(heap.read().nearlyFull);
+  }
+
+  #releaseCaches(nearlyFull: HeapReading['nearlyFull']): void {
+    if (nearlyFull === undefined || nearlyFull === this.#releasedFor) return;
+    this.#releasedFor = nearlyFull;
+    for (const usage of this.#caching.list()) usage.release();
+    for (const { retained } of this.stores.list()) retained.usage.release();
   }
 
   #check(): void {
@@ -37,7 +55,7 @@ export class MemoryBudget {
     else if (used < limit / 2) this.#bytes += this.#written;
     this.#handled = nearlyFull;
     this.#written = 0;
-    if (isNewlyFull) for (const { reconstruction } of stores) reconstruction.dropCaches();
+    this.#releaseCaches(nearlyFull);
     shrinkWindows(stores, 'cache', Math.min(share, this.#bytes));
     const reduced = shrinkWindows(stores, 'history', this.#bytes);
     if (isNewlyFull) warnOfFullHeap(stores, nearlyFull.live, reduced.length > 0);

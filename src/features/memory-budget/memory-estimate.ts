@@ -3,6 +3,8 @@ import { heap } from '../../platform/runtime/heap.js';
 import type { Retention } from '../../engine/history/retention.js';
 import type { Engine } from '../../engine/tables/engine.js';
 import type { TableState } from '../../engine/tables/table-state.js';
+import type { RetainedLog } from '../../log/retained-log.js';
+import type { StateReconstruction } from '../past-states/state-reconstruction.js';
 
 // What V8 needs beside the values themselves, in bytes. `npm run bench -- stores` compares the estimate with the heap.
 const INDEX_BYTES = 2000;
@@ -17,10 +19,17 @@ const GOLDEN_RATIO = 0.6180339887498949;
 
 /** The estimated memory of a store, in bytes. A row that is in the state and in a batch counts for both. */
 export interface MemoryStats {
-  /** The current rows and their indexes. Large tables are estimated from a sample. */
+  /** The current rows, their indexes, and the heads of event streams. Large tables are estimated from a sample. */
   readonly stateBytes: number;
-  /** The batches and old row versions in memory, including those that readers hold. */
+  /** The part of `stateBytes` for the name and last position of each event stream. `limits` does not count it. */
+  readonly streamHeadBytes?: number;
+  /** The batches, their stream index and old row versions in memory, including those that readers hold. */
   readonly windowBytes: number;
+  /**
+   * What else grows with the history, by use: `pastStates`, `loadedStreams`, `logIndexes`, `checkpoints`,
+   * `transactionIds`, `undoStacks` and `metadata`, as far as the store has them.
+   */
+  readonly otherBytes?: Readonly<Record<string, number>>;
   /** The limit of the heap, or 80 % of the container's if that is lower. All stores of a process share it. */
   readonly limitBytes: number;
 }
@@ -29,19 +38,46 @@ export interface EstimatedParts {
   readonly engine: Engine;
   readonly log: Log;
   readonly retention: Retention;
+  readonly retained: RetainedLog;
+  readonly metadata: { readonly headBytes: number };
 }
 
-export function memoryStats(parts: EstimatedParts): MemoryStats {
+export function memoryStats(parts: EstimatedParts): Required<MemoryStats> {
   let bytes = historyBytes(parts);
   for (const table of parts.engine.tables.values()) {
     bytes += ROW_BYTES * table.retainedVersions;
     for (const { history } of table.indexes) bytes += history.bytes;
   }
-  return { stateBytes: stateBytesOf(parts), windowBytes: bytes, limitBytes: heap.limit };
+  return {
+    stateBytes: stateBytesOf(parts),
+    streamHeadBytes: parts.metadata.headBytes,
+    windowBytes: bytes,
+    otherBytes: parts.retained.usage.bytes(),
+    limitBytes: heap.limit,
+  };
 }
 
-export function stateBytesOf({ engine }: EstimatedParts): number {
-  return [...engine.tables.values()].reduce((sum, table) => sum + tableBytes(table), 0);
+export function totalBytes(stats: Required<MemoryStats>): number {
+  return Object.values(stats.otherBytes).reduce((sum, bytes) => sum + bytes, stats.stateBytes + stats.windowBytes);
+}
+
+export function stateBytesOf({ engine, metadata }: EstimatedParts): number {
+  return engineBytes(engine) + metadata.headBytes;
+}
+
+/** The memory of the cached past states. Rows that they share with the present count again. */
+export function pastStateBytes({ ranges, tables }: StateReconstruction): number {
+  let bytes = 0;
+  for (const { engine, versionBytes } of ranges) bytes += engineBytes(engine) + versionBytes;
+  for (const { own, weight } of tables.all) {
+    const absentKeys = weight - own.rowCountAt(Infinity);
+    bytes += tableBytes(own) + ROW_BYTES * absentKeys;
+  }
+  return bytes;
+}
+
+function engineBytes({ tables }: Engine): number {
+  return [...tables.values()].reduce((sum, table) => sum + tableBytes(table), 0);
 }
 
 /** The memory of the batches in memory, and of the older row versions that views hold. */

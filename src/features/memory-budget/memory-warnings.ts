@@ -1,6 +1,6 @@
 import { show } from '../../platform/errors.js';
 import { heap, HEAP_SHARE } from '../../platform/runtime/heap.js';
-import { memoryStats, rowBytes, tableBytes, windowBytes } from './memory-estimate.js';
+import { memoryStats, rowBytes, tableBytes, totalBytes, windowBytes } from './memory-estimate.js';
 import { windowKind, type BudgetParts } from './store-window.js';
 
 /** The share of the heap that the advised `limits.bytes` lets the process fill. */
@@ -31,18 +31,21 @@ export function warnOfReducedWindow({ settings, log, retention, retained }: Budg
  */
 export function warnOfFullHeap(stores: readonly BudgetParts[], live: number, hasReducedWindows: boolean): void {
   const sizes = stores.map((store) => ({ store, ...memoryStats(store) }));
-  const [largest] = sizes.sort((a, b) => b.stateBytes + b.windowBytes - a.stateBytes - a.windowBytes);
+  const [largest] = sizes.sort((a, b) => totalBytes(b) - totalBytes(a));
   const stateBytes = sizes.reduce((sum, one) => sum + one.stateBytes, 0);
   const { store } = largest!;
   const { limit } = heap;
+  const allRows = stateBytes - sizes.reduce((sum, one) => sum + one.streamHeadBytes, 0);
+  const ownRows = largest!.stateBytes - largest!.streamHeadBytes;
   const held = heldHistory(store);
   if (hasReducedWindows && held === undefined && stateBytes < ADVISED_SHARE * limit) return;
   store.settings.warn('HeapNearlyFull', { limit, actual: live }, () => {
-    const others = sizes.length > 1 ? `The rows of all stores take about ${mebibytes(stateBytes)}.` : undefined;
-    const isMostlyRows = stateBytes > live / (held === undefined ? 4 : 2);
+    const others = sizes.length > 1 ? `The rows of all stores take about ${mebibytes(allRows)}.` : undefined;
+    const isMostlyRows = allRows > live / (held === undefined ? 4 : 2);
     const sentences = [
       `the heap is nearly full: ${mebibytes(live)} are in use, and the process ends at ${mebibytes(limit)}.`,
-      `The rows of this store take about ${mebibytes(largest!.stateBytes)} (${largestTables(store)}).`,
+      `The rows of this store take about ${mebibytes(ownRows)} (${largestTables(store) || 'no tables'}).`,
+      streamHeads(store),
       others,
       held,
       isMostlyRows ? limitAdvice(store, (ADVISED_SHARE * limit) / live) : undefined,
@@ -58,6 +61,15 @@ function largestTables({ engine }: BudgetParts): string {
     .slice(0, TABLES_MAX)
     .map(({ name, bytes }) => `${name} ${mebibytes(bytes)}`)
     .join(', ');
+}
+
+/** Describes the heads of event streams, if they take much. */
+function streamHeads({ metadata: { streams, headBytes } }: BudgetParts): string | undefined {
+  if (headBytes <= HEAP_SHARE * heap.limit) return undefined;
+  return (
+    `The heads of its ${streams.size} event streams take about ${mebibytes(headBytes)}: use fewer streams, or set ` +
+    '`streamsAsState` and end finished ones with `forgetStream`.'
+  );
 }
 
 /** @param factor by which the rows should shrink */

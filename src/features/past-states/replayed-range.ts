@@ -44,6 +44,11 @@ export class ReplayedRange {
     this.#versions = [engine.version];
   }
 
+  /** The size of the rows of its other states, beside those of the last one. */
+  get versionBytes(): number {
+    return this.#bytes;
+  }
+
   get oldest(): number {
     return this.#isForward ? this.#start : this.#end;
   }

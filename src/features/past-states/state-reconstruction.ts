@@ -55,8 +55,8 @@ export class StateReconstruction implements Listener {
     if (parts.history.batches !== Infinity) parts.feed.add(this.checkpoints);
   }
 
-  get rangeCount(): number {
-    return this.#ranges.length;
+  get ranges(): readonly ReplayedRange[] {
+    return this.#ranges;
   }
 
   /** The state at an offset; the log must have the next batch. It shares no tables with the store: release nothing. */
@@ -157,6 +157,7 @@ export class StateReconstruction implements Listener {
    * @param length the most states that it keeps before the one at the offset
    */
   *#newRange(offset: number, length: number, pacer: Pacer): Steps<ReplayedRange> {
+    this.parts.retained.usage.beforeCaching();
     const cached = { ranges: this.#ranges, checkpoints: this.checkpoints.all };
     const indexes = this.#indexesAt(offset);
     // Rows from before an index was added may not fit it; they were gone when it was added.

@@ -15,6 +15,7 @@ import { LoadedRows } from './loaded-rows.js';
 import type { ReplayedRange } from './replayed-range.js';
 import type { Retention } from '../../engine/history/retention.js';
 import { copyRowsInSteps } from '../../engine/tables/copy-rows.js';
+import { noStreams } from '../../log/format/snapshot-streams.js';
 
 export interface StateSourceParts {
   readonly engine: Engine;
@@ -128,7 +129,7 @@ function decode(parts: StateSourceParts, from: Checkpoint, to: Engine, pacer: Pa
   const options = { current: schema(definitionsOf(to)), development, stateHash: false, allowsDuplicates: true };
   const rows = new LoadedRows(engine);
   const sharing = (sink: SnapshotSink): SnapshotSink => ({
-    state: (state) => sink.state(state),
+    state: (state) => sink.state({ ...state, streams: noStreams() }),
     row: (row, of) => sink.row(rows.row(of.table, row), of),
     rememberedId: () => undefined,
   });

@@ -76,7 +76,7 @@ export function verifyOwnSnapshot(
 }
 
 /** The state of a snapshot, loaded into an engine of its own. */
-export class LoadedState implements VerifyingSink, SnapshotMetadata {
+export class LoadedState implements VerifyingSink {
   readonly engine: Engine;
   /** The history along which its rows were converted. */
   readonly releases: CurrentSchema['releases'];
@@ -198,7 +198,7 @@ export class LoadedState implements VerifyingSink, SnapshotMetadata {
   state({ at, sequences, streams, tables }: SnapshotMetadata): void {
     this.at = at;
     this.sequences = sequences;
-    this.streams = streams;
+    this.streams = new Map(streams);
     this.tables = tables;
   }
 

@@ -25,6 +25,10 @@ export class StateHashHistory {
     this.#store();
   }
 
+  get bytes(): number {
+    return this.#words.byteLength;
+  }
+
   /** Starts over with the hash of a state's rows. Add the rest of the state, then call `finishReset`. */
   reset(rows: StateHash): void {
     this.#current = rows;

@@ -135,11 +135,12 @@ export interface BuildStats {
 }
 
 export interface StatsParts extends TimerStatsParts {
+  readonly metadata: { readonly headBytes: number };
   readonly log: Log;
   readonly retained: RetainedLog;
   readonly retention: Retention;
   readonly reconstruction: {
-    readonly rangeCount: number;
+    readonly ranges: readonly unknown[];
     readonly checkpoints: Pick<StateReconstruction['checkpoints'], 'all' | 'bytes'>;
   };
   readonly subscribers: Subscribers;
@@ -171,7 +172,7 @@ export function statsOf(parts: StatsParts): StoreStats {
       from: Math.max(retention.oldestInMemory, retention.oldestState),
       checkpoints: reconstruction.checkpoints.all.length,
       checkpointBytes: reconstruction.checkpoints.bytes,
-      made: reconstruction.rangeCount,
+      made: reconstruction.ranges.length,
     },
     pins: pinStats(parts),
     pinnedBytes: retention.pinnedBytes,

@@ -7,6 +7,7 @@ import { getOrInsert } from '../../platform/collections/maps.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import type { Steps } from '../../platform/async/steps.js';
 import type { Committer } from '../../txn/commit/committer.js';
+import { WeakMembers } from '../../platform/collections/weak-members.js';
 
 /** The batches of a store that writes, including those that wait for the log. */
 export interface WrittenBatches {
@@ -53,6 +54,20 @@ export interface StackRules {
 /** The most batches that `of` reads without noticeably blocking the process. */
 const UNREAD_MAX = 1000;
 
+/** The memory of a user's empty stacks, and of an offset on them, in bytes. */
+const ACTOR_BYTES = 300;
+const OFFSET_BYTES = 10;
+
+/** A program can have any number of stacks for a store, and drops them without a call. */
+const stacksOfLog = new WeakMap<RetainedLog, WeakMembers<ActorStacks>>();
+
+function countMemory(log: RetainedLog, stacks: ActorStacks): void {
+  const all = stacksOfLog.get(log) ?? new WeakMembers();
+  stacksOfLog.set(log, all);
+  all.add(stacks);
+  log.usage.register('undoStacks', { bytes: () => all.list().reduce((sum, { bytes }) => sum + bytes, 0) });
+}
+
 /** An edit of a stack by a batch that may still be reverted. */
 interface Edit {
   readonly offset: number;
@@ -83,6 +98,13 @@ export class ActorStacks {
     this.#from = from;
     this.#next = from;
     this.#read = { head: log.head, stamp: log.memory.stamp(), reverts: committer.reverts };
+    countMemory(log, this);
+  }
+
+  get bytes(): number {
+    let offsets = 0;
+    for (const { undo, redo } of this.#byActor.values()) offsets += undo.length + redo.length;
+    return ACTOR_BYTES * this.#byActor.size + OFFSET_BYTES * offsets;
   }
 
   of(actor: string): Stacks {

@@ -6,6 +6,7 @@ import { unconvertedReaders } from '../../codecs/evolution/schema-readers.js';
 import { BatchDecoder, readSequences } from './batch-coder.js';
 import type { SnapshotFile } from './snapshot-decoder.js';
 import { footerBranch } from './snapshot-layout.js';
+import { EncodedStreams } from './snapshot-streams.js';
 
 /** The bytes of a batch, dated `latest` if its time is later. */
 export function correctBatch(body: Uint8Array, latest: number): Uint8Array {
@@ -91,7 +92,7 @@ class EntryCopier {
     this.#to.long(hasTime);
     if (hasTime === 1) this.#copyTime(from);
     this.#to.fixed(passed(from, () => readSequences(from)));
-    if (this.#hasStreams) this.#to.fixed(passed(from, () => readSequences(from)));
+    if (this.#hasStreams) this.#to.fixed(passed(from, () => new EncodedStreams(from)));
   }
 
   #copyTime(from: ByteReader): void {

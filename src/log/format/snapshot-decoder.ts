@@ -10,6 +10,7 @@ import { BatchDecoder, readSequences, type CurrentRow } from './batch-coder.js';
 import { DEPENDENCIES_NOTE, readDependencyNote } from './dependency-sequences.js';
 import { footerBranch, SNAPSHOT_FORMAT } from './snapshot-layout.js';
 import { schemaInNotes } from './schema-notes.js';
+import { EncodedStreams, noStreams } from './snapshot-streams.js';
 
 type Row = Readonly<Record<string, unknown>>;
 
@@ -37,7 +38,7 @@ export interface SnapshotMetadata {
   readonly at: number;
   readonly sequences: ReadonlyMap<string, number>;
   /** The last position of each event stream. */
-  readonly streams: ReadonlyMap<string, number>;
+  readonly streams: EncodedStreams;
   /** The current tables that the snapshot covers, even if it has no rows of them. */
   readonly tables: ReadonlySet<string>;
 }
@@ -163,7 +164,7 @@ function readState(file: SnapshotFile, data: ByteReader, rows: readonly TableRea
   if (data.long() !== file.offset) throw new ValueError('Damaged', 'has different offsets in its header and its state');
   const at = readBranch(data, 2) === 0 ? -Infinity : data.long();
   const sequences = new Map([...readSequences(data), ...file.dependencies]);
-  const streams = new Map(file.schema.events === undefined ? [] : readSequences(data));
+  const streams = file.schema.events === undefined ? noStreams() : new EncodedStreams(data);
   const tables = new Set(rows.flatMap(({ table }) => table ?? []));
   sink.state({ at, sequences, streams, tables });
 }

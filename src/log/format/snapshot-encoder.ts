@@ -13,6 +13,7 @@ import type { SnapshotLayout } from './snapshot-layout.js';
 import type { UnknownTables } from './unknown-tables.js';
 import { needsHistory } from '../../codecs/evolution/unknown-fields.js';
 import { withoutRecording } from '../command-record.js';
+import { sortedHeads, type SnapshotStreams } from './snapshot-streams.js';
 
 type Row = Readonly<Record<string, unknown>>;
 
@@ -30,8 +31,7 @@ export interface SnapshotState {
   /** The time of the newest batch; −Infinity if there is none. */
   readonly at: number;
   readonly sequences: ReadonlyMap<string, number>;
-  /** The last position of each event stream. */
-  readonly streams: ReadonlyMap<string, number>;
+  readonly streams: SnapshotStreams;
   readonly unknown: UnknownTables;
   /** The remembered ids that callers gave, in the order of their offsets. */
   readonly ids: Iterable<RememberedId>;
@@ -174,8 +174,7 @@ function* writeEntries(
   if (at !== -Infinity) to.long(at);
   writeSequences(sequences, to);
   for (const sequence of sequences) hash.add('sequence', sequence);
-  if (layout.schema.events !== undefined) writeSequences(streams, to);
-  for (const stream of streams) hash.add('stream', stream);
+  if (layout.schema.events !== undefined) yield* writeStreams(streams, to, hash);
   if (blocks.endEntry()) yield blocks.next();
   for (const [i, { name }] of layout.schema.tables.entries()) {
     const table = { coder: layout.coders[i]!, branch: layout.rowBranch(i), label: tableLabel(name) };
@@ -214,6 +213,20 @@ function* writeEntries(
     if (blocks.endEntry()) yield blocks.next();
   }
   return rows;
+}
+
+function* writeStreams(streams: SnapshotStreams, to: ByteWriter, hash: StateHash): Generator<undefined> {
+  if (streams.size > 0) to.long(streams.size);
+  let pauseAt = to.at + STEP_BYTES;
+  for (const head of sortedHeads(streams)) {
+    to.string(head[0]);
+    to.long(head[1]);
+    hash.add('stream', head);
+    if (to.at < pauseAt) continue;
+    pauseAt = to.at + STEP_BYTES;
+    yield;
+  }
+  to.long(0);
 }
 
 interface TableTarget {

@@ -78,6 +78,10 @@ export class LogArchive implements Archive, StoredBatches {
     this.#scanned = new ScannedStreams(parts, (search, pacer) => this.#find(search, pacer));
     this.log = log;
     this.use(log);
+    parts.retained.usage.register('logIndexes', {
+      bytes: () => (this.indexed ?? this.#asyncIndex)?.memoryBytes ?? 0,
+      release: () => this.indexed?.releaseMemory(),
+    });
     parts.streams.stored = storedSource({ log: parts.log, feed: parts.feed, stored: this });
   }
 

@@ -17,9 +17,10 @@ import type { FullParts } from '../full-parts.js';
 import { groupOf, streamKey } from './index-keys.js';
 import { withoutRecording } from '../../log/command-record.js';
 import type { HistoryStamp } from '../../log/history-stamp.js';
+import { heap, HEAP_SHARE } from '../../platform/runtime/heap.js';
 
 /** Streams stay in memory up to this size, so that the next load of one reads only its newer events. */
-const CACHED_BYTES_MAX = 2 ** 25;
+const cachedBytesMax = (): number => Math.min(2 ** 25, HEAP_SHARE * heap.limit);
 
 /** The memory of an event beside its values, and of a stream beside its events. */
 const OVERHEAD_BYTES = 300;
@@ -44,6 +45,7 @@ export class ScannedStreams {
   constructor(parts: FullParts, find: Find) {
     this.#parts = parts;
     this.#find = find;
+    parts.retained.usage.register('loadedStreams', { bytes: () => this.#bytes, release: () => this.clear() });
   }
 
   /** A stream has one scan at a time, and each goes on from the result of the one before. */
@@ -105,12 +107,13 @@ export class ScannedStreams {
   }
 
   #remember(name: string, list: EventList): EventList {
+    this.#parts.retained.usage.beforeCaching();
     this.#drop(name);
-    if (list.bytes > CACHED_BYTES_MAX) return list;
+    if (list.bytes > cachedBytesMax()) return list;
     this.#cached.set(name, list);
     this.#bytes += list.bytes;
     for (const oldest of this.#cached.keys()) {
-      if (this.#bytes <= CACHED_BYTES_MAX) break;
+      if (this.#bytes <= cachedBytesMax()) break;
       this.#drop(oldest);
     }
     return list;

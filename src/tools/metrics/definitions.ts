@@ -107,8 +107,16 @@ const TOTALS: readonly (Omit<NumberMetric, 'read'> & {
     openTelemetry: 'memoir.memory.state',
     kind: 'sum',
     unit: 'By',
-    help: 'Estimated memory of the current rows and their indexes.',
+    help: 'Estimated memory of the current rows, their indexes and the heads of streams.',
     read: ({ memory }) => memory?.stateBytes,
+  },
+  {
+    prometheus: 'memoir_memory_stream_heads_bytes',
+    openTelemetry: 'memoir.memory.stream_heads',
+    kind: 'sum',
+    unit: 'By',
+    help: 'Estimated memory of the heads of event streams, which is part of the state.',
+    read: ({ memory }) => memory?.streamHeadBytes,
   },
   {
     prometheus: 'memoir_memory_window_bytes',
@@ -220,6 +228,14 @@ const INDEXES: readonly (Omit<NumberMetric, 'read'> & { readonly read: IndexRead
 
 /** Metrics whose labels the program chooses. */
 const LABELLED: readonly NumberMetric[] = [
+  {
+    prometheus: 'memoir_memory_other_bytes',
+    openTelemetry: 'memoir.memory.other',
+    kind: 'sum',
+    unit: 'By',
+    help: 'Estimated memory of caches, and of what else grows with the history.',
+    read: ({ memory }) => Object.entries(memory?.otherBytes ?? {}).map(([use, value]) => ({ value, labels: { use } })),
+  },
   {
     prometheus: 'memoir_transaction_errors_total',
     openTelemetry: 'memoir.transaction.errors',

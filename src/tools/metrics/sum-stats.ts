@@ -46,6 +46,12 @@ function sumMemory(all: readonly Memory[]): Memory {
   return {
     stateBytes: total(all, (one) => one.stateBytes),
     windowBytes: total(all, (one) => one.windowBytes),
+    streamHeadBytes: total(all, (one) => one.streamHeadBytes ?? 0),
+    otherBytes: sumByName(
+      all,
+      (one) => one.otherBytes ?? {},
+      (sizes) => total(sizes, (bytes) => bytes),
+    ),
     limitBytes: all[0]!.limitBytes,
   };
 }

@@ -18,6 +18,10 @@ export class PackedIds {
     this.#times = new AscendingNumbers(ids.map(({ at }) => at));
   }
 
+  get bytes(): number {
+    return this.#text.length + this.#ends.bytes + this.#offsets.bytes + this.#times.bytes;
+  }
+
   idAt(index: number): string {
     return this.#text.slice(index === 0 ? 0 : this.#ends.get(index - 1), this.#ends.get(index));
   }
@@ -42,6 +46,10 @@ class AscendingNumbers {
     const Numbers = largest < 2 ** 16 ? Uint16Array : largest < 2 ** 32 ? Uint32Array : Float64Array;
     this.#first = first;
     this.#differences = new Numbers(numbers.map((number) => number - first));
+  }
+
+  get bytes(): number {
+    return this.#differences.byteLength;
   }
 
   get(index: number): number {

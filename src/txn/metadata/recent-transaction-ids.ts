@@ -5,6 +5,9 @@ import { PackedIds } from './packed-ids.js';
 /** The newest ids are packed when there are this many. */
 const PACK_SIZE = 1024;
 
+/** The memory of an id that is not packed yet, in bytes. */
+const UNPACKED_BYTES = 120;
+
 /** The hash table is rebuilt when it is fuller than this; it is then at most half full. */
 const FILL_MAX = 0.75;
 
@@ -36,6 +39,11 @@ export class RecentTransactionIds {
 
   constructor(ids: Iterable<RememberedId> = []) {
     for (const id of ids) this.add(id);
+  }
+
+  get bytes(): number {
+    const packed = this.#packs.reduce((sum, { bytes }) => sum + bytes, 0);
+    return packed + UNPACKED_BYTES * this.#newest.length + this.#table.byteLength;
   }
 
   get(id: string): RememberedId | undefined {

@@ -23,6 +23,7 @@ it.each([
   ['puts of the same text', []],
   ['stores that are never closed', expect.any(Array)],
   ['a growing table', ['HeapNearlyFull']],
+  ['a stream for each job', expect.arrayContaining([1])],
   ['an erasure beside half a heap', expect.arrayContaining(['erased'])],
 ])('a process with a heap of 128 MB survives %s', async (scenario, reasons) => {
   expect(await run(scenario)).toEqual(reasons);

@@ -46,6 +46,18 @@ const scenarios: Record<string, () => unknown> = {
     } else reasons.add((await store.historyAsync('docs', 1000)).length);
     await store.close();
   },
+  async 'a stream for each job'() {
+    const events = { Done: t.strict({}) };
+    const store = await openStore({ ...options, events, log: fileLog({ dir, fsync: 'never' }) });
+    for (let batch = 0; batch < 250; batch++) {
+      await store.transact((tx) => {
+        for (let i = 0; i < 1000; i++) tx.emit('Done', {}, { stream: `job-${batch}-${i}` });
+      });
+    }
+    await store.saveSnapshot();
+    reasons.add([...store.stream('job-0-0').read()].length);
+    await store.close();
+  },
   async 'an erasure beside half a heap'() {
     const store = await open();
     await store.transact((tx) => tx.users.put({ id: 1, views: 0, body: 'Ada Lovelace' }));

@@ -50,7 +50,7 @@ export class ScrubbedSnapshot implements VerifyingSink {
   }
 
   state(metadata: SnapshotMetadata): void {
-    const streams = new Map([...metadata.streams].filter(([name]) => !this.#scrubber.hasText(name)));
+    const streams = metadata.streams.without((name) => this.#scrubber.hasText(name));
     this.metadata = { ...metadata, streams };
     this.isChanged ||= streams.size < metadata.streams.size;
   }

@@ -31,6 +31,10 @@ export class TableCache {
     this.#parts = parts;
   }
 
+  get all(): readonly PastTable[] {
+    return this.#tables;
+  }
+
   /** The cached states of a table. */
   of(name: string): readonly PastTable[] {
     if (this.#stamp?.isValid === false) this.clear();
@@ -48,6 +52,7 @@ export class TableCache {
   add(table: PastTable, stamp: HistoryStamp): void {
     const { engine, retained } = this.#parts;
     if (!stamp.isValid || retained.isErasing) return;
+    retained.usage.beforeCaching();
     if (this.#stamp?.isValid === false) this.clear();
     this.#stamp = stamp;
     let room = Math.max(ROWS_MIN, engine.rows) - table.weight;

@@ -63,6 +63,13 @@ export class BlockIndex {
     return this.#cover().runs.at(-1)?.to ?? 0;
   }
 
+  get memoryBytes(): number {
+    let bytes = this.#builder?.bytes ?? 0;
+    for (const { directory, pages } of this.#runs.values())
+      bytes += Float64Array.BYTES_PER_ELEMENT * directory.length + (pages instanceof Uint8Array ? pages.length : 0);
+    return bytes;
+  }
+
   get hasUnsavedRuns(): boolean {
     return [...this.#runs.values()].some(({ pages }) => pages instanceof Uint8Array);
   }

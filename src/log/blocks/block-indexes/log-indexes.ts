@@ -48,6 +48,12 @@ export class LogIndexes implements AsyncIndex {
     this.#indexer = indexer;
   }
 
+  get memoryBytes(): number {
+    if (this.#indexes === undefined) return 0;
+    const { written, migrated, tables } = this.#indexes;
+    return written.memoryBytes + migrated.memoryBytes + tables.memoryBytes;
+  }
+
   *find(search: KeySearch, pacer: Pacer): Steps<FoundEntries | undefined> {
     const found = yield* this.#repeated((indexes) =>
       search.isForTables === true ? this.#locateTables(indexes, search, pacer) : this.#locate(indexes, search, pacer),

@@ -19,6 +19,9 @@ export function runNumberOf({ index, head, counted }: Block): number {
   return Math.floor(index / blocks) + Math.floor(head / entries) + Math.floor((counted?.bytes ?? 0) / entryBytes);
 }
 
+/** The memory of an `EntryLocation`, in bytes. */
+const LOCATION_BYTES = 90;
+
 /** Indexes the blocks after the last run in memory, until they make a run. */
 export class RunBuilder {
   readonly number: number;
@@ -35,6 +38,10 @@ export class RunBuilder {
     this.#source = source;
     this.number = runNumberOf(block);
     this.extent = { first: block.index, last: block.index - 1, lastId: '', from, to: from - 1, schemas: [] };
+  }
+
+  get bytes(): number {
+    return this.#postings.bytes + this.#tablePostings.bytes + LOCATION_BYTES * this.#locations.length;
   }
 
   get postings(): number {

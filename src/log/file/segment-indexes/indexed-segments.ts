@@ -16,8 +16,11 @@ import { OpenFiles } from './open-files.js';
 import { rescanSegment } from './rescan-segment.js';
 import { SegmentIndex } from './segment-index.js';
 
-/** The most memory that indexes take between two searches, in bytes. */
+/** The most memory that indexes take between two searches, in bytes. Reads of entries can load as much again. */
 const CACHED_BYTES_MAX = 2 ** 26;
+
+/** The memory of a segment's header, its sparse index of blocks, and the heads of its index files, in bytes. */
+const SEGMENT_BYTES = 2 ** 13;
 
 export interface IndexedSegmentsParts {
   readonly host: Host;
@@ -41,6 +44,8 @@ export class IndexedSegments implements IndexedLog {
   readonly #parts: IndexedSegmentsParts;
   /** By the segments of the list. */
   readonly #known = new WeakMap<Segment, IndexedSegment>();
+  /** What reads of entries have loaded from index files since the last release. */
+  #loadedBytes = 0;
   /** Called when an index file turns out to be damaged. */
   onDamage: () => void = () => undefined;
 
@@ -52,6 +57,21 @@ export class IndexedSegments implements IndexedLog {
 
   get erasure(): number {
     return this.#parts.list.erasure;
+  }
+
+  get memoryBytes(): number {
+    const cached = this.#openIndexes().reduce((sum, { cachedBytes }) => sum + cachedBytes, 0);
+    return SEGMENT_BYTES * this.#parts.list.all.length + cached;
+  }
+
+  releaseMemory(): void {
+    for (const index of this.#openIndexes()) index.dropFileCache();
+    this.#loadedBytes = 0;
+  }
+
+  #openIndexes(): readonly SegmentIndex[] {
+    const open = this.#parts.list.all.flatMap((segment) => this.#known.get(segment) ?? []);
+    return open.flatMap(({ written, migrated }) => (migrated === undefined ? [written] : [written, migrated]));
   }
 
   entries(from: number, to: number): readonly LogEntry[] {
@@ -148,7 +168,10 @@ export class IndexedSegments implements IndexedLog {
 
   #read({ segment, written }: IndexedSegment, from: number, to: number): readonly LogEntry[] {
     const { schema, syncMarker } = segment.header;
+    if (this.#loadedBytes > CACHED_BYTES_MAX) this.releaseMemory();
+    const { fileCacheBytes } = written;
     const span = written.spanOf(from, to) ?? segment.spanOf(from, to);
+    this.#loadedBytes += written.fileCacheBytes - fileCacheBytes;
     const frames = framesIn(this.files.read(segment.name, span.from, span.to), span, syncMarker, from, to);
     return frames.map(({ offset, body }) => ({ offset, body, schema }));
   }

@@ -62,12 +62,21 @@ export class SegmentIndex {
   }
 
   get cachedBytes(): number {
-    return (this.#file?.cachedBytes ?? 0) + this.#builder.postings.bytes;
+    const { postings, positions } = this.#builder;
+    return this.fileCacheBytes + postings.bytes + Float64Array.BYTES_PER_ELEMENT * positions.length;
+  }
+
+  get fileCacheBytes(): number {
+    return this.#file?.cachedBytes ?? 0;
+  }
+
+  dropFileCache(): void {
+    this.#file?.dropCache();
   }
 
   /** Frees the memory. What is not in the file will be indexed again. */
   dropCache(): void {
-    this.#file?.dropCache();
+    this.dropFileCache();
     this.#use(this.#file);
   }
 

@@ -208,7 +208,7 @@ describe('the cost of stats', () => {
     restore.push(() => Object.defineProperty(state!, 'rows', { value: kept }));
     Object.defineProperty(state!, 'rows', { value: sampled, configurable: true });
     retention.versions.reset(engine.version, log.head);
-    const reconstruction = { rangeCount: 0, checkpoints: { all: [], bytes: 0 } };
+    const reconstruction = { ranges: [], checkpoints: { all: [], bytes: 0 } };
     const { tables: counted } = statsOf({
       settings: { clock: () => 0 },
       timerQueue: { isUsed: false, due: () => [] },
@@ -216,6 +216,7 @@ describe('the cost of stats', () => {
       log,
       retention,
       reconstruction,
+      metadata: { headBytes: 0 },
       subscribers: new Subscribers(),
       writes: new WriteMetrics(),
       quotas: { stats: () => [] },
