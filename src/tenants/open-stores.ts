@@ -9,6 +9,7 @@ import { detached } from '../platform/async/async-context.js';
 import { closeOnError } from '../store/opening/phases.js';
 import { NamedStores } from './named-stores.js';
 import { readOnlyCatalog } from './read-only-catalog.js';
+import { ReleaseCheck } from './release-check.js';
 import { ReleaseList } from './release-list.js';
 import { storesSettings } from './stores-settings.js';
 import type { AnyStoresOptions, ReadOnlyStores, ReadOnlyStoresOptions, Stores, StoresOptions } from './stores-types.js';
@@ -39,7 +40,8 @@ export function openStores<
  * under its callers, and the next `use` opens it again.
  *
  * @param options the tables, the `logs`, and other settings; see {@link StoresOptions}
- * @throws (rejects) `DefinitionInvalid`; `LogLocked` if another process has the folder open; `LogRefused`
+ * @throws (rejects) `DefinitionInvalid`; `LogLocked` if another process has the folder open; `LogRefused`;
+ *   `SchemaIncompatible` if the types of a new release cannot read the existing stores
  *
  * @example
  * ```ts
@@ -72,7 +74,7 @@ export async function openStores(options: object): Promise<unknown> {
     const catalog = readOnly ? readOnlyCatalog(await logs.read()) : await logs.open();
     return closeOnError(catalog, async () => {
       const releases = new ReleaseList(catalog.releases, settings.release);
-      await releases.join(settings);
+      await releases.join(settings, (recorded) => new ReleaseCheck(settings, recorded).run());
       return new NamedStores(catalog, { ...settings, releases });
     });
   });

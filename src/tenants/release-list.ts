@@ -39,19 +39,22 @@ export class ReleaseList {
     for (const position of added.keys()) this.#next = Math.max(this.#next, position + 1);
   }
 
-  /** Makes the release of this process the current one, unless the process is a script or only reads. */
-  async join({ wake, readOnly }: { readonly wake: boolean; readonly readOnly: boolean }): Promise<void> {
+  /**
+   * Makes the release of this process the current one, unless the process is a script or only reads.
+   *
+   * @param checkNew gets the records as they would be with a new release, and rejects to keep it out
+   */
+  async join(
+    options: { readonly wake: boolean; readonly readOnly: boolean },
+    checkNew: (recorded: RecordedReleases) => Promise<void>,
+  ): Promise<void> {
     await this.refresh();
-    if (readOnly) return;
-    await this.#add(() => {
-      const { own } = this.order;
-      const { all, nextNumber } = this.#recorded;
-      // Where no process wakes stores, those that do not are the program, and no scripts.
-      if (!wake && all.some(({ wakes }) => wakes)) return undefined;
-      const known = all.find((one) => one.wakes === wake && isSameRelease(one, own));
-      if (known === undefined) return releaseToJson({ ...own, number: nextNumber, wakes: wake });
-      return this.#recorded.hasStartedLast(known) ? undefined : remarkText('returnsTo', known);
-    });
+    if (options.readOnly) return;
+    const record = this.#startRecord(options.wake);
+    const isUnlisted = this.order.number === Infinity;
+    if (record !== undefined && isUnlisted)
+      await checkNew(new RecordedReleases(new Map(this.#texts).set(this.#next, record)));
+    await this.#add(() => this.#startRecord(options.wake));
   }
 
   /** Records how this release has fared with a store that has data. Catching up cannot try a release on the rows. */
@@ -63,6 +66,17 @@ export class ReleaseList {
       if (known === undefined || (outcome === 'refused' && known !== listed.at(-1))) return undefined;
       return this.#recorded.has(outcome, known) ? undefined : remarkText(outcome, known);
     });
+  }
+
+  /** The record that this release has started; undefined if none is needed. */
+  #startRecord(wake: boolean): string | undefined {
+    const { own } = this.order;
+    const { all, nextNumber } = this.#recorded;
+    // Where no process wakes stores, those that do not are the program, and no scripts.
+    if (!wake && all.some(({ wakes }) => wakes)) return undefined;
+    const known = all.find((one) => one.wakes === wake && isSameRelease(one, own));
+    if (known === undefined) return releaseToJson({ ...own, number: nextNumber, wakes: wake });
+    return this.#recorded.hasStartedLast(known) ? undefined : remarkText('returnsTo', known);
   }
 
   /** @param record returns the text to add, if any. It is called again if another record has come first */

@@ -264,7 +264,7 @@ describe.each(KINDS)('memoir plan for all stores in %s', (_, newSet) => {
     const { data, deploy } = newSet();
     const dropping = (shape: z.ZodRawShape) => ({ tables: { customers: rowsWith(shape) }, drop: ['customers.street'] });
     await deploy(first, ['a'], addAda);
-    await deploy(dropping({ level: z.int() }));
+    await deploy(dropping({ level: z.int().optional() }));
     await deploy(first);
     const ended = await memoir('plan', ...data, ...definitions(dropping({})), '--require-safe');
     expect([ended.code, ended.out]).toEqual([7, expect.stringContaining('drops the field customers.street')]);

@@ -97,6 +97,13 @@ export function partOf(program: Program, dice: Dice): Program {
   return { number: program.number, root: define('', 'root', { fields: part }), upgrades: [], handled: [] };
 }
 
+/** A release that no tenant with data can open. */
+export function withRequiredField(program: Program): Program {
+  const root = structuredClone(program.root);
+  root.fields.find(({ name }) => name === 'anchor')!.fields.push(define('missing', 'text', { isOptional: false }));
+  return { ...program, root };
+}
+
 function upgradeOf({ name, source, deletes, hasPortions }: Archiving, program: Program, to: Data): unknown {
   const before = optionsOf({ number: 0, root: define('', 'root', { fields: [source] }) });
   const target = presentOf(program, source)?.name;

@@ -5,7 +5,13 @@ import { drawLife, type Life } from '../life.js';
 
 const MOVES = { 'use a tenant': 5, 'add a tenant': 2, 'run a reader': 2, 'run a script': 1, 'save a snapshot': 2 };
 
-export type SetMove = keyof typeof MOVES | 'deploy' | 'go back' | 'go forward' | 'use all tenants';
+export type SetMove =
+  | keyof typeof MOVES
+  | 'deploy'
+  | 'deploy a bad release'
+  | 'go back'
+  | 'go forward'
+  | 'use all tenants';
 
 export function drawSetLife(seed: number): Life {
   const { setup, steps } = drawLife(seed, { isOfSet: true });
@@ -26,7 +32,7 @@ export function drawSetLife(seed: number): Life {
     if (name in changes || name === 'go back' || name === 'go forward') return name;
     return random.bool(0.3) ? random.pick(moves) : [];
   });
-  const ending = ['use all tenants', 'go back', 'use all tenants'];
+  const ending = ['use all tenants', 'deploy a bad release', 'go back', 'use all tenants', 'deploy a bad release'];
   const names = ['add a tenant', 'add a tenant', ...drawn, ...ending];
   return {
     seed,

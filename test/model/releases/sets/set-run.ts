@@ -12,7 +12,15 @@ import { Dice } from '../dice.js';
 import type { Life } from '../life.js';
 import type { RunLife } from '../run.js';
 import { contentsOf, drawBody, expectSameContents, expectSameVerdict } from './contents.js';
-import { finishDeliveries, firstProgram, linesOf, nextProgram, partOf, type Program } from './programs.js';
+import {
+  finishDeliveries,
+  firstProgram,
+  linesOf,
+  nextProgram,
+  partOf,
+  withRequiredField,
+  type Program,
+} from './programs.js';
 import type { SetMove } from './set-life.js';
 import { TenantSet, type Process } from './tenant-set.js';
 import { Twin } from './twin.js';
@@ -48,6 +56,7 @@ class SetRun {
 
   readonly #moves: Record<SetMove, (dice: Dice, tenant?: Tenant) => Promise<void> | undefined> = {
     deploy: (dice) => this.#deploy(dice),
+    'deploy a bad release': (dice) => this.#deployBadRelease(dice),
     'go back': (dice) => this.#goBack(dice),
     'go forward': (dice) => this.#goForward(dice),
     'add a tenant': (dice) => this.#add(dice),
@@ -84,6 +93,7 @@ class SetRun {
     try {
       await this.#start(this.#newest, new Dice(0, ''));
       for (const [number, name] of this.life.steps) {
+        if (this.#process === undefined) return this.#note('a release does not start');
         // A release that no tenant has accepted reaches none, while a twin can only try it.
         if (this.#refused.has(this.#running) && !this.#accepted.has(this.#running))
           return this.#note('a release fails');
@@ -124,12 +134,29 @@ class SetRun {
     this.trace.push(`start release ${program.number}`);
     this.#starts.push(program);
     this.#abandoned.delete(program);
-    this.#process = await this.#set.start(program);
+    const changedFiles = this.#starts.length > 1 ? this.#watchFiles() : () => [];
+    const started = await attemptAsync(() => this.#set.start(program));
+    this.#process = started.value;
+    if (started.code !== undefined) return this.#checkRefusedStart(started, changedFiles());
     for (const tenant of this.#tenants) {
       tenant.twin.missed.push(program);
       // The catalog wakes the stores that an older release has used.
       if (program.number > (tenant.leftBy ?? Infinity)) await this.#use(tenant, dice.for(tenant.name), false);
     }
+  }
+
+  /** Only a new release is refused, and only for a tenant whose twin refuses it, too. */
+  async #checkRefusedStart(refusal: Outcome & { message: string }, changedFiles: readonly string[]): Promise<void> {
+    const program = this.#running;
+    expectMatch('the starts of a refused release', this.#starts.filter((one) => one === program).length, 1);
+    expectMatch('the files after a refused start', changedFiles, []);
+    expectMatch('a refused start', refusal.code, 'SchemaIncompatible');
+    // The tenant may be retired.
+    const twin = this.#tenants.find(({ name }) => refusal.message.includes(`"${name}"`))?.twin.copy();
+    if (twin === undefined) return;
+    const opened = await twin.wake(program, this.#takenBack);
+    await opened.value?.close();
+    if (!twin.hasRefusedRelease) expectSameVerdict('a start', refusal, opened);
   }
 
   async #deploy(dice: Dice): Promise<void> {
@@ -145,6 +172,17 @@ class SetRun {
     const lines = linesOf(program).filter((line) => !before.includes(line));
     this.trace.push(`release ${program.number}: ${made.join(', ')}`, ...lines.map((line) => `  ${line}`));
     return this.#start(program, dice);
+  }
+
+  async #deployBadRelease(dice: Dice): Promise<void> {
+    if (!this.#tenants.some(({ opened, offsets }) => opened?.value && offsets.length > 0)) return;
+    await this.#stop();
+    const changedFiles = this.#watchFiles();
+    const started = await attemptAsync(() => this.#set.start(withRequiredField(this.#running)));
+    await started.value?.close();
+    expectMatch('the start of a bad release', [started.code, changedFiles()], ['SchemaIncompatible', []]);
+    this.#note('a bad release is refused');
+    await this.#start(this.#running, dice);
   }
 
   #pickOlder(dice: Dice): Program | undefined {

@@ -25,6 +25,7 @@ const REQUIRED = [
   'run the upgrades of several releases',
   'an upgrade is gone',
   'a tenant is refused',
+  'a bad release is refused',
   'spare what a newer release drops',
   'stop before a newer upgrade',
   'read with the running release',

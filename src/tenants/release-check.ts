@@ -1,0 +1,140 @@
+// Refuses a new release that cannot read the stores, before the catalog lists it. See ADR 095.
+
+import { currentSchema } from '../codecs/evolution/current-schema.js';
+import { schemaIncompatibilities } from '../codecs/evolution/incompatibilities.js';
+import { SchemaMapping } from '../codecs/evolution/schema-mapping.js';
+import { loadHistory } from '../features/encoding/log-history.js';
+import type { ListedRelease } from '../features/release-order/listed-release.js';
+import { unlessIncompatible } from '../features/release-order/refused-release.js';
+import { newestIn } from '../features/release-order/release-order.js';
+import type { FollowedLog, LogPlan } from '../log/byte-log.js';
+import { MemoirError, show } from '../platform/errors.js';
+import { commitToMemory } from '../store/full-parts.js';
+import type { FullSettings } from '../store/full-settings.js';
+import { settingsWith } from '../store/opening/open-log.js';
+import { defaultWindow, startingEmpty } from '../store/recovery/history-window.js';
+import { replayLog } from '../store/recovery/recover-store.js';
+import type { CatalogReader } from './catalog.js';
+import { logOfReleases } from './release-log.js';
+import type { RecordedReleases } from './release-records.js';
+import type { CheckedOptions } from './stores-settings.js';
+
+/** The most stores that are examined, so that a large set starts in seconds. */
+const SAMPLE_MAX = 200;
+
+/** What the newest schema of a log says about the new release. */
+interface Comparison {
+  readonly isReadable: boolean;
+  /** The number of the last predecessor that has opened the log; 0 if none has. */
+  readonly release: number;
+  /** The numbers of the later releases that can read it. */
+  readonly readers: readonly number[];
+}
+
+interface SampledStore extends Comparison {
+  readonly name: string;
+  readonly log: LogPlan;
+}
+
+export class ReleaseCheck {
+  readonly #options: CheckedOptions;
+  readonly #recorded: RecordedReleases;
+  readonly #listed: readonly ListedRelease[];
+  /** The releases before the new one, without those that were rolled back. */
+  readonly #predecessors: readonly ListedRelease[];
+
+  /** @param recorded the records as they would be with the new release */
+  constructor(options: CheckedOptions, recorded: RecordedReleases) {
+    this.#options = options;
+    this.#recorded = recorded;
+    this.#listed = recorded.listed();
+    this.#predecessors = this.#listed.slice(0, -1).filter(({ isAbandoned }) => isAbandoned !== true);
+  }
+
+  /** Changes nothing. @throws (rejects) `SchemaIncompatible` */
+  async run(): Promise<void> {
+    if (await this.#readsPredecessors()) return;
+    const catalog = await this.#options.logs.read();
+    try {
+      for (const store of unreadableAmong(await this.#sample(catalog))) await this.#tryToLoad(store);
+    } finally {
+      await catalog.close();
+    }
+  }
+
+  /** Those after the last accepted one count, too: creating a store does not record that it accepts the release. */
+  async #readsPredecessors(): Promise<boolean> {
+    for (const release of this.#predecessors.toReversed()) {
+      const log = unlessIncompatible(() => logOfReleases(this.#listed.slice(0, this.#listed.indexOf(release) + 1)));
+      if (log !== undefined && (await this.#compare(log))?.isReadable === false) return false;
+      if (this.#recorded.has('accepted', release)) break;
+    }
+    return true;
+  }
+
+  /** Leaves out stores that are empty, damaged or unavailable. Opening them reports their errors. */
+  async #sample(catalog: CatalogReader): Promise<readonly SampledStore[]> {
+    const stores: SampledStore[] = [];
+    let examined = 0;
+    for await (const name of catalog.list('')) {
+      const found = await catalog.find(name).catch(() => undefined);
+      const comparison = found && (await this.#compare(found.log).catch(() => undefined));
+      if (comparison !== undefined) stores.push({ name, log: found!.log, ...comparison });
+      if (++examined === SAMPLE_MAX) break;
+    }
+    return stores;
+  }
+
+  /** Undefined if the log has no schema. */
+  #compare(plan: LogPlan): Promise<Comparison | undefined> {
+    return this.#reading(plan, (settings) => {
+      const { found } = settings.releases!;
+      const { newest, history } = found;
+      if (newest === undefined) return undefined;
+      const faults = () => schemaIncompatibilities(SchemaMapping.of(newest, currentSchema(settings)));
+      return {
+        isReadable: unlessIncompatible(faults)?.length === 0,
+        release: newestIn(this.#predecessors, history)?.number ?? 0,
+        readers: settings.releaseOrder!.catchUp(found).missed.map(({ number }) => number),
+      };
+    });
+  }
+
+  /** A log can have a schema in which no data were written, so only loading it proves that it cannot open. */
+  async #tryToLoad({ name, log: plan }: SampledStore): Promise<void> {
+    try {
+      await this.#reading(plan, (settings, log) => {
+        const history = startingEmpty(defaultWindow(settings, log), log);
+        return replayLog(settings, log, { history, createCommitter: commitToMemory });
+      });
+    } catch (error) {
+      if (!(error instanceof MemoirError) || error.code !== 'SchemaIncompatible') return;
+      const { reason, reasons } = error;
+      const message = `this release does not start, because it cannot open the store ${show(name)}: ${error.message}`;
+      throw new MemoirError(error.code, message, { ...(reason && { reason }), ...(reasons && { reasons }) });
+    }
+  }
+
+  async #reading<A>(plan: LogPlan, read: (settings: FullSettings, log: FollowedLog) => A | Promise<A>): Promise<A> {
+    const inSet = { ...plan, listedReleases: this.#listed };
+    const settings = settingsWith(inSet, { ...this.#options.inMemory, onError() {} });
+    const log = await plan.follow!(settings.onError);
+    try {
+      await loadHistory(settings.releases, log);
+      return await read({ ...settings, keep: { batches: 1 }, retain: 'all' }, log);
+    } finally {
+      await log.close();
+    }
+  }
+}
+
+/**
+ * The stores of the last release that has opened any. None if the new release reads one of them, or an older store
+ * that the last release cannot read: it then corrects that release.
+ */
+function unreadableAmong(stores: readonly SampledStore[]): readonly SampledStore[] {
+  const last = Math.max(...stores.map(({ release }) => release));
+  const readable = stores.filter(({ isReadable }) => isReadable);
+  if (readable.some(({ release, readers }) => release === last || !readers.includes(last))) return [];
+  return stores.filter(({ release }) => release === last);
+}
