@@ -1,10 +1,11 @@
+import * as t from 'io-ts';
 import { effects, openStore } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { replay } from 'memoir/replay';
 import { expect, it, onTestFinished } from 'vitest';
 
 import { eventually } from '../../test/support/async/eventually.js';
-import { commands, events, recordedShop, sender, tables } from '../../test/support/servers/recorded-shop.js';
+import { command, commands, events, recordedShop, sender, tables } from '../../test/support/servers/recorded-shop.js';
 import { memoir, memoirIn, scratch, valuesIn } from './support/memoir.js';
 import * as next from './support/next-shop.js';
 import { modulePath } from './support/recorded-store.js';
@@ -89,4 +90,14 @@ it('is untested if a handler needs a field of the user, and says where the log b
   const { code, out, err } = await memoir('replay', dir, '--definitions', modulePath, '--from', '1970-01-01');
   expect({ code, err }).toEqual({ code: 9, err: expect.stringContaining('record.user') });
   expect(out).toContain('batches 1 to 1, which the log no longer has');
+});
+
+it('prints the corrections that a later command overwrites', async () => {
+  const dir = scratch();
+  const open = command(t.string, (tx, id) => tx.accounts.insert({ id, owner: 'clerk', balance: 0 }));
+  const { store, send } = recordedShop({}, { commands: { ...commands, open } });
+  for (const name of ['open', 'rename']) for (const id of ['a', 'b']) await send(name, id);
+  await (await store.fork()).save(fileLog({ dir }));
+  const { out } = await memoir('replay', dir, '--definitions', modulePath, '--limit', '1');
+  expect(out).toContain('keep them)\n  3  rename: update accounts "a"  owner: "ada" → "clerk"\n  and 1 more\n');
 });

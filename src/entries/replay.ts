@@ -9,6 +9,7 @@ export type {
   ReplayDifference,
   ReplayedCommand,
   ReplayOptions,
+  ReplayOverwrite,
   ReplayProgress,
   ReplayReport,
 } from '../tools/replay/replay-types.js';

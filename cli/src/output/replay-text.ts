@@ -1,5 +1,12 @@
 import type { Events, RecordedOutcome, Tables } from 'memoir';
-import type { MergedCommand, MergedReason, OriginalAndReplayed, ReplayDifference, ReplayReport } from 'memoir/replay';
+import type {
+  MergedCommand,
+  MergedReason,
+  OriginalAndReplayed,
+  ReplayDifference,
+  ReplayOverwrite,
+  ReplayReport,
+} from 'memoir/replay';
 
 import { changeText, type AnyChange } from './changes.js';
 import { printable, type Terminal } from './terminal.js';
@@ -25,7 +32,7 @@ const PER_BATCH_MAX = 10;
 
 /** The report of a replay, for people. */
 export function replayText(terminal: Terminal, report: ReplayReport<Tables, Events>): string {
-  const { from, to, counts, commands, differences, merged, rows, warnings, skipped = [] } = report;
+  const { from, to, counts, commands, differences, merged, rows, warnings, skipped = [], overwrites = [] } = report;
   const lines = [
     ...section(
       'Differences',
@@ -37,6 +44,11 @@ export function replayText(terminal: Terminal, report: ReplayReport<Tables, Even
       'From the original state to the replayed one',
       rows.map((change) => [changeText(terminal, change as AnyChange)]),
       counts.rows,
+    ),
+    ...section(
+      'Corrections that a later command overwrote (exclude its batch to keep them)',
+      overwrites.map((one) => overwriteLines(terminal, one)),
+      counts.overwrites ?? 0,
     ),
     ...section(
       'Warnings for a merge',
@@ -98,6 +110,12 @@ function differenceLines(terminal: Terminal, difference: ReplayDifference<Tables
 
 function bothSides<A>(pair: OriginalAndReplayed<A> | undefined, text: (side: A) => string): readonly string[] {
   return pair === undefined ? [] : [`was  ${text(pair.original)}`, `now  ${text(pair.replayed)}`];
+}
+
+function overwriteLines(terminal: Terminal, overwrite: ReplayOverwrite): readonly string[] {
+  const { offset, command, table, key, field, corrected, written } = overwrite;
+  const rows = { before: { [field]: corrected }, after: { [field]: written } };
+  return [`${offset}  ${command}: ${changeText(terminal, { table, key, kind: 'update', ...rows })}`];
 }
 
 function mergedLines({ offset, name, reason, field }: MergedCommand): readonly string[] {

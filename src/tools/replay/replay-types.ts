@@ -77,8 +77,8 @@ export interface ReplayReport<S extends Tables, E extends EventSchemas = NoEvent
   /** The offsets of the first and the last batch of the range. */
   readonly from: number;
   readonly to: number;
-  /** `rows` counts the rows in which the final states differ. */
-  readonly counts: ReplayCounts & { readonly rows: number };
+  /** `rows` counts the rows in which the final states differ. `overwrites` is absent if there are none. */
+  readonly counts: ReplayCounts & { readonly rows: number; readonly overwrites?: number };
   /** The counts by command name. */
   readonly commands: Readonly<Record<string, CommandCounts>>;
   readonly differences: readonly ReplayDifference<S, E>[];
@@ -88,8 +88,26 @@ export interface ReplayReport<S extends Tables, E extends EventSchemas = NoEvent
   readonly skipped?: readonly Skipped[];
   /** The difference of the final states: `before` is the row of the store at `to`, and `after` that of the fork. */
   readonly rows: readonly Change<S>[];
+  /** The corrections that later commands have cancelled; absent if there are none. They do not refuse a merge. */
+  readonly overwrites?: readonly ReplayOverwrite[];
   /** The first warning of each kind, across all replays onto this fork. */
   readonly warnings: readonly ReplayWarning[];
+}
+
+/**
+ * A field that the replay had corrected, until a command wrote the old value back, as a form that sends all its fields
+ * does. Originally, the command left the field unchanged. To keep the correction, `exclude` its batch.
+ */
+export interface ReplayOverwrite {
+  /** The offset of the batch in the store, and the name of its command. */
+  readonly offset: number;
+  readonly command: string;
+  readonly table: string;
+  readonly key: unknown;
+  readonly field: string;
+  /** The values of the field in the fork, before and after the command. */
+  readonly corrected: unknown;
+  readonly written: unknown;
 }
 
 /** A value from the store, and its counterpart in the fork. */

@@ -28,6 +28,7 @@ export const replays = feature({
       const options = { ...replicated, onto: fork, to, commands: { unused, ...(hasCommands && all) } };
       const { differences, rows, verdict, counts } = world.share(await replay(parent, options as never), 'copy');
       expectMatch('the report of a replay', { differences, rows }, { differences: [], rows: [] });
+      expectMatch('the overwrites of a replay', counts.overwrites, undefined);
       if (hasCommands) expectMatch('the verdict of a replay', verdict, counts.replayed > 0 ? 'same' : 'untested');
       fork.read((db) => world.checkView(db, to));
       for (const name of STREAMS) {

@@ -28,6 +28,11 @@ export class DifferentRows {
     }
   }
 
+  /** How the row of a change differs; undefined if it is the same on both sides. */
+  find(change: AnyChange): AnyChange | undefined {
+    return this.#byRow.get(idOf(change));
+  }
+
   /** If a row changed after a manual edit, the edit stays a separate change, so the merge detects the conflict. */
   list(): readonly AnyChange[] {
     const isOvertaken = (edit: AnyChange): boolean =>

@@ -25,13 +25,7 @@ export class Comparison {
     const isIdentical = ({ table, key, after }: AnyChange, i: number): boolean =>
       table === replayed[i]!.table && equalPlain(key, replayed[i]!.key) && equalPlain(after, replayed[i]!.after);
     if (original.length === replayed.length && original.every(isIdentical)) return [];
-    const pairs = new Map<string, ChangePair>();
-    for (const change of original) pairs.set(idOf(change), { original: change, replayed: undefined });
-    for (const change of replayed) {
-      const id = idOf(change);
-      pairs.set(id, { original: pairs.get(id)?.original, replayed: change });
-    }
-    return [...pairs.values()].filter((pair) => !this.#sameChange(pair));
+    return pairByRow(original, replayed).filter((pair) => !this.#sameChange(pair));
   }
 
   /** Compares the values before the changes, too. */
@@ -58,7 +52,7 @@ export class Comparison {
   /** @param name the name of a table or an event type */
   sameRow(name: string, a: Row | undefined, b: Row | undefined): boolean {
     if (this.#ignored.has(name) || equalPlain(a, b)) return true;
-    return a !== undefined && b !== undefined && this.#differentFields(name, a, b).length === 0;
+    return a !== undefined && b !== undefined && this.differentFields(name, a, b).length === 0;
   }
 
   /** Ignores fields that neither side wrote, because an earlier command caused those differences. */
@@ -67,11 +61,12 @@ export class Comparison {
     if (original === undefined || replayed === undefined) return this.sameRow(table, before, after);
     if (this.sameRow(table, original.after, replayed.after)) return true;
     if (original.after === undefined || replayed.after === undefined) return false;
-    const fields = this.#differentFields(table, original.after, replayed.after);
+    const fields = this.differentFields(table, original.after, replayed.after);
     return !fields.some((field) => writes(original, field) || writes(replayed, field));
   }
 
-  #differentFields(name: string, a: Row, b: Row): readonly string[] {
+  differentFields(name: string, a: Row, b: Row): readonly string[] {
+    if (this.#ignored.has(name)) return [];
     const local = systemTableOfRow(name, a)?.role.localFields ?? [];
     return Object.keys({ ...a, ...b })
       .filter((field) => !equalPlain(getOwn(a, field), getOwn(b, field)))
@@ -81,6 +76,16 @@ export class Comparison {
 
 /** Ignores nothing. */
 export const EXACT = new Comparison([]);
+
+export function pairByRow(original: readonly AnyChange[], replayed: readonly AnyChange[]): readonly ChangePair[] {
+  const pairs = new Map<string, ChangePair>();
+  for (const change of original) pairs.set(idOf(change), { original: change, replayed: undefined });
+  for (const change of replayed) {
+    const id = idOf(change);
+    pairs.set(id, { original: pairs.get(id)?.original, replayed: change });
+  }
+  return [...pairs.values()];
+}
 
 /** Ignores error messages. @param hasAnswer false if the log lacks the original value or data */
 export function sameOutcome(original: RecordedOutcome, replayed: RecordedOutcome, hasAnswer: boolean): boolean {

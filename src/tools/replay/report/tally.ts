@@ -3,7 +3,14 @@ import { cloneData } from '../../../codecs/values/plain-data.js';
 import type { AnyChange, Change } from '../../../log/batch.js';
 import { skippedField } from '../../../log/skipped.js';
 import { getOrInsert } from '../../../platform/collections/maps.js';
-import type { CommandCounts, MergedCommand, ReplayCounts, ReplayDifference, ReplayReport } from '../replay-types.js';
+import type {
+  CommandCounts,
+  MergedCommand,
+  ReplayCounts,
+  ReplayDifference,
+  ReplayOverwrite,
+  ReplayReport,
+} from '../replay-types.js';
 import type { Obstacle, Rerun } from '../sources/command-source.js';
 import { SkippedCommands } from './skipped-commands.js';
 
@@ -16,6 +23,8 @@ export class Tally {
   readonly #merged: MergedCommand[] = [];
   /** Unsupported commands fail the replay, so they have their own list, where harmless ones cannot displace them. */
   readonly #unsupported: MergedCommand[] = [];
+  readonly #overwrites: ReplayOverwrite[] = [];
+  #overwriteCount = 0;
   readonly #skipped: SkippedCommands;
   /** True if a handler read an unrecorded user field. Recording it would fix that, so the verdict is not `same`. */
   #lacksUserField = false;
@@ -45,20 +54,27 @@ export class Tally {
     this.#keep(this.#differences, difference);
   }
 
+  addOverwrites(overwrites: readonly ReplayOverwrite[]): void {
+    this.#overwriteCount += overwrites.length;
+    for (const one of overwrites) this.#keep(this.#overwrites, one);
+  }
+
   /** @param rows the difference of the final states */
   report(from: number, to: number, rows: readonly AnyChange[]): Omit<ReplayReport<Tables>, 'warnings'> {
     const { replayed, different, unsupported, differentBatches } = this.#counts;
     const isDifferent = different + unsupported + differentBatches + rows.length > 0;
     const otherwise = replayed === 0 || this.#lacksUserField ? 'untested' : 'same';
+    const overwrites = this.#overwriteCount;
     return {
       verdict: isDifferent ? 'different' : otherwise,
       from,
       to,
-      counts: { ...this.#counts, rows: rows.length },
+      counts: { ...this.#counts, rows: rows.length, ...(overwrites > 0 && { overwrites }) },
       commands: Object.fromEntries(this.#commands),
       differences: this.#differences,
       merged: [...this.#unsupported, ...this.#merged].slice(0, this.#listMax).sort((a, b) => a.offset - b.offset),
       rows: cloneData(rows.slice(0, this.#listMax)) as readonly Change<Tables>[],
+      ...(overwrites > 0 && { overwrites: this.#overwrites }),
       ...skippedField(this.#skipped.list()),
     };
   }

@@ -7,6 +7,7 @@ import type { Abort } from '../../../platform/async/abort.js';
 import { findBatch } from '../../../txn/metadata/find-batch.js';
 import type { AnyBody } from '../../../txn/transaction-runner.js';
 import { PublicTransaction } from '../../../txn/transaction.js';
+import { DifferentRows } from '../catching-up/different-rows.js';
 import { copyBookkeeping } from './bookkeeping.js';
 import { OriginalNumbers } from './original-numbers.js';
 
@@ -24,6 +25,8 @@ export class ReplayTarget {
   isCopy = false;
   /** The offset of the store's first batch that may have a different result in the fork. */
   firstDifference = Infinity;
+  /** The rows that the replays onto this fork have corrected. */
+  readonly differentRows = new DifferentRows([], []);
   /** Maps store offsets to fork offsets: starting at `from`, add `by`. */
   readonly #shifts: { readonly from: number; readonly by: number }[] = [];
   /** The limits recorded in the log. Only state machines have them. */

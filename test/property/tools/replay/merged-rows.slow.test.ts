@@ -65,6 +65,39 @@ async function processes(isShared: boolean) {
   return [await openStore({ tables, log: log() }), await openStore({ tables, log: log() })];
 }
 
+it('a replay lists the fields that a command leaves unchanged in the store, and sets back in the fork', async () => {
+  let seen = 0;
+  const property = fc.asyncProperty(life, calls(30), async ({ handlers, mend }, sent) => {
+    // Two commands set the same value, and only the first one is mended.
+    const set = { ...mend.statement, action: 'set' } as const;
+    const releaseWith = (n: number) => releaseOf([[{ ...set, n }], [set, ...handlers[1]!], handlers[2]!]);
+    using store = createStore({ tables });
+    const post = senderTo(store, releaseWith(set.n));
+    for (const [id, { name, input }] of sent.entries()) await post({ id: `${id}`, name, input });
+    const commands = releaseWith(set.n + 1);
+    using onto = await store.fork({ at: 0 });
+    for (let to = 1; to <= store.head; to++) {
+      const { overwrites = [] } = await replay(store, { onto, commands, to });
+      using before = store.asOf(to - 1);
+      using after = store.asOf(to);
+      const expected = onto.batch(to).changes.flatMap((change) => {
+        if ((change.table !== 'a' && change.table !== 'b') || change.kind !== 'update') return [];
+        const stored = [before, after].map((view) => view[change.table].get(change.key));
+        return (['x', 'y'] as const)
+          .filter((field) => change.before[field] !== change.after[field])
+          .filter((field) => stored.every((row) => row?.[field] === change.after[field]))
+          .map((field) => `${change.table} ${change.key} ${field}`);
+      });
+      expect(overwrites.map((one) => [one.table, one.key, one.field].join(' ')).toSorted()).toEqual(
+        expected.toSorted(),
+      );
+      seen += expected.length;
+    }
+  });
+  await fc.assert(property, { numRuns: runs(100) });
+  expect(seen).toBeGreaterThan(0);
+});
+
 it('a merge gives the rows of a store with the mended handlers, or is refused', async () => {
   const seen = { corrected: 0, caughtUp: 0, refused: 0 };
   const property = fc.asyncProperty(life, async ({ handlers, mend, before, between, during, ...how }) => {

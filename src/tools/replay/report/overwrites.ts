@@ -1,0 +1,47 @@
+// Finds commands that cancel a correction, such as a form that sends back a wrong value that it has shown. See ADR 095.
+
+import type { Row } from '../../../codecs/definitions/index-definition.js';
+import { roleOf } from '../../../codecs/schema/table-roles.js';
+import { equalPlain } from '../../../codecs/values/equality.js';
+import { getOwn } from '../../../codecs/values/plain-data.js';
+import type { AnyBatch, AnyChange } from '../../../log/batch.js';
+import type { Repeated } from '../replay-step.js';
+import type { ReplayOverwrite } from '../replay-types.js';
+import { programChanges } from '../running/program-changes.js';
+import type { ReplayTarget } from '../running/replay-target.js';
+import { pairByRow, type ChangePair, type Comparison } from './comparison.js';
+
+/** Call it for every repeated batch, in order, because it also updates the `differentRows` of the target. */
+export function findOverwrites(
+  { parts, differentRows, firstDifference }: ReplayTarget,
+  comparison: Comparison,
+  batch: AnyBatch,
+  { command, replayed }: Repeated,
+): readonly ReplayOverwrite[] {
+  if (replayed === undefined || batch.offset < firstDifference) return [];
+  const hasFields = ({ table }: AnyChange): boolean => roleOf(parts, table).merge === 'fields';
+  const inStore = programChanges(parts, batch).filter(hasFields);
+  const inFork = programChanges(parts, replayed.batch).filter(hasFields);
+
+  function overwritesOfRow({ original, replayed: change }: ChangePair, name: string): readonly ReplayOverwrite[] {
+    if (change?.kind !== 'update') return [];
+    const { table, key } = change;
+    // A batch lacks a row that its command has saved without any change.
+    const stored = (original ?? differentRows.find(change))?.before;
+    if (stored === undefined || original?.kind === 'delete') return [];
+    const hasStoredValue = (row: Row, field: string): boolean => equalPlain(getOwn(row, field), getOwn(stored, field));
+    return comparison
+      .differentFields(table, change.before!, change.after!)
+      .filter((field) => hasStoredValue(original?.after ?? stored, field) && hasStoredValue(change.after!, field))
+      .map((field) => {
+        const values = { corrected: getOwn(change.before!, field), written: getOwn(change.after!, field) };
+        return { offset: batch.offset, command: name, table, key, field, ...values };
+      });
+  }
+
+  const hasRun = command !== undefined && !('reason' in command);
+  const found = hasRun ? pairByRow(inStore, inFork).flatMap((pair) => overwritesOfRow(pair, command.name)) : [];
+  differentRows.apply('before', inStore);
+  differentRows.apply('after', inFork);
+  return found;
+}
