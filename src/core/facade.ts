@@ -48,7 +48,14 @@ export { decodeKey, encodeKey } from '../codecs/keys/key-encoding.js';
 export { compareKeys, type Key, type KeyPart } from '../codecs/keys/key.js';
 export type { ByteCodec } from '../codecs/schema/byte-codec.js';
 export { valueCoder, type ValueCoder } from '../codecs/schema/value-coder.js';
-export { COMMAND_IDS, OUTCOMES, SESSIONS, systemTable, systemTableOfChange } from '../codecs/schema/table-roles.js';
+export {
+  COMMAND_IDS,
+  OUTCOMES,
+  SESSIONS,
+  systemChangesLast,
+  systemTable,
+  systemTableOfChange,
+} from '../codecs/schema/table-roles.js';
 export { dereference, namedShapes } from '../codecs/shapes/named-shapes.js';
 export type { FieldShape, Shape } from '../codecs/shapes/shape.js';
 export { outputCodec } from '../codecs/standard-schema/output-codec.js';

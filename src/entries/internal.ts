@@ -3,7 +3,7 @@
 export { concatBytes } from '../codecs/bytes/byte-arrays.js';
 export { toHex } from '../codecs/bytes/hex.js';
 export type { CurrentSchema } from '../codecs/evolution/current-schema.js';
-export { systemTable } from '../codecs/schema/table-roles.js';
+export { systemChangesLast, systemTable } from '../codecs/schema/table-roles.js';
 export { dereference, namedShapes } from '../codecs/shapes/named-shapes.js';
 export type { FieldShape } from '../codecs/shapes/shape.js';
 export { outputCodec } from '../codecs/standard-schema/output-codec.js';

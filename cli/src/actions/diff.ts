@@ -1,4 +1,4 @@
-import { equalPlain, erasesOf } from 'memoir/internal';
+import { equalPlain, erasesOf, systemChangesLast } from 'memoir/internal';
 
 import { changesOf, ChangeJson, changeText, keyId, type AnyChange } from '../output/changes.js';
 import { EXIT, Failure } from '../failure.js';
@@ -27,7 +27,9 @@ export async function runDiff(
   const lines = new LineWriter(terminal);
   refuseMissing(source, Math.min(from, to), Math.max(from, to));
   const stale = await staleTables(terminal, source, options.table, [Math.min(from, to), Math.max(from, to)]);
-  for (const change of await differences(terminal, source, options.table, from, to)) {
+  const changes = await differences(terminal, source, options.table, from, to);
+  const isForPerson = terminal.columns !== undefined && options.json !== true;
+  for (const change of isForPerson ? systemChangesLast(changes) : changes) {
     if (stale.has(change.table) || (options.table !== undefined && change.table !== options.table)) continue;
     await lines.line(
       options.json === true ? JSON.stringify(json.change(change)) : printable(changeText(terminal, change)),

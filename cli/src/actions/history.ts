@@ -23,6 +23,8 @@ export async function runHistory(
   const json = new ChangeJson(source.schema);
   const lines = new LineWriter(terminal);
   const history = await source.history(name, key);
+  // A program that reads the text may depend on its columns.
+  const shownMeta = terminal.columns === undefined ? ['actor'] : ['actor', 'command'];
   for (const { offset, at: time, meta, kind, before, after } of history) {
     const at = new Date(time).toISOString();
     if (options.json === true)
@@ -37,10 +39,9 @@ export async function runHistory(
         }),
       );
     else {
-      const actor = typeof meta['actor'] === 'string' ? `  ${meta['actor']}` : '';
-      await lines.line(
-        printable(`${offset}  ${at}${actor}  ${changeText(terminal, { table: name, key, kind, before, after })}`),
-      );
+      const origin = shownMeta.map((field) => meta[field]).filter((value) => typeof value === 'string');
+      const change = changeText(terminal, { table: name, key, kind, before, after });
+      await lines.line(printable([offset, at, ...origin, change].join('  ')));
     }
   }
   await lines.end();

@@ -104,6 +104,11 @@ export function systemTableOfChange({ table, key, before, after }: RowChange): S
   return found?.primaryKey.every((field, i) => (after ?? before)?.[field] === [key].flat()[i]) ? found : undefined;
 }
 
+/** The order for people, who look for the rows of their program first. */
+export function systemChangesLast<C extends RowChange>(changes: readonly C[]): readonly C[] {
+  return [...changes.filter((one) => !systemTableOfChange(one)), ...changes.filter(systemTableOfChange)];
+}
+
 interface OpenTable {
   readonly name: string;
   readonly definition: Pick<KeyedTable, 'primaryKey'>;

@@ -1,5 +1,5 @@
 import { recordedCommand } from '../../../store/facade.js';
-import { systemTableOfChange, withoutRecording } from '../../../core/facade.js';
+import { systemChangesLast, systemTableOfChange, withoutRecording } from '../../../core/facade.js';
 import type { BatchLine } from '../answers.js';
 import { offsetAsked, type Answer } from '../inspected.js';
 import { CELL, cutText, DETAIL, shown, shownChange, shownFields } from '../shown.js';
@@ -46,7 +46,9 @@ export const batchAnswer: Answer<'batch'> = async (inspected, parameters) => {
     ...batchLine(batch),
     ...(command !== undefined && { command: shown(command, DETAIL) }),
     from,
-    shown: changes.slice(from, from + CHANGES_MAX).map(shownChange),
+    shown: systemChangesLast(changes)
+      .slice(from, from + CHANGES_MAX)
+      .map(shownChange),
     eventData: events.slice(0, CHANGES_MAX).map(({ type, stream, data }) => ({
       type,
       ...(stream !== undefined && { stream: cutText(stream, CELL.text) }),
