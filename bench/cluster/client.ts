@@ -1,7 +1,9 @@
 /**
- * A process with a store on a shared log: `tsx client.ts OPTIONS`. Its clients commit one transaction after the other,
- * and it prints one line of JSON with what they did.
+ * A process with a store on a shared log: `tsx client.ts OPTIONS`. It prints a line when the store is open. When its
+ * input ends, its clients commit one transaction after the other, and it prints one line of JSON with what they did.
  */
+import { once } from 'node:events';
+
 import * as t from 'io-ts';
 
 import { openStore, table } from '../../src/entries/index.js';
@@ -14,8 +16,6 @@ export interface ClientOptions {
   readonly writers: 'one' | 'many';
   /** The number of transactions in flight; 0 for a process that only follows. */
   readonly clients: number;
-  /** When to begin, in ms since 1970. */
-  readonly startsAt: number;
   /** How long the clients run before the measurement, in s. */
   readonly warmup: number;
   readonly seconds: number;
@@ -29,9 +29,7 @@ export interface ClientResult {
   readonly p99: number;
 }
 
-const { engine, urls, name, writers, clients, startsAt, warmup, seconds } = JSON.parse(
-  process.argv[2]!,
-) as ClientOptions;
+const { engine, urls, name, writers, clients, warmup, seconds } = JSON.parse(process.argv[2]!) as ClientOptions;
 const items = table(t.strict({ id: t.string, text: t.string }), { primaryKey: 'id' });
 const log = openLog(engine as Engine, urls, { name, writers });
 const store = await openStore({ tables: { items }, log, mode: 'production' });
@@ -39,7 +37,8 @@ const store = await openStore({ tables: { items }, log, mode: 'production' });
 const text = 'x'.repeat(140);
 let latencies: number[] = [];
 let runs = 0;
-await new Promise((resolve) => setTimeout(resolve, startsAt - Date.now()));
+console.log('open');
+await once(process.stdin.resume(), 'end');
 const end = performance.now() + (warmup + seconds) * 1000;
 setTimeout(() => ([latencies, runs] = [[], 0]), warmup * 1000);
 await Promise.all(

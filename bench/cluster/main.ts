@@ -14,7 +14,7 @@ const USAGE = `npm run bench -- cluster [options]
   --clients 60,1000          transactions in flight, spread over the writers
   --rounds 3                 rounds; the median is printed
   --seconds 3                duration of each measurement
-  --warmup 3                 seconds of load before it, in which Node compiles what it runs
+  --warmup 3                 seconds of load before it; for transfers, fewer if the rate is steady
   --smoke                    a short run that only checks that everything works`;
 
 const { values } = parseArgs({

@@ -8,12 +8,14 @@ import { openStore, table } from '../../src/entries/index.js';
 import { postgresLog } from '../../src/entries/log-postgres.js';
 import { sql } from '../../test/support/databases/postgres-server.js';
 import type { Sample } from '../harness/launch.js';
+import { PASSES_MAX, warmUp } from '../harness/warm-up.js';
 
 export interface TransferOptions {
   readonly url: string;
   /** The number of transfers in flight. */
   readonly clients: number;
   readonly rounds: number;
+  /** The longest warm-up of a bank, in seconds. */
   readonly warmup: number;
   readonly seconds: number;
 }
@@ -110,7 +112,8 @@ export async function measureTransfers(options: TransferOptions): Promise<readon
     balances: Array.from({ length: ACCOUNTS }, () => 0),
     rates: [] as number[],
   }));
-  for (const { bank, balances } of runs) await load(bank, balances, clients, warmup);
+  for (const { bank, balances } of runs)
+    await warmUp(async () => ({ transfer: 1 / (await load(bank, balances, clients, warmup / PASSES_MAX)) }), warmup);
   for (let round = 0; round < rounds; round++)
     for (const { bank, balances, rates } of runs) rates.push(await load(bank, balances, clients, seconds));
   for (const { bank, balances } of runs)

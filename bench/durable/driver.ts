@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import type { Order } from '../harness/launch.js';
 import { waitForTurn } from '../harness/lockstep.js';
 import { collect, type Measured } from '../harness/measure.js';
+import { PASSES_MAX, warmUp } from '../harness/warm-up.js';
 import type { Row } from '../peers/rows.js';
 import { rowOf } from '../scale/rows.js';
 import { readIndexes, tasksStore, watched } from '../scale/tasks.js';
@@ -55,6 +56,19 @@ async function commit(peer: Peer, rows: readonly Row[], writers: number, ms = In
   return next;
 }
 
+/** Commits until the rate is steady, for at most `seconds`. */
+function warmCommits(peer: Peer, rows: readonly Row[], writers: number, seconds: number): Promise<void> {
+  let next = 0;
+  return warmUp(async () => {
+    const share = rows.slice(next, next + Math.floor(rows.length / PASSES_MAX));
+    const begin = performance.now();
+    const done = await commit(peer, share, writers, (seconds * 1000) / PASSES_MAX);
+    peer.finish?.();
+    next += done;
+    return { commit: (performance.now() - begin) / done };
+  }, seconds);
+}
+
 /** Reopens a store and checks that it has the first `count` rows. */
 async function verify(peer: string, dir: string, rows: number): Promise<void> {
   const again = await kindOf(peer).open(dir, 'always');
@@ -71,7 +85,7 @@ async function commits({ peer, fsync, writers, seconds, rows, lockstep = false }
   // Twice, since V8 compiles some functions again when a program opens its second store.
   for (const sync of ['never', fsync] as const) {
     const warm = await kind.open(fresh(), sync);
-    await commit(warm, all, writers, (seconds * 1000) / 2);
+    await warmCommits(warm, all, writers, seconds);
     await warm.close();
     warmedUp.push(warm);
   }

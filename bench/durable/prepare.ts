@@ -20,8 +20,13 @@ export function prepare(peers: readonly string[]): Readonly<Record<string, strin
   return { ...versions, ...versionsOf(packages) };
 }
 
+/** The stores to run: a smoke run installs none. */
+export function available(stores: readonly string[], { smoke }: { readonly smoke: boolean }): readonly string[] {
+  return smoke ? stores.filter(isInstalled) : stores;
+}
+
 /** Whether a store for Node can run. */
-export function isInstalled(name: string): boolean {
+function isInstalled(name: string): boolean {
   return existsSync(folderOf(name));
 }
 

@@ -7,6 +7,7 @@ import type { Answer, Entry } from 'memoir/fsm';
 import type { Order } from '../harness/launch.js';
 import { collect, type Measured } from '../harness/measure.js';
 import { quiet, Turns } from '../harness/turns.js';
+import { warmUp } from '../harness/warm-up.js';
 import { rowOf } from '../scale/rows.js';
 import { readIndexes, watched } from '../scale/tasks.js';
 import { nodeWithFolder, type WithFolder } from './folder.js';
@@ -31,6 +32,8 @@ const MACHINES: Readonly<Record<string, MachineOptions>> = {
 
 /** Entries encoded at a time. Encoding is not timed. */
 const CHUNK = 10_000;
+/** Entries of each command in a pass of the warm-up. */
+const WARM = 5000;
 /** Entries after which a machine with a folder gets a turn of the event loop, to write, index and take snapshots. */
 const TURN = 256;
 /** Keeps the warm-up machines reachable: V8 discards compiled code when the last object of a class is collected. */
@@ -102,15 +105,23 @@ async function benchOf(peer: string): Promise<Bench> {
   return new Bench(peer === 'memoir, node' ? { ...withFolder, node } : withFolder);
 }
 
-async function warmUp(peer: string, group: number, rows: number): Promise<void> {
-  const [warm, count] = [await benchOf(peer), Math.min(CHUNK, rows)];
-  await warm.run(count, group, warm.creating);
-  await warm.run(count, group, warm.moving(count));
-  warmedUp.push(warm);
+function warmMachines(peer: string, group: number, rows: number): Promise<void> {
+  const count = Math.min(WARM, rows);
+  return warmUp(async () => {
+    // A full collection makes V8 discard some compiled code, so the first one must not come after the warm-up.
+    collect();
+    const warm = await benchOf(peer);
+    warmedUp.push(warm);
+    const wereTold = watched(warm.fsm.store);
+    const create = await warm.run(count, group, warm.creating);
+    const move = await warm.run(count, group, warm.moving(count));
+    wereTold();
+    return { create, move };
+  });
 }
 
 async function apply({ peer, rows, group }: FsmOrder): Promise<Checked> {
-  await warmUp(peer, group, rows);
+  await warmMachines(peer, group, rows);
   const bench = await benchOf(peer);
   const wereTold = watched(bench.fsm.store);
   collect();
@@ -122,7 +133,7 @@ async function apply({ peer, rows, group }: FsmOrder): Promise<Checked> {
 
 /** Captures the state, writes it to memory while one entry is applied per turn of the event loop, and restores it. */
 async function snapshot({ peer, rows }: FsmOrder): Promise<Checked> {
-  await warmUp(peer, 64, rows);
+  await warmMachines(peer, 64, rows);
   const bench = await benchOf(peer);
   const wereTold = watched(bench.fsm.store);
   await bench.run(rows, 64, bench.creating);
@@ -166,7 +177,7 @@ const ALONE = 1000;
 
 /** Runs Raft in another process, which applies entries to this machine, takes a snapshot meanwhile, and restores it. */
 async function raft({ peer, rows }: FsmOrder): Promise<Checked> {
-  await warmUp(peer, 64, rows);
+  await warmMachines(peer, 64, rows);
   const bench = await benchOf(peer);
   const wereTold = watched(bench.fsm.store);
   const datasOf = (from: number, to: number, dataOf: (i: number) => Uint8Array) =>

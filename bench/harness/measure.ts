@@ -15,7 +15,6 @@ const sleeper = new Int32Array(new SharedArrayBuffer(4));
 /** Runs a full garbage collection to its end, as `runtime.GC` does in Go. The process needs `--expose-gc`. */
 export function collect(): void {
   globalThis.gc!();
-  globalThis.gc!();
   for (let pause = 0; pause < PAUSES_MAX; pause++) {
     const before = process.cpuUsage();
     Atomics.wait(sleeper, 0, 0, PAUSE_MS);
@@ -52,6 +51,8 @@ export function collectYoung(): void {
 
 /** Bytes in use after a garbage collection, on the heap and in typed arrays. */
 export function bytesInUse(): number {
+  // Some memory is released only by a second collection.
+  globalThis.gc!();
   collect();
   const { heapUsed, external } = process.memoryUsage();
   return heapUsed + external;

@@ -3,7 +3,7 @@ import { below } from './below.js';
 import { closing, compacting } from './history-removal.js';
 import { pastCommands, pastFork, pastReads, pastSqlite, pastTimeline, pastWholeStates, pastWrite } from './past.js';
 import { postgresCommits, postgresOpening, postgresReads, postgresWrite } from './postgres.js';
-import { storedCommands, storedCommits, storedOpening, storedReads, storedWrite } from './stored.js';
+import { storedCommands, storedCommits, storedFollow, storedOpening, storedReads, storedWrite } from './stored.js';
 import { head, opening, viewReads } from './window.js';
 
 type Part = (order: never) => Measured | Promise<Measured>;
@@ -18,6 +18,7 @@ const PARTS: Readonly<Record<string, Part>> = {
   storedWrite,
   storedOpening,
   storedReads,
+  storedFollow,
   storedCommands,
   storedCommits,
   postgresWrite,

@@ -26,6 +26,7 @@ export function storedJobs(lengths: readonly number[], times: number, hasSqlite:
     ...each('storedWrite', 1),
     ...each('storedOpening', times),
     ...each('storedReads', 1),
+    ...each('storedFollow', 1),
     ...each('storedCommands', Math.ceil(times / 3)),
     { ...base, part: 'storedCommits', rows: Math.min(50_000, ...lengths), rounds: 1 },
   ];

@@ -10,6 +10,11 @@ export function storedReport(figures: Figures): readonly string[] {
   const { row, ms, bytes } = cellsOf(figures, written);
   const rate = (name: string) => (order: Order) => digits(order.rows / (figures.median(order, name) ?? NaN));
   const read = (name: string) => (order: Order) => beside(figures.series(order, name), figures.series(order, 'sqlite'));
+  const follow = [
+    row('`follow` from offset 1, batches per ms', 'storedFollow', rate('follow')),
+    row('SQLite, all events, per ms', 'storedFollow', rate('sqliteFollow')),
+    row('memory that `follow` has added', 'storedFollow', bytes('followMemory')),
+  ];
   const rows = [
     row('batches', 'storedWrite', bytes('log')),
     row('indexes', 'storedWrite', bytes('indexes')),
@@ -20,9 +25,7 @@ export function storedReport(figures: Figures): readonly string[] {
     row('the longest of these, ms', 'storedOpening', (order) => digits(figures.max(order, 'asOf'))),
     row('a stream of 100 events, ms, and relative to SQLite', 'storedReads', read('stream')),
     row('100 versions of a row, ms, and relative to SQLite', 'storedReads', read('history')),
-    row('`follow` from offset 1, batches per ms', 'storedReads', rate('follow')),
-    row('SQLite, all events, per ms', 'storedReads', rate('sqliteFollow')),
-    row('memory that `follow` has added', 'storedReads', bytes('followMemory')),
+    ...(figures.find('storedFollow') === undefined ? [] : follow),
     row('`memoir history`, with start-up, ms', 'storedCommands', ms('history')),
     row('`memoir rows --at`, with start-up, ms', 'storedCommands', ms('rows')),
   ];

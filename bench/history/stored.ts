@@ -4,6 +4,7 @@ import { join } from 'node:path';
 
 import { FOLDER } from '../durable/places.js';
 import { bytesInUse, collectYoung, sink, type Measured } from '../harness/measure.js';
+import { warmUp } from '../harness/warm-up.js';
 import { openBank, openEvents, pay, QUIET_ACCOUNTS, QUIET_EVENTS, writeEvents, type Bank } from './bank.js';
 
 // The parts that measure a log in files. Times are wall-clock times, since they include I/O.
@@ -59,27 +60,37 @@ export async function timePerAccount(read: (account: string) => number | Promise
 
 type EventRow = { readonly data: string };
 
+const parse = (row: unknown): unknown => JSON.parse((row as EventRow).data);
+
 export async function storedReads(order: StoredOrder): Promise<Measured> {
   const dir = folderOf(order);
   await using bank = await openBank({ dir });
   const database = order.hasSqlite ? openEvents(dir) : undefined;
   const select = database?.prepare('select * from events where stream = ? order by position');
-  const parse = (row: unknown): unknown => JSON.parse((row as EventRow).data);
-  const series = { stream: [] as number[], history: [] as number[], sqlite: [] as number[] };
-  // The first round fills the page cache, and compiles the code.
-  for (let round = -1; round < order.times; round++) {
-    series.stream[round] = await timePerAccount((id) => [...bank.stream(id).read()].length);
-    series.history[round] = await timePerAccount((id) => bank.history('accounts', id).length);
-    if (select !== undefined)
-      series.sqlite[round] = await timePerAccount((id) => Array.from(select.iterate(id), parse).length);
-  }
+  const pass = async () => ({
+    stream: await timePerAccount((id) => [...bank.stream(id).read()].length),
+    history: await timePerAccount((id) => bank.history('accounts', id).length),
+    ...(select && { sqlite: await timePerAccount((id) => Array.from(select.iterate(id), parse).length) }),
+  });
+  // This also fills the page cache.
+  await warmUp(pass);
+  const series: Record<string, number[]> = { stream: [], history: [], sqlite: [] };
+  for (let round = 0; round < order.times; round++)
+    for (const [name, ms] of Object.entries(await pass())) series[name]!.push(ms);
+  return { figures: {}, series };
+}
+
+export async function storedFollow(order: StoredOrder): Promise<Measured> {
+  const dir = folderOf(order);
+  await using bank = await openBank({ dir });
+  const database = order.hasSqlite ? openEvents(dir) : undefined;
   const before = bytesInUse();
   const follow = await timed(() => followAll(bank));
   const followMemory = bytesInUse() - before;
   const sqliteFollow = await timed(() => {
     for (const row of database?.prepare('select * from events order by offset').iterate() ?? []) parse(row);
   });
-  return { figures: { follow, followMemory, ...(database && { sqliteFollow }) }, series };
+  return { figures: { follow, followMemory, ...(database && { sqliteFollow }) } };
 }
 
 async function followAll(bank: Bank): Promise<void> {

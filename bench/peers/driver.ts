@@ -2,10 +2,11 @@ import { pathToFileURL } from 'node:url';
 
 import { waitForTurn } from '../harness/lockstep.js';
 import { bytesInUse, collect, settle } from '../harness/measure.js';
+import { warmUp } from '../harness/warm-up.js';
 import { kindOf } from './kinds.js';
 import type { Peer, PeerKind } from './peer.js';
 import { readRows, type Row } from './rows.js';
-import { RANGES, Run, writesOf, type Gauge, type Measured, type Plan } from './workload.js';
+import { RANGES, Run, type Gauge, type Measured, type Plan } from './workload.js';
 
 /** The argument of the process, as JSON. */
 export interface Order {
@@ -23,40 +24,42 @@ export interface Order {
 
 const gauge: Gauge = { heap: bytesInUse, collect };
 
-/** Range scans in the warm-up. The start of a scan runs once per 100 rows, so it needs many scans to be compiled. */
-const WARM_RANGES = 5000;
+/** The rows that a pass of the warm-up loads, and the operations of each of its workloads. */
+const WARM = 5000;
 
+const idle: Gauge = { heap: () => 0, collect: () => {} };
 const withoutMemory: Gauge = { heap: () => 0, collect };
 
 /** Keeps the warm-up stores reachable: V8 discards compiled code when the last object of a class is collected. */
 const warmedUp: Run[] = [];
 
-/** Runs a peer twice with few rows as a warm-up, and then measures it. */
+/** Warms a peer up on small stores, and then measures it. */
 async function drive(order: Order): Promise<Measured> {
   const kind = kindOf(order.peer, order.memoir);
   const make = await kind.open();
-  const warm = Math.min(kind.rowsMax === undefined ? 10_000 : 2000, order.rows);
-  const all = await readRows(order.data, order.rows + 2 * writesOf(order));
-  for (let i = 0; i < 2; i++) {
-    const plan: Plan = {
-      rows: warm,
-      cap: order.cap,
-      only: order.only,
-      lookups: warm,
-      ranges: Math.min(WARM_RANGES, warm),
-    };
-    const idle: Gauge = { heap: () => 0, collect: () => {} };
-    const run = new Run(make(), all.slice(0, warm + Math.floor(warm / 5)), limited(plan, kind), idle, kind.format);
+  const writes = Math.min(Math.floor(order.rows / 10), order.cap);
+  const all = await readRows(order.data, order.rows + 2 * writes);
+  // A pass needs rows for the load and for two workloads that insert.
+  const warm = Math.min(WARM, Math.floor(all.length / 3));
+  const small = limited({ rows: warm, writes: warm, only: order.only, lookups: warm, ranges: warm }, kind);
+  const turn = order.lockstep === true ? waitForTurn : () => {};
+  // Alone, or its rates would depend on the other peers.
+  turn('warm-up');
+  await warmUp(async () => {
+    // A full collection makes V8 discard some compiled code, so the first one must not come after the warm-up.
+    collect();
+    const run = new Run(make(), all.slice(0, 3 * warm), small, idle, kind.format);
     warmedUp.push(run);
-    await run.go();
-  }
+    return (await run.go()).ns;
+  });
+  turn('warm-up');
   const lookups = Math.min(200_000, 20 * order.rows);
-  const plan: Plan = { rows: order.rows, cap: order.cap, only: order.only, lookups, ranges: RANGES };
+  const plan: Plan = { rows: order.rows, writes, only: order.only, lookups, ranges: RANGES };
   const measures = order.memory && kind.offHeap !== true;
   // First, so that no other large store is freed meanwhile.
   const copies = measures ? await bytesOfCopies(make, all.slice(0, order.rows)) : 0;
   await settle();
-  const used = { ...(measures ? gauge : withoutMemory), ...(order.lockstep === true && { waitForTurn }) };
+  const used = { ...(measures ? gauge : withoutMemory), waitForTurn: turn };
   const { ns, checks, bytes } = await new Run(make(), all, limited(plan, kind), used, kind.format).go();
   return { ns, checks, bytes: measures ? withoutRows(bytes, copies) : {} };
 }

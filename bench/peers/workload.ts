@@ -33,9 +33,10 @@ const HELD = 1000;
 export const FIRST_RANGES = 300;
 
 export interface Plan {
-  /** Rows to load. Workloads that write use a tenth of them, up to `cap`. */
+  /** Rows to load. */
   readonly rows: number;
-  readonly cap: number;
+  /** Rows per workload that writes. */
+  readonly writes: number;
   /** The workloads to report. The run ends after the last one. */
   readonly only: readonly string[];
   readonly lookups: number;
@@ -49,11 +50,6 @@ export interface Measured {
   readonly checks: Record<string, number>;
   /** Bytes per row, update or serialized row. */
   readonly bytes: Record<string, number>;
-}
-
-/** Rows per workload that writes. */
-export function writesOf({ rows, cap }: Pick<Plan, 'rows' | 'cap'>): number {
-  return Math.min(Math.floor(rows / 10), cap);
 }
 
 /** Functions to measure memory and time. */
@@ -142,6 +138,14 @@ export class Run {
     this.#gauge.waitForTurn?.(name);
   }
 
+  /** Passes its turns in workloads that the peer does not support, to stay in lockstep with the others. */
+  #skip(...names: readonly Workload[]): void {
+    for (const name of names.filter((one) => this.#wants(one))) {
+      this.#gauge.waitForTurn?.(name);
+      this.#gauge.waitForTurn?.(name);
+    }
+  }
+
   /** Times reads, if they were requested, and stores their checksum. */
   #timeReads(name: Workload, operations: number, body: () => number): void {
     if (this.#wants(name)) this.#time(name, operations, () => (this.measured.checks[name] = body()));
@@ -216,7 +220,7 @@ export class Run {
   }
 
   #insertAndUpdate(): void {
-    const writes = writesOf(this.#plan);
+    const { writes } = this.#plan;
     const [one, hundred] = [this.#more.slice(0, writes), this.#more.slice(writes, 2 * writes)];
     this.#inGroups('W2', one, 1, (rows) => this.#peer.insert(rows));
     this.#inGroups('W3', hundred, 100, (rows) => this.#peer.insert(rows));
@@ -253,7 +257,7 @@ export class Run {
     if (this.#peer.hold === undefined) {
       for (const update of during) this.#peer.update([update]);
       this.#peer.finish?.();
-      return;
+      return this.#skip('W11', 'W11read');
     }
     const held: Held[] = [];
     const bytes = this.#gauge.heap();
@@ -278,7 +282,7 @@ export class Run {
   }
 
   #delete(): void {
-    const half = Math.floor(writesOf(this.#plan) / 2);
+    const half = Math.floor(this.#plan.writes / 2);
     const ids = this.#base.slice(0, 2 * half).map((row) => row.id);
     this.#inGroups('W10a', ids.slice(0, half), 1, (group) => this.#peer.delete(group));
     this.#inGroups('W10b', ids.slice(half), 100, (group) => this.#peer.delete(group));
@@ -289,7 +293,8 @@ export class Run {
   async #serialise(): Promise<void> {
     const [write, restore] =
       this.#format === 'own' ? (['W12', 'W12restore'] as const) : (['W12json', 'W12jsonRestore'] as const);
-    if (this.#peer.serialise === undefined || !(this.#wants(write) || this.#wants(restore))) return;
+    if (this.#peer.serialise === undefined) return this.#skip(write, restore);
+    if (!this.#wants(write) && !this.#wants(restore)) return;
     const { count, hash } = this.#peer.read((reader) => reader.scanById());
     let bytes: Uint8Array = new Uint8Array();
     await this.#timeSlices(write, count, async () => (bytes = await this.#peer.serialise!()));

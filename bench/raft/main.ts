@@ -14,9 +14,9 @@ const USAGE = `npm run bench -- raft [options]
   --peers memoir,etcd   the clusters; the variable ETCD names another etcd than the pinned one
   --only calls,failover the parts; stability, which counts memoir's elections under load, runs only if named
   --rounds 1            rounds; each starts new clusters, one after the other
-  --seconds 3           duration of each of the eight measurements
-  --warmup 20           seconds of load before the first one
-  --trials 5            failovers in each round
+  --seconds 2           duration of each of the eight measurements
+  --warmup 2            the longest warm-up of each, in seconds
+  --trials 3            failovers in each round
   --minutes 10          duration of the part stability
   --dir bench/results   the disk to measure; a temporary folder is created there
   --smoke               a short run that only checks that everything works`;

@@ -1,3 +1,4 @@
+import { PASSES_MAX, warmUp } from '../harness/warm-up.js';
 import type { Load, Member, State, Timing } from './member.js';
 
 /** A row of the report. */
@@ -9,7 +10,7 @@ export interface Sizes {
   readonly keys: number;
   /** Duration of each measurement. */
   readonly seconds: number;
-  /** Seconds of load before the first case. */
+  /** The longest warm-up of a case, in seconds. */
   readonly warmup: number;
   /** Failovers in each round. */
   readonly trials: number;
@@ -17,17 +18,14 @@ export interface Sizes {
   readonly minutes: number;
 }
 
-export const FULL: Sizes = { keys: 100_000, seconds: 3, warmup: 20, trials: 5, minutes: 10 };
+export const FULL: Sizes = { keys: 100_000, seconds: 2, warmup: 2, trials: 3, minutes: 10 };
 export const SMOKE: Sizes = { keys: 100, seconds: 0.1, warmup: 0, trials: 1, minutes: 0.01 };
 
 export const MANY = 256;
-/** The share of the warm-up on each of the two members. Writes run more code, so V8 needs longer to compile it. */
-const WARMUP_SHARES = { write: 0.4, read: 0.1 };
-/** Each case first runs untimed for this share of its duration. */
-const LEAD_IN = 0.2;
+const ROLES = ['leader', 'follower'] as const;
 
 export const CASES: readonly Case[] = (['write', 'read'] as const).flatMap((work) =>
-  [MANY, 1].flatMap((callers) => (['leader', 'follower'] as const).map((role) => ({ work, callers, role }))),
+  [MANY, 1].flatMap((callers) => ROLES.map((role) => ({ work, callers, role }))),
 );
 
 /** Warms a new cluster up, and returns a timing for each of `CASES`. Throws if a check fails. */
@@ -41,20 +39,23 @@ export async function measureCases(
   const byRole = { leader, follower: members.find((member) => member !== leader)! };
 
   let writes = 0;
-  async function run({ work, callers, role }: Case, duration: number): Promise<Timing> {
-    // The first load writes every key, so that all reads find a value.
-    const least = writes === 0 ? keys : 1;
+  async function run({ work, callers, role }: Case, duration: number, least = 1): Promise<Timing> {
     const timing = await byRole[role].run({ work, callers, seconds: duration, least, first: writes, keys });
     if (work === 'write') writes += timing.calls;
-    for (const [i, state] of (await states()).entries()) check(state, initial[i]!, writes, keys);
     return timing;
   }
+  async function checkMembers(): Promise<void> {
+    for (const [i, state] of (await states()).entries()) check(state, initial[i]!, writes, keys);
+  }
 
-  for (const one of CASES) if (one.callers === MANY) await run(one, warmup * WARMUP_SHARES[one.work]);
+  // All reads must find a value. Each role writes half of the keys, which also warms it up.
+  for (const role of ROLES) await run({ work: 'write', callers: MANY, role }, 0, Math.ceil(keys / 2));
+  await checkMembers();
   const timings: Timing[] = [];
   for (const one of CASES) {
-    await run(one, seconds * LEAD_IN);
+    await warmUp(async () => ({ call: 1 / (await run(one, warmup / PASSES_MAX)).perSecond }), warmup);
     timings.push(await run(one, seconds));
+    await checkMembers();
   }
   return timings;
 }

@@ -8,7 +8,7 @@ import { shownOrigin } from '../harness/figures.js';
 import { build, originOf, RESULTS } from '../harness/launch.js';
 import { count, table } from '../harness/markdown.js';
 import { wholeOf } from '../peers/options.js';
-import { measureRounds, measureSizes, uploadHistory } from './measure-backup.js';
+import { checkBackup, measureRounds, measureSizes, uploadHistory } from './measure-backup.js';
 import { openWorkload } from './workload.js';
 
 const USAGE = `npm run bench -- s3 [options]
@@ -24,8 +24,9 @@ async function compare(s3: S3Server, dir: string, history: number, seconds: numb
   // Concurrently, so that both get the same machine.
   const rounds = await Promise.all(workloads.map((workload) => measureRounds(s3, workload, seconds)));
   console.log(`${shownOrigin(originOf({}))}\nLoad average: ${loadavg()[0]!.toFixed(1)}\n`);
+  await Promise.all(workloads.map((workload) => checkBackup(s3, workload)));
   const sizes = await Promise.all(workloads.map((workload) => measureSizes(s3, workload)));
-  const lines = [rounds, sizes].flatMap((columns) =>
+  const lines = [rounds.map(({ column }) => column), sizes].flatMap((columns) =>
     Object.keys(columns[0]!).map((label) => [label, ...columns.map((column) => column[label]!)]),
   );
   console.log(table(['batches at the start', ...workloads.map((workload) => count(workload.history))], lines));

@@ -19,6 +19,12 @@ const MONTH_SECONDS = 30 * 86_400;
 /** Formatted figures, by their labels. */
 type Column = Readonly<Record<string, string>>;
 
+interface Rounds {
+  /** The loss window of each round, in seconds. */
+  readonly windows: readonly number[];
+  readonly column: Column;
+}
+
 const prefixOf = ({ history }: Workload): string => `history-${history}/`;
 const headIn = (json: string): number => (JSON.parse(json) as { head: number }).head;
 
@@ -27,7 +33,7 @@ export async function uploadHistory(s3: S3Server, workload: Workload): Promise<v
 }
 
 /** Runs the workload alongside a new process of `memoir backup --every 1`, from the end of its first round. */
-export async function measureRounds(s3: S3Server, workload: Workload, seconds: number): Promise<Column> {
+export async function measureRounds(s3: S3Server, workload: Workload, seconds: number): Promise<Rounds> {
   using proxy = await countingProxy(s3.port);
   const args = [MEMOIR, 'backup', workload.dir, s3.url(prefixOf(workload)), '--every', '1', '--json'];
   const env = { ...s3.env, AWS_ENDPOINT_URL: proxy.endpoint };
@@ -48,6 +54,8 @@ export async function measureRounds(s3: S3Server, workload: Workload, seconds: n
   const before = { ...usageOf(child.pid!), ...proxy.counts };
   const rate = await workload.run(seconds);
   const after = { ...usageOf(child.pid!), ...proxy.counts };
+  // The backup's last round is cut short by its end, so it does not count.
+  rounds.removeAllListeners('line');
   const completed = windows.length;
   child.kill();
   await ended;
@@ -55,7 +63,7 @@ export async function measureRounds(s3: S3Server, workload: Workload, seconds: n
   const used = (name: keyof typeof after): number => after[name] - before[name];
   const monthly = (name: keyof typeof after): string => digits(((used(name) / seconds) * MONTH_SECONDS) / 1e6);
   windows.sort((a, b) => a - b);
-  return {
+  const column = {
     'writes per second': count(Math.round(rate)),
     rounds: count(completed),
     'loss window, median, s': digits(windows[Math.floor(windows.length / 2)]),
@@ -68,14 +76,19 @@ export async function measureRounds(s3: S3Server, workload: Workload, seconds: n
     'GET and LIST per month, millions': monthly('GET'),
     'DELETE per month, millions': monthly('DELETE'),
   };
+  return { windows, column };
 }
 
-/** Also checks that the backup has every write. */
-export async function measureSizes(s3: S3Server, workload: Workload): Promise<Column> {
-  const { dir, store } = workload;
+/** Closes the store, and throws unless the backup has every write. */
+export async function checkBackup(s3: S3Server, workload: Workload): Promise<void> {
+  const { store } = workload;
   await store.close();
   const head = headIn(await memoir(s3, 'verify', s3.url(prefixOf(workload)), '--json'));
   if (head !== store.head) throw new Error(`the backup ends with batch ${head}, not ${store.head}`);
+}
+
+export async function measureSizes(s3: S3Server, workload: Workload): Promise<Column> {
+  const { dir } = workload;
   let inBucket = 0;
   const pages = paginateListObjectsV2({ client: s3.client }, { Bucket: s3.bucket, Prefix: prefixOf(workload) });
   for await (const { Contents = [] } of pages) for (const { Size = 0 } of Contents) inBucket += Size;

@@ -44,7 +44,6 @@ export const projections: Group = {
 
 const SNAPSHOTS = [
   { codec: 'avro', mode: 'production' },
-  { codec: 'avro', mode: 'development' },
   { codec: 'json', mode: 'production' },
 ] as const;
 
@@ -55,21 +54,21 @@ export const snapshots: Group = {
   },
   report(figures) {
     const orders = SNAPSHOTS.map((options) => figures.find('snapshot', options)!);
-    const row = (title: string, ...names: string[]) => [
-      title,
-      ...orders.map((order) => digits(names.reduce((sum, name) => sum + figures.median(order, name)!, 0))),
-    ];
+    const medians = (name: string) => orders.map((order) => digits(figures.median(order, name)));
+    // The group `memdb` publishes the times themselves.
+    const relative = (...names: string[]) => {
+      const times = orders.map((order) => names.reduce((sum, name) => sum + figures.median(order, name)!, 0));
+      return times.map((ms) => digits(ms / times[0]!));
+    };
     const rows = [
-      row('write, ms', 'encode'),
-      row('bytes per row', 'bytes'),
-      row('time slice at p99, ms', 'p99'),
-      row('longest time slice, ms', 'longest'),
-      row('read, verify and load, ms', 'verify', 'load'),
+      ['bytes per row', ...medians('bytes')],
+      ['longest time slice, ms', ...medians('longest')],
+      ['relative time to write', ...relative('encode')],
+      ['relative time to read, verify and load', ...relative('verify', 'load')],
     ];
-    const heads = SNAPSHOTS.map(({ codec, mode }) => `${codec === 'avro' ? 'Avro' : 'JSON'}, ${MODE_TITLES[mode]}`);
     return [
       `**A snapshot of ${count(orders[0]!.rows)} rows**; ${shownRounds(figures.rounds(orders[0]!))}:`,
-      table(['', ...heads], rows),
+      table(['', 'Avro', 'JSON'], rows),
     ].join('\n\n');
   },
 };

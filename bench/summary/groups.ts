@@ -2,7 +2,7 @@ import { withDatabase } from '../cluster/database.js';
 import { report as clusterReport } from '../cluster/report.js';
 import { measureTransfers } from '../cluster/transfers.js';
 import { measureWriters } from '../cluster/writers.js';
-import { prepare } from '../durable/prepare.js';
+import { available, prepare } from '../durable/prepare.js';
 import type { Sample } from '../harness/launch.js';
 import { memoryJobs as historyJobs, storedJobs } from '../history/jobs.js';
 import { report as historyReport } from '../history/report.js';
@@ -14,8 +14,8 @@ import { heapFor, memoryJobs } from '../scale/jobs.js';
 import { report as scaleReport } from '../scale/report.js';
 import { fsm, live, projections, schemas, snapshots } from './features.js';
 import { inOrder, type Group } from './group.js';
-import { memdb, others, sqlite } from './in-memory.js';
-import { available, commits, opening } from './on-disk.js';
+import { memdb, others } from './in-memory.js';
+import { backup, commits, restart } from './on-disk.js';
 
 const scale: Group = {
   measure({ usual, many }, round) {
@@ -38,17 +38,18 @@ const stored: Group = {
   prepare: (sizes) => prepare(available(['better-sqlite3'], sizes)),
   measure(sizes, round) {
     const hasSqlite = available(['better-sqlite3'], sizes).length > 0;
-    // All rounds read the same logs.
-    const jobs = storedJobs(sizes.logs, 1, hasSqlite).filter(({ part }) => part !== 'storedWrite' || round === 1);
+    // All rounds read the same logs, and the group `restart` measures replay.
+    const skipped = round === 1 ? ['storedFollow'] : ['storedFollow', 'storedWrite'];
+    const jobs = storedJobs(sizes.logs, 1, hasSqlite).filter(({ part }) => !skipped.includes(part));
     return inOrder('history', jobs, round);
   },
   report: historyReport,
 };
 
 const cluster: Group = {
-  async measure({ seconds, smoke }, round) {
+  async measure({ seconds, warmup, smoke }, round) {
     const samples: Sample[] = [];
-    const load = { clients: 60, warmup: seconds, seconds: Math.max(0.5, seconds) };
+    const load = { clients: 60, warmup, seconds: Math.max(0.5, seconds) };
     for (const engine of smoke ? ['etcd'] : ['etcd', 'jetstream']) {
       await withDatabase(engine, false, async (urls) => {
         for (const writing of smoke ? [3] : [1, 3])
@@ -61,9 +62,9 @@ const cluster: Group = {
 };
 
 const postgres: Group = {
-  async measure({ seconds }, round) {
+  async measure({ seconds, warmup }, round) {
     const samples = await withDatabase('postgres', false, ([url]) =>
-      measureTransfers({ url: url!, clients: 60, rounds: 1, warmup: seconds / 2, seconds }),
+      measureTransfers({ url: url!, clients: 60, rounds: 1, warmup, seconds }),
     );
     return samples.map((sample) => ({ ...sample, round }));
   },
@@ -78,9 +79,9 @@ const raft: Group = {
 
 export const GROUPS: Readonly<Record<string, Group>> = {
   memdb,
-  opening,
+  restart,
   commits,
-  sqlite,
+  backup,
   others,
   snapshots,
   fsm,

@@ -1,18 +1,30 @@
 import type { Figures } from '../harness/figures.js';
 import type { Order } from '../harness/launch.js';
-import { digits, table } from '../harness/markdown.js';
+import { count, digits, table } from '../harness/markdown.js';
 import { median } from '../peers/statistics.js';
 import type { Workload } from '../peers/workload.js';
 import { MANY, type Case } from '../raft/workload.js';
+import { FULL, SQLITE } from '../restart/cases.js';
+import { figureOf } from '../restart/report.js';
 
 export type Groups = Readonly<Record<string, Figures | undefined>>;
 
-const SQLITE = 'better-sqlite3';
+const CLUSTERS = ['memoir', 'etcd'];
 const PEERS = ['memoir-default', 'memoir', 'go-memdb', SQLITE];
 
 /** Two significant digits; nothing for what was not measured. */
-function rough(value: number | undefined, unit: string): string {
-  return value === undefined ? '' : `${digits(Number(value.toPrecision(2)))} ${unit}`.trim();
+function rough(value: number | undefined, suffix = ''): string {
+  return value === undefined ? '' : `${digits(Number(value.toPrecision(2)))}${suffix}`;
+}
+
+function duration(ms: number | undefined): string {
+  return ms !== undefined && ms >= 1000 ? rough(ms / 1000, ' s') : rough(ms, ' ms');
+}
+
+/** The median of the values that all rounds have measured. */
+function pooled(figures: Figures, order: Order | undefined, name: string): number | undefined {
+  const values = order === undefined ? [] : figures.series(order, name);
+  return values.length === 0 ? undefined : median(values);
 }
 
 function medianOf(figures: Figures, options: Partial<Order> & { part: string }, name: string): number | undefined {
@@ -20,25 +32,22 @@ function medianOf(figures: Figures, options: Partial<Order> & { part: string }, 
   return order && figures.median(order, name);
 }
 
-/** The README's table of a single store; undefined if the run lacks one of its groups. */
-export function headline({ sqlite, commits, opening, stored, fsm }: Groups): string | undefined {
-  if (!sqlite || !commits || !opening || !stored || !fsm) return undefined;
-  const micros = (ns: number | undefined) => rough(ns && ns / 1000, 'µs');
+/** The README's table of a single store; undefined if the run lacks one of its main groups. */
+export function headline({ memdb, commits, stored, fsm, restart, backup }: Groups): string | undefined {
+  if (!memdb || !commits || !stored || !fsm) return undefined;
+  const micros = (ns: number | undefined) => rough(ns && ns / 1000, ' µs');
   const inMemory = (workload: Workload) =>
-    PEERS.map((peer) => micros(medianOf(sqlite, { part: 'peers', peer }, workload)));
+    PEERS.map((peer) => micros(medianOf(memdb, { part: 'peers', peer }, workload)));
   const entry = ['memoir, default mode', 'memoir', 'go-memdb'].map((peer) =>
     micros(medianOf(fsm, { part: 'apply', peer }, 'move')),
   );
   const synced = (writers: number) =>
     PEERS.map((peer) => medianOf(commits, { part: 'commits', peer, writers }, 'ns')).map((ns) =>
-      rough(ns && 1e9 / ns, '/ s'),
+      rough(ns && 1e9 / ns, '/s'),
     );
-  const reads = stored.orders('storedReads').at(-1)!;
-  const versions = (name: string) => {
-    const times = stored.series(reads, name);
-    return times.length === 0 ? '' : rough(median(times), 'ms');
-  };
-  const opened = (peer: string) => rough(medianOf(opening, { part: 'open', peer }, 'ms')! / 1000, 's');
+  const versions = (name: string) => duration(pooled(stored, stored.orders('storedReads').at(-1), name));
+  const restarts = (part: string) => PEERS.map((peer) => restart && figureOf(restart, part, peer));
+  const lossWindow = backup && pooled(backup, backup.find('lossWindow'), 'windows');
   return table(
     ['', 'memoir', "with `mode: 'production'`", 'go-memdb', 'SQLite'],
     [
@@ -50,7 +59,10 @@ export function headline({ sqlite, commits, opening, stored, fsm }: Groups): str
       ['synced commits, one at a time', ...synced(1)],
       ['synced commits, 64 in flight', ...synced(64)],
       ['read 100 versions of a row from cached files', '', versions('history'), '', versions('sqlite')],
-      ['open a million rows', opened('memoir-default'), opened('memoir'), '', 'at once'],
+      ['replay events into a projection', ...restarts('projection').map((rate) => rough(rate, '/s'))],
+      [`open ${count(FULL.rows)} rows`, ...restarts('snapshot').map(duration)],
+      ['open them after a kill', ...restarts('killed').map(duration)],
+      ['loss window of an S3 backup', '', rough(lossWindow, ' s'), '', ''],
     ],
   );
 }
@@ -59,8 +71,8 @@ export function headline({ sqlite, commits, opening, stored, fsm }: Groups): str
 export function clusterHeadline({ raft }: Groups): string | undefined {
   if (raft === undefined) return undefined;
   const rates = (work: Case['work'], callers: number) =>
-    ['memoir', 'etcd'].map((peer) =>
-      rough(medianOf(raft, { part: 'calls', peer, work, callers, role: 'leader' }, 'perSecond'), '/ s'),
+    CLUSTERS.map((peer) =>
+      rough(medianOf(raft, { part: 'calls', peer, work, callers, role: 'leader' }, 'perSecond'), '/s'),
     );
   return table(
     ['three nodes', 'memoir, production', 'etcd'],
@@ -69,6 +81,7 @@ export function clusterHeadline({ raft }: Groups): string | undefined {
       [`writes, ${MANY} in flight`, ...rates('write', MANY)],
       ['linearizable reads, one at a time', ...rates('read', 1)],
       [`linearizable reads, ${MANY} in flight`, ...rates('read', MANY)],
+      ['failover', ...CLUSTERS.map((peer) => duration(pooled(raft, raft.find('failover', { peer }), 'ms')))],
     ],
   );
 }
@@ -84,9 +97,9 @@ export function sizing({ scale }: Groups): string | undefined {
   return table(
     ['memory of', 'bytes'],
     [
-      ['a row of seven short fields, with its primary key', rough(bare, '')],
-      ['its entry in a secondary index, on average', rough((more.at(-1)! - bare!) / more.length, '')],
-      ['an update of it, within the [window](glossary.md)', rough(version, '')],
+      ['a row of seven short fields, with its primary key', rough(bare)],
+      ['its entry in a secondary index, on average', rough((more.at(-1)! - bare!) / more.length)],
+      ['an update of it, within the [window](glossary.md)', rough(version)],
     ],
   );
 }

@@ -14,6 +14,7 @@ import { MEMOIRS, peerTitle } from './peer-titles.js';
 import type { Sizes } from './sizes.js';
 
 const GO = 'go-memdb';
+const SQLITE = 'better-sqlite3';
 const WRITES: readonly Workload[] = ['W1', 'W2', 'W3', 'W4a', 'W4b', 'W11', 'W10a'];
 const READS: readonly Workload[] = ['W5hit', 'W5miss', 'W6', 'W7', 'W8', 'W9s', 'W11read'];
 const ALL: readonly Workload[] = [...WRITES, ...READS, 'W12', 'W12restore'];
@@ -41,63 +42,63 @@ function preparePeers(peers: readonly string[], rows: number): Readonly<Record<s
   return versionsOf(prepare({ peers, rows, smoke: false }).peers);
 }
 
+/** The peers to run: a smoke run installs none. */
+function runnable(peers: readonly string[], { smoke }: Sizes): readonly string[] {
+  return smoke ? peers.filter(isInstalled) : peers;
+}
+
 /** How many times as fast as go-memdb a peer is. */
 function speedup(figures: Figures, peer: string, workload: Workload): Ratio {
   const timesOf = (one: string) => figures.byRound(figures.find('peers', { peer: one })!, workload);
   return ratioOf(timesOf(peer), timesOf(GO));
 }
 
+/** The peers whose memory is known. SQLite's is outside the heap. */
+const ON_HEAP = [...MEMOIRS, GO];
+const PEERS = [...ON_HEAP, SQLITE];
+
 export const memdb: Group = {
-  prepare: ({ usual }) => preparePeers([GO], usual),
-  measure: ({ usual: rows }, round) =>
-    measurePeers([...MEMOIRS, GO], { rows, only: ALL, memory: round === 1, lockstep: true }, round),
+  prepare: (sizes) => preparePeers(runnable(PEERS, sizes), sizes.usual),
+  measure: (sizes, round) =>
+    measurePeers(runnable(PEERS, sizes), { rows: sizes.usual, only: ALL, memory: round === 1, lockstep: true }, round),
   report(figures) {
-    const peers = [...MEMOIRS, GO];
-    const orders = peers.map((peer) => figures.find('peers', { peer })!);
-    const medians = (name: string) => orders.map((order) => digits(figures.median(order, name)));
+    const first = figures.find('peers')!;
+    const medians = (peers: readonly string[], name: string) =>
+      peers.map((peer) => figures.find('peers', { peer })).map((order) => digits(order && figures.median(order, name)));
     const times = ALL.map((name) => [
       TITLES[name],
-      ...medians(name),
+      ...medians(PEERS, name),
       ...MEMOIRS.map((peer) => shownRatio(speedup(figures, peer, name))),
     ]);
     const bytes = [
-      ['indexes, versions and log, per row', ...medians('bytes.row')],
-      ["the store's copy of the row", ...medians('bytes.copies')],
-      ['an update, with 1,000 open views', ...medians('bytes.update')],
+      ['indexes, versions and log, per row', ...medians(ON_HEAP, 'bytes.row')],
+      ["the store's copy of the row", ...medians(ON_HEAP, 'bytes.copies')],
+      ['an update, with 1,000 open views', ...medians(ON_HEAP, 'bytes.update')],
     ];
-    const titles = peers.map(peerTitle);
-    const speedups = ['production, times as fast', 'default mode, times as fast'];
+    const speedups = MEMOIRS.map((peer) => `${peerTitle(peer)}, times as fast as ${GO}`);
     return [
-      `**Time**, in ns; ${count(orders[0]!.rows)} rows, ${shownRounds(figures.rounds(orders[0]!))}:`,
-      table(['work', ...titles, ...speedups], times),
+      `**Time**, in ns; ${count(first.rows)} rows, ${shownRounds(figures.rounds(first))}:`,
+      table(['work', ...PEERS.map(peerTitle), ...speedups], times),
       '**Memory**, in bytes. go-memdb holds the rows that it is given, and memoir copies them:',
-      table(['item', ...titles], bytes),
+      table(['item', ...ON_HEAP.map(peerTitle)], bytes),
     ].join('\n\n');
   },
 };
 
 const COMMON: readonly Workload[] = ['W1', 'W2', 'W4a', 'W5hit', 'W6', 'W7', 'W8'];
+const OTHERS = [...MEMOIRS, 'native-map', GO, SQLITE, 'tanstack-db', 'lokijs'];
 
-/** Compares memoir with other stores, in the workloads that all of them support. */
-function comparison(stores: readonly string[], size: 'few' | 'usual'): Group {
-  const peers = [...MEMOIRS, ...stores];
-  const peersOf = ({ smoke }: Sizes) => (smoke ? peers.filter(isInstalled) : peers);
-  return {
-    prepare: (sizes) => preparePeers(peersOf(sizes), sizes[size]),
-    measure: (sizes, round) =>
-      measurePeers(peersOf(sizes), { rows: sizes[size], only: COMMON, memory: false, lockstep: true }, round),
-    report(figures) {
-      const orders = peers.flatMap((peer) => figures.find('peers', { peer }) ?? []);
-      const rows = COMMON.map((name) => [TITLES[name], ...orders.map((order) => digits(figures.median(order, name)))]);
-      return [
-        `**Time**, in ns; ${count(orders[0]!.rows)} rows, ${shownRounds(figures.rounds(orders[0]!))}:`,
-        table(['work', ...orders.map(({ peer }) => peerTitle(String(peer)))], rows),
-      ].join('\n\n');
-    },
-  };
-}
-
-export const sqlite = comparison([GO, 'better-sqlite3'], 'usual');
-
-/** Has a small table, because TanStack DB and LokiJS take too long with the usual one. */
-export const others = comparison(['native-map', GO, 'better-sqlite3', 'tanstack-db', 'lokijs'], 'few');
+/** The workloads that all stores support, in a small table: TanStack DB and LokiJS take too long with the usual one. */
+export const others: Group = {
+  prepare: (sizes) => preparePeers(runnable(OTHERS, sizes), sizes.few),
+  measure: (sizes, round) =>
+    measurePeers(runnable(OTHERS, sizes), { rows: sizes.few, only: COMMON, memory: false, lockstep: true }, round),
+  report(figures) {
+    const orders = OTHERS.flatMap((peer) => figures.find('peers', { peer }) ?? []);
+    const rows = COMMON.map((name) => [TITLES[name], ...orders.map((order) => digits(figures.median(order, name)))]);
+    return [
+      `**Time**, in ns; ${count(orders[0]!.rows)} rows, ${shownRounds(figures.rounds(orders[0]!))}:`,
+      table(['work', ...orders.map(({ peer }) => peerTitle(String(peer)))], rows),
+    ].join('\n\n');
+  },
+};

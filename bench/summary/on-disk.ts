@@ -1,21 +1,17 @@
 import { useThreads } from '../durable/folder.js';
-import { isInstalled, prepare } from '../durable/prepare.js';
-import { driverCommand, launch, ROOT, rotated, type Sample } from '../harness/launch.js';
+import { available, prepare } from '../durable/prepare.js';
+import { driverCommand, ROOT, rotated, type Sample } from '../harness/launch.js';
 import { runInLockstep } from '../harness/lockstep.js';
-import { count, digits, shownRatio, shownRounds, table } from '../harness/markdown.js';
+import { digits, shownRounds, table } from '../harness/markdown.js';
 import type { Measured } from '../harness/measure.js';
-import { ratioOf } from '../peers/statistics.js';
-import { inTurn, type Group } from './group.js';
+import { FULL, SMOKE, SQLITE } from '../restart/cases.js';
+import { measureRestarts } from '../restart/measure.js';
+import { report as restartReport } from '../restart/report.js';
+import { measureLossWindow, report as backupReport } from '../s3/loss-window.js';
+import type { Group } from './group.js';
 import { MEMOIRS, peerTitle } from './peer-titles.js';
-import type { Sizes } from './sizes.js';
 
-const SQLITE = 'better-sqlite3';
 const STORES = [SQLITE, 'lmdb', 'classic-level'];
-
-/** The stores to run: a smoke run installs none. */
-export function available(stores: readonly string[], { smoke }: Sizes): readonly string[] {
-  return smoke ? stores.filter(isInstalled) : stores;
-}
 
 async function measureCommits(peers: readonly string[], writers: number, seconds: number, round: number) {
   const rows = Math.ceil(seconds * 100_000); // more than memoir commits in this time
@@ -57,30 +53,16 @@ export const commits: Group = {
   },
 };
 
-export const opening: Group = {
+export const restart: Group = {
   prepare: (sizes) => prepare(available([SQLITE], sizes)),
-  measure(sizes, round) {
-    const [rows, sqlite] = [sizes.many, available([SQLITE], sizes)];
-    const base = { rows, heap: Math.max(2048, Math.ceil(rows / 100)) };
-    if (round === 1) for (const peer of ['memoir', ...sqlite]) launch('summary', { ...base, part: 'fill', peer });
-    const orders = [...MEMOIRS, ...sqlite].map((peer) => ({ ...base, part: 'open', peer }));
-    const samples = inTurn('summary', orders, round);
-    const contents = samples.map(({ figures }) => `${figures['count']} rows with the sum ${figures['sum']}`);
-    if (new Set(contents).size > 1) throw new Error(`the stores have different rows: ${contents.join(', ')}`);
-    return samples;
+  measure: (sizes, round) => measureRestarts(available([SQLITE], sizes), sizes.smoke ? SMOKE : FULL, round),
+  report: restartReport,
+};
+
+export const backup: Group = {
+  async measure({ few, smoke }, round) {
+    const seconds = smoke ? 3 : 7;
+    return [await measureLossWindow(few, seconds, round)];
   },
-  report(figures) {
-    const orders = [...MEMOIRS, SQLITE].flatMap((peer) => figures.find('open', { peer }) ?? []);
-    const first = orders[0]!;
-    const ratios = orders.map((order) => ratioOf(figures.byRound(first, 'ms'), figures.byRound(order, 'ms')));
-    const rows = [
-      ['seconds', ...orders.map((order) => digits(figures.median(order, 'ms')! / 1000))],
-      ['relative to production', ...ratios.map(shownRatio)],
-    ];
-    return [
-      `**Opening a folder** with ${count(first.rows)} rows and two secondary indexes; ` +
-        `${shownRounds(figures.rounds(first))}:`,
-      table(['', ...orders.map(({ peer }) => peerTitle(String(peer)))], rows),
-    ].join('\n\n');
-  },
+  report: backupReport,
 };

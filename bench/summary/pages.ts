@@ -16,6 +16,7 @@ export const PAGES = [
   'bench/RESULTS.md',
   'bench/history/RESULTS.md',
   'bench/raft/RESULTS.md',
+  'bench/s3/RESULTS.md',
 ];
 
 export const CHART = 'docs/images/peers.svg';
@@ -31,7 +32,8 @@ type Sections = Readonly<Record<string, string | undefined>>;
 export function sectionsOf(summary: Summary): Sections {
   const figures = Object.fromEntries(Object.entries(summary.groups).map(([name, own]) => [name, new Figures(own)]));
   return {
-    ...Object.fromEntries(Object.entries(figures).map(([name, own]) => [name, GROUPS[name]!.report(own)])),
+    // The run of an earlier version can have groups that no longer exist.
+    ...Object.fromEntries(Object.entries(figures).map(([name, own]) => [name, GROUPS[name]?.report(own)])),
     headline: headline(figures),
     clusterHeadline: clusterHeadline(figures),
     sizing: sizing(figures),

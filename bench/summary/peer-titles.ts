@@ -9,6 +9,7 @@ const TITLES: Readonly<Record<string, string>> = {
   'memoir-sync': 'production, `sync: true`',
   'native-map': '`Map`',
   'tanstack-db': 'TanStack DB',
+  plain: 'JSON lines',
   lokijs: 'LokiJS',
 };
 

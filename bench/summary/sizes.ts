@@ -10,6 +10,8 @@ export interface Sizes {
   readonly logs: readonly number[];
   /** Duration of a measurement of commits. */
   readonly seconds: number;
+  /** The longest warm-up of a shared log, in seconds. */
+  readonly warmup: number;
   /** Measurements within one process. */
   readonly times: number;
   /** A smoke run leaves out the stores that are not installed. */
@@ -20,9 +22,10 @@ export const FULL: Sizes = {
   few: 10_000,
   usual: 100_000,
   many: 1_000_000,
-  versions: 300_000,
+  versions: 200_000,
   logs: [100_000, 1_000_000],
-  seconds: 2,
+  seconds: 1.5,
+  warmup: 2,
   times: 3,
   smoke: false,
 };
@@ -34,6 +37,7 @@ export const SMOKE: Sizes = {
   versions: 2000,
   logs: [10_000],
   seconds: 0.05,
+  warmup: 0.05,
   times: 1,
   smoke: true,
 };

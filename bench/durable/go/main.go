@@ -104,6 +104,19 @@ func commit(db *bbolt.DB, rows []row, writers int, limit time.Duration) (int, ti
 	return int(next), took
 }
 
+// Commits to another store until the rate is steady.
+func warmCommits(dir string, synced bool, rows []row, writers int, limit time.Duration) {
+	must(os.Mkdir(dir, 0o755))
+	db := open(dir, synced, writers)
+	share := len(rows) / passesMax
+	warmUp(func() map[string]float64 {
+		done, took := commit(db, rows[:share], writers, limit/passesMax)
+		rows = rows[done:]
+		return map[string]float64{"commit": float64(took) / float64(done)}
+	})
+	must(db.Close())
+}
+
 func scan(db *bbolt.DB, each func(*row)) {
 	must(db.View(func(tx *bbolt.Tx) error {
 		return tx.Bucket(buckets[0]).ForEach(func(_, value []byte) error {
@@ -154,6 +167,9 @@ func main() {
 	switch *part {
 	case "commits", "fill":
 		limit := time.Duration(*seconds * 1e9)
+		if *part == "commits" {
+			warmCommits(filepath.Join(*dir, "warm-up"), *fsync == "always", rowsOf(*count), *writers, limit)
+		}
 		db := open(*dir, *fsync == "always", *writers)
 		done, took := commit(db, rowsOf(*count), *writers, limit)
 		must(db.Close())

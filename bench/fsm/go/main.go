@@ -11,6 +11,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"runtime"
 	"time"
 
 	memdb "github.com/hashicorp/go-memdb"
@@ -22,7 +23,8 @@ const (
 	create = byte(0)
 	move   = byte(1)
 
-	chunk = 10000
+	chunk    = 10000
+	warmRows = 5000
 )
 
 type Move struct {
@@ -246,6 +248,13 @@ func main() {
 	figures := map[string]float64{}
 	creating := func(i int) []byte { row := Row(rowOf(i)); return encode(create, &row) }
 	moving := func(i int) []byte { to := moveOf(i, *rows); return encode(move, &to) }
+	warmUp(func() map[string]float64 {
+		warm, count := &bench{fsm: newFSM()}, min(warmRows, *rows)
+		created := warm.run(count, *group, creating)
+		moved := warm.run(count, *group, func(i int) []byte { to := moveOf(i, count); return encode(move, &to) })
+		return map[string]float64{"create": created, "move": moved}
+	})
+	runtime.GC()
 	if *part == "raft" {
 		figures = inRaft(b.fsm, func(name string) [][]byte {
 			switch name {

@@ -26,6 +26,7 @@ const (
 	ranges      = 10000
 	firstRanges = 300
 	held        = 1000
+	warmRows    = 5000
 )
 
 func randomFrom(state uint32) func() uint32 {
@@ -55,6 +56,8 @@ type Run struct {
 	lockstep   bool
 	base, more []*Row
 	writes     int
+	lookups    int
+	warming    bool
 	only       map[string]bool
 	random     func() uint32
 	measured   Measured
@@ -73,14 +76,16 @@ func (r *Run) time(name string, operations int, body func()) {
 }
 
 func (r *Run) begin(name string) time.Time {
-	runtime.GC()
+	if !r.warming {
+		runtime.GC()
+	}
 	r.waitForTurn(name)
 	return time.Now()
 }
 
 // See ../../harness/lockstep.ts.
 func (r *Run) waitForTurn(name string) {
-	if r.lockstep && r.wants(name) {
+	if r.lockstep && (name == "warm-up" || r.wants(name)) {
 		fmt.Println(name)
 		_, err := os.Stdin.Read(make([]byte, 1))
 		must(err)
@@ -151,10 +156,7 @@ func (r *Run) load() {
 }
 
 func (r *Run) lookUp() {
-	lookups := 20 * len(r.base)
-	if lookups > 200000 {
-		lookups = 200000
-	}
+	lookups := r.lookups
 	hits, misses, names := make([]string, lookups), make([]string, lookups), make([][2]string, lookups)
 	for i := range hits {
 		hits[i] = r.someRow().ID
@@ -445,14 +447,27 @@ func main() {
 			wanted[name] = true
 		}
 	}
-	db, err := memdb.NewMemDB(schema(*std))
-	must(err)
-	run := &Run{
-		db: db, std: *std, memory: *memory, lockstep: *lockstep, base: rows[:*count], more: rows[*count:], writes: writes,
-		only:     wanted,
-		random:   randomFrom(777),
-		measured: Measured{NS: map[string]float64{}, Checks: map[string]int64{}, Bytes: map[string]float64{}},
+	newRun := func(count, writes, lookups int) *Run {
+		db, err := memdb.NewMemDB(schema(*std))
+		must(err)
+		return &Run{
+			db: db, std: *std, base: rows[:count], more: rows[count:], writes: writes, lookups: lookups,
+			only:     wanted,
+			random:   randomFrom(777),
+			measured: Measured{NS: map[string]float64{}, Checks: map[string]int64{}, Bytes: map[string]float64{}},
+		}
 	}
+	run := newRun(*count, writes, min(20*(*count), 200000))
+	run.memory, run.lockstep = *memory, *lockstep
+	run.waitForTurn("warm-up")
+	warm := min(warmRows, len(rows)/3)
+	warmUp(func() map[string]float64 {
+		small := newRun(warm, warm, warm)
+		small.warming = true
+		small.all()
+		return small.measured.NS
+	})
+	run.waitForTurn("warm-up")
 	run.all()
 	out, err := json.Marshal(run.measured)
 	must(err)

@@ -21,14 +21,25 @@ const run = (groups = {}) => ({
   steal: 0.012,
   groups,
 });
-const opened = (peer: string, round: number, ms: number) => ({
-  order: { part: 'open', rows: 1000, heap: 1, peer },
+const timed = (part: string, peer: string, round: number, ms: number) => ({
+  order: { part, rows: 1000, events: 6000, heap: 1, peer },
   round,
-  figures: { ms },
+  figures: { ms, updates: 400 },
 });
+
+/** JSON lines take 100 ms in the median, production mode twice as long, and the default mode three times. */
+const restart = [50, 300, 100].flatMap((ms, round) => [
+  ...['snapshot', 'killed', 'scan'].map((part) => timed(part, 'plain', round, ms)),
+  timed('scan', 'better-sqlite3', round, 1.5 * ms),
+  ...['snapshot', 'killed', 'projection', 'pipeline', 'changes'].flatMap((part) => [
+    timed(part, 'memoir', round, 2 * ms),
+    timed(part, 'memoir-default', round, 3 * ms),
+  ]),
+]);
 
 describe('the figures in the documentation', () => {
   const published = readPublished();
+  const measured = Object.keys(published!.groups);
 
   it.each(PAGES)('are those of the published run: %s', (page) => {
     const expected = withSections(textOf(page), published === undefined ? {} : sectionsOf(published));
@@ -44,13 +55,13 @@ describe('the figures in the documentation', () => {
     expect(textOf('docs/reference/performance.md')).toContain(`](${CHART.replace('docs', '..')})`);
   });
 
-  it.each(Object.keys(GROUPS))('have enough rounds: %s', (group) => {
+  it.each(measured)('have enough rounds: %s', (group) => {
     const samples = published!.groups[group]!;
     const figures = new Figures(samples);
     // Memory is the same in each round, and all rounds read the same logs.
     const once = new Set(['plainRows', 'rowMemory', 'versionMemory', 'storedWrite']);
-    const timed = samples.filter(({ order }) => !once.has(order.part));
-    expect(timed.filter(({ order }) => figures.rounds(order) < ROUNDS_MIN)).toEqual([]);
+    const repeated = samples.filter(({ order }) => !once.has(order.part));
+    expect(repeated.filter(({ order }) => figures.rounds(order) < ROUNDS_MIN)).toEqual([]);
   });
 
   it('show every group of the run', () => {
@@ -58,22 +69,21 @@ describe('the figures in the documentation', () => {
     expect(shown).toEqual(
       new Set([...Object.keys(GROUPS), 'headline', 'clusterHeadline', 'sizing', 'machine', 'origin']),
     );
-    expect(Object.keys(published?.groups ?? GROUPS).toSorted()).toEqual(Object.keys(GROUPS).toSorted());
+    // An earlier version can have had other groups.
+    const { version } = JSON.parse(textOf('package.json')) as { version: string };
+    const expected = published!.versions['memoir'] === version ? Object.keys(GROUPS) : measured;
+    expect(measured.toSorted()).toEqual(expected.toSorted());
   });
 });
 
 describe('a page', () => {
-  const page = 'a\n<!-- opening:begin -->\nstale\n<!-- opening:end -->\nb\n<!-- origin:begin --><!-- origin:end -->';
+  const page = 'a\n<!-- restart:begin -->\nstale\n<!-- restart:end -->\nb\n<!-- origin:begin --><!-- origin:end -->';
 
   it('gets medians, ratios and their origin between its markers', () => {
-    const opening = [1000, 3000, 2000].flatMap((ms, i) => [
-      opened('memoir', i, ms),
-      opened('memoir-default', i, 2 * ms),
-    ]);
-    const text = withSections(page, sectionsOf(run({ opening })));
-    expect(text).toMatch(/^a\n<!-- opening:begin -->\n\n.*1,000 rows.*3 rounds[^]*<!-- opening:end -->\nb\n/);
-    expect(text).toContain('|  | production | default mode |\n| --- | --: | --: |\n| seconds | 2 | 4 |');
-    expect(text).toContain('| relative to production | 1 | 2 |');
+    const text = withSections(page, sectionsOf(run({ restart })));
+    expect(text).toMatch(/^a\n<!-- restart:begin -->\n\n.*1,000 rows.*3 rounds[^]*<!-- restart:end -->\nb\n/);
+    expect(text).toContain('| after a kill | 200 | 300 | 100 |  | 2 | 3 |');
+    expect(text).toContain('| build a pipeline | 30,000 | 20,000 | 60,000 | 40,000 | 2 | 3 |');
     expect(text).toContain(
       'Measured on 2026-01-02, 2 × Z80, 1 GiB, Node 20.1.0, Go 1.19.8, lmdb 3.0.0. Steal time: 1.2 %',
     );
@@ -81,7 +91,21 @@ describe('a page', () => {
   });
 
   it('keeps no figures of a group that the run lacks', () => {
-    expect(withSections(page, sectionsOf(run()))).toMatch(/opening:begin -->\n\nNot measured/);
+    expect(withSections(page, sectionsOf(run()))).toMatch(/restart:begin -->\n\nNot measured/);
+  });
+});
+
+describe('the headline tables', () => {
+  it('have the restart, replay, the loss window and failover, with the values of all rounds pooled', () => {
+    const rounds = (part: string, name: string, ...values: number[][]) =>
+      values.map((own, round) => ({ ...timed(part, 'memoir', round, 0), series: { [name]: own } }));
+    const backup = rounds('lossWindow', 'windows', [1, 1.1], [9]);
+    const raft = rounds('failover', 'ms', [900], [1300, 5000]);
+    const { headline, clusterHeadline } = sectionsOf(run({ ...readPublished()!.groups, restart, backup, raft }));
+    expect(headline).toContain('| open them after a kill | 300 ms | 200 ms |  |  |');
+    expect(headline).toContain('| replay events into a projection | 20,000/s | 30,000/s |  | 40,000/s |');
+    expect(headline).toContain('| loss window of an S3 backup |  | 1.1 s |');
+    expect(clusterHeadline).toContain('| failover | 1.3 s |  |');
   });
 });
 
@@ -114,7 +138,6 @@ describe('publishing', () => {
   it('replaces single groups only at the same commit', () => {
     expect(() => checkPublishable('0123456789ab', run())).not.toThrow();
     expect(() => checkPublishable('ba9876543210', run())).toThrow('without --only');
-    const opening = [opened('memoir', 1, 1)];
-    expect(merged(run({ opening: [], live: [] }), run({ opening })).groups).toEqual({ opening, live: [] });
+    expect(merged(run({ restart: [], live: [] }), run({ restart })).groups).toEqual({ restart, live: [] });
   });
 });

@@ -1,0 +1,1 @@
+../../peers/go/warm_up.go

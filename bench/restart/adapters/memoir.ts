@@ -1,0 +1,137 @@
+import { cpSync, readdirSync } from 'node:fs';
+
+import { take } from 'rxjs';
+import * as z from 'zod';
+
+import { openStore, projection, table } from 'memoir';
+import { pipeline, scanBy } from 'memoir/folds';
+import { fileLog } from 'memoir/log/file';
+
+import { rowOf } from '../../scale/rows.js';
+import type { Peer, RestartOrder } from '../cases.js';
+import {
+  added,
+  addTo,
+  appendLines,
+  checksumOfTasks,
+  checksumOfTotals,
+  eventOf,
+  pathOf,
+  updateOf,
+  type Payment,
+} from '../data.js';
+
+/** Rows per transaction of the load, and transactions in flight otherwise. */
+const GROUP = 1000;
+
+const Task = z.object({
+  id: z.string(),
+  namespace: z.string(),
+  name: z.string(),
+  status: z.string(),
+  priority: z.number(),
+  createdAt: z.number(),
+  tags: z.array(z.string()),
+});
+type Task = z.infer<typeof Task>;
+
+const tables = {
+  tasks: table(Task, {
+    primaryKey: 'id',
+    indexes: { byName: { on: ['namespace', 'name'], unique: true }, byStatus: ['status'], byPriority: ['priority'] },
+  }),
+};
+const events = { Paid: z.object({ user: z.string(), sum: z.number() }) };
+const fold = { name: 'totals', version: 1, events, tables: { totals: table(events.Paid, { primaryKey: 'user' }) } };
+
+const asProjection = projection({
+  ...fold,
+  on: { Paid: (tx, { data }) => void tx.totals.put(added(tx.totals.get(data.user), data)) },
+});
+
+const asPipeline = pipeline({
+  ...fold,
+  pipe: ({ events: paid, saved }) =>
+    paid.pipe(
+      scanBy(
+        saved.totals,
+        ({ data }) => data.user,
+        (total, { data }) => added(total, data),
+      ),
+    ),
+});
+
+function optionsOf(folder: string, { peer }: RestartOrder) {
+  return { log: fileLog({ dir: pathOf(folder) }), mode: peer === 'memoir' ? 'production' : 'development' } as const;
+}
+
+function* groups<A>(count: number, itemOf: (i: number) => A): Iterable<readonly A[]> {
+  for (let from = 0; from < count; from += GROUP)
+    yield Array.from({ length: Math.min(GROUP, count - from) }, (_, i) => itemOf(from + i));
+}
+
+async function writeEvents(order: RestartOrder): Promise<void> {
+  await using store = await openStore({ events, ...optionsOf('memoir-events', order) });
+  for (const group of groups(order.events, eventOf)) {
+    appendLines('events', group);
+    await Promise.all(group.map(({ data }) => store.transact((tx) => void tx.emit('Paid', data))));
+  }
+}
+
+async function writeRows(order: RestartOrder): Promise<void> {
+  await using store = await openStore({ tables, ...optionsOf('memoir-snapshot', order) });
+  for (const group of groups(order.rows, rowOf)) {
+    appendLines('rows', group);
+    await store.transact((tx) => group.forEach((row) => tx.tasks.insert(row as Task)));
+  }
+  await store.saveSnapshot();
+}
+
+/** Updates rows until the store begins its next snapshot: then it has the most batches to apply after a kill. */
+async function writeUpdates(order: RestartOrder): Promise<void> {
+  cpSync(pathOf('memoir-snapshot'), pathOf('memoir-killed'), { recursive: true });
+  const store = await openStore({ tables, ...optionsOf('memoir-killed', order) });
+  const snapshots = () => readdirSync(pathOf('memoir-killed')).filter((name) => name.includes('snapshot'));
+  const known = new Set(snapshots());
+  const updatesMax = Math.max(order.rows, 100_000);
+  for (const group of groups(updatesMax, (i) => updateOf(i, order.rows))) {
+    appendLines('updates', group);
+    await Promise.all(group.map((row) => store.transact((tx) => void tx.tasks.put(row as Task))));
+    if (snapshots().some((name) => !known.has(name))) return;
+  }
+  throw new Error(`the store began no snapshot within ${updatesMax} updates`);
+}
+
+/** memoir with Zod and default options. Its writer also records each item as a JSON line, for the other peers. */
+export const memoir: Peer = {
+  async write(order) {
+    await writeEvents(order);
+    await writeRows(order);
+    await writeUpdates(order);
+  },
+  async open(order) {
+    const begin = performance.now();
+    const store = await openStore({ tables, ...optionsOf('copy', order) });
+    const { tasks } = store.now();
+    const firsts = [tasks.first(), tasks.first('byName'), tasks.first('byStatus'), tasks.first('byPriority')];
+    const ms = performance.now() - begin;
+    return { ms, answer: [...firsts.map((row) => row?.id), checksumOfTasks(tasks.scan())] };
+  },
+  async replay(order) {
+    const store = await openStore({ events, ...optionsOf('copy', order) });
+    async function foldChanges(): Promise<Iterable<Payment>> {
+      const totals = new Map<string, Payment>();
+      const batches = store.changes({ from: 1 }).pipe(take(order.events));
+      await batches.forEach((batch) => batch.events.forEach(({ data }) => addTo(totals, data)));
+      return totals.values();
+    }
+    async function build(): Promise<Iterable<Payment>> {
+      const built = await store.project(order.part === 'pipeline' ? asPipeline : asProjection, { catchUp: true });
+      return built.now().totals.scan();
+    }
+    const begin = performance.now();
+    const totals = await (order.part === 'changes' ? foldChanges() : build());
+    const ms = performance.now() - begin;
+    return { ms, answer: [checksumOfTotals(totals)] };
+  },
+};
