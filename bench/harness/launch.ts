@@ -165,6 +165,6 @@ function commit(): string {
   const git = (...args: string[]) => spawnSync('git', args, { cwd: ROOT, encoding: 'utf8' });
   const { status, stdout } = git('rev-parse', '--short=12', 'HEAD');
   if (status !== 0) return 'unknown';
-  const changed = git('status', '--porcelain', '--', ...SOURCES, ':!bench/results').stdout;
+  const changed = git('status', '--porcelain', '--', ...SOURCES, ':!bench/results', ':!*.md').stdout;
   return changed === '' ? stdout.trim() : `${stdout.trim()}-dirty`;
 }
