@@ -33,7 +33,6 @@ const Task = z.object({
   createdAt: z.number(),
   tags: z.array(z.string()),
 });
-type Task = z.infer<typeof Task>;
 
 const tables = {
   tasks: table(Task, {
@@ -82,7 +81,7 @@ async function writeRows(order: RestartOrder): Promise<void> {
   await using store = await openStore({ tables, ...optionsOf('memoir-snapshot', order) });
   for (const group of groups(order.rows, rowOf)) {
     appendLines('rows', group);
-    await store.transact((tx) => group.forEach((row) => tx.tasks.insert(row as Task)));
+    await store.transact((tx) => group.forEach((row) => tx.tasks.insert(row)));
   }
   await store.saveSnapshot();
 }
@@ -96,7 +95,7 @@ async function writeUpdates(order: RestartOrder): Promise<void> {
   const updatesMax = Math.max(order.rows, 100_000);
   for (const group of groups(updatesMax, (i) => updateOf(i, order.rows))) {
     appendLines('updates', group);
-    await Promise.all(group.map((row) => store.transact((tx) => void tx.tasks.put(row as Task))));
+    await Promise.all(group.map((row) => store.transact((tx) => void tx.tasks.put(row))));
     if (snapshots().some((name) => !known.has(name))) return;
   }
   throw new Error(`the store began no snapshot within ${updatesMax} updates`);
