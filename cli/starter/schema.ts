@@ -17,5 +17,6 @@ export const events = {
   TaskCompleted: event(z.object({ task: z.string() }), { personal: [] }),
 };
 
-// All current rows are in memory. Choose limits at which a write fails before the heap is full.
-export const limits = { rows: 1_000_000, bytes: 200 * 2 ** 20 };
+// All current rows are in memory. With these limits, a write fails before a heap of 256 MiB is full, which Node gets in
+// a container of 512 MiB. Raise both in proportion to your heap, `store.stats().memory.limitBytes`.
+export const limits = { rows: 200_000, bytes: 40 * 2 ** 20 };
