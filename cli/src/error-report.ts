@@ -9,6 +9,10 @@ export function failureOf(error: unknown): Failure {
   // What `pg` says without a password, in lib/crypto/sasl.js.
   if (error.message.includes('client password must be'))
     return new Failure(EXIT.failed, 'PostgreSQL asks for a password: set PGPASSWORD');
+  if (error.reason === 'PastTooLarge') {
+    const advice = 'read it in pages with "memoir log --from", or raise --max-old-space-size in NODE_OPTIONS';
+    return new Failure(EXIT.failed, `this part of the past does not fit into the heap: ${advice}`);
+  }
   switch (error.code) {
     case 'Damaged': {
       const advice = 'Run "memoir verify" for a report, and "memoir repair" to keep what is intact';

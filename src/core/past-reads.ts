@@ -19,7 +19,8 @@ export function* readDiff(parts: StoreParts, from: Bound, to: Bound, pacer: Pace
   const checked = (offset: number): number => startOffset(retained, offset + 1, retained.floorFor(pacer)) - 1;
   const ends = [checked(first), checked(last)] as const;
   const changes = yield* parts.pastChecks?.diff(...ends, pacer) ?? diff(retained.reader(pacer), ...ends);
-  return handOutChanges(changes, settings.development);
+  const handOut = (part: readonly AnyChange[]) => handOutChanges(part, settings.development);
+  return parts.pastChecks?.resultLimit('diff').copy(changes, handOut) ?? handOut(changes);
 }
 
 /** Implements `history` and `historyAsync`. */
@@ -40,12 +41,14 @@ export function* readRowHistory(
   };
   if (to !== undefined) retained.checkState(range.to, pacer);
   const ref = { table, key: table.toPrimaryKey(row.key) };
-  const changes = yield* historyOf(parts, ref, range, pacer);
+  const limit = parts.pastChecks?.resultLimit('history');
+  const changes = yield* historyOf(parts, ref, { ...range, limit }, pacer);
   // The changes of a row that was inserted in the range are taken to be complete.
   const isOlder = changes.length === 0 ? isKnownAt(parts, ref, range.to) : changes[0]!.kind !== 'insert';
   if (from === undefined && isOlder) warnOfMissingHistory(parts, 'history', pacer, row.table);
   const checked = parts.pastChecks ? yield* parts.pastChecks.history(ref, range, changes, pacer) : changes;
-  return handOutHistory(checked, parts.settings.development);
+  const handOut = (part: readonly AnyRowChange[]) => handOutHistory(part, parts.settings.development);
+  return limit?.copy(checked, handOut) ?? handOut(checked);
 }
 
 /** Reports that a call without `from` has not seen the first batches, if that is so. */

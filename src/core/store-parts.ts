@@ -22,6 +22,7 @@ import { offsetSince } from './read-bounds.js';
 import type { StoreSettings } from './store-settings.js';
 import type { OffsetRange } from '../log/archive.js';
 import type { AnyChange } from '../log/batch.js';
+import type { ResultLimit } from '../log/result-limit.js';
 import type { Steps } from '../platform/async/steps.js';
 import type { Pacer } from '../platform/scheduling/pacer.js';
 import type { RowRef, AnyRowChange } from '../engine/history/row-history.js';
@@ -184,6 +185,7 @@ function readTracker(
 }
 
 export interface PastChecks {
+  resultLimit(kind: 'history' | 'diff'): ResultLimit;
   /** @param range `isExplicit` if the caller has said where it begins */
   history(
     row: RowRef,

@@ -86,7 +86,8 @@ export interface CoreReadableStore<S extends Tables, E extends Events = NoEvents
   /**
    * Returns the net change of each row between the states at two offsets or times. `from` may be later than `to`.
    *
-   * @throws `OffsetCompacted`, `OffsetInFuture`, `LineageChanged`, `OffsetInvalid`
+   * @throws `OffsetCompacted`, `OffsetInFuture`, `LineageChanged`, `OffsetInvalid`; `HistoryFull` if the result does
+   *   not fit into the heap
    */
   diff(from: number | Time | Position, to: number | Time | Position): readonly Change<S>[];
   /**
@@ -95,7 +96,8 @@ export interface CoreReadableStore<S extends Tables, E extends Events = NoEvents
    *
    * @param range Default: from `floor` to the head, with the warning `HistoryIncomplete` if the row is older. With
    *   `{ from: 1 }`, the result is complete or the call throws.
-   * @throws `OffsetCompacted`, `OffsetInFuture`, `LineageChanged`
+   * @throws `OffsetCompacted`, `OffsetInFuture`, `LineageChanged`; `HistoryFull` if the result does not fit into the
+   *   heap: read it in pages, with `from` and `to`
    *
    * @example
    * ```ts

@@ -24,6 +24,7 @@ export { RECORDING, withoutRecording } from '../log/command-record.js';
 export { erasesOf } from '../log/erasure-batch.js';
 export { offsetAtTime, sequencesOf, timeOfHead } from '../log/format/stored-entries.js';
 export { isLogPool } from '../log/log-pools.js';
+export { ResultLimit } from '../log/result-limit.js';
 export { skippedBefore, skippedField } from '../log/skipped.js';
 export { catalogChanges } from '../log/system-catalog/kinds.js';
 export { onAbort, unlessAborted } from '../platform/async/abort.js';

@@ -23,6 +23,7 @@ import { addUpgrades } from '../features/upgrades/upgrades-feature.js';
 import { Erasures } from '../log/erasures.js';
 import type { LogOrigin } from '../log/memory/memory-log.js';
 import { RetainedLog } from '../log/retained-log.js';
+import { ResultLimit } from '../log/result-limit.js';
 import { createStoreParts, type PastChecks, type StorePartsInit } from '../core/store-parts.js';
 import { MemoryCommitter, type Committer } from '../txn/commit/committer.js';
 import type { FullSettings } from './full-settings.js';
@@ -104,6 +105,7 @@ export function createFullParts<C extends Committer>(init: FullPartsInit<C>): Fu
 
 function pastChecksOf(parts: PastStateParts & ProjectionParts): PastChecks {
   return {
+    resultLimit: (kind) => new ResultLimit(kind),
     *history(row, range, changes, pacer) {
       yield* checkSingleRow(parts, row, range.from, changes, pacer);
       return yield* withoutStaleChanges(parts, row.table.name, range, changes, pacer);

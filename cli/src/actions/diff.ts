@@ -1,4 +1,4 @@
-import { equalPlain, erasesOf, systemChangesLast } from 'memoir/internal';
+import { equalPlain, erasesOf, ResultLimit, systemChangesLast } from 'memoir/internal';
 
 import { changesOf, ChangeJson, changeText, keyId, type AnyChange } from '../output/changes.js';
 import { EXIT, Failure } from '../failure.js';
@@ -74,19 +74,23 @@ async function differences(
 ): Promise<readonly AnyChange[]> {
   const [start, end] = from <= to ? [from, to] : [to, from];
   const net = new Map<string, Pick<AnyChange, 'table' | 'key' | 'before' | 'after'>>();
+  const limit = new ResultLimit('diff');
   if (start < end)
     for await (const batch of source.batches({ from: start + 1, tables: named === undefined ? undefined : [named] })) {
       if (batch.offset > end) break;
       if (erasesOf(batch) !== undefined)
         warnOfSkipped(terminal, [{ message: `what batch ${batch.offset} has erased, which both states lack` }]);
-      for (const { table, key, before, after } of changesOf(batch)) {
+      const changes = changesOf(batch);
+      for (const { table, key, before, after } of changes) {
         const id = `${table}\0${keyId(key)}`;
         net.set(id, { table, key, before: net.has(id) ? net.get(id)!.before : before, after });
       }
+      limit.merge(changes, net);
     }
   return [...net.values()].flatMap(({ table, key, ...rows }) => {
     const [before, after] = from <= to ? [rows.before, rows.after] : [rows.after, rows.before];
     if (equalPlain(before, after)) return [];
+    limit.add();
     return [
       { table, key, kind: before === undefined ? 'insert' : after === undefined ? 'delete' : 'update', before, after },
     ];

@@ -1,10 +1,13 @@
 import { equalPlain } from '../../codecs/values/equality.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { compareKeys, type Key } from '../../codecs/keys/key.js';
+import { sizeOf } from '../../codecs/values/plain-data.js';
+import { equalRows } from '../../codecs/values/unknown-fields.js';
 import { offsetsIn, type OffsetRange } from '../../log/archive.js';
 import { kindOf, type AnyBatch, type AnyChange, type ChangeKind, type Meta } from '../../log/batch.js';
 import type { Log } from '../../log/log.js';
 import type { RetainedLog } from '../../log/retained-log.js';
+import type { ResultLimit } from '../../log/result-limit.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import type { Steps } from '../../platform/async/steps.js';
 import type { Retention } from './retention.js';
@@ -31,16 +34,26 @@ export interface RowRef {
   readonly key: Key;
 }
 
+interface HistoryRead extends OffsetRange {
+  readonly limit?: ResultLimit | undefined;
+  /** True if the caller needs only the last change. */
+  readonly isLastEnough?: boolean;
+}
+
 /** The changes of a row in the batches between two offsets, which must be readable, oldest first. */
 export function* historyOf(
   { retained, retention }: RowHistoryParts,
   { table, key }: RowRef,
-  { from, to }: OffsetRange,
+  { from, to, limit, isLastEnough = false }: HistoryRead,
   pacer: Pacer,
 ): Steps<AnyRowChange[]> {
   // First, since the versions of the row can leave the memory during a pause.
   const inMemory = Math.max(retention.oldestInMemory, retention.oldestState);
-  const newer = changesInRows(table, key, retained.memory, retention, Math.max(inMemory, from - 1));
+  const newer = changesInRows(table, key, retained.memory, retention, {
+    from: Math.max(inMemory + 1, from),
+    to,
+    limit,
+  });
   const range = { from, to: Math.min(to, inMemory) };
   const indexed =
     from <= range.to && retained.archive
@@ -51,9 +64,13 @@ export function* historyOf(
   for (const offset of indexed?.offsets ?? offsetsIn(range)) {
     const batch = yield* batches.at(offset);
     const change = changeIn(batch, table, key);
-    if (change !== undefined) older.push(changeOf(batch, change.before, change.after));
+    if (change === undefined) continue;
+    const previous = (isLastEnough ? older.pop() : older.at(-1))?.after;
+    // Each version is decoded twice, and kept once.
+    older.push(changeOf(batch, equalRows(previous, change.before) ? previous : change.before, change.after));
+    limit?.add(sizeOf(change.after) + sizeOf(batch.meta));
   }
-  return older.concat(newer.filter(({ offset }) => offset <= to));
+  return older.concat(newer);
 }
 
 /** Whether the row versions in memory show that a row exists after a batch. */
@@ -64,8 +81,14 @@ export function isKnownAt({ retention }: RowHistoryParts, { table, key }: RowRef
   return table.versionsOf(slot).findLast(([version]) => version <= newest)?.[1] !== undefined;
 }
 
-/** Finds the changes after an offset by the versions of the row. */
-function changesInRows(table: TableState, key: Key, log: Log, { versions }: Retention, after: number): AnyRowChange[] {
+/** Finds the changes in a range by the versions of the row. */
+function changesInRows(
+  table: TableState,
+  key: Key,
+  log: Log,
+  { versions }: Retention,
+  read: HistoryRead,
+): AnyRowChange[] {
   const slot = table.slotOf(key);
   if (slot < 0) return [];
   // A transaction may write a row at several versions, of which only the last one is in its batch.
@@ -76,7 +99,8 @@ function changesInRows(table: TableState, key: Key, log: Log, { versions }: Rete
     // Written by the running transaction, which is not committed yet.
     if (version > newest) break;
     const offset = versions.offsetOf(version);
-    if (offset <= after) before = row;
+    if (offset > read.to) break;
+    if (offset < read.from) before = row;
     else byOffset.set(offset, row);
   }
   const changes: AnyRowChange[] = [];
@@ -84,6 +108,7 @@ function changesInRows(table: TableState, key: Key, log: Log, { versions }: Rete
     // An erasure leaves changes whose rows are equal.
     if (equalPlain(before, row) && changeIn(log.at(offset), table, key) === undefined) continue;
     changes.push(changeOf(log.at(offset), before, row));
+    read.limit?.add();
     before = row;
   }
   return changes;

@@ -85,7 +85,8 @@ function deletionOf(parts: MergeParts, table: TableState, key: Key): AnyBatch | 
   const { retained, committer } = parts;
   const pending = [...committer.pendingBatches].findLast(({ changes }) => changes.some((one) => isOf(one, table, key)));
   if (pending !== undefined) return pending;
-  const last = runStepsNow(historyOf(parts, { table, key }, { from: retained.floor, to: retained.head }, SYNC)).at(-1);
+  const read = { from: retained.floor, to: retained.head, isLastEnough: true };
+  const last = runStepsNow(historyOf(parts, { table, key }, read, SYNC)).at(-1);
   return last && retained.find(last.offset);
 }
 

@@ -1,22 +1,19 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { equalRows } from '../../codecs/values/unknown-fields.js';
 import type { AnyChange } from '../../log/batch.js';
-import { MemoirError } from '../../platform/errors.js';
-import { heap, HEAP_SHARE, isTooMuchForHeap } from '../../platform/runtime/heap.js';
+import { ResultLimit } from '../../log/result-limit.js';
+import { heap, HEAP_SHARE } from '../../platform/runtime/heap.js';
 import type { Engine } from '../../engine/tables/engine.js';
 
 /** What a row takes in a table beside its values, in bytes. */
 const ROW_BYTES = 100;
 
-/** The heap is checked whenever this many more bytes were loaded. */
-const CHECKED_BYTES = 2 ** 18;
-
 /** Keeps the load of a past state from filling the heap. Pass each row through it that was read for the load. */
 export class LoadedRows {
   readonly #engine: Engine;
   readonly #sharedFrom = (HEAP_SHARE * heap.limit) / 4;
+  readonly #limit = new ResultLimit('past state');
   #bytes = 0;
-  #checkAt = CHECKED_BYTES;
 
   /** @param engine that of the store */
   constructor(engine: Engine) {
@@ -26,15 +23,16 @@ export class LoadedRows {
   /**
    * Once the load is large, returns the current row in place of an equal one.
    *
-   * @throws `HistoryFull` if the load is large, and the heap nearly full
+   * @throws `HistoryFull` if the load does not fit into the heap
    */
   row(name: string | undefined, row: Row): Row {
     const table = this.#engine.tables.get(name!);
     if (table === undefined) return row;
     const current = this.#bytes < this.#sharedFrom ? undefined : this.#engine.currentRow(table.name, row);
     const isShared = equalRows(current, row);
-    this.#bytes += ROW_BYTES + (isShared ? 0 : table.rowSize.of(row));
-    if (this.#bytes >= this.#checkAt) this.#checkHeap();
+    const bytes = isShared ? 0 : table.rowSize.of(row);
+    this.#bytes += ROW_BYTES + bytes;
+    this.#limit.add(bytes);
     return isShared ? current! : row;
   }
 
@@ -44,14 +42,5 @@ export class LoadedRows {
       const after = change.after && this.row(change.table, change.after);
       return before === change.before && after === change.after ? change : { ...change, before, after };
     });
-  }
-
-  #checkHeap(): void {
-    this.#checkAt = this.#bytes + CHECKED_BYTES;
-    if (!isTooMuchForHeap(this.#bytes)) return;
-    const message =
-      'this past state cannot be loaded, because the heap is nearly full: read single rows with `readAt` or ' +
-      '`history`, read a more recent state, or raise --max-old-space-size';
-    throw new MemoirError('HistoryFull', message, { reason: 'PastTooLarge', limit: heap.limit });
   }
 }

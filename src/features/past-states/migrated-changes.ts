@@ -1,10 +1,12 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
+import { sizeOf } from '../../codecs/values/plain-data.js';
 import { PartialState } from './partial/partial-state.js';
 import { mayShareKeys, PastChanges, reverted, rowsAfter, sharedKeyError } from './partial/shared-keys.js';
 import type { PastStateParts } from './past-states-feature.js';
 import type { OffsetRange } from '../../log/archive.js';
 import { kindOf, tupleOf, type AnyChange } from '../../log/batch.js';
 import { NetChanges, rowId } from '../../log/streams/net-changes.js';
+import { ResultLimit } from '../../log/result-limit.js';
 import type { Steps } from '../../platform/async/steps.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import type { RowRef, AnyRowChange } from '../../engine/history/row-history.js';
@@ -44,10 +46,15 @@ export function* migratedDiff(
   const batches = retained.reader(pacer);
   const net = new NetChanges();
   const migrated = new PastChanges(engine);
+  const limit = new ResultLimit('diff');
   for (let offset = from + 1; offset <= to; offset++) {
     const { changes } = yield* batches.at(offset);
     net.add(changes);
-    if (ambiguous.size > 0) migrated.add(changes.filter(({ table }) => ambiguous.has(table)));
+    limit.merge(changes, net.byRow);
+    if (ambiguous.size === 0) continue;
+    const chained = changes.filter(({ table }) => ambiguous.has(table));
+    migrated.add(chained);
+    for (const change of chained) limit.add(sizeOf(change));
   }
   if (ambiguous.size === 0) return net.list();
   const exact = yield* netOfChains(parts, [...migrated.chains.values()], { from, to }, pacer);

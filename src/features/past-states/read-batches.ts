@@ -1,5 +1,7 @@
 import type { AnyBatch } from '../../log/batch.js';
+import { sizeOf } from '../../codecs/values/plain-data.js';
 import { handOutBatch } from '../../log/hand-out.js';
+import { ResultLimit } from '../../log/result-limit.js';
 import type { PastStateParts } from './past-states-feature.js';
 import { SlicedRead } from './sliced-read.js';
 
@@ -9,8 +11,11 @@ export function readBatches(parts: PastStateParts, from: number, to: number): Pr
     while (parts.erasures.isRunning) yield parts.erasures.whenIdle();
     const reader = parts.retained.reader(pacer);
     const batches: AnyBatch[] = [];
-    for (let offset = from; offset <= to; offset++)
+    const limit = new ResultLimit('range of batches');
+    for (let offset = from; offset <= to; offset++) {
       batches.push(handOutBatch(yield* reader.at(offset), parts.settings.development));
+      limit.add(sizeOf(batches.at(-1)));
+    }
     return batches;
   });
 }

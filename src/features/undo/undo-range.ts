@@ -1,7 +1,9 @@
 import type { BatchToUndo } from '../../log/archive.js';
+import { sizeOf } from '../../codecs/values/plain-data.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { erasesOf } from '../../log/erasure-batch.js';
 import { offsetOf } from '../../log/position.js';
+import { ResultLimit } from '../../log/result-limit.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import type { Steps } from '../../platform/async/steps.js';
@@ -44,10 +46,13 @@ export function* readRange(
   const { archive } = retained;
   const readOlder = archive?.undoReader?.(pacer) ?? ((offset: number) => archive!.batchToUndo(offset, pacer));
   const batches: BatchToUndo[] = [];
+  // A synchronous read is part of a transaction, whose outcome must not depend on the heap.
+  const limit = pacer.isSync ? undefined : new ResultLimit('range of batches');
   for (let offset = from; offset <= to; offset++) {
     if (!isDoneBy(yield* reader.at(offset), actor)) continue;
     const isInMemory = offset >= retained.memory.floor;
     batches.push(isInMemory ? readBatch(parts, offset) : yield* readOlder(offset));
+    limit?.add(sizeOf(batches.at(-1)!.batch));
   }
   if (batches.length > 0) return batches.reverse();
   throw new MemoirError('OptionInvalid', `no batch from ${from} to ${to} has the actor ${show(actor)}`);

@@ -17,6 +17,11 @@ export function rowId(table: string, key: Key): string {
 export class NetChanges {
   readonly #byRow = new Map<string, AnyChange>();
 
+  /** Includes the changes that cancel out. */
+  get byRow(): ReadonlyMap<string, AnyChange> {
+    return this.#byRow;
+  }
+
   /** Adds later changes. */
   add(changes: readonly AnyChange[]): void {
     for (const change of changes) {

@@ -1,68 +1,34 @@
-// How large the JavaScript heap may grow, and how much of it is in use. See ADR 076.
+// How much of the JavaScript heap is in use. See ADR 076 and ADR 093.
 
 import type { GCProfiler } from 'node:v8';
 
 import { platform } from '../platform.js';
-
-const MIB = 2 ** 20;
-
-/** The limit that is assumed in a runtime without `node:v8`, such as a browser. */
-const ASSUMED_BYTES = 2 ** 31;
-
-/** The rest of a container's memory is left for code, stacks and the young generation. */
-const CONTAINER_SHARE = 0.8;
-
-/** From 80 % on, V8 ends a process that mostly collects garbage (`IsIneffectiveMarkCompact` in src/heap/heap.cc). */
-const NEARLY_FULL = 0.75;
+import { fromNode, readHeapLimits, type HeapLimits } from './heap-limits.js';
 
 /** Collections are recorded from this share of a nearly full heap on, and read at least at this interval, in ms. */
 const RECORDED_FROM = 2 / 3;
 const READ_MS = 1000;
 
-/** In bytes. */
-interface Limits {
-  readonly heap: number;
-  readonly nearlyFull: number;
-  /** What fits beside a full heap, for the contents of typed arrays. */
-  readonly external: number;
+/** Shares of the limit: live data fills the heap at the first, and a read may go up to the second with its garbage. */
+const FULL = 0.9;
+const FULL_WITH_GARBAGE = 0.95;
+
+/** An object lies within one page of 256 KiB, so two of 86 KiB leave a third unused. From 128 KiB, it has its own. */
+const WASTE_MAX = 0.5;
+
+/** Gets V8's `gc` without `--expose-gc`. The flag only affects contexts that are created while it is set. */
+function garbageCollector(node: NodeJS.Process): NodeJS.GCFunction | undefined {
+  const find = () => node.getBuiltinModule('node:vm').runInNewContext('this.gc') as NodeJS.GCFunction | undefined;
+  const exposed = find();
+  if (exposed !== undefined) return exposed;
+  const v8 = node.getBuiltinModule('node:v8');
+  v8.setFlagsFromString('--expose-gc');
+  const gc = find();
+  v8.setFlagsFromString('--no-expose-gc');
+  return gc;
 }
 
-/** Undefined if the runtime lacks the function, or a permission for it. */
-function fromNode<A>(read: (node: NodeJS.Process) => A): A | undefined {
-  const { process } = globalThis as { readonly process?: Partial<NodeJS.Process> };
-  try {
-    return process?.getBuiltinModule === undefined ? undefined : read(process as NodeJS.Process);
-  } catch {
-    return undefined;
-  }
-}
-
-/** The limit of the old and the young generation together, in bytes. */
-export function v8HeapLimit(): number | undefined {
-  return fromNode((node) => node.getBuiltinModule('node:v8').getHeapStatistics().heap_size_limit) || undefined;
-}
-
-/** V8 does not report this limit, which ends the process. The last flag counts (https://nodejs.org/api/cli.html). */
-function oldGenerationLimit(node: NodeJS.Process): number {
-  const flags = [node.env['NODE_OPTIONS'], ...node.execArgv].join(' ');
-  const flag = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1];
-  return MIB * Number(flag ?? node.getBuiltinModule('node:worker_threads').resourceLimits.maxOldGenerationSizeMb);
-}
-
-function readLimits(): Limits {
-  const total = v8HeapLimit() ?? ASSUMED_BYTES;
-  const old = Math.min(total, fromNode(oldGenerationLimit) || Infinity);
-  // Without a constraint, this is 0 or about 2^64, depending on the version of Node.
-  const constrained = fromNode((node) => node.constrainedMemory()) || Infinity;
-  const installed = fromNode((node) => node.getBuiltinModule('node:os').totalmem()) || Infinity;
-  const memory = Math.floor(CONTAINER_SHARE * Math.min(constrained, installed));
-  const limit = Math.min(old, memory);
-  // One collection can move two of the young generation's three spaces into the old one.
-  const beforePromotion = Math.max(old / 2, old - (2 / 3) * (total - old));
-  return { heap: limit, nearlyFull: Math.min(NEARLY_FULL * limit, beforePromotion), external: memory - limit };
-}
-
-/** What a reading of the heap has found. Sizes are in bytes. */
+/** What a reading of the heap has found. Sizes are in bytes, and include the parts of pages that V8 cannot use. */
 export interface HeapReading {
   /** Includes garbage. */
   readonly used: number;
@@ -72,32 +38,45 @@ export interface HeapReading {
 
 /** Only the size after a full collection tells live data from garbage. `GCProfiler` has it without a wait. */
 class Heap {
-  #limits: Limits | undefined;
+  #limits: HeapLimits | undefined;
+  #gc: NodeJS.GCFunction | undefined;
+  /** At the last measurement. `waste` is the unusable bytes per used byte. */
+  #oldSpace = { size: 0, used: 0, waste: 0 };
   #profiler: GCProfiler | undefined;
   #cancelTimer: (() => void) | undefined;
   #nearlyFull: HeapReading['nearlyFull'];
 
   /** The limit of the heap, or the usable part of the container's if that is lower, in bytes. */
   get limit(): number {
-    return (this.#limits ??= readLimits()).heap;
+    return (this.#limits ??= readHeapLimits()).heap;
   }
 
-  /** Takes a few microseconds. Where the heap cannot be measured, it is never nearly full. */
+  /** Takes microseconds, except close to the limit. A heap that cannot be measured is never nearly full. */
   read(): HeapReading {
     return fromNode((node) => this.#read(node)) ?? { used: 0 };
   }
 
+  /** False if the live data and this many more bytes fill the heap. Close to the limit, it collects the garbage. */
+  hasRoomFor(bytes: number): boolean {
+    const live = fromNode((node) => this.#collectAbove(node, FULL_WITH_GARBAGE * this.limit - bytes));
+    if (live === undefined || live + bytes < FULL * this.limit) return true;
+    // The caller now drops what has filled the heap, so the windows need not shrink for it.
+    this.#stopRecording();
+    this.#nearlyFull = undefined;
+    return false;
+  }
+
   #read(node: NodeJS.Process): HeapReading {
     const v8 = node.getBuiltinModule('node:v8');
-    const { nearlyFull, external } = (this.#limits ??= readLimits());
-    const statistics = v8.getHeapStatistics();
-    const overflow = Math.max(0, statistics.external_memory - external);
-    const used = statistics.used_heap_size + overflow;
-    const collection = this.#profiler?.stop().statistics.findLast(({ gcType }) => gcType === 'MarkSweepCompact');
-    this.#profiler = undefined;
-    this.#cancelTimer?.();
-    if (collection !== undefined)
-      this.#nearlyFull = { live: collection.afterGC.heapStatistics.usedHeapSize + overflow };
+    const { nearlyFull } = (this.#limits ??= readHeapLimits());
+    const { used, overflow } = this.#measure(node);
+    const recorded = this.#stopRecording();
+    if (recorded !== undefined) this.#nearlyFull = { live: recorded + overflow };
+    // V8 plans its collections by the sizes of objects, so it can run out of pages before the next one.
+    if (used >= FULL * this.limit && (this.#nearlyFull?.live ?? 0) < nearlyFull) {
+      const live = this.#collectAbove(node, FULL * this.limit);
+      if (live !== undefined) this.#nearlyFull = { live };
+    }
     if (Math.min(used, this.#nearlyFull?.live ?? 0) < nearlyFull) this.#nearlyFull = undefined;
     if (used >= RECORDED_FROM * nearlyFull) {
       this.#profiler = new v8.GCProfiler();
@@ -107,15 +86,48 @@ class Heap {
     }
     return { used, nearlyFull: this.#nearlyFull };
   }
+
+  /** Returns the size of the heap after the last recorded full collection. */
+  #stopRecording(): number | undefined {
+    const after = this.#profiler?.stop().statistics.findLast(({ gcType }) => gcType === 'MarkSweepCompact')?.afterGC;
+    this.#profiler = undefined;
+    this.#cancelTimer?.();
+    const old = after?.heapSpaceStatistics.find(({ spaceName }) => spaceName === 'old_space');
+    return after && after.heapStatistics.usedHeapSize + Math.round(this.#oldSpace.waste * (old?.spaceUsedSize ?? 0));
+  }
+
+  /** Returns the size of the live data, if it takes a full collection to get below this many bytes. */
+  #collectAbove(node: NodeJS.Process, bytes: number): number | undefined {
+    if (this.#measure(node).used < bytes) return undefined;
+    const gc = (this.#gc ??= fromNode(garbageCollector));
+    gc?.({ type: 'minor' });
+    if (gc === undefined || this.#measure(node).used < bytes) return undefined;
+    gc();
+    return this.#measure(node).used;
+  }
+
+  /** `used` includes `overflow`, the contents of typed arrays that do not fit beside a full heap. */
+  #measure(node: NodeJS.Process): { readonly used: number; readonly overflow: number } {
+    const v8 = node.getBuiltinModule('node:v8');
+    const statistics = v8.getHeapStatistics();
+    const overflow = Math.max(0, statistics.external_memory - this.#limits!.external);
+    const old = v8.getHeapSpaceStatistics().find((space) => space.space_name === 'old_space')!;
+    const { space_size: size, space_used_size: used } = old;
+    // V8 adds pages when the gaps in its pages are too small. Gaps that a collection has left can be filled again.
+    const hasGrown = size > this.#oldSpace.size && used > this.#oldSpace.used;
+    const waste = Math.min((size - used) / Math.max(1, used), hasGrown ? WASTE_MAX : this.#oldSpace.waste);
+    this.#oldSpace = { size, used, waste };
+    return { used: statistics.used_heap_size + Math.round(waste * used) + overflow, overflow };
+  }
 }
 
 /** The heap of this thread. */
-export const heap: Pick<Heap, 'limit' | 'read'> = /* @__PURE__ */ new Heap();
+export const heap: Pick<Heap, 'limit' | 'read' | 'hasRoomFor'> = /* @__PURE__ */ new Heap();
 
 /** The share of the limit for the default windows together, and for each queue while the heap is nearly full. */
 export const HEAP_SHARE = 1 / 16;
 
-/** True if a queue or a read that takes this many bytes must stop growing. */
+/** True if a queue that takes this many bytes must stop growing. */
 export function isTooMuchForHeap(bytes: number): boolean {
   return bytes > HEAP_SHARE * heap.limit && heap.read().nearlyFull !== undefined;
 }

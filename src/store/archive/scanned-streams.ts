@@ -18,6 +18,7 @@ import { groupOf, streamKey } from './index-keys.js';
 import { withoutRecording } from '../../log/command-record.js';
 import type { HistoryStamp } from '../../log/history-stamp.js';
 import { heap, HEAP_SHARE } from '../../platform/runtime/heap.js';
+import { ResultLimit } from '../../log/result-limit.js';
 
 /** Streams stay in memory up to this size, so that the next load of one reads only its newer events. */
 const cachedBytesMax = (): number => Math.min(2 ** 25, HEAP_SHARE * heap.limit);
@@ -79,12 +80,14 @@ export class ScannedStreams {
     const hasOlder = wanted.keys.length > 0 && range.from <= range.to;
     const older = hasOlder ? yield* this.#find({ ...range, keysIn: () => wanted }, pacer) : { offsets: [] };
     const batches = retained.reader(pacer, older?.reader);
+    const limit = new ResultLimit('stream');
     for (const offsets of [older?.offsets ?? offsetsIn(range), newer]) {
       for (const offset of offsets) {
         // A running erasure needs the whole batch to tell what it erases.
         for (const event of takeEvents(erasures.scrubbed(yield* this.#read(batches, offset, stamp)), name)) {
           found.push(event);
           bytes += event.bytes;
+          limit.add(event.bytes);
         }
         onGrowth?.(bytes);
       }

@@ -8,6 +8,7 @@ import { readState } from '../../features/snapshots/read-state.js';
 import { Snapshot } from '../../features/snapshots/snapshot.js';
 import type { ReadableLog } from '../../log/byte-log.js';
 import { forgetVersion } from '../../log/system-catalog/projection-versions.js';
+import { ResultLimit } from '../../log/result-limit.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import { platform } from '../../platform/platform.js';
@@ -100,7 +101,7 @@ function* rowsAt(parts: FullParts, offset: number, pacer: Pacer): Steps<Rows> {
   } finally {
     later.release();
   }
-  for (const change of yield* diff(retained.reader(pacer), later.offset, offset)) {
+  for (const change of yield* diff(retained.reader(pacer), later.offset, offset, new ResultLimit('past state'))) {
     loadBatch(engine, { offset, changes: [change] });
     if (pacer.isDue()) yield pacer.pause();
   }

@@ -14,7 +14,8 @@ beforeAll(async () => {
 });
 
 async function run(scenario: string) {
-  const args = ['--max-old-space-size=128', '--expose-gc', script, scenario, folder(scenario)];
+  const flags = scenario === 'puts of the same text' ? ['--expose-gc'] : [];
+  const args = ['--max-old-space-size=128', ...flags, script, scenario, folder(scenario)];
   return JSON.parse((await promisify(execFile)(process.execPath, args)).stdout);
 }
 
@@ -24,6 +25,9 @@ it.each([
   ['stores that are never closed', expect.any(Array)],
   ['a growing table', ['HeapNearlyFull']],
   ['a stream for each job', expect.arrayContaining([1])],
+  ['a table of documents that waste a third of each page', ['HeapNearlyFull']],
+  ['a history that is larger than the heap', expect.arrayContaining(['PastTooLarge', 200])],
+  ['the limits of the starter', expect.arrayContaining(['QuotaExceeded'])],
   ['an erasure beside half a heap', expect.arrayContaining(['erased'])],
 ])('a process with a heap of 128 MB survives %s', async (scenario, reasons) => {
   expect(await run(scenario)).toEqual(reasons);

@@ -1,6 +1,7 @@
 // Runs a scenario that fills a heap of 128 MB unless memoir bounds it, and prints the reasons of its warnings.
 import * as t from 'io-ts';
 
+import { limits } from '../../../cli/starter/schema.js';
 import { createStore, openStore, table, type MemoirError } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
 
@@ -9,8 +10,16 @@ const Doc = t.strict({ id: t.number, views: t.number, body: t.string });
 const tables = { docs: table(Doc, { primaryKey: 'id' }), users: table(Doc, { primaryKey: 'id' }) };
 const reasons = new Set<unknown>();
 const options = { tables, onError: (error: unknown) => void reasons.add((error as MemoirError).reason) };
-const doc = (id: number, revision: number) => ({ id, views: 0, body: Buffer.alloc(50_000, `${revision} `).toString() });
+const doc = (id: number, revision: number, bytes = 50_000) => ({
+  id,
+  views: 0,
+  body: Buffer.alloc(bytes, `${revision} `).toString(),
+});
 const open = () => openStore({ ...options, log: fileLog({ dir, fsync: 'never' }) });
+
+/** Data of the program, which leaves less of the heap for a scenario to fill. */
+const held: unknown[] = [];
+const hold = (count: number) => held.push(Array.from({ length: count }, (_, i) => doc(i, i, 88_000)));
 
 const scenarios: Record<string, () => unknown> = {
   'saves without a pause'() {
@@ -37,6 +46,33 @@ const scenarios: Record<string, () => unknown> = {
     const store = await open();
     for (let id = 0; reasons.size === 0; id++) await store.transact((tx) => tx.docs.put(doc(id, id)));
     await store.close();
+  },
+  async 'a table of documents that waste a third of each page'() {
+    hold(400);
+    const store = await open();
+    for (let id = 0; reasons.size === 0; id++) await store.transact((tx) => tx.docs.put(doc(id, id, 88_000)));
+    await store.close();
+  },
+  async 'a history that is larger than the heap'() {
+    const store = await open();
+    for (let i = 0; i < 450; i++) await store.transact((tx) => tx.docs.put(doc(1, i, 88_000)));
+    hold(520);
+    const refusal = await store.historyAsync('docs', 1).catch((error: unknown) => error);
+    // The refused result is garbage, although its error is still in use.
+    const count = (from: number) => store.history('docs', 1, { from, to: from + 99 }).length;
+    reasons.add(count(1) + count(101));
+    options.onError(refusal);
+    await store.close();
+  },
+  'the limits of the starter'() {
+    // They are for twice this heap. The text takes two bytes per character, and wastes a third of each page.
+    const store = createStore({ ...options, limits: { rows: limits.rows / 2, bytes: limits.bytes / 2 } });
+    const body = Buffer.alloc(88_000, 'ж');
+    try {
+      for (let id = 0; ; id++) store.transact((tx) => tx.docs.put({ id, views: 0, body: body.toString() }));
+    } catch (error) {
+      options.onError(error);
+    }
   },
   async 'a bulk update of half a heap'() {
     const store = await open();

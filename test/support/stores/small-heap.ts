@@ -21,13 +21,17 @@ export function useSmallHeap() {
   Object.assign(shared, { budget: new MemoryBudget(), stepBytes: 1 });
   const limit = vi.spyOn(heap, 'limit', 'get').mockReturnValue(LIMIT);
   const read = vi.spyOn(heap, 'read').mockImplementation(() => reading);
+  const room = vi.spyOn(heap, 'hasRoomFor').mockImplementation(() => reading.used < LIMIT);
   onTestFinished(() => {
     Object.assign(shared, usual);
     limit.mockRestore();
     read.mockRestore();
+    room.mockRestore();
   });
   return {
     fill: () => void (reading = { used: 0.8 * LIMIT, nearlyFull: { live: 0.8 * LIMIT } }),
+    /** Leaves no room for a read of the past. */
+    exhaust: () => void (reading = { used: LIMIT, nearlyFull: { live: LIMIT } }),
     free: () => void (reading = { used: 0 }),
   };
 }

@@ -139,7 +139,7 @@ export class RowVersions {
     return changed === BUSY_SAMPLES;
   }
 
-  /** Undefined if it takes too long. */
+  /** Undefined if it takes too much time or memory. */
   *#lookUp(first: number): Steps<readonly StoredChange[] | undefined> {
     const { store, reader, scheduler } = this.#parts;
     const { table, key } = this.#range;
@@ -147,7 +147,8 @@ export class RowVersions {
     const cancelTimer = startTimer(LOOKUP_MS, () => controller.abort());
     const reading = store.historyAsync(table, key, { from: first, to: this.#last, signal: controller.signal });
     const inTime = reading.finally(cancelTimer).catch((error: unknown) => {
-      if (!controller.signal.aborted) throw error;
+      const isTooLarge = error instanceof MemoirError && error.reason === 'PastTooLarge';
+      if (!controller.signal.aborted && !isTooLarge) throw error;
     });
     const changes = (yield* settled(inTime)) as readonly StoredChange[] | undefined;
     const isInMemory = reader.states.viewAt(first - 1) !== undefined;

@@ -102,11 +102,11 @@ describe('a large past state', () => {
     expect(store.stats().history.made).toBe(2);
   });
 
-  it('is refused while the heap is nearly full, unlike one of its rows', async () => {
+  it('is refused while it does not fit, unlike one of its rows', async () => {
     const heap = useSmallHeap();
     const store = await openDocs(folder('refused'));
     await save(store, 180, 60);
-    heap.fill();
+    heap.exhaust();
     const count = () => readAt(store, 60, (db) => [...db.docs.scan()].length);
     expect(await rejectionOf(count())).toMatchObject({ code: 'HistoryFull', reason: 'PastTooLarge' });
     expect(await rejectionOf(store.asOfAsync(60))).toMatchObject({ reason: 'PastTooLarge' });

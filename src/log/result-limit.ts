@@ -1,0 +1,75 @@
+import { sizeOf } from '../codecs/values/plain-data.js';
+import { MemoirError } from '../platform/errors.js';
+import { heap } from '../platform/runtime/heap.js';
+
+/** The heap is checked whenever a result has grown by this share of its limit. A smaller result is never refused. */
+const CHECK_EVERY = 1 / 256;
+
+/** What an entry takes beside its values, and what it briefly needs more when its map or array grows, in bytes. */
+const ENTRY_BYTES = 200;
+const RESIZE_BYTES = 64;
+
+const COPIED_PER_STEP = 100;
+
+const ADVICE = {
+  history: 'read it in pages with `from` and `to`',
+  diff: 'compare states that are closer together, one range after the other',
+  'past state': 'read single rows with `readAt` or `history`, or a more recent state',
+  'range of batches': 'choose a shorter range with `from` and `to`',
+  stream: 'read its events batch by batch with `changes({ from })`',
+};
+
+/**
+ * Ends a read of the past before its result fills the heap: each method can throw `HistoryFull`. Estimates only say
+ * when to measure the heap. That differs between nodes, so replicated commands must not read through it. See ADR 093.
+ */
+export class ResultLimit {
+  readonly #kind: keyof typeof ADVICE;
+  readonly #stepBytes = CHECK_EVERY * heap.limit;
+  #uncheckedBytes = 0;
+  #entries = 0;
+  #isLarge = false;
+
+  constructor(kind: keyof typeof ADVICE) {
+    this.#kind = kind;
+  }
+
+  /** Counts an entry that the result keeps. @param bytes the size of its values that were not in memory before */
+  add(bytes = 0): void {
+    this.#entries++;
+    if (this.#isDue(ENTRY_BYTES + bytes)) this.#check(RESIZE_BYTES * this.#entries + bytes);
+  }
+
+  /** Counts changes that were merged into one per row, which need not make the result larger. */
+  merge(changes: readonly unknown[], net: ReadonlyMap<string, unknown>): void {
+    const bytes = ENTRY_BYTES * changes.length + sizeOf(changes);
+    if (!this.#isDue(bytes)) return;
+    this.#isLarge ||= sizeOf([...net.values()]) >= this.#stepBytes;
+    if (this.#isLarge) this.#check(RESIZE_BYTES * net.size + bytes);
+  }
+
+  /** Copies a finished result in steps. */
+  copy<A>(result: readonly A[], copyPart: (part: readonly A[]) => readonly A[]): readonly A[] {
+    if (result.length <= COPIED_PER_STEP) return copyPart(result);
+    const copied: A[] = [];
+    while (copied.length < result.length) {
+      copied.push(...copyPart(result.slice(copied.length, copied.length + COPIED_PER_STEP)));
+      if (this.#isDue(ENTRY_BYTES * COPIED_PER_STEP)) this.#check(0);
+    }
+    return copied;
+  }
+
+  #isDue(bytes: number): boolean {
+    this.#uncheckedBytes += bytes;
+    if (this.#uncheckedBytes < this.#stepBytes) return false;
+    this.#uncheckedBytes = 0;
+    return true;
+  }
+
+  #check(nextBytes: number): void {
+    if (heap.hasRoomFor(nextBytes)) return;
+    const kind = this.#kind;
+    const message = `this ${kind} does not fit into the heap: ${ADVICE[kind]}, or raise --max-old-space-size`;
+    throw new MemoirError('HistoryFull', message, { reason: 'PastTooLarge', limit: heap.limit });
+  }
+}

@@ -1,0 +1,83 @@
+// How large the JavaScript heap may grow. See ADR 093.
+
+const MIB = 2 ** 20;
+
+/** The limit that is assumed in a runtime without `node:v8`, such as a browser. */
+const ASSUMED_BYTES = 2 ** 31;
+
+/** The rest of a container's memory is left for code, stacks and the young generation. */
+const CONTAINER_SHARE = 0.8;
+
+/** From 80 % on, V8 ends a process that mostly collects garbage (`IsIneffectiveMarkCompact` in src/heap/heap.cc). */
+const NEARLY_FULL = 0.75;
+
+/** The largest default of the young generation, that of Node 24: in bytes, and as a share of the whole heap. */
+const YOUNG_BYTES_MAX = 192 * MIB;
+const YOUNG_SHARE_MAX = 3 / 35;
+
+/** In bytes. */
+export interface HeapLimits {
+  readonly heap: number;
+  readonly nearlyFull: number;
+  /** What fits beside a full heap, for the contents of typed arrays. */
+  readonly external: number;
+}
+
+/** Undefined if the runtime lacks the function, or a permission for it. */
+export function fromNode<A>(read: (node: NodeJS.Process) => A): A | undefined {
+  const { process } = globalThis as { readonly process?: Partial<NodeJS.Process> };
+  try {
+    return process?.getBuiltinModule === undefined ? undefined : read(process as NodeJS.Process);
+  } catch {
+    return undefined;
+  }
+}
+
+/** The limit of the old and the young generation together, in bytes. */
+export function v8HeapLimit(): number | undefined {
+  return fromNode((node) => node.getBuiltinModule('node:v8').getHeapStatistics().heap_size_limit) || undefined;
+}
+
+/** NaN if the flag is not set. The last one counts (https://nodejs.org/api/cli.html#node_optionsoptions). */
+function flagValue(node: NodeJS.Process, name: string): number {
+  const flags = [node.env['NODE_OPTIONS'], ...node.execArgv].join(' ').replaceAll('_', '-');
+  return Number([...flags.matchAll(new RegExp(`-${name}[= "]+([\\d.]+)`, 'g'))].at(-1)?.[1]);
+}
+
+/**
+ * V8 does not report this limit, which ends the process. A setting counts only if it agrees with the total: a program
+ * can change `NODE_OPTIONS` after its start, and flags that a worker does not see override its `resourceLimits`.
+ */
+function oldGenerationLimit(node: NodeJS.Process, total: number, memory: number): number {
+  const worker = node.getBuiltinModule('node:worker_threads').resourceLimits;
+  const semiSpaceMib = flagValue(node, 'max-semi-space-size') || (worker.maxYoungGenerationSizeMb ?? 0) / 3;
+  // The young generation has three spaces, whose size V8 rounds up to a power of two.
+  const young = 3 * MIB * 2 ** Math.ceil(Math.log2(semiSpaceMib));
+  const candidates = [
+    MIB * Math.round((flagValue(node, 'max-old-space-size-percentage') / 100) * (memory / MIB)),
+    MIB * flagValue(node, 'max-old-space-size'),
+    total - young,
+    // The defaults (`HeapSizeFromPhysicalMemory` in src/heap/heap.cc).
+    4096 * MIB,
+    2048 * MIB,
+    memory / 2,
+  ];
+  // Node may round a percentage differently.
+  const youngMax = Math.max(young, YOUNG_BYTES_MAX) + MIB;
+  const found = candidates.find((old) => old > 0 && old < total && total - old <= youngMax);
+  return Math.floor(found ?? total - Math.min(YOUNG_BYTES_MAX, YOUNG_SHARE_MAX * total));
+}
+
+export function readHeapLimits(): HeapLimits {
+  const total = v8HeapLimit() ?? ASSUMED_BYTES;
+  // Without a constraint, this is 0 or about 2^64, depending on the version of Node.
+  const constrained = fromNode((node) => node.constrainedMemory()) || Infinity;
+  const installed = fromNode((node) => node.getBuiltinModule('node:os').totalmem()) || Infinity;
+  const memory = Math.min(constrained, installed);
+  const old = fromNode((node) => oldGenerationLimit(node, total, memory)) ?? total;
+  const usable = Math.floor(CONTAINER_SHARE * memory);
+  const limit = Math.min(old, usable);
+  // One collection can move two of the young generation's three spaces into the old one.
+  const beforePromotion = Math.max(old / 2, old - (2 / 3) * (total - old));
+  return { heap: limit, nearlyFull: Math.min(NEARLY_FULL * limit, beforePromotion), external: usable - limit };
+}

@@ -1,0 +1,65 @@
+import * as t from 'io-ts';
+import { expect, it, onTestFinished } from 'vitest';
+
+import { openStore } from '../../../../src/entries/index.js';
+import { serve } from '../../../../src/entries/server.js';
+import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
+import { rejectionOf } from '../../../support/assertions/thrown-errors.js';
+import { allowWarnings } from '../../../support/assertions/warnings.js';
+import { temporaryFolder } from '../../../support/git/git-folders.js';
+import { BlockMedium } from '../../../support/logs/memory-block-store.js';
+import { doc, openDocs, save, tables, useSmallHeap } from '../../../support/stores/small-heap.js';
+
+const folder = temporaryFolder();
+
+allowWarnings('HeapNearlyFull');
+
+async function openShared() {
+  const log = sharedLog(() => Promise.resolve(new BlockMedium().open()), { name: 'test', writers: 'many' });
+  const events = { Saved: t.strict({ id: t.number, body: t.string }) };
+  const store = await openStore({ tables, events, log, keep: { batches: 1 }, retain: 'all' });
+  onTestFinished(() => store.close());
+  for (let i = 1; i <= 5; i++) {
+    await store.transact((tx) => tx.docs.put(doc(1, i)), { meta: { actor: 'ada' } });
+    await store.transact((tx) => tx.emit('Saved', doc(1, i), { stream: 'saves' }));
+  }
+  return store;
+}
+
+it.each<[string, string, (store: Awaited<ReturnType<typeof openShared>>) => Promise<unknown>]>([
+  ['a history', 'in pages', (store) => store.historyAsync('docs', 1)],
+  ['a diff', 'closer together', (store) => store.diffAsync(1, 9)],
+  ['a stream', 'batch by batch', (store) => store.streamAsync('saves')],
+  ['the undo of a range', 'shorter range', (store) => store.undo({ from: 1, actor: 'ada' }, { merge: true })],
+])('refuses %s only while it does not fit', async (_, advice, read) => {
+  const heap = useSmallHeap();
+  const store = await openShared();
+  heap.exhaust();
+  const refusal = { code: 'HistoryFull', reason: 'PastTooLarge', message: expect.stringContaining(advice) };
+  expect(await rejectionOf(read(store))).toMatchObject(refusal);
+  heap.fill();
+  await read(store);
+});
+
+it('returns a small diff of many batches in a full heap', async () => {
+  const heap = useSmallHeap();
+  const store = await openDocs(folder('diff'));
+  for (let i = 0; i < 20; i++) await store.transact((tx) => tx.docs.put({ id: 1, body: `${i}`.padEnd(1000) }));
+  heap.exhaust();
+  expect(store.diff(1, 20)).toHaveLength(1);
+});
+
+it('keeps each version once, and serves a page of a history that does not fit', async () => {
+  const heap = useSmallHeap();
+  const store = await openDocs(folder('history'), { mode: 'production' });
+  await save(store, 40);
+  const [first, second] = store.history('docs', 0);
+  expect(second!.before).toBe(first!.after);
+  heap.exhaust();
+  expect(() => store.history('docs', 0)).toThrow('does not fit');
+  const handler = serve(store, { authenticate: () => ({ user: { id: 'ada' } }), access: { docs: { read: true } } });
+  const body = JSON.stringify({ table: 'docs', key: [0], limit: 1 });
+  const headers = { 'content-type': 'application/json' };
+  const response = await handler(new Request('http://127.0.0.1/history', { method: 'POST', headers, body }));
+  expect(await response.json()).toMatchObject({ changes: [{ position: { offset: 40 } }], hasMore: true });
+});
