@@ -53,11 +53,12 @@ store.changes({ ...named, initial: true, tables: ['docs'] }).subscribe((message)
   setImmediate(() => message.ack());
 });
 
-/** The snapshot and the erasure run while the writes go on. */
+/** The snapshot, the erasure and the reads of the draft run while the writes go on. */
 async function write(period: number): Promise<void> {
   const background = period === 2 ? host.erase(1) : host.snapshot();
+  const reading = workload.readDraft();
   for (let i = 1; i <= order.rounds; i++) await workload.round((period - 1) * order.rounds + i);
-  await background;
+  await Promise.all([background, reading]);
 }
 
 if (order.isWriter) await workload.load();

@@ -20,7 +20,7 @@ const tables = {
 const events = { Started: t.strict({}), Finished: t.strict({}) };
 const command = commandOn(tables, events);
 
-export const definitions = { tables, events, streamsAsState: true };
+export const definitions = { tables, events, streamsAsState: ['job-'] };
 
 export const commands = {
   save: command(Doc, (tx, doc) => void tx.docs.put(doc)),
@@ -37,6 +37,7 @@ export const commands = {
     tx.emit('Finished', {}, { stream: id });
     forgetStream(tx, id);
   }),
+  report: command(t.string, (tx, stream) => void tx.emit('Finished', {}, { stream })),
   addUser: command(t.number, (tx, id) => void tx.users.insert({ id, name: `Ada Lovelace ${id}` })),
   removeUser: command(t.number, (tx, id) => void tx.users.delete(id)),
 };
