@@ -19,7 +19,7 @@ describe('the manual', () => {
   it('stays short enough to be read', () => {
     const advice = 'Move rare cases to a TSDoc comment; see "Documentation" in CONTRIBUTING.md';
     const manual = pages.filter(({ path }) => !path.startsWith('docs/internals/')).map(({ text }) => text);
-    expect(wordsIn([textOf(INDEX), ...manual].join('\n')), advice).toBeLessThanOrEqual(80_000);
+    expect(wordsIn([textOf(INDEX), ...manual].join('\n')), advice).toBeLessThanOrEqual(72_000);
     expect(wordsIn(textOf('README.md'))).toBeLessThanOrEqual(1100);
     expect(wordsIn(textOf('CHANGELOG.md'))).toBeLessThan(900);
   });
