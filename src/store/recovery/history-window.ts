@@ -8,6 +8,9 @@ import { retentionOf, type LogDefaults } from '../archive/retention-limit.js';
 import type { FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
 
+/** The most batches after a snapshot that the default window starts with. Older ones load faster without history. */
+const RECOVERED_MAX = 4096;
+
 /** Decides which batches recovery keeps in memory. */
 export interface HistoryWindow {
   /** The offset of the oldest one. Recovery raises it to the floor of the log. */
@@ -27,15 +30,18 @@ export function fullWindow({ keep }: FullSettings, log: ArchivedLog, defaultBatc
   return { firstOffset: () => log.head + 1 - batches };
 }
 
-/** What `keep` allows, except the batches before the snapshot if they can be read on demand. */
+/** What `keep` allows, except older batches if they can be read on demand. */
 export function defaultWindow(settings: FullSettings, log: ArchivedLog): HistoryWindow {
   // A log with a retention of its own may be much longer than a limit of age or size allows.
   const full = fullWindow(settings, log, settings.retain === 'window' ? Infinity : DEFAULT_KEEP.batches);
   if (!readsOnDemand(settings, log)) return full;
+  // The hashes of past states are only in memory.
+  const canSkipHistory = settings.hasDefaultKeep && !settings.stateHash;
   return {
     firstOffset(snapshot, metadata) {
       const first = full.firstOffset(snapshot, metadata);
       if (snapshot === undefined) return first;
+      if (canSkipHistory && log.head - snapshot.head > RECOVERED_MAX) return log.head + 1 - RECOVERED_MAX;
       // If a wrong clock has dated the newest batch in the future, loading it corrects its time.
       return Math.max(first, snapshot.at > platform.clock() ? snapshot.head : snapshot.head + 1);
     },

@@ -303,12 +303,12 @@ export class OrderedTree implements EntryOrder, TieBreaker {
 
   /** Inserts all entries whose keys begin with `start`. */
   #insertFor(start: Key): void {
-    // These first, so that the deferred ones are a run in the order of their refs.
-    this.#insertPending();
-    if (this.#deferred.size === 0) return;
-    if (!this.#deferred.takeStart(start, this.#keys, (ref, added) => this.#addPending(ref, added))) {
+    const add = (ref: number, added: number): void => this.#addPending(ref, added);
+    if (this.#deferred.size > 0 && !this.#deferred.takeStart(start, this.#keys, add)) {
       const isLoad = this.#leaves.size === 0 && this.#deferred.size >= REBUILD_MIN;
-      if (isLoad && this.#deferred.moveTo(this.#leaves, this.#keys)) return;
+      if (isLoad) this.#deferred.moveTo(this.#leaves, this.#keys);
+      // These first, so that the deferred ones are a run in the order of their refs.
+      this.#insertPending();
       this.#encodeDeferred(Infinity);
     }
     this.#insertPending();

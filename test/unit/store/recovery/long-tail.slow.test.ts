@@ -1,0 +1,37 @@
+import { describe, expect, it } from 'vitest';
+
+import { fill, LedgerFolder } from '../../../support/stores/ledger.js';
+
+const HEAD = 5000;
+const NO_SNAPSHOTS = { snapshotEvery: { batches: 10 * HEAD }, segmentBytes: 2 ** 17 };
+
+describe('a folder with many batches after its snapshot', () => {
+  it('loads only the newest with their history, and reads the others as if it had', async () => {
+    const folder = await new LedgerFolder().write(100);
+    const writer = await folder.open({}, NO_SNAPSHOTS);
+    await fill(writer, HEAD);
+    await writer.close();
+    async function opened(options: object) {
+      const store = await folder.open(options, NO_SNAPSHOTS);
+      const delivered: number[] = [];
+      store.changes({ from: 101 }).subscribe(({ offset }) => delivered.push(offset));
+      const answers = {
+        delivered: delivered.length,
+        batch: store.batch(200),
+        states: [100, 200, 904, 905].map((offset) => [...store.asOf(offset).accounts.scan()]),
+        history: store.history('accounts', 3),
+        diff: store.diff(150, 300),
+        stream: [...store.stream('account-3').read()],
+      };
+      const { batches } = store.stats().log;
+      await store.close();
+      return { batches, answers };
+    }
+    const quick = await opened({});
+    const whole = await opened({ keep: 'all' });
+    expect([quick.batches, whole.batches]).toEqual([4096, HEAD - 100]);
+    expect(quick.answers).toEqual(whole.answers);
+    const hashed = await folder.open({ stateHash: true }, NO_SNAPSHOTS);
+    expect(hashed.stateHash(200)).toMatch(/^[\da-f]{32}$/);
+  });
+});
