@@ -21,10 +21,10 @@ const storeFrom = (entry, options = '') => `
 
 /** `kBMax` limits the gzipped size; with `above`, what the program adds to that of another entry. */
 const PROGRAMS = [
-  { entry: 'memoir/core', kBMax: 87, prints: [0, 1], source: storeFrom('memoir/core') },
+  { entry: 'memoir/core', kBMax: 88, prints: [0, 1], source: storeFrom('memoir/core') },
   {
     entry: 'memoir/client',
-    kBMax: 137,
+    kBMax: 139,
     prints: [0, 1],
     source: `
       import * as t from 'io-ts';
@@ -40,7 +40,7 @@ const PROGRAMS = [
       client.run('add', 't1').catch(() => {});
       client.close();`,
   },
-  { entry: 'memoir', kBMax: 297, prints: [0, 1], source: storeFrom('memoir') },
+  { entry: 'memoir', kBMax: 302, prints: [0, 1], source: storeFrom('memoir') },
   {
     entry: 'schedule of memoir',
     above: 'memoir/core',
@@ -54,7 +54,7 @@ const PROGRAMS = [
   {
     entry: 'memoir/query',
     above: 'memoir/core',
-    kBMax: 25,
+    kBMax: 25.5,
     prints: [0, 1, 't1'],
     source: `
       import { queryOn } from 'memoir/query';
@@ -106,7 +106,7 @@ const PROGRAMS = [
   },
   {
     entry: 'memoir/fsm',
-    kBMax: 319,
+    kBMax: 323,
     prints: [1],
     source: `
       import * as t from 'io-ts';

@@ -101,7 +101,7 @@ function guarded<A>(name: string, run: () => A, replace: () => void, restore: ()
     const result = run();
     if (isThenable(result)) throw promiseError(own, result);
     hasFailed = own.violation !== undefined;
-    if (!hasFailed) return result;
+    if (own.violation === undefined) return result;
   } catch (error) {
     if (own.violation === undefined) throw error;
   } finally {
