@@ -79,6 +79,7 @@ describe('memoir import', () => {
     const { code, out, err } = await memoir(...args, '--format', 'json', '--create', '--dry-run');
     expect(code).not.toBe(0);
     expect(out + err).toContain(advice);
+    expect(out + err).not.toContain('"rows"');
   });
 
   it('keeps rows together that refer to later ones', async () => {

@@ -23,7 +23,7 @@ export function syntaxAdvice(text: string, firstLine: number): string {
     if (advice !== undefined) return `. ${advice} in line ${firstLine + text.slice(0, index).split('\n').length - 1}`;
   }
   if (!/^\s*\{(?:.*[[{,])?\s*$/.test(text)) return '';
-  return `. Write one whole object a line, or a list of objects. If an object wraps the list, ${unwrapping('rows')}`;
+  return '. Write one whole object a line, or a list of objects. If an object wraps the list, import only the list';
 }
 
 /** For a row that the store has refused. */
