@@ -1,5 +1,6 @@
 import {
   isSameRelease,
+  primaryKeysOf,
   releaseToJson,
   type DescribedRelease,
   type ListedRelease,
@@ -51,7 +52,8 @@ export class ReleaseList {
     await this.refresh();
     if (options.readOnly) return;
     const record = this.#startRecord(options.wake);
-    const isUnlisted = this.order.number === Infinity;
+    const { listed, number, own } = this.order;
+    const isUnlisted = !listed.some((one) => one.number === number && primaryKeysOf(one) === primaryKeysOf(own));
     if (record !== undefined && isUnlisted)
       await checkNew(new RecordedReleases(new Map(this.#texts).set(this.#next, record)));
     await this.#add(() => this.#startRecord(options.wake));

@@ -65,8 +65,12 @@ export function digestText({ schema, options }: { readonly schema: string; reado
 /** Unlike a log's schema history, this distinguishes releases that differ only in their code or constraints. */
 export function isSameRelease(a: DescribedRelease, b: DescribedRelease): boolean {
   const codeOf = ({ writer, repeats, expires }: DescribedRelease): string => JSON.stringify([writer, repeats, expires]);
-  return digestsOf(a)[0] === digestsOf(b)[0] && codeOf(a) === codeOf(b);
+  return digestsOf(a)[0] === digestsOf(b)[0] && codeOf(a) === codeOf(b) && primaryKeysOf(a) === primaryKeysOf(b);
 }
+
+/** The digests leave out primary keys. */
+export const primaryKeysOf = ({ tables }: DescribedRelease): string =>
+  JSON.stringify(tables.filter((table) => systemTable(table) === undefined).map(({ primaryKey }) => primaryKey));
 
 /** True if `part` has the definitions of `release` without its `drop` or some effects, as scripts often do. */
 export function isPartOf(release: DescribedRelease, part: DescribedRelease): boolean {

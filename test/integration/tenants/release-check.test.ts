@@ -50,6 +50,16 @@ describe.each(kinds)('a new release in %s', (_kind, newLogs) => {
     expect(await recordsOf(logs)).toEqual(before);
   });
 
+  it('is refused if only a primary key differs, unless the stores are empty', async () => {
+    const keyedBy = (primaryKey: string) => releaseWith({ street: z.string() }, { primaryKey });
+    const { deploy } = deployer(newLogs());
+    await deploy(keyedBy('id'), ['a'], addAda);
+    await expect(deploy(keyedBy('street'))).rejects.toMatchObject(REFUSED);
+    const empty = deployer(newLogs());
+    await empty.deploy(keyedBy('id'), ['a']);
+    await empty.deploy(keyedBy('street'), ['a'], addAda);
+  });
+
   it('starts if no store has data', async () => {
     const { deploy } = deployer(newLogs());
     await deploy(first, ['a']);
