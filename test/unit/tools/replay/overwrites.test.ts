@@ -1,4 +1,9 @@
+import { createStore, table } from 'memoir';
+import { commandOn } from 'memoir/commands';
+import { replay } from 'memoir/replay';
+import { serve, sessionTables } from 'memoir/server';
 import { describe, expect, it } from 'vitest';
+import * as z from 'zod';
 
 import { Account, command, commands, recordedShop } from '../../../support/servers/recorded-shop.js';
 import { doubling, replayed } from '../../../support/servers/replayed-shop.js';
@@ -42,4 +47,50 @@ describe.each([{ owner: 'bob' }, {}])('a form that is saved with the edit %o', (
 
 it('does not report a field that the user has changed', async () => {
   expect((await replayed(await withSavedForm({ balance: 7 }), fixed)).report).not.toHaveProperty('overwrites');
+});
+
+it('lists every save, and no command that builds on the correction', async () => {
+  const rename = command(Account, (tx, { id, owner }) => void tx.accounts.put({ ...tx.accounts.get(id)!, owner }));
+  const { store, send } = recordedShop({}, { commands: { ...commands, save, rename } });
+  const submit = (name: string, owner: string) => send(name, { ...store.now().accounts.get('a'), owner });
+  await send('open', 'a');
+  await send('add', { id: 'a', amount: 10 });
+  for (const owner of ['bob', 'eve', 'eve']) await submit('save', owner);
+  await submit('rename', 'joe');
+  await send('add', { id: 'a', amount: 1 });
+  await submit('save', 'kim');
+  const { overwrites = [] } = (await replayed(store, { ...fixed, rename })).report;
+  expect(overwrites.map(({ corrected }) => corrected)).toEqual([20, 20, 20, 22]);
+  const offsets = overwrites.map(({ offset }) => offset);
+  expect(offsets).toEqual([3, 4, 5, 8]);
+  const { onto } = await replayed(store, { ...fixed, rename }, { exclude: ({ offset }) => offsets.includes(offset) });
+  await store.merge(onto);
+  expect(store.now().accounts.get('a')).toMatchObject({ owner: 'kim', balance: 22 });
+});
+
+it('lists nested fields, whose corrections need `exclude` and `resolve`', async () => {
+  const Order = z.object({ id: z.int(), parcels: z.array(z.object({ fee: z.int(), city: z.string() })) });
+  const tables = { orders: table(Order, { primaryKey: 'id' }), ...sessionTables() };
+  const order = (fee: number, city: string) => ({ id: 1, parcels: [{ fee, city }] });
+  const charging = (fee: number) => ({
+    place: commandOn(tables)(z.string(), (tx, city) => void tx.orders.insert(order(fee, city))),
+    save: commandOn(tables)(Order, (tx, form) => void tx.orders.put(form)),
+  });
+  using store = createStore({ tables });
+  const caller = { user: { id: 'ada' } };
+  const server = serve(store, { commands: charging(50), record: true, authenticate: () => caller });
+  await server.run('place', 'A', caller);
+  for (const city of ['B', 'C']) await server.run('save', order(50, city), caller);
+  using first = await store.fork({ at: 0 });
+  const { overwrites } = await replay(store, { onto: first, commands: charging(5) });
+  expect(overwrites).toMatchObject([2, 3].map((offset) => ({ offset, field: 'parcels.0.fee', corrected: 5 })));
+  using onto = await store.fork({ at: 0 });
+  await replay(store, {
+    onto,
+    commands: charging(5),
+    exclude: ({ offset }) => offset > 1,
+    resolve: ({ theirs }) => order(5, Order.parse(theirs).parcels[0]!.city),
+  });
+  await store.merge(onto);
+  expect(store.now().orders.get(1)).toEqual(order(5, 'C'));
 });
