@@ -17,7 +17,11 @@ const ADVICE = {
   'past state': 'read single rows with `readAt` or `history`, or a more recent state',
   'range of batches': 'choose a shorter range with `from` and `to`',
   stream: 'read its events batch by batch with `changes({ from })`',
+  erasure: 'erase fewer fields at a time',
 };
+
+/** The size that the last refused result had reached. Each refusal gives a new object. */
+let lastRefusal = { bytes: 0 };
 
 /**
  * Ends a read of the past before its result fills the heap: each method can throw `HistoryFull`. Estimates only say
@@ -25,13 +29,18 @@ const ADVICE = {
  */
 export class ResultLimit {
   readonly #kind: keyof typeof ADVICE;
+  readonly #copies: number;
   readonly #stepBytes = CHECK_EVERY * heap.limit;
   #uncheckedBytes = 0;
+  #bytes = 0;
+  #knownRefusal = lastRefusal;
   #entries = 0;
   #isLarge = false;
 
-  constructor(kind: keyof typeof ADVICE) {
+  /** @param copies how many copies of the result the caller will make */
+  constructor(kind: keyof typeof ADVICE, copies = 0) {
     this.#kind = kind;
+    this.#copies = copies;
   }
 
   /** Counts an entry that the result keeps. @param bytes the size of its values that were not in memory before */
@@ -60,6 +69,7 @@ export class ResultLimit {
   }
 
   #isDue(bytes: number): boolean {
+    this.#bytes += bytes;
     this.#uncheckedBytes += bytes;
     if (this.#uncheckedBytes < this.#stepBytes) return false;
     this.#uncheckedBytes = 0;
@@ -67,7 +77,11 @@ export class ResultLimit {
   }
 
   #check(nextBytes: number): void {
-    if (heap.hasRoomFor(nextBytes)) return;
+    // Similar reads that run at the same time fail together: a full collection for each would end the process.
+    const failsToo = lastRefusal !== this.#knownRefusal && 2 * this.#bytes >= lastRefusal.bytes;
+    this.#knownRefusal = lastRefusal;
+    if (!failsToo && heap.hasRoomFor(nextBytes + this.#copies * this.#bytes)) return;
+    if (!failsToo) lastRefusal = { bytes: this.#bytes };
     const kind = this.#kind;
     const message = `this ${kind} does not fit into the heap: ${ADVICE[kind]}, or raise --max-old-space-size`;
     throw new MemoirError('HistoryFull', message, { reason: 'PastTooLarge', limit: heap.limit });

@@ -9,9 +9,12 @@ import { fromNode, readHeapLimits, type HeapLimits } from './heap-limits.js';
 const RECORDED_FROM = 2 / 3;
 const READ_MS = 1000;
 
-/** Shares of the limit: live data fills the heap at the first, and a read may go up to the second with its garbage. */
-const FULL = 0.9;
-const FULL_WITH_GARBAGE = 0.95;
+/**
+ * Shares of the limit. V8 ends a process after four close collections that leave the first in use
+ * (`CheckIneffectiveMarkCompact` in src/heap/heap.cc). At the second, memoir collects to find out.
+ */
+const FULL = 0.8;
+const FULL_WITH_GARBAGE = 0.9;
 
 /** An object lies within one page of 256 KiB, so two of 86 KiB leave a third unused. From 128 KiB, it has its own. */
 const WASTE_MAX = 0.5;
@@ -73,8 +76,8 @@ class Heap {
     const recorded = this.#stopRecording();
     if (recorded !== undefined) this.#nearlyFull = { live: recorded + overflow };
     // V8 plans its collections by the sizes of objects, so it can run out of pages before the next one.
-    if (used >= FULL * this.limit && (this.#nearlyFull?.live ?? 0) < nearlyFull) {
-      const live = this.#collectAbove(node, FULL * this.limit);
+    if (used >= FULL_WITH_GARBAGE * this.limit && (this.#nearlyFull?.live ?? 0) < nearlyFull) {
+      const live = this.#collectAbove(node, FULL_WITH_GARBAGE * this.limit);
       if (live !== undefined) this.#nearlyFull = { live };
     }
     if (Math.min(used, this.#nearlyFull?.live ?? 0) < nearlyFull) this.#nearlyFull = undefined;

@@ -9,6 +9,7 @@ import { isCount, valueId, valuesIn } from './plain-values.js';
 import { textFinder, type FindTexts } from './text-search.js';
 import { withUnknownFields } from '../../../codecs/values/unknown-fields.js';
 import type { WrittenRow } from '../older-schemas/written-rows.js';
+import { ResultLimit } from '../../../log/result-limit.js';
 
 /** Takes the place of a text where the caller has given no replacement. */
 export const ERASED_TEXT = 'erased';
@@ -30,6 +31,9 @@ const ENCODINGS: readonly ((text: string) => string)[] = [
   (text) => text.normalize('NFD'),
   (text) => text.replaceAll('ß', 'ss'),
 ];
+
+/** The search keeps a typical text at least this often again: in lower case, and in the encodings that change it. */
+const COPIES = 3;
 
 type TextPlan = Required<Pick<ErasurePlan, 'texts' | 'spared' | 'keys'>>;
 
@@ -59,6 +63,7 @@ export class OldTexts {
   readonly #id: string;
   /** By old text, the fields that have had it. */
   readonly #found = new Map<string, Set<string>>();
+  readonly #limit = new ResultLimit('erasure', COPIES);
   /** The texts of the row's fields that are not erased. */
   readonly #kept = new Set<string>();
   readonly #literals: ReadonlySet<string>;
@@ -116,6 +121,7 @@ export class OldTexts {
           this.#found.get(text)?.has(field) === true
         )
           continue;
+        this.#limit.add(text.length);
         this.#found.set(text, (this.#found.get(text) ?? new Set<string>()).add(field));
         this.#finders = undefined;
       }

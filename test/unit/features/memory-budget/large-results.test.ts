@@ -9,6 +9,7 @@ import { allowWarnings } from '../../../support/assertions/warnings.js';
 import { temporaryFolder } from '../../../support/git/git-folders.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { doc, openDocs, save, tables, useSmallHeap } from '../../../support/stores/small-heap.js';
+import { ResultLimit } from '../../../../src/log/result-limit.js';
 
 const folder = temporaryFolder();
 
@@ -39,6 +40,32 @@ it.each<[string, string, (store: Awaited<ReturnType<typeof openShared>>) => Prom
   expect(await rejectionOf(read(store))).toMatchObject(refusal);
   heap.fill();
   await read(store);
+});
+
+it('refuses an erasure whose texts do not fit, and changes nothing', async () => {
+  const heap = useSmallHeap();
+  const store = await openDocs(folder('erasure'));
+  await save(store, 3);
+  heap.exhaust();
+  expect(await rejectionOf(store.erase({ table: 'docs', key: 0 }))).toMatchObject({ reason: 'PastTooLarge' });
+  heap.free();
+  expect(store.history('docs', 0)).toHaveLength(3);
+  await store.erase({ table: 'docs', key: 0 });
+});
+
+it('refuses concurrent reads of a similar size together, but neither small nor later ones', () => {
+  const heap = useSmallHeap();
+  const [first, similar, small] = [100_000, 80_000, 0].map((bytes) => {
+    const limit = new ResultLimit('history');
+    limit.add(bytes);
+    return () => limit.add(10_000);
+  });
+  heap.exhaust();
+  expect(first).toThrow('does not fit');
+  heap.free();
+  expect(similar).toThrow('does not fit');
+  expect(small).not.toThrow();
+  expect(() => new ResultLimit('history').add(100_000)).not.toThrow();
 });
 
 it('returns a small diff of many batches in a full heap', async () => {
