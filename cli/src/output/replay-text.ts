@@ -46,7 +46,7 @@ export function replayText(terminal: Terminal, report: ReplayReport<Tables, Even
       counts.rows,
     ),
     ...section(
-      'Corrections that a later command overwrote (exclude its batch to keep them)',
+      'Corrections that a later command overwrote (exclude its batch, and replay until none is listed)',
       overwrites.map((one) => overwriteLines(terminal, one)),
       counts.overwrites ?? 0,
     ),

@@ -96,8 +96,9 @@ export interface ReplayReport<S extends Tables, E extends EventSchemas = NoEvent
 
 /**
  * A field that the replay had corrected, until a command wrote the old value back, as a form that sends all its fields
- * does. Originally, the command left the field unchanged. To keep the correction, `exclude` its batch. If `field`
- * is a path, such as `ship.fee`, also `resolve` the conflict in the outer field.
+ * does. Originally, the command left the field unchanged. To keep the correction, `exclude` its batch and replay
+ * again, until none is listed: an overwrite hides later ones of its field. If `field` is a path, such as `ship.fee`,
+ * also `resolve` the conflict in the outer field.
  */
 export interface ReplayOverwrite {
   /** The offset of the batch in the store, and the name of its command. */

@@ -22,14 +22,12 @@ import { MissingStreams, type OldStreams } from './old-streams.js';
 import { isBookkeeping, isCopiedWhole, ranWithoutExpiry } from './program-changes.js';
 import type { ReplayTarget } from './replay-target.js';
 import { runHandler } from './run-handler.js';
-import { trialRun } from './trial-run.js';
 
 /** The result of a batch in the fork. */
 export interface Replayed {
   readonly batch: AnyBatch;
   readonly outcome: RecordedOutcome;
   readonly conflicts?: readonly AnyConflict[];
-  readonly trial?: ReturnType<typeof trialRun>;
   /** True if a handler has failed with anything but a `Rejection`. */
   readonly hasCrashed?: boolean;
   /** The global that the handler used to read the clock or get a random value, if any. */
@@ -79,11 +77,10 @@ export class BatchReplayer {
         ),
     };
     const body: AnyBody = (tx) => this.#streams.provide(tx, () => runHandler(tx, watched, original, target.numbers));
-    const trial = trialRun(target, original, (tx) => this.#streams.provide(tx, () => runHandler(tx, rerun, original)));
     try {
       const accepted = rerun.outcome.status === 'accepted' ? meta : acceptedMeta(meta, rerun);
       const batch = target.commit(original, accepted, body, rerun.run.at);
-      return { batch, outcome: { status: 'accepted', value: batch.result }, impurity, trial };
+      return { batch, outcome: { status: 'accepted', value: batch.result }, impurity };
     } catch (error) {
       if (error instanceof MissingStreams) return error;
       if (error instanceof CannotRerun) return error.obstacle;

@@ -25,9 +25,8 @@ export class ReplayTarget {
   isCopy = false;
   /** The offset of the store's first batch that may have a different result in the fork. */
   firstDifference = Infinity;
-  /** The rows that the replays onto this fork have corrected, as if no correction were overwritten. */
+  /** The rows that the replays onto this fork have corrected. */
   readonly differentRows = new DifferentRows([], []);
-  readonly overwrittenTables = new Set<string>();
   /** Maps store offsets to fork offsets: starting at `from`, add `by`. */
   readonly #shifts: { readonly from: number; readonly by: number }[] = [];
   /** The limits recorded in the log. Only state machines have them. */

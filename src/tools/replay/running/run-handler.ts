@@ -10,32 +10,32 @@ import type { Rerun } from '../sources/command-source.js';
 import type { OriginalNumbers } from './original-numbers.js';
 import { renumberTimers } from './timers.js';
 
-/** Runs a handler with its original random numbers and, given `numbers`, its original ids. Returns its answer. */
+/** Runs a handler with the random numbers and the ids of its original transaction, and returns its answer. */
 export function runHandler(
   facade: PublicTransaction,
   rerun: Rerun,
   batch: AnyBatch,
-  numbers?: OriginalNumbers,
+  numbers: OriginalNumbers,
 ): unknown {
   const tx = PublicTransaction.openOf(facade);
   const { offset, at, id = '' } = rerun.run;
-  const draw = numbers?.drawer(tx, batch);
+  const draw = numbers.drawer(tx, batch);
   let random: (() => number) | undefined;
   facade.random = () => {
     random ??= seededRandom(`${offset}:${at}:${id}`);
     return random();
   };
   facade.nextId = (name, options) => {
-    // `tx.nextId` validates the arguments. `draw` overwrites the number that it records.
-    const next = tx.nextId(name, options);
-    return draw?.(name, (options as NextIdOptions | undefined)?.atLeast) ?? next;
+    // `tx.nextId` is called only to validate the arguments. `draw` overwrites the number that it records.
+    tx.nextId(name, options);
+    return draw(name, (options as NextIdOptions | undefined)?.atLeast);
   };
   const value = rerun.execute(facade as never);
   if (isThenable(value)) {
     ignoreRejection(value);
     throw new MemoirError('AsyncBody', 'the handler of a command must be synchronous, but returned a promise');
   }
-  if (draw !== undefined) renumberTimers(tx, draw);
+  renumberTimers(tx, draw);
   return rerun.hasAnswer ? storedForm(value) : undefined;
 }
 

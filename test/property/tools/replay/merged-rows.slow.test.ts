@@ -76,7 +76,6 @@ it('a replay lists the fields that a command leaves unchanged in the store, and 
     for (const [id, { name, input }] of sent.entries()) await post({ id: `${id}`, name, input });
     const commands = releaseWith(set.n + 1);
     using onto = await store.fork({ at: 0 });
-    const overwritten = new Set<string>();
     for (let to = 1; to <= store.head; to++) {
       const { overwrites = [] } = await replay(store, { onto, commands, to });
       using before = store.asOf(to - 1);
@@ -89,15 +88,9 @@ it('a replay lists the fields that a command leaves unchanged in the store, and 
           .filter((field) => stored.every((row) => row?.[field] === change.after[field]))
           .map((field) => `${change.table} ${change.key} ${field}`);
       });
-      // After an overwrite, the list describes a fork that has kept the correction.
-      if (overwritten.size === 0)
-        expect(overwrites.map((one) => [one.table, one.key, one.field].join(' ')).toSorted()).toEqual(
-          expected.toSorted(),
-        );
-      for (const one of overwrites)
-        for (const view of [before, after])
-          expect(view[one.table as 'a'].get(one.key as string)).toHaveProperty(one.field, one.written);
-      for (const one of expected) overwritten.add(one);
+      expect(overwrites.map((one) => [one.table, one.key, one.field].join(' ')).toSorted()).toEqual(
+        expected.toSorted(),
+      );
       seen += expected.length;
     }
   });

@@ -49,7 +49,7 @@ it('does not report a field that the user has changed', async () => {
   expect((await replayed(await withSavedForm({ balance: 7 }), fixed)).report).not.toHaveProperty('overwrites');
 });
 
-it('lists every save, and no command that builds on the correction', async () => {
+it('lists each save once the earlier ones are excluded, and no command that builds on the correction', async () => {
   const rename = command(Account, (tx, { id, owner }) => void tx.accounts.put({ ...tx.accounts.get(id)!, owner }));
   const { store, send } = recordedShop({}, { commands: { ...commands, save, rename } });
   const submit = (name: string, owner: string) => send(name, { ...store.now().accounts.get('a'), owner });
@@ -59,11 +59,14 @@ it('lists every save, and no command that builds on the correction', async () =>
   await submit('rename', 'joe');
   await send('add', { id: 'a', amount: 1 });
   await submit('save', 'kim');
-  const { overwrites = [] } = (await replayed(store, { ...fixed, rename })).report;
-  expect(overwrites.map(({ corrected }) => corrected)).toEqual([20, 20, 20, 22]);
-  const offsets = overwrites.map(({ offset }) => offset);
-  expect(offsets).toEqual([3, 4, 5, 8]);
-  const { onto } = await replayed(store, { ...fixed, rename }, { exclude: ({ offset }) => offsets.includes(offset) });
+  const excluded: number[] = [];
+  const again = () => replayed(store, { ...fixed, rename }, { exclude: ({ offset }) => excluded.includes(offset) });
+  for (const offset of [3, 4, 5, 8]) {
+    expect((await again()).report.overwrites).toMatchObject([{ offset }]);
+    excluded.push(offset);
+  }
+  const { onto, report } = await again();
+  expect(report).not.toHaveProperty('overwrites');
   await store.merge(onto);
   expect(store.now().accounts.get('a')).toMatchObject({ owner: 'kim', balance: 22 });
 });
@@ -83,7 +86,7 @@ it('lists nested fields, whose corrections need `exclude` and `resolve`', async 
   for (const city of ['B', 'C']) await server.run('save', order(50, city), caller);
   using first = await store.fork({ at: 0 });
   const { overwrites } = await replay(store, { onto: first, commands: charging(5) });
-  expect(overwrites).toMatchObject([2, 3].map((offset) => ({ offset, field: 'parcels.0.fee', corrected: 5 })));
+  expect(overwrites).toMatchObject([{ offset: 2, field: 'parcels.0.fee', corrected: 5 }]);
   using onto = await store.fork({ at: 0 });
   await replay(store, {
     onto,
