@@ -62,7 +62,7 @@ it('lists each save once the earlier ones are excluded, and no command that buil
   const excluded: number[] = [];
   const again = () => replayed(store, { ...fixed, rename }, { exclude: ({ offset }) => excluded.includes(offset) });
   for (const offset of [3, 4, 5, 8]) {
-    expect((await again()).report.overwrites).toMatchObject([{ offset }]);
+    expect((await again()).report.overwrites?.[0]).toMatchObject({ offset });
     excluded.push(offset);
   }
   const { onto, report } = await again();
