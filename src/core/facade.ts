@@ -23,7 +23,7 @@ export {
 } from '../platform/errors.js';
 export { platform, startTimer } from '../platform/platform.js';
 export { recognizeAcrossCopies } from '../platform/runtime/copies.js';
-export { v8HeapLimit } from '../platform/runtime/heap-limits.js';
+export { knownHeapLimit } from '../platform/runtime/heap.js';
 export { purely, watchPurity } from '../platform/runtime/purity-guard.js';
 export { isStackFull } from '../platform/runtime/stack-guard.js';
 export { TimeSlice } from '../platform/scheduling/time-slices.js';

@@ -3,7 +3,7 @@
 import type { GCProfiler } from 'node:v8';
 
 import { platform } from '../platform.js';
-import { fromNode, readHeapLimits, type HeapLimits } from './heap-limits.js';
+import { fromNode, readHeapLimits, v8HeapLimit, type HeapLimits } from './heap-limits.js';
 
 /** Collections are recorded from this share of a nearly full heap on, and read at least at this interval, in ms. */
 const RECORDED_FROM = 2 / 3;
@@ -15,6 +15,9 @@ const READ_MS = 1000;
  */
 const FULL = 0.8;
 const FULL_WITH_GARBAGE = 0.9;
+
+/** V8 counts collections as close if they take 60 % of the time. A gap is this many times their length. */
+const COLLECTION_GAP = 3;
 
 /** An object lies within one page of 256 KiB, so two of 86 KiB leave a third unused. From 128 KiB, it has its own. */
 const WASTE_MAX = 0.5;
@@ -43,6 +46,10 @@ export interface HeapReading {
 class Heap {
   #limits: HeapLimits | undefined;
   #gc: NodeJS.GCFunction | undefined;
+  /** True if the last forced collection has left the heap full. */
+  #wasFull = false;
+  /** Until this time, reads force no collection. */
+  #nextCollection = -Infinity;
   /** At the last measurement. `waste` is the unusable bytes per used byte. */
   #oldSpace = { size: 0, used: 0, waste: 0 };
   #profiler: GCProfiler | undefined;
@@ -61,7 +68,9 @@ class Heap {
 
   /** False if the live data and this many more bytes fill the heap. Close to the limit, it collects the garbage. */
   hasRoomFor(bytes: number): boolean {
-    const live = fromNode((node) => this.#collectAbove(node, FULL_WITH_GARBAGE * this.limit - bytes));
+    const usedMax = FULL_WITH_GARBAGE * this.limit - bytes;
+    if (platform.elapsed() < this.#nextCollection) return fromNode((node) => this.#measure(node).used < usedMax)!;
+    const live = fromNode((node) => this.#collectAbove(node, usedMax));
     if (live === undefined || live + bytes < FULL * this.limit) return true;
     // The caller now drops what has filled the heap, so the windows need not shrink for it.
     this.#stopRecording();
@@ -105,8 +114,15 @@ class Heap {
     const gc = (this.#gc ??= fromNode(garbageCollector));
     gc?.({ type: 'minor' });
     if (gc === undefined || this.#measure(node).used < bytes) return undefined;
+    const start = platform.elapsed();
     gc();
-    return this.#measure(node).used;
+    const end = platform.elapsed();
+    const { used } = this.#measure(node);
+    const isFull = used >= FULL * this.limit;
+    // The second collection is allowed at once, for a smaller read after a refusal.
+    if (isFull && this.#wasFull) this.#nextCollection = end + COLLECTION_GAP * (end - start);
+    this.#wasFull = isFull;
+    return used;
   }
 
   /** `used` includes `overflow`, the contents of typed arrays that do not fit beside a full heap. */
@@ -126,6 +142,11 @@ class Heap {
 
 /** The heap of this thread. */
 export const heap: Pick<Heap, 'limit' | 'read' | 'hasRoomFor'> = /* @__PURE__ */ new Heap();
+
+/** The limit of the heap; undefined if the runtime does not report it. */
+export function knownHeapLimit(): number | undefined {
+  return v8HeapLimit() === undefined ? undefined : readHeapLimits().heap;
+}
 
 /** The share of the limit for the default windows together, and for each queue while the heap is nearly full. */
 export const HEAP_SHARE = 1 / 16;

@@ -1,5 +1,5 @@
 import type { Tables } from '../../codecs/definitions/table-types.js';
-import { cloneData } from '../../codecs/values/plain-data.js';
+import { cloneData, sizeOf } from '../../codecs/values/plain-data.js';
 import { readFork } from '../../features/merge/fork-changes.js';
 import { byKind, warningsOf } from '../../features/merge/replay-warnings.js';
 import type { AnyChange } from '../../log/batch.js';
@@ -14,6 +14,7 @@ import { findOverwrites } from './report/overwrites.js';
 import { Tally } from './report/tally.js';
 import { isProjectionTable, programChanges } from './running/program-changes.js';
 import type { ReplayTarget } from './running/replay-target.js';
+import { ResultLimit } from '../../log/result-limit.js';
 
 /** One call of `replay`: repeats the batches of the range in time slices, and makes the report. */
 export class ReplayRun {
@@ -44,10 +45,13 @@ export class ReplayRun {
     const tellProgress = () => onProgress?.({ from, to, offset: link.base, counts: this.#tally.counts });
     const pacer = new TimeSlice(platform, { check: tellProgress });
     const batches = link.parentBatches(pacer);
+    // The memory budget shrinks the windows of other forks.
+    const limit = this.#target.parts.settings.keep === 'all' ? new ResultLimit('replay') : undefined;
     for (let offset = from; offset <= to; offset++) {
       if (pacer.isDue()) yield pacer.pause();
       this.#check();
       const batch = yield* batches.at(offset);
+      limit?.add(sizeOf(batch));
       const repeated = yield* this.#step.repeat(batch);
       const { command, difference } = repeated;
       this.#tally.addOverwrites(findOverwrites(this.#target, this.#step.comparison, batch, repeated));

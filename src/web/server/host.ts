@@ -1,4 +1,4 @@
-import { platform, v8HeapLimit } from '../../core/facade.js';
+import { knownHeapLimit, platform } from '../../core/facade.js';
 
 /** Taken once, so that the fake timers of a test do not stop the server. Jest may have installed its own before. */
 const immediate = typeof setImmediate === 'function' && !('clock' in setImmediate) ? setImmediate : undefined;
@@ -10,7 +10,7 @@ export const host = {
     if (immediate === undefined && typeof MessageChannel === 'function') return platform.pause();
     return new Promise((resolve) => (immediate === undefined ? setTimeout(resolve, 0) : immediate(resolve)));
   },
-  heapLimit: v8HeapLimit,
+  heapLimit: knownHeapLimit,
   isBun: (): boolean => 'Bun' in globalThis,
   randomBytes: (length: number): Uint8Array => crypto.getRandomValues(new Uint8Array(length)),
   randomId: (): string => crypto.randomUUID(),

@@ -10,6 +10,8 @@ import { temporaryFolder } from '../../../support/git/git-folders.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { doc, openDocs, save, tables, useSmallHeap } from '../../../support/stores/small-heap.js';
 import { ResultLimit } from '../../../../src/log/result-limit.js';
+import { replay } from '../../../../src/entries/replay.js';
+import { commandOn } from '../../../../src/entries/commands.js';
 
 const folder = temporaryFolder();
 
@@ -66,6 +68,19 @@ it('refuses concurrent reads of a similar size together, but neither small nor l
   expect(similar).toThrow('does not fit');
   expect(small).not.toThrow();
   expect(() => new ResultLimit('history').add(100_000)).not.toThrow();
+});
+
+it('refuses a replay onto a fork that keeps all batches, if they do not fit', async () => {
+  const heap = useSmallHeap();
+  const store = await openDocs(folder('replay'));
+  await save(store, 3);
+  const commands = { remove: commandOn(tables)(t.number, (tx, id) => void tx.docs.delete(id)) };
+  using whole = await store.fork({ at: 0, keep: 'all' });
+  using windowed = await store.fork({ at: 0, keep: { batches: 10 } });
+  heap.exhaust();
+  await expect(replay(store, { onto: whole, commands })).rejects.toThrow('this replay does not fit');
+  heap.fill();
+  expect(await replay(store, { onto: windowed, commands })).toMatchObject({ to: 3 });
 });
 
 it('returns a small diff of many batches in a full heap', async () => {

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { ProblemError } from '../../../../../src/web/server/http/problems.js';
 import { resolveLimits } from '../../../../../src/web/server/limits.js';
 import { MemoryAccount } from '../../../../../src/web/server/resources/memory-account.js';
+import { heap } from '../../../../../src/platform/runtime/heap.js';
 
 function setUp() {
   const account = new MemoryAccount(resolveLimits({ memoryPerProcess: 100, memoryPerUser: 60 }));
@@ -57,8 +58,7 @@ describe('the account of memory', () => {
   });
 
   it('has defaults that follow from the heap, or from the limit of the process', () => {
-    const heap = process.getBuiltinModule('node:v8').getHeapStatistics().heap_size_limit;
-    expect(resolveLimits().memoryPerProcess).toBe(Math.floor(heap / 3));
+    expect(resolveLimits().memoryPerProcess).toBe(Math.floor(heap.limit / 3));
     expect(resolveLimits({ memoryPerProcess: 10 }).memoryPerUser).toBe(5);
     expect(resolveLimits({ memoryPerProcess: Infinity }).memoryPerUser).toBe(Infinity);
   });
