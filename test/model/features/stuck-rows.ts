@@ -20,7 +20,7 @@ export const stuckRows = feature({
   start: (world, tookEffect) => ({
     tables(plans, defined) {
       world.model.expiring.add('locks');
-      plans['locks'] = { fields: { id: t.string, until: t.number }, options: { expires: 'until' } };
+      plans['locks'] = { fields: { id: t.string, until: t.number, token: t.number }, options: { expires: 'until' } };
       plans['owners'] = {
         fields: { id: t.string, lock: t.union([t.string, t.null]) },
         options: {
@@ -57,10 +57,12 @@ export const stuckRows = feature({
     statements: {
       lock: statement({
         weight: 3,
-        draw: (random) => ({ id: random.pick(LOCKS), until: (world.time - START) / MINUTE + 1 }),
-        run(tx, { id, until }) {
+        // A row that expires and is inserted again unchanged leaves no trace in the batch, so a replay reports a
+        // difference. The token makes the new lock differ.
+        draw: (random) => ({ id: random.pick(LOCKS), until: (world.time - START) / MINUTE + 1, token: world.model.head }),
+        run(tx, { id, until, token = 0 }) {
           if (tx['locks']!.get(id) !== undefined) return false;
-          tx['locks']!.insert({ id, until: START + until * MINUTE });
+          tx['locks']!.insert({ id, until: START + until * MINUTE, token });
           return tx['owners']!.put({ id: `of ${id}`, lock: id });
         },
       }),
