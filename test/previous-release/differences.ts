@@ -21,6 +21,11 @@ const RETENTION_WARNING: Difference = {
   reason: 'It counts the calls of onError, which also gets the warning ProjectionNotRetained.',
 };
 
+const NEW_METRICS: Difference = {
+  name: 'test/unit/examples/grafana.test.ts > docs/operate/monitor.md lists every metric',
+  reason: "That release's manual lacks the new metrics.",
+};
+
 const IMPORT_RESULT: readonly Difference[] = ['folders', 'PostgreSQL'].map((place) => ({
   name:
     `test/integration/tenants/managing.test.ts > managing stores in ${place} > ` +
@@ -31,6 +36,7 @@ const IMPORT_RESULT: readonly Difference[] = ['folders', 'PostgreSQL'].map((plac
 const SINCE_0_6: readonly Difference[] = [
   ...IMPORT_RESULT,
   RETENTION_WARNING,
+  NEW_METRICS,
   {
     name:
       'test/unit/features/derived-tables/pipelines/pipeline.test.ts > ' +
@@ -52,10 +58,7 @@ const SINCE_0_5: readonly Difference[] = [
       `with a restart: ${restarts}`,
     reason: "Its setup needs Raft's pipeline, which is off (ADR 073): a follower that does not answer gets no more.",
   })),
-  {
-    name: 'test/unit/examples/grafana.test.ts > docs/operate/monitor.md lists every metric',
-    reason: 'The manual of 0.5 lacks the new metrics.',
-  },
+  NEW_METRICS,
   {
     name:
       'test/cluster/operations.test.ts > ' +
