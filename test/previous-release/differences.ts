@@ -34,7 +34,6 @@ const IMPORT_RESULT: readonly Difference[] = ['folders', 'PostgreSQL'].map((plac
 }));
 
 const SINCE_0_6: readonly Difference[] = [
-  ...IMPORT_RESULT,
   RETENTION_WARNING,
   NEW_METRICS,
   {
