@@ -99,5 +99,5 @@ it('prints the corrections that a later command overwrites', async () => {
   for (const name of ['open', 'rename']) for (const id of ['a', 'b']) await send(name, id);
   await (await store.fork()).save(fileLog({ dir }));
   const { out } = await memoir('replay', dir, '--definitions', modulePath, '--limit', '1');
-  expect(out).toContain('keep them)\n  3  rename: update accounts "a"  owner: "ada" → "clerk"\n  and 1 more\n');
+  expect(out).toContain('none is listed)\n  3  rename: update accounts "a"  owner: "ada" → "clerk"\n  and 1 more\n');
 });

@@ -59,7 +59,11 @@ export const stuckRows = feature({
         weight: 3,
         // A row that expires and is inserted again unchanged leaves no trace in the batch, so a replay reports a
         // difference. The token makes the new lock differ.
-        draw: (random) => ({ id: random.pick(LOCKS), until: (world.time - START) / MINUTE + 1, token: world.model.head }),
+        draw: (random) => ({
+          id: random.pick(LOCKS),
+          until: (world.time - START) / MINUTE + 1,
+          token: world.model.head,
+        }),
         run(tx, { id, until, token }) {
           if (tx['locks']!.get(id) !== undefined) return false;
           tx['locks']!.insert({ id, until: START + until * MINUTE, token });
