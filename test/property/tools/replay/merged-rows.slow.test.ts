@@ -1,4 +1,4 @@
-// ADR 063: a merge after a replay gives the rows of a store that has run the mended handlers all along, or is refused.
+// ADR 063: a merge after a replay gives the rows of a store that has run the fixed handlers all along, or is refused.
 import fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
@@ -43,7 +43,7 @@ const call = fc.record({ name: fc.constantFrom('c0', 'c1', 'c2'), input: fc.tupl
 const calls = (maxLength: number) => fc.array(call, { minLength: 1, maxLength, size: 'max' });
 const life = fc.record({
   handlers: fc.array(fc.array(statement, { minLength: 1, maxLength: 3 }), { minLength: 3, maxLength: 3 }),
-  mend: fc.record({ at: fc.nat(1), statement }),
+  fix: fc.record({ at: fc.nat(1), statement }),
   before: calls(10),
   between: calls(3),
   during: calls(6),
@@ -67,9 +67,9 @@ async function processes(isShared: boolean) {
 
 it('a replay lists the fields that a command leaves unchanged in the store, and sets back in the fork', async () => {
   let seen = 0;
-  const property = fc.asyncProperty(life, calls(30), async ({ handlers, mend }, sent) => {
-    // Two commands set the same value, and only the first one is mended.
-    const set = { ...mend.statement, action: 'set' } as const;
+  const property = fc.asyncProperty(life, calls(30), async ({ handlers, fix }, sent) => {
+    // Two commands set the same value, and only the first one is fixed.
+    const set = { ...fix.statement, action: 'set' } as const;
     const releaseWith = (n: number) => releaseOf([[{ ...set, n }], [set, ...handlers[1]!], handlers[2]!]);
     using store = createStore({ tables });
     const post = senderTo(store, releaseWith(set.n));
@@ -98,14 +98,14 @@ it('a replay lists the fields that a command leaves unchanged in the store, and 
   expect(seen).toBeGreaterThan(0);
 });
 
-it('a merge gives the rows of a store with the mended handlers, or is refused', async () => {
+it('a merge gives the rows of a store with the fixed handlers, or is refused', async () => {
   const seen = { corrected: 0, caughtUp: 0, refused: 0 };
-  const property = fc.asyncProperty(life, async ({ handlers, mend, before, between, during, ...how }) => {
-    const mended = releaseOf(handlers.with(0, handlers[0]!.toSpliced(mend.at, 1, mend.statement)));
+  const property = fc.asyncProperty(life, async ({ handlers, fix, before, between, during, ...how }) => {
+    const fixed = releaseOf(handlers.with(0, handlers[0]!.toSpliced(fix.at, 1, fix.statement)));
     const stores = (await processes(how.isShared)) as ReturnType<typeof createStore<typeof tables>>[];
     const store = stores[0]!;
     const wrong = senderTo(stores.at(-1)!, releaseOf(handlers));
-    const senders = [senderTo(store, mended), wrong];
+    const senders = [senderTo(store, fixed), wrong];
     let id = 0;
     const send = async (list: typeof before, to?: typeof wrong) => {
       for (const { name, input, process } of list) await (to ?? senders[process]!)({ id: `${id++}`, name, input });
@@ -113,7 +113,7 @@ it('a merge gives the rows of a store with the mended handlers, or is refused', 
     await send(before, wrong);
     await (store as { sync?: () => Promise<void> }).sync?.();
     const fork = await store.fork({ at: 0 });
-    const { to } = await replay(store, { onto: fork, commands: mended });
+    const { to } = await replay(store, { onto: fork, commands: fixed });
     await send(between);
     // What a command is told does not change what it writes, so these warnings only protect its user.
     const ignoreWarnings = how.acceptsAll ? (['outcome', 'key'] as const) : [];
@@ -126,7 +126,7 @@ it('a merge gives the rows of a store with the mended handlers, or is refused', 
       seen.refused++;
     } else {
       using right = createStore({ tables });
-      const post = senderTo(right, mended);
+      const post = senderTo(right, fixed);
       for (let offset = 1; offset < merged.offset; offset++) {
         const { id: given, name, input } = recordedCommand(store.batch(offset))!;
         await post({ id: given, name, input });
