@@ -54,8 +54,9 @@ export class ResultLimit {
   merge(changes: readonly unknown[], net: ReadonlyMap<string, unknown>): void {
     const bytes = ENTRY_BYTES * changes.length + sizeOf(changes);
     if (!this.#isDue(bytes)) return;
-    this.#isLarge ||= sizeOf([...net.values()]) >= this.#stepBytes;
-    if (this.#isLarge) this.#check(RESIZE_BYTES * net.size + bytes);
+    this.#isLarge ||= sizeOfValues(net) >= this.#stepBytes;
+    const keptBytes = (): number => ENTRY_BYTES * net.size + sizeOfValues(net);
+    if (this.#isLarge) this.#check(RESIZE_BYTES * net.size + bytes, keptBytes);
   }
 
   /** Copies a finished result in steps. */
@@ -77,14 +78,22 @@ export class ResultLimit {
     return true;
   }
 
-  #check(nextBytes: number): void {
+  /** @param keptBytes the size of the result. Only a refusal needs it, so it may take a scan. */
+  #check(nextBytes: number, keptBytes = (): number => this.#bytes): void {
     // Similar reads that run at the same time fail together: a full collection for each would end the process.
-    const failsToo = lastRefusal !== this.#knownRefusal && 2 * this.#bytes >= lastRefusal.bytes;
+    const failsToo = lastRefusal !== this.#knownRefusal && 2 * keptBytes() >= lastRefusal.bytes;
     this.#knownRefusal = lastRefusal;
     if (!failsToo && heap.hasRoomFor(nextBytes + this.#copies * this.#bytes)) return;
-    if (!failsToo) lastRefusal = { bytes: this.#bytes };
+    if (!failsToo) lastRefusal = { bytes: keptBytes() };
     const kind = this.#kind;
     const message = `this ${kind} does not fit into the heap: ${ADVICE[kind]}, or raise --max-old-space-size`;
     throw new MemoirError('HistoryFull', message, { reason: 'PastTooLarge', limit: heap.limit });
   }
+}
+
+/** Makes no array of the values, because the heap may be full. */
+function sizeOfValues(map: ReadonlyMap<string, unknown>): number {
+  let bytes = 0;
+  for (const value of map.values()) bytes += sizeOf(value);
+  return bytes;
 }

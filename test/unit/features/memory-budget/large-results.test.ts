@@ -70,6 +70,21 @@ it('refuses concurrent reads of a similar size together, but neither small nor l
   expect(() => new ResultLimit('history').add(100_000)).not.toThrow();
 });
 
+it('compares a diff with a refused read by the rows that it keeps, however many batches it has read', () => {
+  const heap = useSmallHeap();
+  const [small, similar] = [10_000, 80_000].map((bytes) => {
+    const limit = new ResultLimit('diff');
+    const row = 'x'.repeat(bytes);
+    return () => limit.merge([row], new Map([['key', row]]));
+  });
+  for (let i = 0; i < 100; i++) small!();
+  heap.exhaust();
+  expect(() => new ResultLimit('history').add(100_000)).toThrow('does not fit');
+  heap.free();
+  expect(small).not.toThrow();
+  expect(similar).toThrow('does not fit');
+});
+
 it('refuses a replay onto a fork that keeps all batches, if they do not fit', async () => {
   const heap = useSmallHeap();
   const store = await openDocs(folder('replay'));
