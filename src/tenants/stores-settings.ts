@@ -89,7 +89,7 @@ function newWarnings(): (error: unknown, store: string | undefined) => boolean {
 function logError(cause: unknown, store: string | undefined): void {
   const inStore = Object.assign(
     new Error(`in the store ${show(store)}`, { cause }),
-    isWarning(cause) && { isWarning: true },
+    isWarning(cause) && { isWarning: true, reason: cause.reason },
   );
   platform.onError(store === undefined ? cause : inStore);
 }

@@ -3,6 +3,9 @@ import * as z from 'zod';
 
 import { createStore, MemoirError, table } from '../../../src/entries/index.js';
 import { printError } from '../../../src/platform/print-error.js';
+import { fileLogs } from '../../../src/entries/stores.js';
+import { platform } from '../../../src/platform/platform.js';
+import { storesSettings } from '../../../src/tenants/stores-settings.js';
 
 function printedBy(act: () => unknown) {
   const spy = vi.spyOn(console, 'error').mockImplementation(() => undefined);
@@ -33,6 +36,15 @@ it.each([
   const fields = { reason: 'EffectFailing', isWarning: true, cause: new Error('no route') } as const;
   const warning = Object.assign(new MemoirError('ProjectionFailed', 'it fails', fields), { stack });
   expect(printedBy(() => printError(warning))[0]![1]).toBe(`it fails. Cause: no route (EffectFailing${place})`);
+});
+
+it("prints a tenant's warning with its store and its reason", () => {
+  const spy = vi.spyOn(platform, 'onError').mockImplementation(printError);
+  onTestFinished(() => spy.mockRestore());
+  const tables = { tasks: table(z.object({ id: z.int() }), { primaryKey: 'id' }) };
+  const { report } = storesSettings({ tables, logs: fileLogs({ dir: 'unused' }) });
+  const warning = new MemoirError('ProjectionFailed', 'it fails', { reason: 'EffectFailing', isWarning: true });
+  expect(printedBy(() => report(warning, 'acme'))[0]![1]).toContain('"acme". Cause: it fails (EffectFailing');
 });
 
 it('prints any other error whole', () => {
