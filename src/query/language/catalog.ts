@@ -237,13 +237,13 @@ function mayHaveFields(scope: Scope): boolean {
   return hasFields(scope) || scope.shapes.some(({ kind }) => kind === 'plain');
 }
 
-/** @throws `OptionInvalid` with the names of the fields */
-export function fieldOf(scope: Scope, name: unknown, path: string): Field {
+/** @throws `OptionInvalid` with the names of the fields, and the hint unless the name is that of a relation */
+export function fieldOf(scope: Scope, name: unknown, path: string, hint?: string): Field {
   const found = typeof name === 'string' ? findField(scope, name) : undefined;
   if (found !== undefined) return found;
   const names = scope.shapes.flatMap((shape) => ('fields' in shape ? shape.fields.map((field) => field.name) : []));
-  const hint = scope.relations?.has(name as string)
+  const relationHint = scope.relations?.has(name as string)
     ? `It is a relation: test its rows with { $has: { ${show(name)}: { … } } }, or read them by the option \`with\``
     : undefined;
-  throw unknownName('field', name, names, path, hint);
+  throw unknownName('field', name, names, path, relationHint ?? hint);
 }

@@ -32,6 +32,7 @@ interface Inherited {
 }
 
 const ROW_OPERATORS = ['$and', '$or', '$not', '$has', '$hasNo'];
+const COMBINING_HINT = 'To combine conditions, write { $and: […] }, { $or: […] } or { $not: … }';
 
 const FIELD_OPERATORS = [
   'eq',
@@ -80,7 +81,7 @@ export function isParam(data: unknown, at: string, onParam: OnParam): boolean {
 
 function checkRow(scope: Scope, data: unknown, at: string, inherited: Inherited): Condition {
   const check = (inner: unknown, innerAt: string): Condition => checkRow(scope, inner, innerAt, inherited);
-  const hint = Array.isArray(data) ? 'To combine conditions, write { $and: […] } or { $or: […] }' : undefined;
+  const hint = Array.isArray(data) ? COMBINING_HINT : undefined;
   const conditions = entriesOf(data, at, hint).map(([name, operand, operandAt]): Condition => {
     switch (name) {
       case '$and':
@@ -96,7 +97,8 @@ function checkRow(scope: Scope, data: unknown, at: string, inherited: Inherited)
       default: {
         const followed = followRelations(scope, unescaped(name, operandAt));
         if (followed.relations.length > 0) return checkRelatedField(followed, operand, operandAt, inherited);
-        return checkField(fieldOf(scope, followed.rest, operandAt), operand, operandAt, inherited);
+        const field = fieldOf(scope, followed.rest, operandAt, hintForField(name));
+        return checkField(field, operand, operandAt, inherited);
       }
     }
   });
@@ -215,6 +217,11 @@ function checkValue(scope: Scope, data: unknown, at: string, onParam: OnParam, h
   const types = typesFor(scope, value);
   if (allows(types, typeOf(value))) return value;
   throw invalidQuery(at, `must be of the type ${[...new Set(types)].join(' or ')}, got ${showOutline(value)}`, hint);
+}
+
+/** For a name that is no field, but an operator without its `$`. */
+function hintForField(name: string): string | undefined {
+  return /^(and|or|not)$/i.test(name) ? COMBINING_HINT : undefined;
 }
 
 /** What to write instead, should the operand be refused. */

@@ -96,6 +96,7 @@ function valueToData(value: unknown, path: string): unknown {
 function hintForNonData(value: unknown): string | undefined {
   if (typeof value === 'function')
     return 'A query is data: write a condition such as { points: { gt: 3 } }, or apply the function to its result';
+  if (value instanceof Promise) return 'It is a promise: await it first';
   if (value instanceof RegExp) return 'To match text, use startsWith, endsWith or contains, and ignoreCase';
   return value instanceof Set ? 'To match any of its values, write { in: [...values] }' : undefined;
 }
