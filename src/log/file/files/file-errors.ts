@@ -5,6 +5,10 @@ import { hasCode } from '../host/disk.js';
 import { SegmentError } from '../segments/segment-reader.js';
 import { UNFINISHED } from './file-names.js';
 
+const OWNER_ADVICE =
+  'Run the program and the command line as the user who owns the folder. ' +
+  'If another user, such as root, has written to it, restore the owner with `chown -R`';
+
 /** Converts a fault in a file to an error; returns any other error unchanged. */
 export function damagedError(error: unknown, file: string, offset: number): unknown {
   if (!(error instanceof ValueError)) return error;
@@ -32,7 +36,8 @@ export function unfinishedCopyError(dir: string): MemoirError {
 
 /** The error for a write that certainly did not happen. */
 export function refusedError(what: string, cause: unknown): MemoirError {
-  return new MemoirError('LogRefused', `${what}: ${messageOf(cause)}`, { cause });
+  const advice = hasCode(cause, 'EACCES') ? `. ${OWNER_ADVICE}` : '';
+  return new MemoirError('LogRefused', `${what}: ${messageOf(cause)}${advice}`, { cause });
 }
 
 /** The error for appends that may or may not be in the log. */
