@@ -45,8 +45,16 @@ export function deployedConfig(env = process.env): Config {
     host: HOST,
     port: Number(PORT),
     secret: MEMOIR_SECRET,
-    tokens: Object.fromEntries(API_TOKENS.split(',').map(parseToken)),
+    tokens: parseTokens(API_TOKENS),
   };
+}
+
+function parseTokens(list: string): Config['tokens'] {
+  const pairs = list.split(',').map(parseToken);
+  const tokens = Object.fromEntries(pairs);
+  const distinct = new Set(Object.values(tokens));
+  if (distinct.size < pairs.length) throw new Error('API_TOKENS must have each user and each token only once.');
+  return tokens;
 }
 
 function parseToken(pair: string): [user: string, token: string] {

@@ -80,6 +80,13 @@ describe("the starter's configuration", () => {
     expect(() => deployedConfig({ ...env, DATA_DIR: join(env.DATA_DIR, 'missing') })).toThrow('does not exist');
   });
 
+  it.each([
+    ['user', `ada:${token}1,ada:${token}2`],
+    ['token', `ada:${token},bob:${token}`],
+  ])('refuses a repeated %s', (_, API_TOKENS) => {
+    expect(() => deployedConfig({ ...deployed(), API_TOKENS })).toThrow('only once');
+  });
+
   it('requires the members, an id among them and certificates for a node', () => {
     const env = { ...deployed(), NODE_ID: 'a', MEMBERS: 'a=one:7400, b=[::1]:7400', TLS_DIR: 'tls' };
     expect(nodeConfig(false, env).members).toEqual({ a: 'one:7400', b: '[::1]:7400' });
