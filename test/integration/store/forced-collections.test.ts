@@ -1,0 +1,31 @@
+import { execFileSync } from 'node:child_process';
+import { pathToFileURL } from 'node:url';
+
+import { expect, it } from 'vitest';
+
+import { temporaryFolder } from '../../support/git/git-folders.js';
+import { bundleScript } from '../../support/processes/bundle-script.js';
+
+const folder = temporaryFolder();
+
+it('leaves a gap after two forced collections that find the heap full', async () => {
+  const url = pathToFileURL(await bundleScript('src/platform/runtime/heap.ts', folder('bundle')));
+  // The heap stays full, and a full collection takes 100 ms of a simulated clock.
+  const program = `import('${url.href}').then(({ heap }) => {
+    const full = { ...v8.getHeapStatistics(), used_heap_size: heap.limit };
+    const collections = [];
+    let now = 0;
+    performance.now = () => now;
+    v8.getHeapStatistics = () => full;
+    vm.runInNewContext = () => (options) => {
+      if (options?.type === 'minor') return;
+      collections.push(now);
+      now += 100;
+    };
+    const answers = new Set();
+    for (; now < 1000; now += 10) answers.add(heap.hasRoomFor(1));
+    console.log(JSON.stringify({ collections, answers: [...answers] }));
+  })`;
+  const printed = execFileSync(process.execPath, ['-e', program], { encoding: 'utf8' });
+  expect(JSON.parse(printed)).toEqual({ collections: [0, 110, 510, 910], answers: [false] });
+});
