@@ -4,11 +4,12 @@ import { platform } from '../../../src/platform/platform.js';
 // cannot wait for a fixed number of turns: they wait until no work is paused.
 
 const { pause, idle: idleTurn } = platform;
+const realTimeout = setTimeout;
 let paused = 0;
 
 const counted = (wait: () => Promise<void>) => (): Promise<void> => {
   // A wait on a fake timer may never end, and would keep `idle` from returning in all later files of this process.
-  if (wait === idleTurn && 'clock' in setTimeout) return wait();
+  if (wait === idleTurn && setTimeout !== realTimeout) return wait();
   paused++;
   return wait().finally(() => paused--);
 };
