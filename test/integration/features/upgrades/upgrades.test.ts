@@ -32,10 +32,11 @@ describe('an upgrade in portions', () => {
     const begun: number[] = [];
     let kills = 0;
     for (let isOpen = false; !isOpen;) {
-      const process = processes.start('killed', 0);
       // The first process begins with a rehearsal of all 100 portions.
       const rehearsed = kills === 0 ? 100 : 0;
       const enough = rehearsed + 8 + ((kills * 7) % 13);
+      // The kill comes at any point of the next few portions, however busy the machine is.
+      const process = processes.start('killed', enough + 4);
       await process.until(() => process.lines.length >= enough || process.lines.at(-1)?.startsWith('open') === true);
       await process.kill();
       isOpen = process.lines.at(-1)!.startsWith('open');
