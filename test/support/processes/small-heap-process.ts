@@ -59,8 +59,10 @@ const scenarios: Record<string, () => unknown> = {
     hold(520);
     const refusal = await store.historyAsync('docs', 1).catch((error: unknown) => error);
     // The refused result is garbage, although its error is still in use.
-    const count = (from: number) => store.history('docs', 1, { from, to: from + 99 }).length;
-    reasons.add(count(1) + count(101));
+    // On Node 20, which needs 5 MB more than later versions, about 70 versions fit.
+    let count = 0;
+    for (let from = 1; from <= 200; from += 25) count += store.history('docs', 1, { from, to: from + 24 }).length;
+    reasons.add(count);
     options.onError(refusal);
     await store.close();
   },
