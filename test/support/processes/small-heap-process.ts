@@ -59,7 +59,7 @@ const scenarios: Record<string, () => unknown> = {
     hold(520);
     const refusal = await store.historyAsync('docs', 1).catch((error: unknown) => error);
     // The refused result is garbage, although its error is still in use.
-    // On Node 20, which needs 5 MB more than later versions, about 70 versions fit.
+    // Pages are small because Node 20, which uses 5 MB more than Node 26, has room for only about 70 changes.
     let count = 0;
     for (let from = 1; from <= 200; from += 25) count += store.history('docs', 1, { from, to: from + 24 }).length;
     reasons.add(count);
