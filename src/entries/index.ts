@@ -149,7 +149,7 @@ export type {
   Unchanged,
   WritableEventStream,
 } from '../txn/transaction-types.js';
-export type { Parked } from '../projections/build/parked-batches.js';
+export type { Parked } from '../projections/building/parked-batches.js';
 export type { Skipped } from '../log/skipped.js';
 export type {
   CheckableStore,

@@ -10,7 +10,7 @@ export { outputCodec } from '../codecs/standard-schema/output-codec.js';
 export { equalPlain } from '../codecs/values/equality.js';
 export { cloneData, sizeOf } from '../codecs/values/plain-data.js';
 export { plainToJson } from '../codecs/values/plain-json.js';
-export { rebuiltBy } from '../projections/build/projection-versions.js';
+export { rebuiltBy } from '../projections/building/projection-versions.js';
 export type { ListedRelease } from '../features/release-order/listed-release.js';
 export type { Firing, MachineTimers } from '../features/state-machines/machine-timers.js';
 export type { OldEvents } from '../features/events/old-events.js';

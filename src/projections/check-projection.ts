@@ -10,8 +10,8 @@ import { MemoirError, show } from '../platform/errors.js';
 import { withScope, type ProjectionDefinition } from './definition/projection.js';
 import { UntypedTableReader } from '../engine/views/table-reader.js';
 import type { TableState } from '../engine/tables/table-state.js';
-import { insertBatches, tablesForRebuild, type StandaloneProjection } from './build/standalone-projection.js';
-import { HEAD_SCOPE } from './build/table-replacement.js';
+import { insertBatches, tablesForRebuild, type StandaloneProjection } from './building/standalone-projection.js';
+import { HEAD_SCOPE } from './building/table-replacement.js';
 import { emptyState } from './new-build.js';
 import type { ProjectionParts } from './projections-feature.js';
 

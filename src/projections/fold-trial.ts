@@ -4,7 +4,7 @@ import type { AnyBatch, AnyChange } from '../log/batch.js';
 import { applyChange } from '../engine/tables/apply-batch.js';
 import { invertChange } from '../engine/tables/diff.js';
 import { changeOf } from '../txn/writes/row-change.js';
-import { transactionFor } from './build/standalone-projection.js';
+import { transactionFor } from './building/standalone-projection.js';
 import { isClose } from './check-projection.js';
 import type { ProjectionDefinition } from './definition/projection.js';
 import { probing } from './fold-probe.js';

@@ -1,5 +1,5 @@
 import { storedVersion } from '../log/system-catalog/projection-versions.js';
-import type { StandaloneProjection } from './build/standalone-projection.js';
+import type { StandaloneProjection } from './building/standalone-projection.js';
 import type { ProjectionParts } from './projections-feature.js';
 import { copyRows } from '../engine/tables/copy-rows.js';
 

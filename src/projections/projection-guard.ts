@@ -5,9 +5,9 @@ import { isCurrentIn, projectionsIn, projectionStatus } from '../log/system-cata
 import type { Sequences } from '../log/system-catalog/sequences.js';
 import type { TransactionHooks } from '../txn/transaction-hooks.js';
 import type { OpenTransaction } from '../txn/transaction.js';
-import type { ProjectionGaps } from './build/projection-gaps.js';
-import { rebuiltBy, withReaders } from './build/projection-versions.js';
-import { StaleRanges } from './build/stale-ranges.js';
+import type { ProjectionGaps } from './building/projection-gaps.js';
+import { rebuiltBy, withReaders } from './building/projection-versions.js';
+import { StaleRanges } from './building/stale-ranges.js';
 import type { ProjectionDefinition } from './definition/projection.js';
 import type { Projector } from './projector.js';
 

@@ -1,8 +1,8 @@
 import { markMissed } from '../log/system-catalog/projection-versions.js';
 import { invalidDefinition as invalid, show } from '../platform/errors.js';
 import { isCount } from '../core/store-settings.js';
-import { IncompleteStates } from './build/incomplete-states.js';
-import { ProjectionGaps } from './build/projection-gaps.js';
+import { IncompleteStates } from './building/incomplete-states.js';
+import { ProjectionGaps } from './building/projection-gaps.js';
 import type { ProjectionDefinition } from './definition/projection.js';
 import { reportPendingFolds } from './pending-folds.js';
 import { ProjectionGuard } from './projection-guard.js';

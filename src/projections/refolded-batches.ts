@@ -1,7 +1,7 @@
 import type { AnyBatch, AnyChange } from '../log/batch.js';
 import type { ProjectionDefinition } from './definition/projection.js';
-import { foldError } from './build/fold-retry.js';
-import { tablesForFollower, type StandaloneProjection } from './build/standalone-projection.js';
+import { foldError } from './building/fold-retry.js';
+import { tablesForFollower, type StandaloneProjection } from './building/standalone-projection.js';
 import type { StoreWriter } from '../core/store-writer.js';
 import { emptyState } from './new-build.js';
 import type { ProjectionParts } from './projections-feature.js';

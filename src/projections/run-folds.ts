@@ -13,7 +13,7 @@ import type { UntypedTableReader } from '../engine/views/table-reader.js';
 import { seededRandom } from '../txn/seeded-random.js';
 import type { OpenTransaction } from '../txn/transaction.js';
 import type { UntypedTableWriter } from '../txn/writes/table-writer.js';
-import { DependencyRecord, type DependencySources } from './build/dependency-record.js';
+import { DependencyRecord, type DependencySources } from './building/dependency-record.js';
 import type { PipelineRun } from './definition/pipeline-contract.js';
 import type { FoldedBatch } from './definition/projection-types.js';
 import type { AnyFold, ProjectionDefinition } from './definition/projection.js';

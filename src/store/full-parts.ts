@@ -12,7 +12,7 @@ import { addExpiry, type ExpiryParts } from '../features/expiry/expiry-feature.j
 import { addMemoryBudget } from '../features/memory-budget/memory-budget-feature.js';
 import { addPastStates, type PastStateParts } from '../features/past-states/past-states-feature.js';
 import { SlicedRead } from '../features/past-states/sliced-read.js';
-import type { ProjectionGaps } from '../projections/build/projection-gaps.js';
+import type { ProjectionGaps } from '../projections/building/projection-gaps.js';
 import { addProjections, type ProjectionParts } from '../projections/projections-feature.js';
 import { addQuotas } from '../features/quotas/quotas-feature.js';
 import { addRecording } from '../features/recorded-commands/recording-feature.js';

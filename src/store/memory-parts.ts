@@ -1,6 +1,6 @@
 import { currentSchema } from '../codecs/evolution/current-schema.js';
 import { StoredMetadata } from '../features/encoding/stored-metadata.js';
-import { adoptProjections } from '../projections/build/stored-projections.js';
+import { adoptProjections } from '../projections/building/stored-projections.js';
 import { LoadedState, type LoadOptions } from '../features/snapshots/snapshot-loader.js';
 import type { VerifiedSnapshotFile } from '../features/snapshots/verified-snapshot.js';
 import { Engine } from '../engine/tables/engine.js';

@@ -19,14 +19,14 @@ import { FOREIGN_ERASURE } from '../features/erasure/targets/erasure-plan.js';
 import { warnOfUndoneErasure } from '../features/erasure/restored-values.js';
 import { warnOfDroppedData } from '../features/state-machines/dropped-data.js';
 import { missingUpgrades, refuseMissingUpgrades } from '../features/upgrades/pending-upgrades.js';
-import { rebuildOutdated } from '../projections/build/offline-build.js';
+import { rebuildOutdated } from '../projections/building/offline-build.js';
 import type { FullParts } from './full-parts.js';
 import type { RestoreOptions } from './types/options.js';
-import { DependencyRecord } from '../projections/build/dependency-record.js';
-import { refuseOutdated } from '../projections/build/projection-versions.js';
-import { adoptProjections } from '../projections/build/stored-projections.js';
+import { DependencyRecord } from '../projections/building/dependency-record.js';
+import { refuseOutdated } from '../projections/building/projection-versions.js';
+import { adoptProjections } from '../projections/building/stored-projections.js';
 import { approximateBytes } from '../features/encoding/stored-batches.js';
-import { skipBackfill } from '../projections/build/skip-backfill.js';
+import { skipBackfill } from '../projections/building/skip-backfill.js';
 
 /** By log, the position that its last restored snapshot had in the original log. */
 const origins = new WeakMap<FullParts['log'], Position & { readonly stamp: HistoryStamp }>();

@@ -2,7 +2,7 @@ import { digestOf } from '../../codecs/schema-history/digests.js';
 import type { AnyBatch, AnyChange } from '../../log/batch.js';
 import type { Erases } from '../../log/erasure-batch.js';
 import type { BatchFilter } from '../../log/streams/change-filter.js';
-import { rebuiltBy } from '../../projections/build/projection-versions.js';
+import { rebuiltBy } from '../../projections/building/projection-versions.js';
 import { codeOf } from '../../projections/definition/fold-indexes.js';
 import type { Mark } from './ack-window.js';
 import { checkpointWriter, UNFINISHED, type Checkpoint, type CheckpointWriter, type Load } from './checkpoint.js';

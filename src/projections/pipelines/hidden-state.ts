@@ -1,6 +1,6 @@
 import type { AnyBatch, AnyChange } from '../../log/batch.js';
 import { MemoirError, show, type ErrorFields } from '../../platform/errors.js';
-import { foldError } from '../build/fold-retry.js';
+import { foldError } from '../building/fold-retry.js';
 import { howItDiffers, isClose } from '../check-projection.js';
 import type { PipelineBuild } from '../definition/pipeline-contract.js';
 

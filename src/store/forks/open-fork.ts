@@ -29,7 +29,7 @@ import { ParentArchive } from './parent-archive.js';
 import { checkRepeatedUpgrades } from './repeated-upgrades.js';
 import { wholeStateAt } from './whole-state.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
-import { refuseOutdated } from '../../projections/build/projection-versions.js';
+import { refuseOutdated } from '../../projections/building/projection-versions.js';
 import { canBuild } from '../../projections/new-build.js';
 
 /** Implements `fork`. */

@@ -9,7 +9,7 @@ import { LoadedState } from '../../features/snapshots/snapshot-loader.js';
 import type { VerifiedSnapshotFile } from '../../features/snapshots/verified-snapshot.js';
 import { SLICE_MS } from '../../platform/scheduling/time-slices.js';
 import { Engine } from '../../engine/tables/engine.js';
-import { adoptProjections } from '../../projections/build/stored-projections.js';
+import { adoptProjections } from '../../projections/building/stored-projections.js';
 import { missingUpgrades } from '../../features/upgrades/pending-upgrades.js';
 import { checkReferencesInSlices } from '../../features/references/check-stored-references.js';
 import type { FullSettings } from '../full-settings.js';

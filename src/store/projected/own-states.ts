@@ -7,7 +7,7 @@ import { Engine } from '../../engine/tables/engine.js';
 import { hashRows } from '../../features/state-hashes/rows-hash.js';
 import { NO_FINGERPRINT } from '../../log/system-catalog/fingerprints.js';
 import { platform } from '../../platform/platform.js';
-import { StandaloneProjection } from '../../projections/build/standalone-projection.js';
+import { StandaloneProjection } from '../../projections/building/standalone-projection.js';
 import type { ProjectionDefinition } from '../../projections/definition/projection.js';
 import type { FullParts } from '../full-parts.js';
 import { fingerprintOf } from './fingerprint.js';

@@ -1,5 +1,5 @@
 import { MemoirError } from '../../platform/errors.js';
-import type { Parked } from '../../projections/build/parked-batches.js';
+import type { Parked } from '../../projections/building/parked-batches.js';
 
 export interface ParkedEntry extends Parked {
   /** True if an erasure has removed its `change`. */

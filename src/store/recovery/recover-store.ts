@@ -8,9 +8,9 @@ import {
   type StoredBatch,
 } from '../../features/encoding/stored-batches.js';
 import { StoredMetadata } from '../../features/encoding/stored-metadata.js';
-import { ProjectionGaps } from '../../projections/build/projection-gaps.js';
-import { settleVersions } from '../../projections/build/projection-versions.js';
-import { knownChanges } from '../../projections/build/stored-projections.js';
+import { ProjectionGaps } from '../../projections/building/projection-gaps.js';
+import { settleVersions } from '../../projections/building/projection-versions.js';
+import { knownChanges } from '../../projections/building/stored-projections.js';
 import { checkMissedUpgrades } from '../../features/release-order/release-order-feature.js';
 import type { LoadedTables } from '../../features/snapshots/loaded-tables.js';
 import { loadNewestSnapshot } from '../../features/snapshots/newest-snapshot.js';

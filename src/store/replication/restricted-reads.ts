@@ -1,4 +1,4 @@
-import { incompleteAt } from '../../projections/build/incomplete-states.js';
+import { incompleteAt } from '../../projections/building/incomplete-states.js';
 import { assert } from '../../platform/assert.js';
 import type { FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';

@@ -1,6 +1,6 @@
 import { crc32c } from '../../codecs/bytes/crc32c.js';
 import { storedVersion } from '../../log/system-catalog/projection-versions.js';
-import { rebuiltBy, withReaders } from '../../projections/build/projection-versions.js';
+import { rebuiltBy, withReaders } from '../../projections/building/projection-versions.js';
 import type { ProjectionDefinition } from '../../projections/definition/projection.js';
 import { canBuild } from '../../projections/new-build.js';
 import { ProjectionRebuilder } from '../../projections/projection-rebuilder.js';

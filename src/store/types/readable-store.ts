@@ -18,7 +18,7 @@ import type { Policy } from '../../features/consumers/backpressure.js';
 import type { Position } from '../../log/position.js';
 import type { Skipped } from '../../log/skipped.js';
 import type { Snapshot } from '../../features/snapshots/snapshot.js';
-import type { Parked } from '../../projections/build/parked-batches.js';
+import type { Parked } from '../../projections/building/parked-batches.js';
 import type { StoreStats } from '../../features/statistics/stats.js';
 import type { PastMethods } from '../../features/past-states/past-types.js';
 import type { CoreReadableStore } from '../../core/store-types.js';

@@ -7,7 +7,7 @@ import { platform } from '../../../platform/platform.js';
 import type { ProjectionDefinition } from '../../../projections/definition/projection.js';
 import type { Engine } from '../../../engine/tables/engine.js';
 import type { ErasuresSince } from '../../../log/erasures.js';
-import type { Revision } from '../../../projections/build/standalone-projection.js';
+import type { Revision } from '../../../projections/building/standalone-projection.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';
 import { changeOf } from '../../../txn/writes/row-change.js';
 import { canBuild } from '../../../projections/new-build.js';

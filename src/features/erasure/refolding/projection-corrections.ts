@@ -1,6 +1,6 @@
 import type { AnyBatch } from '../../../log/batch.js';
 import { MemoirError } from '../../../platform/errors.js';
-import { withReaders } from '../../../projections/build/projection-versions.js';
+import { withReaders } from '../../../projections/building/projection-versions.js';
 import type { ProjectionDefinition } from '../../../projections/definition/projection.js';
 import { applyChange } from '../../../engine/tables/apply-batch.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';

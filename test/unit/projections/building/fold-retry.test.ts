@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
 import { MemoirError } from '../../../../src/platform/errors.js';
-import { retry } from '../../../../src/projections/build/fold-retry.js';
+import { retry } from '../../../../src/projections/building/fold-retry.js';
 
 const failure = new MemoirError('ProjectionFailed', 'not yet');
 

@@ -7,8 +7,8 @@ import { createStore, projection, table } from '../../../../src/entries/index.js
 import { MemoryLog } from '../../../../src/log/memory/memory-log.js';
 import { projectionOf } from '../../../../src/projections/definition/projection.js';
 import { resolveStoreOptions } from '../../../../src/store/full-settings.js';
-import { tablesForRebuild, StandaloneProjection } from '../../../../src/projections/build/standalone-projection.js';
-import { OnlineBuild, type OnlineBuildPlan } from '../../../../src/projections/build/online-build.js';
+import { tablesForRebuild, StandaloneProjection } from '../../../../src/projections/building/standalone-projection.js';
+import { OnlineBuild, type OnlineBuildPlan } from '../../../../src/projections/building/online-build.js';
 import { base, events, paid } from '../../../support/stores/order-projections.js';
 
 const Doubled = t.strict({ id: t.string, cents: t.number });

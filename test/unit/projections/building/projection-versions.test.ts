@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
 import { VERSION_PREFIX } from '../../../../src/log/system-catalog/projection-versions.js';
-import { refuseOutdated } from '../../../../src/projections/build/projection-versions.js';
+import { refuseOutdated } from '../../../../src/projections/building/projection-versions.js';
 import type { ProjectionDefinition } from '../../../../src/projections/definition/projection.js';
 
 it.each([
