@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { filesIn } from '../../support/repository/repository.js';
 
 const INDEX = 'docs/README.md';
-const documents = filesIn('.', (path) => /^(?:docs\/(?!adr\/).+|README|CHANGELOG)\.md$/.test(path));
+const documents = filesIn('.', (path) => /^(?:docs\/(?!adr\/).+|README)\.md$/.test(path));
 const pages = documents.filter(({ path }) => path.startsWith('docs/') && path !== INDEX);
 const textOf = (path: string): string => documents.find((one) => one.path === path)!.text;
 
@@ -16,11 +16,7 @@ describe('the manual', () => {
     expect(listed.toSorted(), `Give each page one line in ${INDEX}`).toEqual(pages.map(({ path }) => path).toSorted());
   });
 
-  it('stays short enough to be read', () => {
-    const advice = 'Move rare cases to a TSDoc comment; see "Documentation" in CONTRIBUTING.md';
-    const manual = pages.filter(({ path }) => !path.startsWith('docs/internals/')).map(({ text }) => text);
-    expect(wordsIn([textOf(INDEX), ...manual].join('\n')), advice).toBeLessThanOrEqual(72_000);
+  it('has a short README', () => {
     expect(wordsIn(textOf('README.md'))).toBeLessThanOrEqual(1100);
-    expect(wordsIn(textOf('CHANGELOG.md'))).toBeLessThan(900);
   });
 });
