@@ -219,7 +219,7 @@ function explainTooLarge(error: unknown, projection: string): unknown {
   return new MemoirError(
     'BatchTooLarge',
     `the changed rows of ${projection} take ${actual} bytes in one batch, and the log takes ${limit}: follow the ` +
-      'store with store.project, which writes no batch, or split the projection',
+      'store with store.project, which writes no batch, or split the projection. On PostgreSQL, raise rebuildBytesMax',
     { projection, cause: error, ...(limit !== undefined && { limit }), ...(actual !== undefined && { actual }) },
   );
 }
