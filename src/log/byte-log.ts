@@ -29,6 +29,8 @@ export interface LogEntry {
 export interface LogCaps {
   /** The size limit of a body, in bytes. */
   readonly bodyBytesMax: number;
+  /** A higher limit for the batch of a projection's rebuild, which cannot be split. Default: `bodyBytesMax`. */
+  readonly rebuildBytesMax?: number;
   /**
    * How durable an entry is once its append has resolved. `memory`: it is lost when the process ends. `os`: it is
    * in the operating system's cache (on a majority of machines, if the log is replicated), so a power cut can lose it.
@@ -86,6 +88,8 @@ export interface ReadableLog {
 
 /** Read access to a log while another process writes it. The lineage is empty until the log exists. */
 export interface FollowedLog extends ReadableLog {
+  /** The limits that a writer of this log has, for `planRelease`. Default: those of a folder. */
+  readonly caps?: LogCaps;
   /** A number that grows with each erasure of values from the log; 0 or undefined if there has been none. */
   readonly erasure?: number;
   /** True if a read has failed because of an erasure, and `follow` is going to throw for it. */

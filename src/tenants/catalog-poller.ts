@@ -51,7 +51,9 @@ export class CatalogPoller {
   async #poll(): Promise<void> {
     const cache = this.#cache;
     cache.sweep();
-    const guestIn = cache.openSlots.filter(({ resident }) => !resident!.claim.isOwner).map(({ name }) => name);
+    const guestIn = cache.openSlots
+      .filter(({ resident }) => !resident!.claim.isOwner && resident!.buildFailure === undefined)
+      .map(({ name }) => name);
     const limit = this.#mayWake ? DUE_MAX : 0;
     const { releases } = this.#settings;
     if (cache.openSlots.some(({ resident }) => resident!.leavesTimers)) await releases.refresh();

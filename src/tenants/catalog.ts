@@ -91,6 +91,8 @@ export interface Claim {
   isValid(): boolean;
   /** Call when the database has gone back in time: it may have lost this claim, or the whole store. */
   invalidate?(): void;
+  /** Makes the owner a guest. Unless another process claims the store, it wakes up at the given time. */
+  resign?(wakeAt: number): Promise<void>;
   /**
    * Call when the store is closed.
    *

@@ -1,5 +1,6 @@
 import { oldestOrphanAt } from '../features/effects/missing-effects.js';
 import { openStore, WRITE_OPTIONS } from '../store/open-store.js';
+import type { WriterElection } from '../store/sharing/writer-election.js';
 import { STORE_PARTS } from '../store/store-reader.js';
 import type { WritableStoreParts } from '../store/writable-store.js';
 import type { SharedStore } from '../store/types/shared-store.js';
@@ -20,7 +21,7 @@ const ORPHAN_SLEEP_MS_MAX = 3_600_000;
 /** Work that has been due for this long without any commit is stuck, in ms. */
 const STUCK_MS = 3000;
 
-type Internals = Pick<WritableStoreParts, 'parts' | 'effects'>;
+type Internals = Pick<WritableStoreParts, 'parts' | 'effects'> & { readonly election?: WriterElection };
 
 /** A script may lack the definitions by which the program's work is due, so it does not put off a wake-up. */
 export function latestWakeAt({ wakeAtBefore }: Claim, { wake }: StoresSettings): number {
@@ -88,15 +89,27 @@ export class ResidentStore {
     const { parts, effects } = resident.#internals;
     // Handlers begin in a later turn of the event loop.
     if (parts.settings.outbox !== undefined) parts.settings.outbox.store = name;
-    effects?.setActive(claim.isOwner);
+    if (resident.buildFailure === undefined) effects?.setActive(claim.isOwner);
+    else await resident.setClaim(claim).catch(onError);
     return resident;
   }
 
   /** Goes on under a new claim. A new owner first reads what the old one has written. */
   async setClaim(claim: Claim): Promise<void> {
     this.claim = claim;
-    if (claim.isOwner) await this.sync();
-    this.#internals.effects?.setActive(claim.isOwner);
+    if (claim.isOwner) await (this.buildFailure === undefined ? this.sync() : this.#resign());
+    this.#internals.effects?.setActive(this.claim.isOwner);
+  }
+
+  /** Defined while the store refuses writes, because this process could not build its projections. */
+  get buildFailure(): WriterElection['failure'] {
+    return this.#internals.election?.failure;
+  }
+
+  /** Goes on as a guest, so that other processes stop forwarding their requests to this one. */
+  async #resign(): Promise<void> {
+    this.claim = { ...this.claim, isOwner: false };
+    await this.claim.resign?.(this.#settings.clock() + WAKE_AGAIN_MS);
   }
 
   /** Catches up with other processes. */
@@ -161,6 +174,7 @@ export class ResidentStore {
       const orphanAt = oldestOrphanAt(parts);
       const reportAt = reportWakeAt(Math.min(orphanAt, effects?.oldestWaitingAt ?? Infinity), now);
       wakeAt = Math.min(...dueTimes, timerAt, foreignAt, reportAt, effects?.hasWork === true ? deliverAt : Infinity);
+      if (this.buildFailure !== undefined) wakeAt = later;
       leftBy = this.#leftBy(orphanAt < Infinity);
     } finally {
       await this.claim.release(Math.min(wakeAt, latestWakeAt(this.claim, this.#settings)), leftBy);

@@ -172,7 +172,9 @@ export class StoreSlot {
     const { settings, counts } = this.#parts;
     try {
       const resident = await ResidentStore.open(this.name, claim, settings);
-      if (!settings.readOnly && resident.store.head > 0) await settings.releases.report('accepted').catch(this.#report);
+      const { buildFailure, store } = resident;
+      const outcome = buildFailure !== undefined && isRefusal(buildFailure.error) ? 'refused' : 'accepted';
+      if (!settings.readOnly && store.head > 0) await settings.releases.report(outcome).catch(this.#report);
       this.resident = resident;
       counts.opened++;
       this.#parts.onOpened(this.resident);

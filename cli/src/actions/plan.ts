@@ -2,6 +2,7 @@ import type { ReleaseChange, ReleasePlan } from 'memoir';
 
 import { isBefore04, loadDefinitions, type Program } from '../data/definitions.js';
 import { locate, locateStores, type DataOptions } from '../data/locate.js';
+import { planProgram } from '../data/plan-program.js';
 import type { StoredLog } from '../data/stored-log.js';
 import { EXIT, Failure, ManyStores, type ExitCode } from '../failure.js';
 import { warnOfSkipped } from '../output/log-facts.js';
@@ -42,10 +43,9 @@ interface Planned {
   readonly exitCode?: ExitCode | undefined;
 }
 
-async function planOne(terminal: Terminal, stored: StoredLog, { library, toPlan }: Program): Promise<Planned> {
+async function planOne(terminal: Terminal, stored: StoredLog, program: Program): Promise<Planned> {
   const { bytes } = new ReadProgress(terminal, `reading ${stored.label}`, (await stored.inspect()).bytes);
-  const log = await stored.toRead(library, bytes);
-  const plan = await library.memoir.planRelease({ ...toPlan, log, mode: 'production' });
+  const plan = await planProgram(program, await stored.toRead(program.library, bytes));
   return { plan, text: planText(plan) };
 }
 

@@ -69,6 +69,8 @@ export interface Program {
   readonly definitions: Definitions;
   readonly toWrite: WriteDefinitions;
   readonly toPlan: WriteDefinitions;
+  /** What the program passes to `postgresLog` or `postgresLogs`. */
+  readonly rebuildBytesMax?: number;
   readonly commands?: Commands<Tables, Events>;
 }
 
@@ -100,7 +102,13 @@ export async function loadDefinitions(path: string): Promise<Program> {
     ...pick(NAMES_TO_WRITE),
     ...(!isBefore04(library) && { timers: 'manual' as const }),
   };
-  return { library, definitions, toWrite, toPlan: { ...toWrite, ...pick(NAMES_TO_PLAN) }, ...pick(['commands']) };
+  return {
+    library,
+    definitions,
+    toWrite,
+    toPlan: { ...toWrite, ...pick(NAMES_TO_PLAN) },
+    ...pick(['commands', 'rebuildBytesMax']),
+  };
 }
 
 /** True for a copy of memoir from before version 0.4, which has neither releases nor timers. */

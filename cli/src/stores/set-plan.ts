@@ -2,6 +2,7 @@ import type { LogPlan, ReleaseChange, ReleasePlan, Skipped } from 'memoir';
 import { currentIn, logOfReleases, skippedField, type ListedRelease } from 'memoir/internal';
 
 import type { Program } from '../data/definitions.js';
+import { planProgram } from '../data/plan-program.js';
 import { failureOf } from '../error-report.js';
 import { EXIT, type ExitCode } from '../failure.js';
 import { countOf } from '../output/log-facts.js';
@@ -116,8 +117,7 @@ class SetPlanner {
   }
 
   #plan(ofStore: LogPlan): Promise<ReleasePlan> {
-    const { library, toPlan } = this.#program;
-    const log = { ...ofStore, codec: library.avro, listedReleases: this.#listed };
-    return library.memoir.planRelease({ ...toPlan, log, mode: 'production' });
+    const log = { ...ofStore, listedReleases: this.#listed };
+    return planProgram(this.#program, log);
   }
 }

@@ -1,13 +1,14 @@
 import { MemoirError } from '../../platform/errors.js';
-import type { LogEntry, FollowedLog } from '../byte-log.js';
+import type { LogCaps, LogEntry, FollowedLog } from '../byte-log.js';
 import { isLost, lostBlockError, readBlock, renewedError } from './block-chain.js';
 import { BlockPositions } from './block-positions.js';
 import { BlockReader } from './block-reader.js';
-import type { BlockStore } from './block-store.js';
+import { capsOf, type BlockStore } from './block-store.js';
 import { continues, type Block } from './block.js';
 
 /** A shared log that is open for reading only. */
 export class BlockFollower extends BlockReader implements FollowedLog {
+  readonly caps: LogCaps;
   /** For tools that list the consumers. */
   readonly positions: BlockPositions;
   readonly #store: BlockStore;
@@ -16,6 +17,7 @@ export class BlockFollower extends BlockReader implements FollowedLog {
   constructor(store: BlockStore) {
     super(store);
     this.#store = store;
+    this.caps = capsOf(store);
     this.positions = new BlockPositions(store, () => this.newest?.generation);
   }
 

@@ -10,8 +10,8 @@ import { BlockPositions } from './block-positions.js';
 import { IndexUpdater } from './block-indexes/index-updater.js';
 import { BlockReader } from './block-reader.js';
 import { BlockRewrite } from './block-rewrite.js';
-import type { BlockStore, IdleCall } from './block-store.js';
-import { ANY_PROCESS, HEADER_BYTES_MAX, isMarker, LogMoved, type Block } from './block.js';
+import { capsOf, type BlockStore, type IdleCall } from './block-store.js';
+import { ANY_PROCESS, isMarker, LogMoved, type Block } from './block.js';
 import { copiedError, copyChanges, hasMoved, nextLocation, readLocation, type Location } from './log-copy.js';
 import { Warnings } from './warnings.js';
 
@@ -72,7 +72,7 @@ export class BlockLog extends BlockReader implements ByteLog {
     this.#warnings.sendTo(member.onError);
     this.#appender = new BlockAppender(store, member.process);
     this.ancestry = new BlockAncestry(store, this);
-    this.caps = { bodyBytesMax: store.bytesMax - HEADER_BYTES_MAX, durability: store.durability };
+    this.caps = capsOf(store);
     if (store.history !== undefined) this.history = store.history;
     if (store.transaction !== undefined) this.rewrite = (change) => this.#rewrite(change);
     if (store.putIf !== undefined || store.transaction !== undefined)
@@ -331,15 +331,17 @@ export class BlockLog extends BlockReader implements ByteLog {
     this.#indexUpdater?.stop();
     this.stopRepeating();
     try {
-      // Lets another process write at once. If that fails, it finds out by itself.
-      if (this.writer === this.process) await this.#resign().catch(() => undefined);
+      // If that fails, the others notice that the heartbeats have stopped.
+      await this.resign().catch(() => undefined);
     } finally {
       await this.#store.close();
     }
   }
 
-  async #resign(): Promise<void> {
-    await this.#put({ writer: '' });
+  /** Lets another process write, if this one is the only writer. @throws (rejects) `Conflict` as `claim` does */
+  async resign(): Promise<void> {
+    if (this.writer !== this.process) return;
+    await this.#put({ writer: '', address: undefined });
     // The next writer does not learn who was before it, so nobody else would remove it.
     if (this.#hasHeartbeat) await this.endHeartbeat(this.process);
   }

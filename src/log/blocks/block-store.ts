@@ -2,6 +2,7 @@ import { equalBytes } from '../../codecs/bytes/byte-arrays.js';
 import type { Abort } from '../../platform/async/abort.js';
 import type { MemoirError } from '../../platform/errors.js';
 import type { LogCaps } from '../byte-log.js';
+import { HEADER_BYTES_MAX } from './block.js';
 
 /**
  * The database adapter for `sharedLog`. It stores an append-only sequence of numbered blocks, and small values by name.
@@ -13,6 +14,8 @@ import type { LogCaps } from '../byte-log.js';
 export interface BlockStore {
   /** The size limit of a block, and of a value, in bytes. */
   readonly bytesMax: number;
+  /** A higher limit for a block that has only the batch of a projection's rebuild. Default: `bytesMax`. */
+  readonly rebuildBytesMax?: number;
   /** How durable a block is once its append has resolved. */
   readonly durability: LogCaps['durability'];
   /**
@@ -134,6 +137,15 @@ export interface BlockStore {
   onWarning?(tell: (warning: MemoirError) => void): void;
 
   close(): Promise<void>;
+}
+
+/** The properties of a log in this database. */
+export function capsOf({ bytesMax, rebuildBytesMax, durability }: BlockStore): LogCaps {
+  return {
+    bodyBytesMax: bytesMax - HEADER_BYTES_MAX,
+    ...(rebuildBytesMax !== undefined && { rebuildBytesMax: rebuildBytesMax - HEADER_BYTES_MAX }),
+    durability,
+  };
 }
 
 /** A call of a `BlockStore` that an idle log repeats, with the result that it expects. Its values are small. */

@@ -14,7 +14,7 @@ export interface BlockHeader {
   readonly id: string;
   /** The process that appended it. */
   readonly process: string;
-  /** The process that may append entries after it; `ANY_PROCESS`; or empty if the last writer has closed the log. */
+  /** The process that may append entries after it; `ANY_PROCESS`; or empty if the last writer has resigned. */
   readonly writer: string;
   /** Where the writer receives requests, if it says so. */
   readonly address?: string | undefined;

@@ -2,6 +2,7 @@ import { onAbort, type Abort } from '../../platform/async/abort.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import type { BlockRange, BlockStore, ExpectedBlock, IdleCall, Slice } from '../blocks/block-store.js';
+import { HEADER_BYTES_MAX } from '../blocks/block.js';
 import { Warnings } from '../blocks/warnings.js';
 import type { LogCaps } from '../byte-log.js';
 import { BlockPoller } from './block-poller.js';
@@ -18,12 +19,9 @@ import { BLOCKS_AT_ONCE, LogStatements, type BlockPage, type LogPlace } from './
 import { PostgresClient, type PostgresCall, type Query } from './postgres-client.js';
 import { readCopyRules, type CopyRules } from './postgres-copies.js';
 import { isStandby, isTransient, postgresError } from './postgres-errors.js';
-import type { PostgresOptions } from './postgres-options.js';
+import { BYTES_MAX, DEFAULT_REBUILD_BYTES, type PostgresOptions } from './postgres-options.js';
 import { beginExclusive, channelOf, digestOf, LOCK_MS } from './postgres-tables.js';
 import { PreloadedLog } from './preloaded-log.js';
-
-/** PostgreSQL takes 1 GB, but a block must also cross a slow link within the time limit. */
-export const BYTES_MAX = 2 ** 23;
 
 /** How long a write to a locked log holds a connection that other logs need, in ms. It is repeated after a pause. */
 const SHARED_LOCK_MS = 10;
@@ -33,6 +31,7 @@ const NO_BLOCKS: BlockPage = { blocks: [], isFull: false };
 /** Stores the blocks and values of a log as rows of two tables. */
 export class PostgresBlockStore implements BlockStore {
   readonly bytesMax = BYTES_MAX;
+  readonly rebuildBytesMax: number;
   readonly durability: LogCaps['durability'];
   readonly isLinearizable = true;
   readonly history = 'all';
@@ -49,8 +48,10 @@ export class PostgresBlockStore implements BlockStore {
   readonly #warnings = new Warnings();
   #preloaded: PreloadedLog | undefined;
 
-  private constructor(client: PostgresClient, name: string, shared: SharedTables, copies: CopyRules) {
+  private constructor(client: PostgresClient, options: PostgresOptions, shared: SharedTables, copies: CopyRules) {
+    const { name, rebuildBytesMax = DEFAULT_REBUILD_BYTES } = options;
     const { tables } = shared;
+    this.rebuildBytesMax = rebuildBytesMax + HEADER_BYTES_MAX;
     this.isCopy = copies.isCopy;
     this.declaredCopy = copies.declaredCopy;
     this.durability = shared.durability;
@@ -79,7 +80,7 @@ export class PostgresBlockStore implements BlockStore {
       const shared = await pool.join(client, options.schema);
       const copies = await readCopyRules(client, options.isCopy);
       client.waitsForPrimary = true;
-      return new PostgresBlockStore(client, options.name, shared, copies);
+      return new PostgresBlockStore(client, options, shared, copies);
     } catch (error) {
       pool.leave(client);
       await client.close();
@@ -108,7 +109,7 @@ export class PostgresBlockStore implements BlockStore {
   }
 
   async append(index: number, block: Uint8Array, previous?: ExpectedBlock): Promise<Uint8Array | undefined> {
-    checkSize('block', block);
+    checkSize('block', block, this.rebuildBytesMax);
     const call: PostgresCall = {};
     const { found } = await this.#append({ place: this.#place, index, block, previous }, call).catch(
       (cause: unknown) => {
@@ -305,8 +306,8 @@ function listenError(cause: unknown): MemoirError {
   return new MemoirError('LogRefused', message, { cause });
 }
 
-function checkSize(what: string, { length }: Uint8Array): void {
-  if (length <= BYTES_MAX) return;
-  const fields = { limit: BYTES_MAX, actual: length };
-  throw new MemoirError('LogRefused', `a ${what} of ${length} bytes exceeds the limit of ${BYTES_MAX}`, fields);
+function checkSize(what: string, { length }: Uint8Array, limit = BYTES_MAX): void {
+  if (length <= limit) return;
+  const fields = { limit, actual: length };
+  throw new MemoirError('LogRefused', `a ${what} of ${length} bytes exceeds the limit of ${limit}`, fields);
 }

@@ -1,4 +1,10 @@
 import { MemoirError, show } from '../../platform/errors.js';
+import { BODY_BYTES_MAX } from '../format/frame.js';
+
+/** For ordinary blocks. PostgreSQL takes 1 GB, but a block must also cross a slow link within the time limit. */
+export const BYTES_MAX = 2 ** 23;
+
+export const DEFAULT_REBUILD_BYTES = 2 ** 26;
 
 /** A `Pool` of the package `pg`. Only a part is declared, so that programs need no `@types/pg`. */
 export interface PostgresPool {
@@ -37,9 +43,14 @@ export interface PostgresOptions {
   readonly isCopy?: boolean | undefined;
   /** How long a failed database call is retried, in milliseconds. Default: 30,000. */
   readonly timeoutMs?: number;
+  /**
+   * The size limit of the batch in which a projection's rebuild writes its changed rows, in bytes: from 8 to 256 MiB.
+   * Only the process that rebuilds needs it. Default: 64 MiB.
+   */
+  readonly rebuildBytesMax?: number | undefined;
 }
 
-export const POSTGRES_OPTIONS = ['connectionString', 'pool', 'schema', 'isCopy'];
+export const POSTGRES_OPTIONS = ['connectionString', 'pool', 'schema', 'isCopy', 'rebuildBytesMax'];
 
 /** A name is part of every key, and an entry of a B-tree index has at most 2,704 bytes. */
 const NAME_LENGTH_MAX = 200;
@@ -48,7 +59,8 @@ const NAME_LENGTH_MAX = 200;
 const IDENTIFIER_BYTES_MAX = 63;
 
 /** @throws `OptionInvalid` */
-export function checkPostgresOptions({ connectionString, pool, schema, name, isCopy }: PostgresOptions): void {
+export function checkPostgresOptions(options: PostgresOptions): void {
+  const { connectionString, pool, schema, name, isCopy, rebuildBytesMax = DEFAULT_REBUILD_BYTES } = options;
   if ((connectionString === undefined) === (pool === undefined))
     throw invalid('connectionString', `or pool must be given, got ${pool === undefined ? 'neither' : 'both'}`);
   // Neither value is shown: it may have a password.
@@ -61,6 +73,12 @@ export function checkPostgresOptions({ connectionString, pool, schema, name, isC
     throw invalid('name', `must be a text of 1 to ${NAME_LENGTH_MAX} characters, got ${show(name)}`);
   if (schema !== undefined && (!isText(schema) || new TextEncoder().encode(schema).length > IDENTIFIER_BYTES_MAX))
     throw invalid('schema', `must be a text of 1 to ${IDENTIFIER_BYTES_MAX} bytes, got ${show(schema)}`);
+  // A backup is a folder, so it could not hold a batch above the limit of folders.
+  if (!Number.isInteger(rebuildBytesMax) || rebuildBytesMax < BYTES_MAX || rebuildBytesMax > BODY_BYTES_MAX)
+    throw invalid(
+      'rebuildBytesMax',
+      `must be an integer from ${BYTES_MAX} to ${BODY_BYTES_MAX}, got ${show(rebuildBytesMax)}`,
+    );
 }
 
 /** `pg` takes URLs and the paths of sockets. It would take any other text for the name of a database. */

@@ -17,7 +17,7 @@ import {
   type Safety,
 } from '../../features/schema-changes/release-changes.js';
 import { releaseWarnings } from '../../features/schema-changes/release-warnings.js';
-import type { LogPlan, ReadableLog } from '../../log/byte-log.js';
+import type { FollowedLog, LogPlan } from '../../log/byte-log.js';
 import { skippedBefore, skippedField, type Skipped } from '../../log/skipped.js';
 import { messageOf } from '../../platform/error-message.js';
 import { invalidDefinition as invalid, MemoirError, show, showOutline } from '../../platform/errors.js';
@@ -114,7 +114,7 @@ class Rehearsal {
   #ofEmptyTables: readonly ReleaseChange[] = [];
   #hasOpened = false;
 
-  constructor(settings: FullSettings, plan: LogPlan, source: ReadableLog, warnings: Set<string>) {
+  constructor(settings: FullSettings, plan: LogPlan, source: FollowedLog, warnings: Set<string>) {
     this.#settings = settings;
     this.#warnings = warnings;
     this.#plan = plan;
@@ -213,6 +213,9 @@ class Rehearsal {
   /** @throws errors that are about the log, not about the release */
   #note(error: unknown): void {
     if (!(error instanceof MemoirError)) return void this.#problems.add(messageOf(error));
+    // A projection may need batches that the log no longer has.
+    if (error.code === 'OffsetCompacted' && error.projection !== undefined)
+      return void this.#problems.add(error.message);
     if (['Damaged', 'FormatUnknown', 'OffsetCompacted', 'LineageChanged', 'LogRefused'].includes(error.code))
       throw error;
     if (isRowMisfit(error)) return this.#noteRow(error);

@@ -1,4 +1,12 @@
-import type { ByteLog, LogEntry, LogCaps, ReadableLog, SnapshotStore, WrittenSchema } from '../../log/byte-log.js';
+import type {
+  ByteLog,
+  FollowedLog,
+  LogEntry,
+  LogCaps,
+  ReadableLog,
+  SnapshotStore,
+  WrittenSchema,
+} from '../../log/byte-log.js';
 import { BODY_BYTES_MAX } from '../../log/format/frame.js';
 import type { IndexableLog, SchemaRange } from '../../log/indexed-log.js';
 import { MemoirError } from '../../platform/errors.js';
@@ -7,7 +15,7 @@ const nothing = (): Promise<void> => Promise.resolve();
 
 /** A log as it is at one moment. What is appended to it stays in memory, and nothing else changes it. */
 export class RehearsalLog implements ByteLog {
-  readonly caps: LogCaps = { bodyBytesMax: BODY_BYTES_MAX, durability: 'memory' };
+  readonly caps: LogCaps;
   readonly lineage: string;
   readonly shelf: SnapshotStore;
   readonly newestSchema?: () => Promise<WrittenSchema | undefined>;
@@ -17,8 +25,9 @@ export class RehearsalLog implements ByteLog {
   readonly #base: number;
   readonly #appended: LogEntry[] = [];
 
-  constructor(source: ReadableLog & IndexableLog) {
+  constructor(source: FollowedLog & IndexableLog) {
     const { shelf } = source;
+    this.caps = { bodyBytesMax: BODY_BYTES_MAX, ...source.caps, durability: 'memory' };
     this.lineage = source.lineage;
     this.#source = source;
     this.#base = source.head;

@@ -42,6 +42,10 @@ function unreadableError(cause: unknown): MemoirError {
   return new MemoirError('LogRefused', 'the log cannot be read any more', { cause });
 }
 
+function hasCurrentProjections({ projector, projectionGuard }: FullParts): boolean {
+  return projector?.definitions.every((one) => !projectionGuard.isStale(one)) === true;
+}
+
 export interface BlockReceiverParts {
   readonly parts: FullParts;
   readonly queue: CommitQueue;
@@ -259,6 +263,7 @@ export class BlockReceiver {
     );
     // The process whose block makes a snapshot due saves it.
     if (schedule.isDue) schedule.startOver();
+    if (election.failure !== undefined && hasCurrentProjections(parts)) election.endPause();
     election.update();
   }
 

@@ -10,6 +10,7 @@ import type { Position } from '../../log/position.js';
 import type { AnyTransactOptions } from '../../txn/transaction-runner.js';
 import type { Appended, Body } from '../../txn/transaction-types.js';
 import { LoggedStore, type LoggedStoreParts } from '../logged-store.js';
+import { STORE_PARTS } from '../store-reader.js';
 import type { SharedStore, WriterInfo } from '../types/shared-store.js';
 import type { SharedWriter } from './shared-writer.js';
 import type { WriterElection } from './writer-election.js';
@@ -29,6 +30,10 @@ export class SharedLogStore<S extends Tables, E extends Events>
   constructor(parts: SharedStoreParts) {
     super(parts);
     this.#parts = parts;
+  }
+
+  override [STORE_PARTS](): Pick<SharedStoreParts, 'parts' | 'effects' | 'election'> {
+    return { ...super[STORE_PARTS](), election: this.#parts.election };
   }
 
   get role(): WriterInfo['role'] {

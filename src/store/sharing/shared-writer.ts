@@ -80,7 +80,8 @@ export class SharedWriter implements FullWriter {
       this.#receiver.notifyProgress();
       throw error;
     }
-    const commit = <A>(append: () => A): Promise<A> => this.#retryConflicts(() => writer.commit(append));
+    const commit = <A>(append: () => A): Promise<A> =>
+      this.#retryConflicts(() => (log.mayWrite ? writer.commit(append) : Promise.reject(replacedError())));
     await new ProjectionRebuilder(parts, { commit, readOlder: (last) => writer.readOlder(last) }).rebuildStale();
   }
 
@@ -97,8 +98,10 @@ export class SharedWriter implements FullWriter {
 
   /** Records the release of this process in the log, unless it is there. Call it when the upgrades have run. */
   async recordRelease(): Promise<void> {
-    const { parts, queue, log } = this.#parts;
+    const { parts, queue, log, election } = this.#parts;
     parts.settings.releases?.open();
+    // A release that cannot write must not shut out the previous one. If it recovers, its first batch records it.
+    if (election.failure !== undefined) return;
     await this.#untilAppended(() => queue.runExclusive(() => recordRelease(log, parts.written().schema)));
   }
 
@@ -281,6 +284,12 @@ export class SharedWriter implements FullWriter {
       if (log.epoch !== epoch || log.isOutdated) throw rewoundRefusal();
     }
   }
+}
+
+function replacedError(): MemoirError {
+  const message =
+    'another process has become the writer while this one rebuilt its projections: if that recurs, raise takeoverMs';
+  return new MemoirError('LogRefused', message);
 }
 
 /** Such a transaction is not retried, since it may depend on earlier ones that the log has lost. */

@@ -5,12 +5,29 @@ import type { BlockLog } from '../../log/blocks/block-log.js';
 import type { SharedLogPlan } from '../../log/blocks/shared-log.js';
 import { SilenceDetector } from '../../log/blocks/silence-detector.js';
 import { detached } from '../../platform/async/async-context.js';
+import { messageOf } from '../../platform/error-message.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
+import { backoffMs } from '../../platform/scheduling/backoff.js';
 import type { WriterInfo } from '../types/shared-store.js';
 
 /** Heartbeats that the writer sends within `takeoverMs`. */
 const HEARTBEATS = 3;
+
+/** The longest pause after preparing has failed, in ms. */
+const RETRY_MS_MAX = 600_000;
+
+/** A process that was replaced while it prepared pauses for this many times as long as its attempt took. */
+const PAUSE_PER_LOST_ATTEMPT = 2;
+
+/** Why this process could not prepare for writing. */
+interface Failure {
+  readonly error: unknown;
+  /** The failures in succession. */
+  readonly count: number;
+  /** By `platform.elapsed`. */
+  readonly retryAt: number;
+}
 
 export interface WriterElectionParts {
   readonly log: BlockLog;
@@ -24,6 +41,8 @@ export interface WriterElectionParts {
  * Decides which process writes to a shared log. The newest block names it. The others watch its heartbeats, and claim
  * the log with a block of their own if it closes or falls silent. A wrong guess does no harm: the old writer cannot
  * append after that block.
+ *
+ * A process that cannot prepare for writing resigns, and pauses before it tries again: another release may be able to.
  */
 export class WriterElection {
   readonly #parts: WriterElectionParts;
@@ -31,6 +50,7 @@ export class WriterElection {
   readonly #closed = new AbortController();
   #isPrepared = false;
   #preparing: Promise<void> | undefined;
+  #failure: Failure | undefined;
   #running: Promise<void> = Promise.resolve();
 
   constructor(parts: WriterElectionParts) {
@@ -46,13 +66,24 @@ export class WriterElection {
     return this.#changes.asObservable();
   }
 
+  /** Defined from a failed attempt to prepare until one succeeds. */
+  get failure(): Pick<Failure, 'error'> | undefined {
+    return this.#failure;
+  }
+
+  /** Ends the pause after a failure. Call it when another process has done the work that has failed here. */
+  endPause(): void {
+    this.#failure &&= { ...this.#failure, retryAt: 0 };
+  }
+
   /** Becomes the writer if there is none, then goes on watching. */
   async start(): Promise<void> {
     const { log, plan } = this.#parts;
     if (log.writer === '' || (plan.writers === 'one' && log.writer === ANY_PROCESS)) await this.#claim();
     this.update();
-    await this.#preparing;
+    // A long rebuild needs heartbeats, too.
     this.#running = this.#run();
+    await this.#preparing;
   }
 
   /** Tries to replace the current writer. If that succeeds, waits until the store is prepared. */
@@ -72,6 +103,7 @@ export class WriterElection {
     const { role, address } = this.current;
     if (role === 'writer') return;
     const { log, plan } = this.#parts;
+    if (this.#failure !== undefined && (log.mayWrite || log.writer === '')) throw unpreparedError(this.#failure.error);
     if (plan.writers === 'many' && (log.mayWrite || log.writer === ''))
       throw new MemoirError(
         'LogRefused',
@@ -91,23 +123,42 @@ export class WriterElection {
   update(): void {
     const { log } = this.#parts;
     if (!log.mayWrite) this.#isPrepared = false;
-    else if (!this.#isPrepared) this.#preparing ??= this.#prepare();
+    else if (!this.#isPrepared && !this.#isPaused()) this.#preparing ??= this.#prepare();
     const next: WriterInfo = { role: this.#isPrepared ? 'writer' : 'reader', address: log.newest?.address };
     const { role, address } = this.current;
     if (role !== next.role || address !== next.address) detached(() => this.#changes.next(next));
   }
 
   async #prepare(): Promise<void> {
-    const { log, prepare, onError } = this.#parts;
+    const { log, prepare } = this.#parts;
+    const start = platform.elapsed();
     try {
       await prepare();
       this.#isPrepared = log.mayWrite;
+      this.#failure = undefined;
     } catch (error) {
-      onError(error);
+      await this.#giveWay(error, platform.elapsed() - start);
     } finally {
       this.#preparing = undefined;
     }
     if (this.#isPrepared) this.update();
+  }
+
+  async #giveWay(error: unknown, tookMs: number): Promise<void> {
+    const { log, plan, onError } = this.#parts;
+    const earlier = this.#failure?.count ?? 0;
+    const pauseMs = Math.max(
+      backoffMs({ firstMs: plan.takeoverMs, maxMs: RETRY_MS_MAX }, earlier),
+      // A swap that blocks for longer than `takeoverMs` would otherwise make two processes replace each other forever.
+      log.mayWrite ? 0 : PAUSE_PER_LOST_ATTEMPT * tookMs,
+    );
+    this.#failure = { error, count: earlier + 1, retryAt: platform.elapsed() + pauseMs };
+    onError(error);
+    if (!this.#isClosed()) await this.#append(() => log.resign()).catch(log.report);
+  }
+
+  #isPaused(): boolean {
+    return this.#failure !== undefined && platform.elapsed() < this.#failure.retryAt;
   }
 
   /** A method, so that the compiler does not assume that it is unchanged after an await. */
@@ -127,14 +178,18 @@ export class WriterElection {
       if (this.#isClosed()) return;
       try {
         if (log.mayWrite) {
+          silence.forget();
           this.update(); // tries again if the store could not be prepared
-          if (log.writer === log.process) await log.sendHeartbeat();
+          // If it could not resign, its silence lets another process take over.
+          if (log.writer === log.process && !this.#isPaused()) await log.sendHeartbeat();
           continue;
         }
         // New blocks do not prove that the writer is alive: any process can append a marker in `sync`.
         const sign = log.writer === '' ? '' : `${log.writer} ${await log.readHeartbeat()}`;
         silence.noteRound(platform.elapsed() - before);
-        if (silence.check('writer', sign) || log.writer === '') await this.#claim();
+        // After a failure, it waits for `takeoverMs` even if there is no writer, so that other processes come first.
+        const isFree = silence.check('writer', sign) || (log.writer === '' && this.#failure === undefined);
+        if (isFree && !this.#isPaused()) await this.#claim();
       } catch (error) {
         silence.forget();
         if (!this.#isClosed()) log.report(error);
@@ -144,8 +199,13 @@ export class WriterElection {
 
   async #claim(): Promise<void> {
     const { log, plan } = this.#parts;
+    await this.#append(() => log.claim(plan.writers === 'many' ? ANY_PROCESS : log.process));
+  }
+
+  /** Appends a block that changes the writer. */
+  async #append(append: () => Promise<void>): Promise<void> {
     try {
-      await log.claim(plan.writers === 'many' ? ANY_PROCESS : log.process);
+      await append();
     } catch (error) {
       // Another process was first, or has appended.
       if (!(error instanceof LogMoved)) throw error;
@@ -153,4 +213,10 @@ export class WriterElection {
     }
     this.update();
   }
+}
+
+function unpreparedError(cause: unknown): MemoirError {
+  const { projection } = cause instanceof MemoirError ? cause : {};
+  const message = `the store is not ready for writes, and leaves them to other processes: ${messageOf(cause)}`;
+  return new MemoirError('LogRefused', message, { cause, ...(projection !== undefined && { projection }) });
 }

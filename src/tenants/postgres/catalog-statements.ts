@@ -1,7 +1,8 @@
 // The SQL of the catalog.
 //
 // Invariants:
-// - While a store has an owner or guests, `wake_at` is 0. So it is due as soon as they have died.
+// - While a store has an owner or guests, `wake_at` is 0. So it is due as soon as they have died. Only an owner
+//   that resigns sets a later time: otherwise, it would wake the store again and again.
 // - A guest leaves its wake-up time in `guest_wake_at`, because the owner may close before it has read the guest's
 //   batches. A new owner reads the whole log, and resets it.
 // - A store that is left to newer releases has a value in the log `<fleet>/left`. Its name begins with the number of
@@ -44,6 +45,9 @@ export function catalogStatements(tables: CatalogTables) {
         guest_wake_at = case when owner <> $3 then least($4, guest_wake_at) end,
         owner = nullif(owner, $3), guests = array_remove(guests, $3)
       where ${NAMED} and log = $5 returning 1`,
+    /** $3 is the lease, $4 the wake-up time. */
+    resign: `update ${stores} s set owner = null, guests = array_append(guests, $3), wake_at = $4
+      where ${NAMED} and owner = $3`,
     /** $3 is the result of `leftPrefix`. */
     leave: `insert into ${tables.values} (log, name, value) values ($1 || '/left', $3 || $2, '')
       on conflict do nothing`,

@@ -174,6 +174,8 @@ export class PostgresCatalog implements Catalog {
       wakeAtBefore: Number(row[2] ?? Infinity),
       isValid: () => this.#lease.isValid(lease),
       invalidate: () => this.#lease.abandon(lease),
+      resign: async (wakeAt) =>
+        void (await this.#lease.write(lease, this.#sql.resign, [fleet, name, lease, storedTime(wakeAt)])),
       release: (wakeAt, leftBy) => this.#release(name, lease, id, wakeAt, leftBy),
     };
   }

@@ -34,7 +34,7 @@ import {
   unansweredError,
 } from './commit-errors.js';
 import { CommitCounts, type Committer } from './committer.js';
-import { encodeBatch, encodingError } from './encode-batch.js';
+import { encodeBatch, encodingError, sizeLimitOf } from './encode-batch.js';
 import type { LogSharing } from './log-sharing.js';
 import { nextGroup, rejectWaiters, type PendingBatch as Pending, type Waiter } from './pending-batch.js';
 import { PendingSize } from './pending-size.js';
@@ -148,7 +148,7 @@ export class CommitQueue implements Committer {
 
   prepare(batch: AnyBatch): void {
     const format = this.#parts.written(batch);
-    const body = encodeBatch(withoutOldValues(batch), format, this.#parts.durableLog.caps.bodyBytesMax);
+    const body = encodeBatch(withoutOldValues(batch), format, sizeLimitOf(batch, this.#parts.durableLog.caps));
     this.#prepared = { body, format, isAppended: this.#appendSync(batch, body, format) };
   }
 

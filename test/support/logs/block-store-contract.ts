@@ -142,7 +142,9 @@ function appends(open: Open): void {
     const largest = new Uint8Array(limit).fill(255);
     const tooLarge = new Uint8Array(limit + 1);
     const refusal = { code: 'LogRefused', limit, actual: limit + 1 };
-    await expect(store!.append(1, tooLarge)).rejects.toMatchObject(refusal);
+    const blockLimit = store!.rebuildBytesMax ?? limit;
+    const blockRefusal = { code: 'LogRefused', limit: blockLimit, actual: blockLimit + 1 };
+    await expect(store!.append(1, new Uint8Array(blockLimit + 1))).rejects.toMatchObject(blockRefusal);
     await expect(store!.put('large', tooLarge)).rejects.toMatchObject(refusal);
     expect(await store!.append(1, largest)).toBe(undefined);
     await store!.put('large', largest);

@@ -2,7 +2,7 @@ import { avro } from '../../../codecs/avro/avro-codec.js';
 import { asChunks } from '../../../codecs/bytes/byte-arrays.js';
 import type { ByteCodec } from '../../../codecs/schema/byte-codec.js';
 import { MemoirError } from '../../../platform/errors.js';
-import type { ByteLog, ConsumerPosition, LogEntry, ReadableLog, WrittenSchema } from '../../byte-log.js';
+import type { ByteLog, ConsumerPosition, LogCaps, LogEntry, ReadableLog, WrittenSchema } from '../../byte-log.js';
 import { batchFormat } from '../../format/batch-schema.js';
 import { codecOf, schemaInNotes } from '../../format/schema-notes.js';
 import type { RetentionRecorder } from '../../retention-record.js';
@@ -33,7 +33,7 @@ export function originOf({ log, record, deletions = 0 }: FrozenLog): BackupRecor
 /** The part of a log that a copy writes to. */
 export interface CopyTarget
   extends Pick<ByteLog, 'lineage' | 'append' | 'recordSchema' | 'shelf' | 'positions'>, RetentionRecorder {
-  readonly caps: { readonly bodyBytesMax: number };
+  readonly caps: Omit<LogCaps, 'durability'>;
 }
 
 /** Called with the size of each piece that was read. It can throw to stop the work. */
@@ -145,9 +145,10 @@ function withCurrentFrames(schema: WrittenSchema, codecs: readonly ByteCodec[]):
 }
 
 function checkSize({ offset, body }: LogEntry, { caps }: CopyTarget): void {
-  if (body.length <= caps.bodyBytesMax) return;
+  const limit = caps.rebuildBytesMax ?? caps.bodyBytesMax;
+  if (body.length <= limit) return;
   const message =
-    `batch ${offset} has ${body.length} bytes, and the new log takes at most ${caps.bodyBytesMax}: ` +
+    `batch ${offset} has ${body.length} bytes, and the new log takes at most ${limit}: ` +
     'compact the history up to this batch, or move a snapshot instead';
-  throw new MemoirError('LogRefused', message, { offset, limit: caps.bodyBytesMax, actual: body.length });
+  throw new MemoirError('LogRefused', message, { offset, limit, actual: body.length });
 }

@@ -1,9 +1,11 @@
 import { MemoirError } from '../../../platform/errors.js';
 import { isCompacted } from '../../position.js';
 import type { BlockStore } from '../../blocks/block-store.js';
+import { HEADER_BYTES_MAX } from '../../blocks/block.js';
+import { BODY_BYTES_MAX } from '../../format/frame.js';
 import { LogStatements, type LogPlace } from '../log-statements.js';
-import { BYTES_MAX } from '../postgres-block-store.js';
 import type { Query } from '../postgres-client.js';
+import { BYTES_MAX } from '../postgres-options.js';
 import { channelOf, tablesIn } from '../postgres-tables.js';
 
 /** Identifies a log within a database. */
@@ -20,6 +22,8 @@ export function placeOf({ schema, name }: LogName): LogPlace {
 /** A log within one transaction of PostgreSQL, in which no other process changes it. */
 export class TransactionStore extends LogStatements implements BlockStore {
   readonly bytesMax = BYTES_MAX;
+  /** A restore does not know the options of the program, so it takes every batch that a backup can hold. */
+  readonly rebuildBytesMax = BODY_BYTES_MAX + HEADER_BYTES_MAX;
   readonly durability = 'memory';
   readonly isLinearizable = true;
   readonly #query: Query;

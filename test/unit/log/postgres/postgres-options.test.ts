@@ -14,6 +14,9 @@ it.each([
   ['name', { name: '\uD800' }],
   ['name', { name: 'x'.repeat(201) }],
   ['schema', { schema: 'ä'.repeat(32) }],
+  ['rebuildBytesMax', { rebuildBytesMax: 2 ** 23 - 1 }],
+  ['rebuildBytesMax', { rebuildBytesMax: 2 ** 28 + 1 }],
+  ['rebuildBytesMax', { rebuildBytesMax: '100000000' }],
 ])('refuses a wrong %s without showing the password (%#)', (path, options) => {
   const check = () => checkPostgresOptions({ connectionString, name: 'log', ...options } as never);
   const message = expect.not.stringContaining('secret');
