@@ -159,6 +159,7 @@ export type {
   ProjectOptions,
   ReadableStore,
 } from '../store/types/readable-store.js';
+export type { RebuildStats } from '../projections/rebuild-status.js';
 export type { Rebuilding, RebuildOptions, Rebuilt } from '../projections/rebuild-types.js';
 export type { Delivery, StoreEffects } from '../features/effects/control-types.js';
 export type { EffectStats } from '../features/effects/outbox-reader.js';

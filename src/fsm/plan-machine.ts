@@ -102,6 +102,7 @@ const REFUSED: Readonly<Record<string, string>> = {
   effects: 'option effects, because every node would run them: use openNode, whose leader runs them',
   environment: 'option environment: leave it out',
   skipBackfill: 'option skipBackfill, because each node would start at another entry: use openNode',
+  rebuild: 'option rebuild, because each node would finish the build at another entry: leave it out',
   upgrades:
     'option upgrades: keep the old tables until a command has moved their rows, at the same entry on every node',
 };

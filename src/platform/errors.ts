@@ -98,6 +98,7 @@ export interface ErrorFields {
     | 'NodeFolder'
     | 'SnapshotMissing'
     | 'DependencyChanged'
+    | 'RebuildFailed'
     | 'ProjectionDiffers'
     | 'LogRewound'
     | 'MirrorFailed'

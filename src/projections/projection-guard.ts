@@ -22,9 +22,9 @@ export interface ProjectionGuardParts {
 }
 
 /**
- * Keeps a process on a shared log from reading or folding the rows of a projection that another version has made, or
- * that have missed batches. The batches of this process then mark the stored version, so that all processes
- * know that the rows have missed them.
+ * Keeps a process from reading or folding the rows of a projection that another version has made, or that have missed
+ * batches. The batches of this process then mark the stored version, so that all processes, also later ones, know that
+ * the rows have missed them.
  */
 export class ProjectionGuard {
   readonly #parts: ProjectionGuardParts;
@@ -46,9 +46,10 @@ export class ProjectionGuard {
     return this.#unknown;
   }
 
-  /** Call once if other processes write to the log. */
+  /** Call if other processes write to the log, or if this one writes before its projections are rebuilt. */
   activate(): void {
     const { projector, feed, hooks } = this.#parts;
+    if (this.#isActive) return;
     this.#isActive = true;
     if (projector === undefined) return;
     projector.findStale = (tx, rebuilt) => this.#staleIn(tx, rebuilt);
@@ -89,6 +90,11 @@ export class ProjectionGuard {
     if (!isCurrentIn(pending.sequences, definition) || gaps.isOpen(name)) return true;
     const change = projector!.changeOf(name, pending.sequences);
     return change !== undefined && (change.forbidsUse || this.#diverged.has(name));
+  }
+
+  /** The projections that cannot be read at an offset. */
+  staleAt(offset: number): readonly string[] {
+    return this.#ranges.staleAt(offset);
   }
 
   /** @throws `ProjectionStale` */

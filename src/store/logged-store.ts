@@ -4,7 +4,8 @@ import type { NamedConsumerMethods } from '../features/consumers/consumer-types.
 import type { AnyConsumeOptions } from '../features/consumers/consumers.js';
 import type { FirstState } from '../features/past-states/past-types.js';
 import type { UndoRange } from '../features/undo/undo-types.js';
-import { MemoirError } from '../platform/errors.js';
+import type { Abort } from '../platform/async/abort.js';
+import { checkOptions, MemoirError } from '../platform/errors.js';
 import type { ConsumerPosition } from '../log/byte-log.js';
 import type { AnyHandler, Consumption } from '../features/consumers/consumer.js';
 import type { Bound, Position } from '../log/position.js';
@@ -117,6 +118,11 @@ export class LoggedStore<S extends Tables, E extends Events, IsAsync extends boo
 
   async saveSnapshot(): Promise<number> {
     return this.#parts.writer.saveSnapshot();
+  }
+
+  async waitForRebuilds(options: { readonly signal?: Abort } = {}): Promise<void> {
+    checkOptions('waitForRebuilds', options, ['signal']);
+    return this.#parts.parts.rebuilds.wait(options.signal);
   }
 
   /** Asynchronous transactions can wait for a slow consumer. */

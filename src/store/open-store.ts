@@ -176,6 +176,7 @@ export const WRITE_OPTIONS = [
   'lineage',
   'pendingBytesMax',
   'waitForLock',
+  'rebuild',
   'limits',
   'rowBytesMax',
   'batchChangesMax',

@@ -135,6 +135,7 @@ export class ResidentStore {
   /** Whether closing would interrupt work, or the store would wake up again at once. */
   get isBusy(): boolean {
     const { parts, effects } = this.#internals;
+    if (parts.rebuilds.running !== undefined) return true;
     return parts.committer.pending.length > 0 || effects?.isDelivering === true || this.#isDueWithin(WAKE_AHEAD_MS);
   }
 

@@ -2,6 +2,7 @@ import type { Events } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import { copyGraph } from '../codecs/values/copy-graph.js';
 import { resolveStoreOptions } from '../store/full-settings.js';
+import { checkRebuild } from '../store/opening/open-log.js';
 import type { LogOptions, StoreOptions } from '../store/types/options.js';
 import { describeRelease, type DescribedRelease } from '../features/release-order/listed-release.js';
 import { isWarning, warningFilter, warningKey, warnOnce, type Warn } from '../platform/warnings.js';
@@ -49,8 +50,9 @@ export function storesSettings(options: AnyStoresOptions): CheckedOptions {
   if (typeof readOnly !== 'boolean') throw invalid('readOnly', `must be true or false, got ${show(readOnly)}`);
   if (typeof wake !== 'boolean') throw invalid('wake', `must be true or false, got ${show(wake)}`);
   if (typeof onError !== 'function') throw invalid('onError', `must be a function, got ${show(onError)}`);
-  const { retain, pendingBytesMax, ...given } = rest;
+  const { retain, rebuild, pendingBytesMax, ...given } = rest;
   if (retain !== undefined) checkKeep(retain, 'retain');
+  checkRebuild(rebuild);
   limitOrDefault('pendingBytesMax', pendingBytesMax, 0);
   // Stores open later, when the caller may have changed its objects, so they get copies.
   const resolved = resolveStoreOptions(given);

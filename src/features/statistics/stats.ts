@@ -13,6 +13,7 @@ import type { StateReconstruction } from '../past-states/state-reconstruction.js
 import type { EffectStats, OutboxReader } from '../effects/outbox-reader.js';
 import type { TableIndex } from '../../engine/indexes/table-index.js';
 import type { TableState } from '../../engine/tables/table-state.js';
+import type { RebuildStats, RebuildStatus } from '../../projections/rebuild-status.js';
 import type { Committer } from '../../txn/commit/committer.js';
 import type { WriteMetrics } from './write-metrics.js';
 import { timerStats, type TimerStatsParts } from '../timers/timer-stats.js';
@@ -78,6 +79,8 @@ export interface StoreStats<S extends Tables = Tables> {
   readonly consumers?: readonly ConsumerStats[];
   /** Indexes that are being built. */
   readonly builds: readonly BuildStats[];
+  /** Projections that cannot be read until they are rebuilt. Absent if there is none. */
+  readonly rebuilds?: readonly RebuildStats[];
   readonly effects: readonly EffectStats[];
   /** Absent until the first timer is set. */
   readonly timers?: TimerStats;
@@ -148,6 +151,7 @@ export interface StatsParts extends TimerStatsParts {
   readonly outbox?: OutboxReader | undefined;
   readonly committer: Pick<Committer, 'counts' | 'pendingBytes'>;
   readonly writes: WriteMetrics;
+  readonly rebuilds: Pick<RebuildStatus, 'stats'>;
   readonly liveQueries: Pick<LiveQueries, 'size' | 'runs'>;
 }
 
@@ -158,6 +162,7 @@ export function statsOf(parts: StatsParts): StoreStats {
   const { floor, retainedFrom, archive } = parts.retained;
   const version = retention.versions.at(head);
   const timers = timerStats(parts);
+  const rebuilds = parts.rebuilds.stats();
   const unused = timers === undefined ? timerTableIn(engine.tables) : undefined;
   const tables = [...engine.tables.values()].filter((table) => table !== unused);
   return {
@@ -178,6 +183,7 @@ export function statsOf(parts: StatsParts): StoreStats {
     pinnedBytes: retention.pinnedBytes,
     subscribers: subscribers.list(head),
     builds: [...engine.tables.values()].flatMap(buildStats),
+    ...(rebuilds.length > 0 && { rebuilds }),
     effects: outbox?.stats() ?? [],
     ...(timers && { timers }),
     writes: writeStats(parts),

@@ -126,7 +126,9 @@ function releaseOptions(given: AnyRelease, local: object): ReleaseOptions {
   const own = Object.entries(given).filter(([name]) => !NODE_OPTIONS.includes(name) && !isLocal(name));
   const fixed = own.find(([name]) => FIXED_OPTIONS.includes(name));
   if (fixed !== undefined) throw invalid(fixed[0], 'left out for a node', fixed[1]);
-  const unknown = own.find(([name]) => ![...RELEASE_OPTIONS, ...STORE_OPTIONS].includes(name))?.[0];
+  const unknown = own.find(
+    ([name]) => ![...RELEASE_OPTIONS, ...STORE_OPTIONS].includes(name) && !isRefusedOption(name, true),
+  )?.[0];
   if (unknown !== undefined) throw unknownOption(unknown);
   return { ...Object.fromEntries(own), ...local } as unknown as ReleaseOptions;
 }

@@ -13,7 +13,7 @@ interface Ranges {
   readonly list: Range[];
 }
 
-/** The offsets at which this process must not read a projection, because processes of another release have written. */
+/** The offsets at which this process must not read a projection, because it was not rebuilt yet. */
 export class StaleRanges {
   readonly #byProjection = new Map<string, Ranges>();
 
@@ -36,6 +36,10 @@ export class StaleRanges {
     }
   }
 
+  staleAt(offset: number): readonly string[] {
+    return [...this.#byProjection].filter(([, { list }]) => rangeAt(list, offset) !== undefined).map(([name]) => name);
+  }
+
   clear(): void {
     this.#byProjection.clear();
   }
@@ -44,16 +48,21 @@ export class StaleRanges {
   check(table: string, offset: number): void {
     if (this.#byProjection.size === 0) return;
     for (const [projection, { tables, list }] of this.#byProjection) {
-      const range = tables.has(table) ? list.findLast(({ from }) => from <= offset) : undefined;
-      if (range !== undefined && offset <= range.to) throw staleError(table, projection, offset, range);
+      const range = tables.has(table) ? rangeAt(list, offset) : undefined;
+      if (range !== undefined) throw staleError(table, projection, offset, range);
     }
   }
+}
+
+function rangeAt(list: readonly Range[], offset: number): Range | undefined {
+  const range = list.findLast(({ from }) => from <= offset);
+  return range !== undefined && offset <= range.to ? range : undefined;
 }
 
 function staleError(table: string, projection: string, offset: number, { to }: Range): MemoirError {
   const hint =
     to === Infinity
-      ? 'try again when a process of this release has rebuilt it'
+      ? 'try again when a process of this release has rebuilt it; `stats().rebuilds` shows the progress'
       : `read it at offset ${to + 1} or later`;
   const message =
     `table ${table} is not up to date at offset ${offset}, because another release has written to the log with ` +

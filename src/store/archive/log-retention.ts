@@ -96,7 +96,8 @@ export class LogRetention {
 
   async #compact(): Promise<void> {
     const { parts, log } = this.#parts;
-    const { retention } = parts;
+    const { retention, rebuilds } = parts;
+    if (rebuilds.needsWholeLog) return;
     // Batches go only when enough snapshots have them: with fewer, the log itself is the fallback.
     const fallback = (await log.shelf.list())[SNAPSHOTS_KEPT - 1] ?? 0;
     const first = await this.#firstRetained();

@@ -3,13 +3,14 @@ import { loadHistory, recordRelease } from '../../features/encoding/log-history.
 import { nameLog } from '../../features/effects/environment.js';
 import { warnOfMissingEffects } from '../../features/effects/missing-effects.js';
 import { AppendedLog } from '../../features/erasure/storage/erasure-log.js';
-import { ProjectionRebuilder } from '../../projections/projection-rebuilder.js';
 import { checkReferencesInSlices } from '../../features/references/check-stored-references.js';
 import { runUpgrades } from '../../features/upgrades/run-upgrades.js';
 import type { ByteLog, LogPlan } from '../../log/byte-log.js';
 import { durableStore } from '../compose-store.js';
 import type { FullSettings } from '../full-settings.js';
 import { checkNewRelease } from '../planning/check-release.js';
+import { ProjectionKeeper } from '../rebuilds/projection-keeper.js';
+import { rebuildOrDefer } from '../rebuilds/rebuild-or-defer.js';
 import { consumersWindow } from '../recovery/history-window.js';
 import { recoverStore } from '../recovery/recover-store.js';
 import { DurableWriter } from '../writers/durable-writer.js';
@@ -32,6 +33,7 @@ export async function openExclusiveStore(given: FullSettings, log: ByteLog, opti
   // Start.
   writer.start();
   consumers?.start(sync);
+  if (parts.rebuilds.hasDeferred) new ProjectionKeeper({ parts, writer }).setActive(true);
   warnOfMissingEffects(parts, plan);
   return durableStore(parts, sync ? new SyncWriter(parts, queue, writer) : writer, consumers);
 }
@@ -55,7 +57,7 @@ export async function recoverAndUpgrade(settings: FullSettings, log: ByteLog, op
   if (settings.snapshot === undefined) await checkReferencesInSlices(parts.engine, settings);
   await settings.codecCheck.checkAtOpening(parts);
   // Rebuild.
-  await new ProjectionRebuilder(parts, writer).rebuildStale();
+  await rebuildOrDefer(parts, writer);
   // Record.
   await nameLog(parts, writer);
   await recordRelease(log, parts.written().schema);

@@ -1,4 +1,4 @@
-import { narrower, type Keep } from '../../log/retention-options.js';
+import { narrower } from '../../log/retention-options.js';
 import { invalidDefinition as invalid, MemoirError, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
@@ -6,7 +6,7 @@ import type { ByteLog, LogPlan } from '../../log/byte-log.js';
 import { checkKeep } from '../../core/store-settings.js';
 import { withReleaseOrder } from '../../features/release-order/release-order-feature.js';
 import { resolveStoreOptions, type FullSettings } from '../full-settings.js';
-import type { StoreOptions } from '../types/options.js';
+import type { LogOptions, StoreOptions } from '../types/options.js';
 
 /** Time between two attempts to open a locked log, in ms. */
 const RETRY_MS = 100;
@@ -30,18 +30,24 @@ export function checkPlan(plan: LogPlan): void {
     throw invalid('log', `must be a log such as \`fileLog({ dir })\` from memoir/log/file, got ${show(plan)}`);
 }
 
+export function checkRebuild(given: unknown): void {
+  if (given !== undefined && given !== 'blocking' && given !== 'online')
+    throw invalid('rebuild', `must be 'blocking' or 'online', got ${show(given)}`);
+}
+
 /**
  * The log provides the defaults of `codec` and `keep`. Without `retain`, a given `keep` limits the log, too, unless
  * `recordRetention` finds that the log was set to retain more.
  */
 export function settingsWith(
   plan: LogPlan,
-  { retain, ...options }: StoreOptions<Tables> & { readonly retain?: Keep },
+  { retain, rebuild, ...options }: StoreOptions<Tables> & Pick<LogOptions<Tables>, 'retain' | 'rebuild'>,
   isReadOnly = false,
 ): FullSettings {
   const { codec = plan.codec, keep = plan.keep } = options;
   const resolved = resolveStoreOptions({ ...options, codec, ...(keep !== undefined && { keep }) }, isReadOnly);
-  const settings = withReleaseOrder(resolved, plan);
+  checkRebuild(rebuild);
+  const settings = { ...withReleaseOrder(resolved, plan), rebuild };
   const isSingleStore = !('join' in plan) && settings.releaseOrder === undefined && settings.machine === undefined;
   if (isSingleStore) settings.releases!.isSingleStore = true;
   if (retain === undefined) return { ...settings, retain: typeof keep === 'object' ? 'window' : keep };

@@ -29,7 +29,8 @@ import { pendingUpgrades } from '../../features/upgrades/pending-upgrades.js';
 import { AppendTurns } from '../sharing/append-turns.js';
 import { isOutdatedRead } from '../sharing/block-receiver.js';
 import { startSharedEffects } from '../../features/effects/start-effects.js';
-import { keepProjections } from '../sharing/projection-keeper.js';
+import { ProjectionKeeper } from '../rebuilds/projection-keeper.js';
+import { ProjectionOwners } from '../rebuilds/projection-owners.js';
 import { SharedLogStore, type SharedStoreParts } from '../sharing/shared-log-store.js';
 import { SharedWriter } from '../sharing/shared-writer.js';
 import { WriterElection } from '../sharing/writer-election.js';
@@ -85,7 +86,7 @@ export async function openSharedStore(
     await consumers?.load();
     // Upgrade and rebuild. Only the elected writer can, so `SharedWriter.prepare` does both whenever it is elected.
     const { writer, shared, election } = createWriters(recovery, logParts);
-    await joinElection(parts, shared, election, logParts);
+    const keeper = await joinElection(parts, shared, election, logParts);
     await closeOnError(shared, async () => {
       if (needsUpgrade) await waitForUpgrades(shared, election, plan);
       // Check the data.
@@ -100,6 +101,7 @@ export async function openSharedStore(
     catchUpBeforeReads(parts, sync);
     writer.start();
     void consumers?.run();
+    election.changes.subscribe(({ role }) => keeper?.setActive(role === 'writer'));
     const effects = startSharedEffects(parts, shared, { log, plan, election });
     const project: SharedStoreParts['project'] = (...args) => followStore(parts, shared, ...args);
     return new SharedLogStore<Tables, Events>({
@@ -168,16 +170,24 @@ function createWriters({ parts, archive, committer: queue }: Recovery<CommitQueu
 }
 
 /** Starts to receive the blocks of other processes, and becomes the writer if there is none. */
-async function joinElection(parts: FullParts, shared: SharedWriter, election: WriterElection, { log, plan }: LogParts) {
+async function joinElection(parts: FullParts, shared: SharedWriter, election: WriterElection, logParts: LogParts) {
   parts.projectionGuard.activate();
-  const keeper = keepProjections({ parts, log, writer: shared, election, plan });
+  const keeper = createKeeper(parts, shared, logParts);
   shared.start();
   try {
     await election.start();
+    return keeper;
   } catch (error) {
     keeper?.end();
     throw error;
   }
+}
+
+/** Returns undefined if there is nothing to do: by default, a single writer rebuilds when it takes over. */
+function createKeeper(parts: FullParts, writer: SharedWriter, { log, plan }: LogParts): ProjectionKeeper | undefined {
+  const owners = plan.writers === 'many' ? new ProjectionOwners(log, plan.takeoverMs) : undefined;
+  if (parts.projector === undefined || (owners === undefined && parts.settings.rebuild !== 'online')) return undefined;
+  return new ProjectionKeeper({ parts, writer, owners, retryMs: plan.takeoverMs });
 }
 
 /** A writer of an older release cannot run the upgrades, so this process takes over if they are not done in time. */
@@ -216,7 +226,7 @@ function sharingOf(
 
 /** Reverts transactions that were not in the log when another process appended to it. */
 function revertPending(
-  { engine, transactions, allMetadata, projector, gaps, committer }: FullParts,
+  { engine, transactions, allMetadata, projector, gaps, projectionGuard, committer }: FullParts,
   batches: Parameters<LogSharing['revert']>[0],
 ): void {
   transactions.forbidDuring(() => {
@@ -225,4 +235,5 @@ function revertPending(
   allMetadata.at(-1)!.revert(batches, committer.pendingBatches);
   projector?.rollBackTo(committer.head);
   gaps.rollBackTo(committer.head);
+  projectionGuard.update(committer.head);
 }

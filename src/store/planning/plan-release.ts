@@ -91,7 +91,8 @@ export async function planRelease<const S extends Tables = NoTables, E extends E
   const warnings = new Set<string>();
   const onError = (error: unknown): unknown =>
     isWarning(error) ? warnings.add(error.message) : given.onError?.(error);
-  const settings = settingsWith(plan, { ...given, onError });
+  // The plan must find what a build would fail on, also if the release builds after it has opened.
+  const settings = { ...settingsWith(plan, { ...given, onError }), rebuild: 'blocking' as const };
   const source = await plan.follow(settings.onError);
   try {
     return await new Rehearsal({ ...settings, retain: 'all', keep: { batches: 1 } }, plan, source, warnings).run();

@@ -6,7 +6,7 @@ import { settlesWithin } from '../../platform/async/settles-within.js';
 import type { VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
 import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
 import type { ErasureLog } from '../../features/erasure/storage/erasure-log.js';
-import { ProjectionRebuilder } from '../../projections/projection-rebuilder.js';
+import { rebuildOrDefer } from '../rebuilds/rebuild-or-defer.js';
 import type { RestoreOptions } from '../types/options.js';
 import { missingUpgrades } from '../../features/upgrades/pending-upgrades.js';
 import { runUpgrades } from '../../features/upgrades/run-upgrades.js';
@@ -82,7 +82,7 @@ export class SharedWriter implements FullWriter {
     }
     const commit = <A>(append: () => A): Promise<A> =>
       this.#retryConflicts(() => (log.mayWrite ? writer.commit(append) : Promise.reject(replacedError())));
-    await new ProjectionRebuilder(parts, { commit, readOlder: (last) => writer.readOlder(last) }).rebuildStale();
+    await rebuildOrDefer(parts, { commit, readOlder: (last) => writer.readOlder(last) });
   }
 
   /** Resolves when this or another process has run the upgrades. @throws (rejects) if one fails in this process */

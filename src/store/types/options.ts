@@ -151,6 +151,13 @@ export interface LogOptions<S extends Tables, E extends Events = NoEvents> exten
    */
   readonly retain?: Keep;
   /**
+   * When new and changed projections are built. `blocking`: before the store accepts writes. `online`: while it accepts
+   * them. Their tables, and those of the projections that read them, then throw `ProjectionStale` until they are built;
+   * see `waitForRebuilds`. If one of them needs batches that the log has deleted, `online` acts like `blocking`.
+   * Default: `blocking`.
+   */
+  readonly rebuild?: 'blocking' | 'online';
+  /**
    * The initial state for an empty log, from `readSnapshot`. It is written atomically. Omit this option when you open
    * the log again. Default: none.
    */

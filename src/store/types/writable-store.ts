@@ -25,6 +25,7 @@ import type { MergeMethod } from '../../features/merge/merge-types.js';
 import type { UndoMethod } from '../../features/undo/undo-types.js';
 import type { FiredTimers } from '../../features/timers/timer-types.js';
 import type { Projection, TablesOf } from '../../projections/definition/projection-types.js';
+import type { Abort } from '../../platform/async/abort.js';
 import type { LogPlan } from '../../log/byte-log.js';
 
 /** The methods that all writable stores share. */
@@ -118,6 +119,15 @@ export interface DurableStore<S extends Tables, E extends Events = NoEvents>
    */
   saveSnapshot(): Promise<number>;
   /**
+   * Resolves when the tables of all projections can be read: with `rebuild: 'online'`, once they are built. On a shared
+   * log, it also waits for builds by other processes, but does not learn of their failures.
+   *
+   * @param options `signal` ends the wait, but not the build
+   * @throws (rejects) `ProjectionStale` with the reason `RebuildFailed` if the last attempt of this process has failed;
+   *   `WaitAborted`; `StoreClosed`
+   */
+  waitForRebuilds(options?: { readonly signal?: Abort }): Promise<void>;
+  /**
    * Waits until pending transactions are in the log, then ends change streams, live queries and `waitFor`, and unlocks
    * the log. Running effect handlers first get five seconds to finish; then their `signal` is aborted, and they get one
    * more second.
@@ -137,7 +147,11 @@ export interface DurableStore<S extends Tables, E extends Events = NoEvents>
  * They throw `Aborted` while `restore` or `erase` is replacing the log: await that call first.
  */
 export interface SyncStore<S extends Tables, E extends Events = NoEvents>
-  extends Store<S, E>, Pick<DurableStore<S, E>, 'saveSnapshot'>, NamedConsumerMethods, AsyncDisposable {
+  extends
+    Store<S, E>,
+    Pick<DurableStore<S, E>, 'saveSnapshot' | 'waitForRebuilds'>,
+    NamedConsumerMethods,
+    AsyncDisposable {
   /**
    * Finds the first state in which a condition is true. With `from: 'log'`, it also searches the stored batches that
    * are not in memory, and returns a promise.

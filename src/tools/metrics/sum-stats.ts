@@ -31,6 +31,7 @@ export function sumStats(open: readonly StoreStats[], closed: Counted): Measured
     pinnedBytes: total(open, (one) => one.pinnedBytes),
     subscribers: open.flatMap((one) => one.subscribers),
     consumers: open.flatMap((one) => one.consumers ?? []),
+    rebuilds: open.flatMap((one) => one.rebuilds ?? []),
     effects: effects.map(sumEffects),
     timers: {
       waiting: total(timers, (one) => one.waiting),

@@ -1,0 +1,170 @@
+import type { StoreWriter } from '../../core/store-writer.js';
+import { storedVersion } from '../../log/system-catalog/projection-versions.js';
+import { rebuiltBy, withReaders } from '../../projections/building/projection-versions.js';
+import type { ProjectionDefinition } from '../../projections/definition/projection.js';
+import { canBuild } from '../../projections/new-build.js';
+import { ProjectionRebuilder } from '../../projections/projection-rebuilder.js';
+import type { AnyBatch } from '../../log/batch.js';
+import type { Listener } from '../../log/memory/feed.js';
+import { MemoirError } from '../../platform/errors.js';
+import { platform } from '../../platform/platform.js';
+import { backoffMs } from '../../platform/scheduling/backoff.js';
+import type { FullParts } from '../full-parts.js';
+import type { ProjectionOwners } from './projection-owners.js';
+
+/** After a rebuild, the process pauses for this many times as long as it took. */
+const PAUSE_PER_REBUILD = 4;
+
+/** The first and the longest pause after a rebuild that has failed, in ms. */
+const RETRY_MS = 1000;
+const RETRY_MS_MAX = 600_000;
+
+interface ProjectionKeeperParts {
+  /** Of a store that has projections. */
+  readonly parts: FullParts;
+  readonly writer: Pick<StoreWriter, 'commit' | 'readOlder'>;
+  /** Set if several processes write concurrently, so that projections can become stale at any time. */
+  readonly owners?: ProjectionOwners | undefined;
+  /** Replaces `RETRY_MS`. */
+  readonly retryMs?: number;
+}
+
+/**
+ * Rebuilds stale projections, one at a time, while the store accepts writes: those that `rebuild: 'online'` has
+ * deferred, and those that have missed the batches of another release.
+ */
+export class ProjectionKeeper implements Listener {
+  readonly #parts: ProjectionKeeperParts;
+  readonly #closed = new AbortController();
+  /** When a projection whose rebuild has failed is tried again, and how often it has failed. */
+  readonly #retries = new Map<string, { readonly at: number; readonly failures: number }>();
+  #running: { readonly projection: string; readonly stopping: AbortController } | undefined;
+  #isActive = false;
+  #isInRound = false;
+  #cancelTimer: (() => void) | undefined;
+
+  /** Follows the log until the store is closed. */
+  constructor(keeper: ProjectionKeeperParts) {
+    this.#parts = keeper;
+    keeper.parts.feed.add(this);
+    void keeper.owners?.watch(this.#closed.signal);
+  }
+
+  /** Call when the store is open, and whenever this process becomes a writer or stops being one. */
+  setActive(isActive: boolean): void {
+    this.#isActive = isActive;
+    this.#cancelTimer?.();
+    if (!isActive) this.#running?.stopping.abort();
+    else if (!this.#isInRound) void this.#runRound();
+  }
+
+  deliver(batch: AnyBatch): void {
+    const name = rebuiltBy(batch);
+    const definition = name === undefined ? undefined : this.#definitions.find((one) => one.name === name);
+    if (definition !== undefined) this.#onRebuilt(definition, storedVersion(batch.sequences, definition.name)!);
+  }
+
+  reset(): void {
+    const { sequences } = this.#parts.parts.metadata;
+    for (const definition of this.#definitions) {
+      const version = storedVersion(sequences, definition.name);
+      if (version !== undefined) this.#onRebuilt(definition, version);
+    }
+  }
+
+  end(): void {
+    this.#closed.abort();
+    this.setActive(false);
+  }
+
+  get #definitions(): readonly ProjectionDefinition[] {
+    const { projector, log } = this.#parts.parts;
+    return projector!.definitionsAt(log.head);
+  }
+
+  get #mayBuild(): boolean {
+    return this.#isActive && this.#parts.parts.streams.isOpen;
+  }
+
+  #onRebuilt({ name, version }: ProjectionDefinition, stored: number): void {
+    const { parts, owners } = this.#parts;
+    const isOwn = stored === version && !this.#hasOtherDependencies(name);
+    // A release that starts takes its projections over, even if the previous one repairs them meanwhile.
+    if (!isOwn && parts.rebuilds.isDeferred(name)) return;
+    if (this.#running?.projection === name) this.#running.stopping.abort();
+    this.#retries.delete(name);
+    if (isOwn) owners?.claim(name);
+    else owners?.cede(name);
+  }
+
+  #hasOtherDependencies(name: string): boolean {
+    const { projector, metadata } = this.#parts.parts;
+    return projector!.changeOf(name, metadata.sequences) !== undefined;
+  }
+
+  /** Rebuilds the projections that are due, and schedules the next round if there may be more. */
+  async #runRound(): Promise<void> {
+    const { parts, owners, retryMs = RETRY_MS } = this.#parts;
+    const start = platform.elapsed();
+    // A deferred build that was interrupted begins again immediately.
+    const isUrgent = (one: ProjectionDefinition): boolean =>
+      parts.rebuilds.isDeferred(one.name) && !this.#retries.has(one.name) && this.#isDue(one);
+    this.#isInRound = true;
+    do {
+      for (const definition of this.#definitions) if (this.#isDue(definition)) await this.#rebuild(definition);
+    } while (this.#definitions.some(isUrgent));
+    this.#isInRound = false;
+    if (!this.#mayBuild || (owners === undefined && !parts.rebuilds.hasDeferred)) return;
+    const pauseMs = Math.max(owners?.checkMs ?? retryMs, PAUSE_PER_REBUILD * (platform.elapsed() - start));
+    this.#cancelTimer = platform.after(pauseMs, this, (keeper) => void keeper.#runRound());
+  }
+
+  #isDue(definition: ProjectionDefinition): boolean {
+    const { parts, writer, owners } = this.#parts;
+    const { projectionGuard: guard, log, rebuilds } = parts;
+    const { name } = definition;
+    if (!this.#mayBuild || log.head === 0 || platform.elapsed() < (this.#retries.get(name)?.at ?? 0)) return false;
+    if (!rebuilds.isDeferred(name) && (owners === undefined || owners.isForeign(name))) return false;
+    // Only a rebuild shows whether other defaults, indexes or callbacks have made a difference.
+    if (!guard.isStale(definition) && !(this.#hasOtherDependencies(name) && canBuild(parts, writer, definition)))
+      return false;
+    // `store.rebuild` may have replaced it. The projections that it reads come first.
+    const all = this.#definitions;
+    const waiting = withReaders(all, (one) => one !== definition && guard.isStale(one));
+    return all.includes(definition) && !waiting.includes(definition);
+  }
+
+  async #rebuild(definition: ProjectionDefinition): Promise<void> {
+    const { parts, writer, owners } = this.#parts;
+    const { name } = definition;
+    const stopping = new AbortController();
+    const history = parts.retained.stamp();
+    this.#running = { projection: name, stopping };
+    owners?.claim(name);
+    parts.rebuilds.running = { projection: name, progress: () => 0 };
+    try {
+      // The caller of `openStore` goes first. This also keeps repeated attempts from blocking the event loop.
+      await platform.pause();
+      await parts.erasures.whenIdle();
+      await new ProjectionRebuilder(parts, writer).repair(definition, stopping.signal);
+    } catch (error) {
+      // Another process was first, or the store was restored, erased or closed.
+      const isAborted = error instanceof MemoirError && error.code === 'WaitAborted';
+      if (!isAborted && history.isValid && this.#mayBuild) this.#onFailure(name, error);
+    } finally {
+      this.#running = undefined;
+      parts.rebuilds.running = undefined;
+    }
+  }
+
+  #onFailure(name: string, cause: unknown): void {
+    const { parts, owners, retryMs = RETRY_MS } = this.#parts;
+    const earlier = this.#retries.get(name)?.failures ?? 0;
+    const pauseMs = backoffMs({ firstMs: retryMs, maxMs: Math.max(retryMs, RETRY_MS_MAX) }, earlier);
+    this.#retries.set(name, { at: platform.elapsed() + pauseMs, failures: earlier + 1 });
+    // Another release may be able to build it.
+    owners?.abandon(name);
+    const error = parts.rebuilds.recordFailure(name, cause);
+    if (earlier === 0) parts.settings.onError(error);
+  }
+}

@@ -1,0 +1,84 @@
+import { crc32c } from '../../codecs/bytes/crc32c.js';
+import type { BlockLog } from '../../log/blocks/block-log.js';
+
+/** Heartbeats sent, and checked, within `takeoverMs`. */
+const CHECKS = 6;
+
+/** The last heartbeat of the release that owns a projection. */
+interface Heartbeat {
+  readonly text: string;
+  /** The number of checks that have found the same one since. */
+  readonly silentChecks: number;
+}
+
+const NO_HEARTBEAT: Heartbeat = { text: '', silentChecks: 0 };
+
+/**
+ * Decides which release rebuilds a projection while all processes write to the log. A projection belongs to the release
+ * that has rebuilt it last. Its processes send heartbeats, and the others take it back when the heartbeats stop. A
+ * wrong guess costs a rebuild: `ProjectionGuard` keeps the answers right.
+ */
+export class ProjectionOwners {
+  /** The time between two heartbeats, in ms. */
+  readonly checkMs: number;
+  readonly #log: BlockLog;
+  /** The projections for which this process sends heartbeats: another release may wait for them. */
+  readonly #owned = new Set<string>();
+  /** The projections that belong to another release. */
+  readonly #foreign = new Map<string, Heartbeat>();
+
+  constructor(log: BlockLog, takeoverMs: number) {
+    this.#log = log;
+    this.checkMs = takeoverMs / CHECKS;
+  }
+
+  isForeign(projection: string): boolean {
+    return this.#foreign.has(projection);
+  }
+
+  claim(projection: string): void {
+    this.#owned.add(projection);
+    this.#foreign.delete(projection);
+  }
+
+  /** Lets another release take a projection. */
+  abandon(projection: string): void {
+    this.#owned.delete(projection);
+  }
+
+  /** Call when another release has rebuilt a projection. */
+  cede(projection: string): void {
+    this.#owned.delete(projection);
+    this.#foreign.set(projection, NO_HEARTBEAT);
+  }
+
+  /** Sends and reads heartbeats, also during a rebuild. */
+  async watch(closed: AbortSignal): Promise<void> {
+    const log = this.#log;
+    const isClosed = (): boolean => closed.aborted;
+    while (!isClosed()) {
+      try {
+        await Promise.all(Array.from(this.#owned, (name) => log.sendHeartbeat(heartbeatOf(name))));
+        await Promise.all(Array.from(this.#foreign, ([name, last]) => this.#checkHeartbeat(name, last)));
+      } catch (error) {
+        // The database does not answer, so the other processes may be alive.
+        for (const name of this.#foreign.keys()) this.#foreign.set(name, NO_HEARTBEAT);
+        if (!isClosed()) log.report(error);
+      }
+      await log.tick(this.checkMs, closed);
+    }
+  }
+
+  async #checkHeartbeat(name: string, last: Heartbeat): Promise<void> {
+    const text = await this.#log.readHeartbeat(heartbeatOf(name));
+    if (this.#foreign.get(name) !== last) return;
+    const silentChecks = text === last.text ? last.silentChecks + 1 : 0;
+    if (silentChecks > CHECKS) this.#foreign.delete(name);
+    else this.#foreign.set(name, { text, silentChecks });
+  }
+}
+
+/** A digest, because databases restrict the characters of keys. */
+function heartbeatOf(projection: string): string {
+  return `projection-${crc32c(new TextEncoder().encode(projection)) >>> 0}`;
+}

@@ -1,0 +1,37 @@
+import type { StoreWriter } from '../../core/store-writer.js';
+import { isCurrentIn, markMissed } from '../../log/system-catalog/projection-versions.js';
+import { withReaders } from '../../projections/building/projection-versions.js';
+import { canBuild } from '../../projections/new-build.js';
+import { ProjectionRebuilder } from '../../projections/projection-rebuilder.js';
+import type { OpenTransaction } from '../../txn/transaction.js';
+import type { FullParts } from '../full-parts.js';
+
+/**
+ * Rebuilds the stale projections before a process accepts writes. With `rebuild: 'online'`, it only guards them, and
+ * leaves the builds to `ProjectionKeeper`. See ADR 098.
+ */
+export async function rebuildOrDefer(
+  parts: FullParts,
+  writer: Pick<StoreWriter, 'commit' | 'readOlder'>,
+): Promise<void> {
+  const { projector, projectionGuard: guard, settings, transactions, pending, log } = parts;
+  const rebuilder = new ProjectionRebuilder(parts, writer);
+  if (projector === undefined || settings.rebuild !== 'online') return rebuilder.rebuildStale();
+  const stale = rebuilder.suspendStale();
+  if (stale.length === 0) return;
+  const affected = withReaders(projector.definitions, (one) => stale.includes(one));
+  // Rows that cannot be built again must not miss a batch: no release could use them afterwards.
+  if (!affected.every((one) => canBuild(parts, writer, one))) return rebuilder.rebuildStale();
+
+  guard.activate();
+  // If the version is unchanged, a snapshot would pass the rows off as current, so the log must say that they are not.
+  const unmarked = stale.filter((one) => isCurrentIn(pending.sequences, one)).map(({ name }) => name);
+  const mark = (tx: OpenTransaction): readonly [] => {
+    for (const name of unmarked) markMissed(tx, name);
+    return [];
+  };
+  if (unmarked.length > 0) await writer.commit(() => transactions.append(mark, { staleProjections: unmarked }));
+  for (const { name } of stale) projector.resume(name);
+  guard.update(log.head);
+  parts.rebuilds.defer(affected);
+}
