@@ -1,0 +1,85 @@
+import { randomUUID } from 'node:crypto';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
+
+import * as t from 'io-ts';
+
+import { openStore, projection, table, type LogPlan } from 'memoir';
+import { fileLog } from 'memoir/log/file';
+import { postgresLog } from 'memoir/log/postgres';
+
+import type { Order } from '../harness/launch.js';
+import { collect } from '../harness/measure.js';
+
+interface RebuildOrder extends Order {
+  readonly rebuild: 'unchanged' | 'blocking' | 'online';
+  readonly url: string;
+}
+
+const EVENTS_PER_BATCH = 1000;
+/** Writes after the table has become readable: the swap can leave work, such as a snapshot. */
+const LATER_WRITES = 100;
+
+const events = { Paid: t.strict({ user: t.string, cents: t.number }) };
+const Total = t.strict({ user: t.string, cents: t.number, payments: t.number, lastPaidAt: t.number });
+const totals = (version: number) =>
+  projection({
+    name: 'totals',
+    version,
+    events,
+    tables: { totals: table(Total, { primaryKey: 'user' }) },
+    on: {
+      Paid(tx, { data: { user, cents } }) {
+        const old = tx.totals.get(user) ?? { cents: 0, payments: 0 };
+        tx.totals.put({ user, cents: old.cents + cents * version, payments: old.payments + 1, lastPaidAt: tx.at });
+      },
+    },
+  });
+
+const order = JSON.parse(process.argv[2]!) as RebuildOrder;
+const dir = mkdtempSync(join(tmpdir(), 'memoir-rebuilds-'));
+const log: LogPlan =
+  order.part === 'folder' ? fileLog({ dir }) : postgresLog({ connectionString: order.url, name: randomUUID() });
+const rebuild = order.rebuild === 'online' ? 'online' : 'blocking';
+const open = (version: number) =>
+  openStore({ events, projections: [totals(version)], log, rebuild, retain: 'all', mode: 'production' });
+
+let paid = 0;
+
+async function pay(target: Awaited<ReturnType<typeof open>>, count: number): Promise<void> {
+  await target.transact((tx) => {
+    for (let i = paid; i < paid + count; i++)
+      tx.emit('Paid', { user: String(i % order.rows).padStart(36, '0'), cents: 1 });
+  });
+  paid += count;
+}
+
+async function fill(): Promise<void> {
+  const previous = await open(1);
+  for (let i = 0; i < 3 * order.rows; i += EVENTS_PER_BATCH) await pay(previous, EVENTS_PER_BATCH);
+  await previous.saveSnapshot();
+  await previous.close();
+}
+
+await fill();
+collect();
+const nextVersion = order.rebuild === 'unchanged' ? 1 : 2;
+const start = performance.now();
+const store = await open(nextVersion);
+const figures = { opening: performance.now() - start, longestWrite: 0, readable: 0 };
+void store.waitForRebuilds().then(() => (figures.readable = performance.now() - start));
+for (let left = LATER_WRITES; left > 0;) {
+  // The wait is timed, too, so that a blocked event loop counts.
+  const before = performance.now();
+  await setTimeout(1);
+  await pay(store, 1);
+  figures.longestWrite = Math.max(figures.longestWrite, performance.now() - before);
+  if (figures.readable > 0) left--;
+}
+const found = store.read((db) => [...db.totals.scan()].reduce((sum, { cents }) => sum + cents, 0));
+await store.close();
+rmSync(dir, { recursive: true });
+if (found !== paid * nextVersion) throw new Error(`the totals are ${found} instead of ${paid * nextVersion}`);
+console.log(JSON.stringify({ figures }));
