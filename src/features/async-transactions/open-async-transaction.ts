@@ -184,6 +184,7 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
     if (isDerived && this.#own !== undefined) this.#start.parts.transactions.hooks.onDerivedTable?.(name, this.#own);
     let table = this.#tables.get(name);
     if (table === undefined) {
+      if (isDerived) this.#start.parts.views.tableCheck?.()(name, this.offset);
       const state = this.#state.get(name)!;
       table =
         isDerived && name !== this.#timerTable ? new UntypedTableReader(state, this) : new AsyncTable(state, this);
