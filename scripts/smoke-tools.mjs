@@ -79,6 +79,21 @@ test('the other entries load', () => {
   expect([typeof inspector, typeof specificationOf]).toEqual(['function', 'function']);
 });
 `;
+// Fills a simulated container of 500 MiB until memoir warns.
+const FULL_MEMORY = `import v8 from 'node:v8';
+import * as t from 'io-ts';
+import { createStore, table } from 'memoir';
+
+let polls = 0;
+v8.getHeapStatistics = v8.getHeapSpaceStatistics = () => void polls++;
+process.constrainedMemory = () => 500 * 2 ** 20;
+const reasons = new Set();
+const notes = table(t.strict({ id: t.number, text: t.string }), { primaryKey: 'id' });
+const store = createStore({ tables: { notes }, onError: ({ reason }) => reasons.add(reason) });
+while (store.head < 1000 && !reasons.has('HeapNearlyFull'))
+  store.transact((tx) => tx.notes.insert({ id: store.head, text: Buffer.alloc(2 ** 19, 'a').toString() }));
+console.log([store.stats().memory.limitBytes / 2 ** 20, polls, store.head > 400 && store.head < 1000].join());
+`;
 // Bun's default `idleTimeout` closes a silent connection within 12 s.
 const QUIET_STREAMS = `import * as t from 'io-ts';
 import { createStore, table } from 'memoir';
@@ -162,6 +177,11 @@ export function checkTools(project) {
     write('quiet-streams.mjs', QUIET_STREAMS);
     const [command, ...args] = runtimes.Bun();
     expectOutput(run(command, [...args, 'quiet-streams.mjs']), 'true,true');
+  });
+  check('on Bun, the memory of the container is the limit', () => {
+    write('full-memory.mjs', FULL_MEMORY);
+    const [command, ...args] = runtimes.Bun();
+    expectOutput(run(command, [...args, 'full-memory.mjs']), '400,0,true');
   });
   check('Node opens the folder that all of them wrote', () => expectNextRun(node, ['main.js']));
 

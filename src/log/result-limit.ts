@@ -1,6 +1,7 @@
 import { sizeOf } from '../codecs/values/plain-data.js';
 import { MemoirError } from '../platform/errors.js';
 import { heap } from '../platform/runtime/heap.js';
+import { heapSetting } from '../platform/runtime/heap-limits.js';
 
 /** The heap is checked whenever a result has grown by this share of its limit. A smaller result is never refused. */
 const CHECK_EVERY = 1 / 256;
@@ -86,7 +87,7 @@ export class ResultLimit {
     if (!failsToo && heap.hasRoomFor(nextBytes + this.#copies * this.#bytes)) return;
     if (!failsToo) lastRefusal = { bytes: keptBytes() };
     const kind = this.#kind;
-    const message = `this ${kind} does not fit into the heap: ${ADVICE[kind]}, or raise --max-old-space-size`;
+    const message = `this ${kind} does not fit into the heap: ${ADVICE[kind]}, or raise ${heapSetting()}`;
     throw new MemoirError('HistoryFull', message, { reason: 'PastTooLarge', limit: heap.limit });
   }
 }

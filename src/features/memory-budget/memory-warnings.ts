@@ -2,6 +2,7 @@ import { show } from '../../platform/errors.js';
 import { heap, HEAP_SHARE } from '../../platform/runtime/heap.js';
 import { memoryStats, rowBytes, tableBytes, totalBytes, windowBytes } from './memory-estimate.js';
 import { windowKind, type BudgetParts } from './store-window.js';
+import { heapSetting } from '../../platform/runtime/heap-limits.js';
 
 /** The share of the heap that the advised `limits.bytes` lets the process fill. */
 const ADVISED_SHARE = 0.6;
@@ -18,7 +19,7 @@ export function warnOfReducedWindow({ settings, log, retention, retained }: Budg
     return (
       `the heap of ${mebibytes(heap.limit)} was nearly full, so ${owner} keeps only its last ` +
       `${log.head - floor + 1} batches in memory. Older ones ${older}, unless a reader holds them. Raise ` +
-      '--max-old-space-size, or choose the window with `keep: { bytes }`' +
+      `${heapSetting()}, or choose the window with \`keep: { bytes }\`` +
       (retained.archive?.isSync === false ? ' and the stored history with `retain`' : '')
     );
   });
@@ -49,7 +50,7 @@ export function warnOfFullHeap(stores: readonly BudgetParts[], live: number, has
       others,
       held,
       isMostlyRows ? limitAdvice(store, (ADVISED_SHARE * limit) / live) : undefined,
-      'For more room, raise --max-old-space-size, and the memory of the container',
+      `For more room, raise ${heapSetting()}, and the memory of the container`,
     ];
     return sentences.filter((one) => one !== undefined).join(' ');
   });

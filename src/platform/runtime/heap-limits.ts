@@ -33,6 +33,19 @@ export function fromNode<A>(read: (node: NodeJS.Process) => A): A | undefined {
   }
 }
 
+/**
+ * Bun has no heap limit. Its `getHeapStatistics` counts all objects, and reports ten times the peak memory so far as
+ * `heap_size_limit` (src/js/node/v8.ts in Bun).
+ */
+export function isBun(): boolean {
+  return fromNode((node) => node.versions['bun']) !== undefined;
+}
+
+/** What a user must raise to get a larger heap. */
+export function heapSetting(): string {
+  return isBun() ? 'the memory of the machine' : '--max-old-space-size';
+}
+
 /** The limit of the old and the young generation together, in bytes. */
 export function v8HeapLimit(): number | undefined {
   return fromNode((node) => node.getBuiltinModule('node:v8').getHeapStatistics().heap_size_limit) || undefined;
@@ -69,13 +82,14 @@ function oldGenerationLimit(node: NodeJS.Process, total: number, memory: number)
 }
 
 export function readHeapLimits(): HeapLimits {
-  const total = v8HeapLimit() ?? ASSUMED_BYTES;
   // Without a constraint, this is 0 or about 2^64, depending on the version of Node.
   const constrained = fromNode((node) => node.constrainedMemory()) || Infinity;
   const installed = fromNode((node) => node.getBuiltinModule('node:os').totalmem()) || Infinity;
   const memory = Math.min(constrained, installed);
-  const old = fromNode((node) => oldGenerationLimit(node, total, memory)) ?? total;
   const usable = Math.floor(CONTAINER_SHARE * memory);
+  if (isBun()) return { heap: usable, nearlyFull: NEARLY_FULL * usable, external: 0 };
+  const total = v8HeapLimit() ?? ASSUMED_BYTES;
+  const old = fromNode((node) => oldGenerationLimit(node, total, memory)) ?? total;
   const limit = Math.min(old, usable);
   // One collection can move two of the young generation's three spaces into the old one.
   const beforePromotion = Math.max(old / 2, old - (2 / 3) * (total - old));

@@ -3,7 +3,7 @@
 import type { GCProfiler } from 'node:v8';
 
 import { platform } from '../platform.js';
-import { fromNode, readHeapLimits, v8HeapLimit, type HeapLimits } from './heap-limits.js';
+import { fromNode, isBun, readHeapLimits, v8HeapLimit, type HeapLimits } from './heap-limits.js';
 
 /** Collections are recorded from this share of a nearly full heap on, and read at least at this interval, in ms. */
 const RECORDED_FROM = 2 / 3;
@@ -127,6 +127,8 @@ class Heap {
 
   /** `used` includes `overflow`, the contents of typed arrays that do not fit beside a full heap. */
   #measure(node: NodeJS.Process): { readonly used: number; readonly overflow: number } {
+    // On Bun, the limit applies to the whole process, and `heapUsed` changes only with a collection.
+    if (isBun()) return { used: node.memoryUsage.rss(), overflow: 0 };
     const v8 = node.getBuiltinModule('node:v8');
     const statistics = v8.getHeapStatistics();
     const overflow = Math.max(0, statistics.external_memory - this.#limits!.external);
@@ -145,7 +147,7 @@ export const heap: Pick<Heap, 'limit' | 'read' | 'hasRoomFor'> = /* @__PURE__ */
 
 /** The limit of the heap; undefined if the runtime does not report it. */
 export function knownHeapLimit(): number | undefined {
-  return v8HeapLimit() === undefined ? undefined : readHeapLimits().heap;
+  return isBun() || v8HeapLimit() !== undefined ? readHeapLimits().heap : undefined;
 }
 
 /** The share of the limit for the default windows together, and for each queue while the heap is nearly full. */

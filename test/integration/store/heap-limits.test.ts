@@ -39,6 +39,11 @@ it('takes the limits of a worker, unless a flag of the process overrides them', 
   expect(limitOf(['--max-old-space-size=300'], '', inWorker({ maxOldGenerationSizeMb: 100 }))).toBe(300);
 });
 
+it('takes the memory of the container on Bun, whatever the heap statistics say', () => {
+  const asBun = "process.versions.bun = '1.5.0'; process.constrainedMemory = () => 1000 * 2 ** 20";
+  expect(limitOf(['--max-old-space-size=100'], '', `${asBun}; ${print}`)).toBe(800);
+});
+
 const PERCENTAGE = '--max-old-space-size-percentage';
 
 it.runIf(process.allowedNodeEnvironmentFlags.has(PERCENTAGE))('prefers a percentage to a size', () => {
