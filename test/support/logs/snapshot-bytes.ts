@@ -3,16 +3,25 @@ import { containerHead, writeBlock } from '../../../src/codecs/bytes/avro-contai
 import { crc32c } from '../../../src/codecs/bytes/crc32c.js';
 
 /** The bytes of a snapshot without tables. */
-export function snapshotBytes(offset: number, text = '', notes: Readonly<Record<string, string>> = {}): Uint8Array {
-  const head = containerHead('"string"', {
-    'memoir.kind': 'snapshot',
-    'memoir.format': '1',
-    'memoir.codec': 'json',
-    'memoir.schema': '[]',
-    'memoir.offset': String(offset),
-    'memoir.text': text,
-    ...notes,
-  });
+export function snapshotBytes(
+  offset: number,
+  text = '',
+  notes: Readonly<Record<string, string>> = {},
+  codec = 'null',
+): Uint8Array {
+  const head = containerHead(
+    '"string"',
+    {
+      'memoir.kind': 'snapshot',
+      'memoir.format': '1',
+      'memoir.codec': 'json',
+      'memoir.schema': '[]',
+      'memoir.offset': String(offset),
+      'memoir.text': text,
+      ...notes,
+    },
+    codec,
+  );
   const to = new ByteWriter(256);
   to.fixed(head.bytes);
   const state = new ByteWriter(32);

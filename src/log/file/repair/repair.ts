@@ -3,13 +3,12 @@ import { lineageOfCopy } from '../../lineage.js';
 import { removeManifest } from '../backup/backup-record.js';
 import { removeIndexes } from '../segment-indexes/folder-indexes.js';
 import { removeFaultyIndexes } from '../segment-indexes/verify-indexes.js';
-import { NewerFormatError, readSegmentHeader } from '../segments/segment-header.js';
 import { correctTimes } from './correct-times.js';
 import { asideFolder, finishReplacement, moveAside } from '../recovery/replacement-files.js';
 import { finishReset } from '../recovery/log-reset.js';
 import { readMarkerIfIntact, writeShutdownMarker } from '../recovery/shutdown-marker.js';
-import { damagedError, toMemoirError, unfinishedCopyError } from '../files/file-errors.js';
-import { CONSUMERS, isUnfinishedCopy, resetSnapshotsIn, segmentsIn } from '../files/file-names.js';
+import { toMemoirError, unfinishedCopyError } from '../files/file-errors.js';
+import { CONSUMERS, isUnfinishedCopy, resetSnapshotsIn } from '../files/file-names.js';
 import type { FileReport, IntactSegment } from './file-report.js';
 import { listIfExists } from '../host/disk.js';
 import type { Host } from '../host/host.js';
@@ -17,6 +16,7 @@ import { fencedDisk } from '../lock/fenced-disk.js';
 import { acquireWriterLock } from '../lock/writer-lock.js';
 import { refuseNodeFolder } from '../node/node-mark.js';
 import { repairFromBackup } from './repair-from-backup.js';
+import { refuseUnknownFiles } from './unknown-files.js';
 import type { ValidRange } from './valid-ranges.js';
 import { inspectLog, verifyFileLog, withConsumers, type LogReport } from './verify.js';
 import { cleanUpFolder, readRange, writeAtomically } from '../files/atomic-write.js';
@@ -46,7 +46,7 @@ export interface LogRepair {
 
 /**
  * Repairs a log. Without a backup, it keeps the valid range that reaches the newest entry, under a new lineage. The
- * original files that are changed or dropped are moved to a folder beside. @throws `LogLocked`
+ * original files that are changed or dropped are moved to a folder beside. @throws `LogLocked`, `FormatUnknown`
  */
 export async function repairFileLog(
   host: Host,
@@ -98,18 +98,19 @@ async function keepIntact(host: Host, dir: string, codecs: readonly ByteCodec[])
 async function restoreDamaged(host: Host, dir: string, codecs: readonly ByteCodec[], from: string): Promise<LogRepair> {
   const token = host.token();
   const aside = asideFolder(dir, token);
-  await prepareFolder(host.disk, dir);
+  await prepareFolder(host, dir);
   const before = await repairFromBackup(host, dir, codecs, from, token);
   await removeFaultyIndexes(host.disk, dir);
   const dropped = await listIfExists(host.disk, aside);
   return { before, after: await verifyFileLog(host, dir, codecs), dropped, ...(dropped.length > 0 && { aside }) };
 }
 
-async function prepareFolder(disk: Host['disk'], dir: string): Promise<void> {
+async function prepareFolder(host: Host, dir: string): Promise<void> {
+  const { disk } = host;
   // A repair would make a log of the part that is there.
   if (isUnfinishedCopy(await disk.list(dir))) throw unfinishedCopyError(dir);
   await finishReplacement(disk, dir);
-  await refuseNewerFormat(disk, dir);
+  await refuseUnknownFiles(host, dir);
 }
 
 /** Repairs a log whose lock is held. @param needsState as in `inspectLog` */
@@ -120,7 +121,7 @@ export async function repairLocked(
   needsState = false,
 ): Promise<LogRepair> {
   const { disk } = host;
-  await prepareFolder(disk, dir);
+  await prepareFolder(host, dir);
   const { report: before } = await inspectLog(host, dir, codecs, needsState);
   await removeFaultyIndexes(disk, dir);
   if (before.isWhole) return { before, after: before, dropped: [] };
@@ -170,20 +171,6 @@ export async function repairLocked(
     dropped,
     ...(dropped.length > 0 && { aside }),
   };
-}
-
-/** A segment of a newer format is not damaged, and must not be dropped. @throws `FormatUnknown` */
-async function refuseNewerFormat(disk: Host['disk'], dir: string): Promise<void> {
-  for (const [base, name] of segmentsIn(await disk.list(dir))) {
-    const file = await disk.open(`${dir}/${name}`, 'read');
-    try {
-      await readSegmentHeader(file, await file.size());
-    } catch (error) {
-      if (error instanceof NewerFormatError) throw damagedError(error, `${dir}/${name}`, base);
-    } finally {
-      await file.close();
-    }
-  }
 }
 
 /** True for a file that is kept: a segment of the range, or a valid snapshot with no gap to it. */

@@ -1,6 +1,6 @@
 import { equalBytes } from '../../../codecs/bytes/byte-arrays.js';
 import { ByteReader } from '../../../codecs/bytes/byte-reader.js';
-import { containerHead, readHead } from '../../../codecs/bytes/avro-container.js';
+import { containerHead, isWritten, readHead } from '../../../codecs/bytes/avro-container.js';
 import { toHex } from '../../../codecs/bytes/hex.js';
 import { ValueError } from '../../../codecs/bytes/value-error.js';
 import type { WrittenSchema } from '../../byte-log.js';
@@ -126,11 +126,10 @@ export function saltFor({ format }: Pick<SegmentHeader, 'format'>, host: Host): 
   return format === SALTED_FORMAT ? () => parseDigest(host.token()) : undefined;
 }
 
-/** An intact header of a format that this version does not know. */
+/** A header that is intact, but that this version does not understand. */
 export class NewerFormatError extends ValueError {
-  constructor(format: string) {
-    const known = FORMATS.join(', ');
-    super('FormatUnknown', `has format ${format}, but this version of memoir reads formats ${known}; use a newer one`);
+  constructor(message: string) {
+    super('FormatUnknown', message);
   }
 }
 
@@ -146,6 +145,8 @@ export async function readSegmentHeader(file: DiskFile, size: number): Promise<S
     try {
       return parseSegmentHeader(bytes);
     } catch (error) {
+      if (error instanceof ValueError && isWritten(bytes))
+        throw new NewerFormatError(error.code === 'FormatUnknown' ? error.message : 'has unknown values in its header');
       if (count >= size || count >= HEADER_BYTES_MAX || !(error instanceof ValueError) || error.code !== 'Damaged')
         throw error;
     }
@@ -160,7 +161,12 @@ export function parseSegmentHeader(bytes: Uint8Array): SegmentHeader {
   if (notes.get('memoir.kind') !== 'log')
     throw new ValueError('FormatUnknown', 'is an Avro file, but not a segment of a log');
   const format = notes.get('memoir.format') ?? '';
-  if (!FORMATS.includes(format)) throw new NewerFormatError(format);
+  if (!FORMATS.includes(format)) {
+    const known = FORMATS.join(', ');
+    throw new NewerFormatError(
+      `has format ${format}, but this version of memoir reads formats ${known}; use a newer one`,
+    );
+  }
   const base = Number(notes.get('memoir.base'));
   const fsync = notes.get('memoir.fsync');
   const fields: SegmentHeaderFields = {
