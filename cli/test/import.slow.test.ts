@@ -42,6 +42,27 @@ describe('memoir import', () => {
     expect((await memoir('rows', data, 'perQueue', '--json')).out).toContain('"tasks":2');
   });
 
+  it('names all options in one attempt, also if the header and the folder need some', async () => {
+    const { data, file } = fileOf([]);
+    const rows = 't1; mail;1.234;yes;01/02/2026 10:00:00.0001;a;x\nt2;mail;1;no;;;x\n';
+    writeFileSync(file, `id;queue;Rank;done;due;note;Remarks\n${rows}`);
+    const run = (options = '--dry-run') =>
+      memoir('import', data, 'tasks', file, '--definitions', modulePath, ...options.split(' '));
+    const ofRows = '--dates <dmy|mdy> --zone <zone> --round --empty note=<absent|null|text>';
+    const { err } = await run();
+    for (const text of ['--create', '"Rank=FIELD"', '"Remarks="', '"COLUMN=priority"', '--spaces', ofRows])
+      expect(err).toContain(text);
+    const mapped = '--create --map Rank=priority --map Remarks=';
+    expect((await run(mapped)).err).toContain(`options: --spaces <trim|keep> --decimal <point|comma> ${ofRows}\n`);
+    const answers = '--spaces trim --decimal comma --dates dmy --zone UTC --round --empty note=null';
+    expect((await run(`${mapped} ${answers}`)).out).toBe('tasks: 2 new\n');
+  });
+
+  it('names the options of refused lines that it does not print', async () => {
+    const { args } = fileOf([...Array<string>(30).fill('t1,mail,x,yes,,'), 't2,mail,x,yes,2026-01-01,']);
+    expect((await memoir(...args, '--create')).err).toContain('options: --zone <zone>\n');
+  });
+
   it('does what it is told with rows that exist', async () => {
     const { data, file, args } = fileOf(['t1,mail,1,yes,,']);
     expect((await memoir(...args, '--create')).out).toBe('tasks: 1 new\n');

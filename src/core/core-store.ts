@@ -17,6 +17,7 @@ import {
   checkOptionNames,
   CORE_OPTIONS,
   coreSettings,
+  refuseLog,
   tableDefinitions,
   type StoreSettings,
 } from './store-settings.js';
@@ -51,6 +52,7 @@ const FULL_STORE = "import `createStore` from 'memoir'";
  * ```
  */
 export function createStore<const S extends Tables>(options: CoreStoreOptions<S>): CoreStore<S> {
+  refuseLog(options);
   checkOptionNames(options, [...CORE_OPTIONS, 'constraints'], `; for the options of the full store, ${FULL_STORE}`);
   const settings = { ...coreSettings(options), definitions: tableDefinitions(options.tables) };
   checkConstraints(settings.definitions, options.constraints);

@@ -111,6 +111,7 @@ export function createStoreParts<C extends Committer, P>(
     { tables, events: new Set(init.eventTypes) },
   );
   const committer = init.createCommitter(feed, retention);
+  log.isPending = (offset) => offset <= committer.head;
   const changedKeys = new ChangedKeys(log, committer);
   const shared = { settings, engine, log, retained, retention, committer, changedKeys, classes };
   const transactions = new TransactionRunner({

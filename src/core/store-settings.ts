@@ -45,6 +45,12 @@ export function checkOptionNames(options: unknown, known: readonly string[], adv
   refuseUnknownOptions('', options, known, `unknown option: use ${known.join(', ')}${advice}`);
 }
 
+/** @throws `DefinitionInvalid` if `createStore` has got a log */
+export function refuseLog(options: unknown): void {
+  if (Object.keys(options ?? {}).includes('log'))
+    throw invalid('log', "unknown option of a store in memory: use `await openStore({ tables, log })` from 'memoir'");
+}
+
 /** Checks the options other than `tables`, and fills in defaults. @throws `DefinitionInvalid` */
 export function coreSettings(options: CoreOptions<Tables>): Omit<StoreSettings, 'definitions'> {
   const { mode = 'development', updateCopy = 'deep', keep = DEFAULT_KEEP } = options;
@@ -71,7 +77,7 @@ export function coreSettings(options: CoreOptions<Tables>): Omit<StoreSettings, 
     clock,
     lineage,
     onError: report,
-    ...warnOnce(report),
+    ...warnOnce(report, mode),
     rowBytesMax: limitOrDefault('rowBytesMax', options.rowBytesMax, 2 ** 20),
     batchChangesMax: limitOrDefault('batchChangesMax', options.batchChangesMax, 2 ** 24),
     batchBytesMax: limitOrDefault('batchBytesMax', options.batchBytesMax, 2 ** 32),

@@ -1,4 +1,5 @@
 // Internal code of the command line that needs Avro. It can change in any release.
+export { pathOfOverflow } from '../codecs/avro/overflow.js';
 export { AvroObject, LogicalValue, schemaReader } from '../codecs/avro/schema-reader.js';
 export { beginBlock, containerHead, MAGIC, SYNC_BYTES } from '../codecs/bytes/avro-container.js';
 export { ByteReader } from '../codecs/bytes/byte-reader.js';
@@ -8,3 +9,4 @@ export { eventNamespace, tableNamespace } from '../codecs/schema/store-schema.js
 export { matchesShape } from '../codecs/shapes/union-branch.js';
 export { isPlainObject } from '../codecs/values/plain-data.js';
 export { firstNeededBatch } from '../log/file/compaction/first-needed.js';
+export { unknownSnapshotFormat } from '../log/file/repair/unknown-files.js';

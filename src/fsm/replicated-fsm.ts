@@ -322,7 +322,10 @@ function lineageOf(
 
 export async function readAll(source: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
   if (typeof (source as Partial<typeof source> | undefined)?.[Symbol.asyncIterator] !== 'function')
-    throw new MemoirError('OptionInvalid', 'restore needs a Uint8Array or an async iterable of them');
+    throw new MemoirError(
+      'OptionInvalid',
+      'restore needs a Uint8Array or an async iterable of them, such as `await snapshot.toBytes()`',
+    );
   const chunks: Uint8Array[] = [];
   for await (const chunk of source) chunks.push(chunk);
   return concatBytes(chunks);

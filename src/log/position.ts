@@ -1,4 +1,5 @@
 import { MemoirError, show } from '../platform/errors.js';
+import { errorWithHint } from '../platform/hints.js';
 import type { Archive } from './archive.js';
 import type { ReadOnlyLog } from './log.js';
 
@@ -47,12 +48,13 @@ export function lineageChangedError(log: ReadOnlyLog, requested: string): Memoir
 export function startOffset(log: ReadOnlyLog, from: number | Position, floor = log.floor): number {
   const offset = Math.max(1, offsetOf(log, from));
   if (offset < floor) throw compactedError(log, offset, floor);
-  if (offset > log.head + 1) throw inFutureError(log, offset);
+  if (offset > log.head + 1) throw inFutureError(log, offset, offset - 1);
   return offset;
 }
 
 interface Bounds extends Pick<ReadOnlyLog, 'floor' | 'head'> {
   readonly archive?: Pick<Archive, 'asyncReadError'> | undefined;
+  isPending?(offset: number): boolean;
 }
 
 /** The error for a batch that retention has removed, or that cannot be read synchronously. */
@@ -75,7 +77,10 @@ export function isCompacted(error: unknown): boolean {
   return error instanceof MemoirError && error.code === 'OffsetCompacted';
 }
 
-export function inFutureError({ floor, head }: Bounds, requested: number): MemoirError {
+/** @param needed the batch with which the call would succeed */
+export function inFutureError(log: Bounds, requested: number, needed = requested): MemoirError {
+  const { floor, head } = log;
   const message = `batch ${requested} does not exist yet; the newest is ${head}`;
-  return new MemoirError('OffsetInFuture', message, { requested, floor, head });
+  const hint = log.isPending?.(needed) === true ? `Batch ${needed} is pending: await its transaction first` : undefined;
+  return errorWithHint('OffsetInFuture', message, { requested, floor, head }, hint);
 }

@@ -53,6 +53,10 @@ export class RetainedLog implements ReadOnlyLog {
     return this.memory.head;
   }
 
+  isPending(offset: number): boolean {
+    return this.memory.isPending(offset);
+  }
+
   get lastAt(): number {
     return this.memory.lastAt;
   }

@@ -36,6 +36,8 @@ export type ErrorCode =
 export type WarningReason =
   // checks and rehearsals
   | 'CheckSkipped' | 'DefinitionsOmitted'
+  // reading
+  | 'ScanSerialized'
   // writing
   | 'DefaultRestored' | 'IdNotRecorded' | 'ImpureCommand' | 'StoredValueModified'
   // serving

@@ -8,6 +8,7 @@ import { platform } from './platform.js';
 const CODES: Readonly<Record<WarningReason, ErrorCode>> = {
   CheckSkipped: 'ProjectionStale',
   DefinitionsOmitted: 'DefinitionInvalid',
+  ScanSerialized: 'LazyResult',
   DefaultRestored: 'RowInvalid',
   IdNotRecorded: 'OptionInvalid',
   ImpureCommand: 'ImpureFold',
@@ -85,6 +86,9 @@ const RECURRING: readonly unknown[] = [
 const PAUSE_MS_MIN = 60_000;
 const PAUSE_MS_MAX = 3_600_000;
 
+/** Warnings for development that come from code which does not know the mode of its store. */
+const DEVELOPMENT_ONLY: readonly WarningReason[] = ['ScanSerialized'];
+
 /** Reports a warning, unless `warningFilter` holds it back. Can be called within a transaction. */
 export type Warn = (reason: WarningReason, fields: ErrorFields, message: () => string) => void;
 
@@ -121,13 +125,14 @@ export interface Warnings {
 }
 
 /** @param onError must not throw */
-export function warnOnce(onError: (error: unknown) => void): Warnings {
+export function warnOnce(onError: (error: unknown) => void, mode?: 'development' | 'production'): Warnings {
   const isNew = warningFilter();
   const waiting: MemoirError[] = [];
   const deliverWarnings = (): void => {
     while (waiting.length > 0) onError(waiting.shift());
   };
   const warn: Warn = (reason, fields, message) => {
+    if (mode === 'production' && DEVELOPMENT_ONLY.includes(reason)) return;
     if (!isNew(reason, warningKey(reason, fields), fields.offset)) return;
     // Created now, so that its stack shows the call. Delivered later, so that `onError` can use the store.
     waiting.push(createWarning(reason, fields, message()));

@@ -1,5 +1,6 @@
 import type { Events, NoEvents } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
+import { refuseLog } from '../core/store-settings.js';
 import type { Projection, TablesOf } from '../projections/definition/projection-types.js';
 import { MemoryWriter } from './writers/memory-writer.js';
 import { memoryStore } from './compose-store.js';
@@ -38,6 +39,7 @@ export function createStore<
   E extends Events = NoEvents,
   const P extends readonly Projection[] = readonly [],
 >(options: OptionalTables<StoreOptions<S, E>, S> & { readonly projections?: P }): Store<S & TablesOf<P>, E> {
+  refuseLog(options);
   const settings = resolveStoreOptions(options);
   const parts = createMemoryParts(settings);
   const { references, onError, snapshot } = settings;

@@ -29,7 +29,7 @@ import type { ReferenceSettings } from '../features/references/references-featur
 import { customCodecsOf } from '../features/schema-changes/codec-changes.js';
 import { CodecCheck } from '../features/schema-changes/codec-check.js';
 import { constraintsOf } from '../features/schema-changes/constraint-changes.js';
-import { VerifiedSnapshotFile } from '../features/snapshots/verified-snapshot.js';
+import { BYTES_ADVICE, VerifiedSnapshotFile } from '../features/snapshots/verified-snapshot.js';
 import { lineageOfCopy } from '../log/lineage.js';
 import { withSortedMaps } from '../features/snapshots/sorted-maps.js';
 import { machineOf, type MachineSettings } from '../features/state-machines/machine-settings.js';
@@ -121,7 +121,7 @@ export function resolveStoreOptions(given: Partial<StoreOptions<Tables, Events>>
   const { snapshot, stateHash = false } = options;
   if (typeof stateHash !== 'boolean') throw invalid('stateHash', `must be true or false, got ${show(stateHash)}`);
   if (snapshot !== undefined && !(snapshot instanceof VerifiedSnapshotFile))
-    throw invalid('snapshot', `must come from \`await readSnapshot(bytes)\`, got ${show(snapshot)}`);
+    throw invalid('snapshot', `must come from \`await readSnapshot(bytes)\`, got ${show(snapshot)}. ${BYTES_ADVICE}`);
   const defined = resolveDefinitions(options, isReadOnly);
   const upgrades = upgradesOf(options.upgrades ?? [], options.tables);
   const effects = defined.outbox?.effects ?? [];

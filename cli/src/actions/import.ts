@@ -2,13 +2,14 @@ import { basename } from 'node:path';
 
 import type { AnyStore, Events, Tables } from 'memoir';
 import { namedShapes } from 'memoir/internal';
+import { pathOfOverflow } from 'memoir/internal/avro';
 
-import { pathOfOverflow } from '../avro/overflow.js';
 import { loadDefinitions, type Definitions, type Library, type Program } from '../data/definitions.js';
 import { EXIT, Failure } from '../failure.js';
 import { Folder } from '../data/folder.js';
 import { locate, type DataOptions } from '../data/locate.js';
 import { definitionsToRead, type StoredLog } from '../data/stored-log.js';
+import { optionsAdvice } from '../import/advice.js';
 import { rowsOf } from '../import/file-rows.js';
 import { planImport, type Refusal } from '../import/import-plan.js';
 import { printReport } from '../import/import-report.js';
@@ -44,11 +45,13 @@ export async function runImport(
   const { table } = input;
   await using _claim = options.dryRun === true ? undefined : await claimStore(data, options);
   const stored = await locate(data, options);
-  const hasLog = await checkLog(stored, options.create === true || options.store !== undefined);
-  const file = await openInput(path, options.encoding, terminal.input, options.format);
-  const { rows, refusals } = await readRows(terminal, file, input, options, await isAvroTarget(stored));
+  const open = () => openInput(path, options.encoding, terminal.input, options.format);
+  const adviceOnFile = async () => optionsAdvice((await readRows(terminal, await open(), input, options, false)).needs);
+  const hasLog = await checkLog(stored, options.create === true || options.store !== undefined, adviceOnFile);
+  const file = await open();
+  const { rows, refusals, needs } = await readRows(terminal, file, input, options, await isAvroTarget(stored));
   const { dryRun = false, skipRefused = false, json = false, onConflict } = options;
-  const about = { table: name, rows: rows.length + refusals.length, dryRun };
+  const about = { table: name, rows: rows.length + refusals.length, needs, dryRun };
   if (dryRun) {
     const plan = planImport(await copyInMemory(program, stored, hasLog), table, rows, onConflict);
     return printReport(terminal, { ...about, counts: plan.counts, refusals: [...refusals, ...plan.refusals] }, json);
@@ -79,8 +82,8 @@ function tableOf({ memoir }: Library, definitions: Definitions, name: string, mo
   throw new Failure(EXIT.usage, `${module} defines no table ${name} to write to: it has ${names}`);
 }
 
-/** Returns false if there is no log yet. */
-async function checkLog(stored: StoredLog, mayCreate: boolean): Promise<boolean> {
+/** Returns false if there is no log yet. @param adviceOnFile says what the next attempt needs besides `--create` */
+async function checkLog(stored: StoredLog, mayCreate: boolean, adviceOnFile: () => Promise<string>): Promise<boolean> {
   const isEmpty = await stored.isMissing();
   if (isEmpty && mayCreate) return false;
   try {
@@ -88,7 +91,8 @@ async function checkLog(stored: StoredLog, mayCreate: boolean): Promise<boolean>
   } catch (error) {
     if (!isEmpty || !(error instanceof Failure)) throw error;
     const what = stored instanceof Folder ? 'data folder' : 'log';
-    throw new Failure(error.exitCode, `${error.message}. --create makes a new ${what}`);
+    const advice = await adviceOnFile().catch((other: unknown) => `. Also, ${(other as Error).message}`);
+    throw new Failure(error.exitCode, `${error.message}. --create makes a new ${what}${advice}`);
   }
 }
 
@@ -99,9 +103,14 @@ async function readRows(
   { table, complete }: TableInput,
   options: ReadingOptions,
   writesAvro: boolean,
-): Promise<{ readonly rows: readonly GivenRow[]; readonly refusals: readonly Refusal[] }> {
+): Promise<{
+  readonly rows: readonly GivenRow[];
+  readonly refusals: readonly Refusal[];
+  readonly needs: ReadonlySet<string>;
+}> {
   const rows: GivenRow[] = [];
   const refusals: Refusal[] = [];
+  const needs = new Set<string>();
   const names = namedShapes(table.row);
   // The dry run of a transaction does not encode its rows.
   const add = (given: GivenRow): void => {
@@ -111,10 +120,13 @@ async function readRows(
   };
   for await (const found of await rowsOf(file, table, options)) {
     if (found.problem === undefined) add({ line: found.line, row: complete(found.row) });
-    else refusals.push({ line: found.line, reason: found.problem });
+    else {
+      refusals.push({ line: found.line, reason: found.problem });
+      for (const option of found.needs ?? []) needs.add(option);
+    }
     if (found.line % 10_000 === 0) terminal.progress(`reading ${file.name}: line ${found.line}`);
   }
-  return { rows, refusals };
+  return { rows, refusals, needs };
 }
 
 /** A copy of the store, so that a dry run needs no lock and can write nothing. */

@@ -65,6 +65,7 @@ function fromDecimal(text: string, kind: Shape['kind'], { round }: Reading): unk
   if (Number.isFinite(number) && (round || printsAs(number, text))) return number;
   throw new ValueProblem(
     `is the decimal ${text}, which as a number would become ${number}: store it as a string, or pass --round`,
+    ['--round'],
   );
 }
 
@@ -82,6 +83,7 @@ function fromTimestamp(type: string, ticks: bigint, kind: Shape['kind'], reading
   if (rest !== 0n && !reading.round)
     throw new ValueProblem(
       `is the ${type} ${text}, but a Date holds only milliseconds: store it as a string or a bigint, or pass --round`,
+      ['--round'],
     );
   return isLocal ? reading.readDate(clock) : date;
 }

@@ -5,7 +5,7 @@ import type { Row, Shape } from '../data/schema.js';
 import { fieldMap, ValueProblem, type Reading } from '../output/json-values.js';
 import { fromLogical, preferredKinds } from './logical-types.js';
 
-export type NamedShapes = ReturnType<typeof namedShapes>;
+type NamedShapes = ReturnType<typeof namedShapes>;
 
 interface Context extends Reading {
   readonly names: NamedShapes;
@@ -46,7 +46,7 @@ function toScalar(shape: Shape, value: unknown, context: Context): unknown {
 }
 
 /** The shape of a field or item; plain data if the shape has no such part. */
-export function shapeAt(shape: Shape, step: string): Shape {
+function shapeAt(shape: Shape, step: string): Shape {
   if (shape.kind === 'list' || shape.kind === 'map') return shape.item;
   if (shape.kind === 'tuple') return shape.items[Number(step)] ?? PLAIN;
   if (shape.kind === 'record') return fieldMap(shape.fields).get(step)?.shape ?? PLAIN;
@@ -79,7 +79,9 @@ function isNullAbsent(shape: Shape, name: string, { names }: Context): boolean {
 function toNumber(integer: bigint, { round }: Reading): number {
   const number = Number(integer);
   if (Number.isFinite(number) && (round || BigInt(number) === integer)) return number;
-  throw new ValueProblem(`is ${integer}, which a number cannot hold exactly: store it as a bigint, or pass --round`);
+  throw new ValueProblem(`is ${integer}, which a number cannot hold exactly: store it as a bigint, or pass --round`, [
+    '--round',
+  ]);
 }
 
 /** Converts a value to the most similar branch that can hold it. */

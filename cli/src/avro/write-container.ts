@@ -1,12 +1,11 @@
 import { avro } from 'memoir/avro';
-import { namedShapes, show } from 'memoir/internal';
+import { show } from 'memoir/internal';
 import { beginBlock, ByteWriter, containerHead, SYNC_BYTES, tableNamespace, ValueError } from 'memoir/internal/avro';
 
 import type { Row, TableSchema } from '../data/schema.js';
 import { EXIT, Failure } from '../failure.js';
 import type { Terminal } from '../output/terminal.js';
 import { COMPRESSIONS } from './compression.js';
-import { pathOfOverflow } from './overflow.js';
 
 /** The uncompressed size at which a block ends. */
 const BLOCK_BYTES = 2 ** 16;
@@ -50,7 +49,7 @@ export async function writeContainer(
 
 function refusal(table: TableSchema, row: Row, error: ValueError): Failure {
   const key = table.primaryKey.map((field) => show(row[field])).join(', ');
-  const path = pathOfOverflow(table.row, row, namedShapes(table.row));
-  const reason = path === undefined ? `a value ${error.message}` : `${path.join('.')} exceeds the 64 bits of a long`;
+  const { path } = error;
+  const reason = path.length === 0 ? `a value ${error.message}` : `${path.join('.')} exceeds the 64 bits of a long`;
   return new Failure(EXIT.refused, `cannot write row ${key} of ${table.name} as Avro: ${reason}. Use --format ndjson`);
 }

@@ -123,7 +123,8 @@ export class Column {
     if (meaning === undefined) {
       const words = { absent: 'no value (absent)', null: 'null', text: 'an empty text (text)' };
       const all = this.empties.map((one) => words[one]).join(' or ');
-      throw new ValueProblem(`is empty, which can be ${all}: say --empty ${this.empties.join(' or ')}`);
+      const option = `--empty ${this.name}=<${this.empties.join('|')}>`;
+      throw new ValueProblem(`is empty, which can be ${all}: say --empty ${this.empties.join(' or ')}`, [option]);
     }
     return { absent: undefined, null: null, text: this.kind === 'bytes' ? new Uint8Array(0) : '' }[meaning];
   }

@@ -41,10 +41,14 @@ export function readDate(given: string, style: DateStyle): Date {
   }
   const wall = wallTimeOf(parts, shown, style);
   const { fraction = '', zone = style.zone } = parts;
-  if (zone === undefined)
-    throw new ValueProblem(`is ${shown}, without a time zone: say --zone UTC, or the zone of the file`);
+  const needs = new Map<string, string>();
+  if (parts['one'] !== undefined && orderOf(parts, style) === undefined)
+    needs.set('--dates <dmy|mdy>', 'with the day or the month first: say --dates dmy or --dates mdy');
+  if (zone === undefined) needs.set('--zone <zone>', 'without a time zone: say --zone UTC, or the zone of the file');
   if (style.round !== true && /[1-9]/.test(fraction.slice(3)))
-    throw new ValueProblem(`is ${shown}, and a date holds only milliseconds: say --round to drop the further digits`);
+    needs.set('--round', 'and a date holds only milliseconds: say --round to drop the further digits');
+  if (zone === undefined || needs.size > 0)
+    throw new ValueProblem(`is ${shown}, ${[...needs.values()].join('; ')}`, [...needs.keys()]);
   return new Date(
     instantAt(wall, zone, shown, parts['hour'] === undefined) + Number(fraction.slice(0, 3).padEnd(3, '0')),
   );
@@ -60,11 +64,11 @@ function partsOf(text: string): Parts | undefined {
 
 /** The time without its fraction of a second, as if its zone were UTC. */
 function wallTimeOf(parts: Parts, shown: string, style: DateStyle): number {
-  const { year, one, two, mark, name, hour = '0', minute = '0', second = '0', half } = parts;
+  const { year, one, two, name, hour = '0', minute = '0', second = '0', half } = parts;
   const [month, day] =
     one === undefined
       ? [name === undefined ? Number(parts['month']) : monthOf(name, shown), Number(parts['day'])]
-      : monthAndDay(one, two!, mark!, shown, style).map(Number);
+      : (orderOf(parts, style) === 'dmy' ? [two, one] : [one, two]).map(Number);
   const hours = half === undefined ? Number(hour) : (Number(hour) % 12) + (half.toUpperCase() === 'P' ? 12 : 0);
   const wall = new Date(0);
   // `Date.UTC` would take the year 1 for 1901.
@@ -86,19 +90,10 @@ function monthOf(name: string, shown: string): number {
   return month;
 }
 
-function monthAndDay(
-  one: string,
-  two: string,
-  mark: string,
-  shown: string,
-  { dates }: DateStyle,
-): readonly [month: string, day: string] {
+/** Undefined if both orders are possible. */
+function orderOf({ one, two, mark }: Parts, { dates }: DateStyle): DateStyle['dates'] {
   // Dates with points begin with the day wherever they are used (Unicode CLDR, date formats).
-  const order =
-    dates ?? (mark === '.' || Number(one) > 12 || one === two ? 'dmy' : Number(two) > 12 ? 'mdy' : undefined);
-  if (order === undefined)
-    throw new ValueProblem(`is ${shown}, with the day or the month first: say --dates dmy or --dates mdy`);
-  return order === 'dmy' ? [two, one] : [one, two];
+  return dates ?? (mark === '.' || Number(one) > 12 || one === two ? 'dmy' : Number(two) > 12 ? 'mdy' : undefined);
 }
 
 const DAY_MS = 86_400_000;

@@ -30,6 +30,7 @@ export function readNumber(given: string, { decimal, separator }: NumberStyle): 
   if (withPoint !== undefined && withComma !== undefined && Number(withPoint) !== Number(withComma))
     throw new ValueProblem(
       `is ${JSON.stringify(given)}, that is ${Number(withPoint)} or ${Number(withComma)}: say --decimal point or comma`,
+      ['--decimal <point|comma>'],
     );
   return `${sign}${withPoint ?? withComma}${exponent}`;
 }

@@ -26,6 +26,11 @@ export function syntaxAdvice(text: string, firstLine: number): string {
   return '. Write one whole object a line, or a list of objects. If an object wraps the list, import only the list';
 }
 
+/** For the options that the rows of a file need. */
+export function optionsAdvice(needs: ReadonlySet<string>): string {
+  return needs.size === 0 ? '' : `. The rows need these options: ${[...needs].join(' ')}`;
+}
+
 /** For a row that the store has refused. */
 export function rowAdvice({ code, path }: MemoirError, row: Row, table: TableSchema): string {
   const list = wrappedList(row, table);

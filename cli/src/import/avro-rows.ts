@@ -20,7 +20,7 @@ export async function* avroRows(file: AvroFile, table: TableSchema, options: Rea
       return { line, row: toShape(table.row, record, context) as Row };
     } catch (error) {
       if (!(error instanceof ValueProblem)) throw error;
-      return { line, problem: `${error.path} ${error.message}` };
+      return { line, problem: `${error.path} ${error.message}`, needs: error.needs };
     }
   };
   let count = 0;

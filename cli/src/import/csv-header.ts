@@ -14,6 +14,8 @@ export interface Header {
   readonly columns: readonly (Column | undefined)[];
   /** Whether there is a space after each separator, which then belongs to no value. */
   readonly isPadded: boolean;
+  /** Why the columns do not fit the table, with the remedies. */
+  readonly problem?: string;
 }
 
 export interface HeaderOptions {
@@ -45,13 +47,8 @@ export function findHeader(beginning: string, table: readonly Column[], options:
   });
   const best = found.toSorted((a, b) => b.matches - a.matches || b.width - a.width)[0];
   if (best === undefined) throw noHeader(name, beginning, table);
-  if (best.unknown.length > 0) {
-    const [first] = best.unknown;
-    const advice = `say --map "${first}=FIELD", or --map "${first}=" to leave it out`;
-    throw new Failure(EXIT.usage, `${name} has the column ${first}, and the table no such field: ${advice}`);
-  }
-  refuseMissing(name, best.columns, table);
-  return best;
+  const problems = problemsOf(best, table);
+  return problems.length === 0 ? best : { ...best, problem: `${name} ${problems.join('. It ')}` };
 }
 
 interface Candidate extends Header {
@@ -140,17 +137,17 @@ function simplified(name: string): string {
   return letters === '' ? name : letters;
 }
 
-function refuseMissing(name: string, columns: Header['columns'], table: readonly Column[]): void {
-  const present = columns.filter((column) => column !== undefined);
-  const twice = present.find((column, i) => present.indexOf(column) < i);
-  if (twice !== undefined)
-    throw new Failure(EXIT.usage, `${name} has two columns for ${twice.name}: leave one out with --map "COLUMN="`);
-  const missing = table.find((column) => column.isRequired && !present.includes(column));
-  if (missing !== undefined)
-    throw new Failure(
-      EXIT.usage,
-      `${name} has no column for ${missing.name}, which every row needs: say --map "COLUMN=${missing.name}"`,
-    );
+function problemsOf({ columns, unknown }: Candidate, table: readonly Column[]): readonly string[] {
+  const twice = table.filter((column) => columns.indexOf(column) !== columns.lastIndexOf(column));
+  const missing = table.filter((column) => column.isRequired && !columns.includes(column));
+  return [
+    ...unknown.map((name) => {
+      const advice = `say --map "${name}=FIELD", or --map "${name}=" to leave it out`;
+      return `has the column ${name}, and the table no such field: ${advice}`;
+    }),
+    ...twice.map(({ name }) => `has two columns for ${name}: leave one out with --map "COLUMN="`),
+    ...missing.map(({ name }) => `has no column for ${name}, which every row needs: say --map "COLUMN=${name}"`),
+  ];
 }
 
 function noHeader(name: string, beginning: string, table: readonly Column[]): Failure {

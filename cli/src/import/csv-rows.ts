@@ -8,6 +8,7 @@ import { decimalMarkOf, isAmbiguous } from '../csv/numbers.js';
 import { EXIT, Failure } from '../failure.js';
 import { ValueProblem } from '../output/json-values.js';
 import type { TableSchema } from '../data/schema.js';
+import { optionsAdvice } from './advice.js';
 import { csvOptions, findHeader, type Header, type HeaderOptions } from './csv-header.js';
 import { beginningOf, type InputFile } from './input-file.js';
 import type { InputRow } from './input-rows.js';
@@ -19,6 +20,9 @@ export interface CsvStyle extends Omit<CellStyle, 'separator'>, HeaderOptions {
 
 /** Enough for a title, a header and a few rows. */
 const BEGINNING_LENGTH = 2 ** 16;
+
+/** After a header that does not fit, this many lines are still read, to name the options that they need. */
+const LINES_PREVIEWED = 1000;
 
 /** A cell without quotes that begins or ends with a space. */
 class SpacedCell {
@@ -35,6 +39,22 @@ type Cell = string | SpacedCell;
 export async function* csvRows(file: InputFile, table: TableSchema, style: CsvStyle): AsyncGenerator<InputRow> {
   const columns = columnsOf(table, readingOf(style));
   const header = findHeader(await beginningOf(file.text(), BEGINNING_LENGTH), columns, style, file.name);
+  const rows = rowsAfter(header, file, style);
+  if (header.problem === undefined) return yield* rows;
+  const needs = new Set<string>();
+  try {
+    for await (const found of rows) {
+      if (found.line > LINES_PREVIEWED) break;
+      if (found.problem !== undefined) for (const option of found.needs ?? []) needs.add(option);
+    }
+  } catch (error) {
+    // The header may be the reason why the rest is not valid CSV.
+    if (!(error instanceof Failure)) throw error;
+  }
+  throw new Failure(EXIT.usage, header.problem + optionsAdvice(needs));
+}
+
+async function* rowsAfter(header: Header, file: InputFile, style: CsvStyle): AsyncGenerator<InputRow, void> {
   const reader = new RowReader(header, style);
   let done = header.skipped;
   // It takes the CSV library three times as long to tell which cells have quotes, and few files need to know.
@@ -138,6 +158,7 @@ class RowReader {
     if (record.length > width && record.slice(width).some((cell) => textOf(cell).trim() !== ''))
       return { line, problem: `has ${record.length} cells, and the header ${width}` };
     const row: Record<string, unknown> = {};
+    const problems: ValueProblem[] = [];
     for (const [i, column] of this.#columns.entries()) {
       if (column === undefined) continue;
       try {
@@ -147,11 +168,12 @@ class RowReader {
         if (value !== undefined) row[column.name] = value;
       } catch (error) {
         if (!(error instanceof ValueProblem)) throw error;
-        const where = [column.name, error.path].filter((part) => part !== '').join('.');
-        return { line, problem: `${where} ${error.message}` };
+        problems.push(error.within(column.name));
       }
     }
-    return { line, row };
+    if (problems.length === 0) return { line, row };
+    const problem = problems.map(({ path, message }) => `${path} ${message}`).join('. ');
+    return { line, problem, needs: problems.flatMap(({ needs }) => needs) };
   }
 
   #isAmbiguous(text: string, column: number): boolean {
@@ -164,6 +186,6 @@ class RowReader {
     if (kind !== 'text' || this.#spaces === 'trim') return text.trim();
     if (typeof cell === 'string' || this.#spaces === 'keep') return text;
     if (text.trim() === '') return '';
-    throw new ValueProblem(`is ${JSON.stringify(text)}: say --spaces trim or keep`);
+    throw new ValueProblem(`is ${JSON.stringify(text)}: say --spaces trim or keep`, ['--spaces <trim|keep>']);
   }
 }

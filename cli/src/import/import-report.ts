@@ -1,5 +1,6 @@
 import { EXIT, Failure } from '../failure.js';
 import type { Terminal } from '../output/terminal.js';
+import { optionsAdvice } from './advice.js';
 import type { Counts, Refusal } from './import-plan.js';
 
 /** The other refused lines are only counted, unless the output is for a program. */
@@ -13,6 +14,8 @@ export interface ImportReport {
   /** Undefined if nothing was written, because rows were refused. */
   readonly counts: Counts | undefined;
   readonly refusals: readonly Refusal[];
+  /** The options that the refused rows need. */
+  readonly needs: ReadonlySet<string>;
   readonly dryRun: boolean;
 }
 
@@ -27,7 +30,8 @@ export async function printReport(terminal: Terminal, report: ImportReport, isJs
   await terminal.write(`${lines.join('\n')}\n`);
   if (refused === 0) return;
   const end = counts === undefined ? ', so nothing was imported: correct them, or add --skip-refused' : '';
-  throw new Failure(EXIT.refused, `${refused} of ${rows} rows ${dryRun ? 'would be' : 'were'} refused${end}`);
+  const message = `${refused} of ${rows} rows ${dryRun ? 'would be' : 'were'} refused${end}`;
+  throw new Failure(EXIT.refused, message + optionsAdvice(report.needs));
 }
 
 function summaryOf(table: string, { inserted, replaced, skipped, unchanged }: Counts, dryRun: boolean): string {

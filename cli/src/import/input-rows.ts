@@ -7,8 +7,15 @@ export interface GivenRow {
   readonly problem?: undefined;
 }
 
+interface UnreadableRow {
+  readonly line: number;
+  readonly problem: string;
+  /** The options without which the row cannot be read. */
+  readonly needs?: readonly string[];
+}
+
 /** A row of a file, or why it cannot be one. */
-export type InputRow = GivenRow | { readonly line: number; readonly problem: string };
+export type InputRow = GivenRow | UnreadableRow;
 
 /** Renames or omits the fields of an object, as `--map` specifies. */
 export function mapFields(fields: object, map: ReadonlyMap<string, string>): Row {

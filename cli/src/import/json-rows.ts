@@ -87,6 +87,6 @@ function rowOf(json: unknown, line: number, values: JsonValues, map: JsonStyle['
     return { line, row: values.fromJson(mapFields(json, map)) as Row };
   } catch (error) {
     if (!(error instanceof ValueProblem)) throw error;
-    return { line, problem: `${error.path} ${error.message}` };
+    return { line, problem: `${error.path} ${error.message}`, needs: error.needs };
   }
 }

@@ -9,14 +9,17 @@ import { isDay } from '../options/time.js';
 /** A value that does not fit its shape; `path` leads to it. */
 export class ValueProblem extends Error {
   readonly path: string;
+  /** The options of `import` without which the value cannot be read. */
+  readonly needs: readonly string[];
 
-  constructor(message: string, path = '') {
+  constructor(message: string, needs: readonly string[] = [], path = '') {
     super(message);
+    this.needs = needs;
     this.path = path;
   }
 
   within(step: string | number): ValueProblem {
-    return new ValueProblem(this.message, this.path === '' ? String(step) : `${step}.${this.path}`);
+    return new ValueProblem(this.message, this.needs, this.path === '' ? String(step) : `${step}.${this.path}`);
   }
 }
 
@@ -250,7 +253,7 @@ function decodePlain(json: unknown, reading: Reading): unknown {
 export function toNumber(text: string, mayRound: boolean): number {
   if (mayRound || keepsItsDigits(text)) return Number(text);
   const advice = 'store it as a bigint or a text, or say --round';
-  throw new ValueProblem(`is ${text}, which as a number would become ${Number(text)}: ${advice}`);
+  throw new ValueProblem(`is ${text}, which as a number would become ${Number(text)}: ${advice}`, ['--round']);
 }
 
 function readSpecialNumber(json: unknown): number {

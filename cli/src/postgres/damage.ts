@@ -1,3 +1,4 @@
+import { unknownSnapshotFormat } from 'memoir/internal/avro';
 import type { ContentsReport } from 'memoir/internal/postgres';
 
 import { EXIT, Failure, isMemoirError } from '../failure.js';
@@ -33,6 +34,7 @@ export async function repairPostgres(terminal: Terminal, log: PostgresLog, json:
     try {
       if (joined.lineage !== before.lineage)
         throw new Failure(EXIT.failed, 'the log has a new lineage: repeat the command');
+      for (const offset of dropped) await refuseUnknownFormat(offset, joined.shelf.open(offset));
       await joined.shelf.remove(dropped);
     } finally {
       await joined.close();
@@ -40,6 +42,16 @@ export async function repairPostgres(terminal: Terminal, log: PostgresLog, json:
     text = `kept ${rangeText(before)}. Removed the damaged snapshots: ${dropped.join(', ')}`;
   }
   await terminal.write(`${json ? JSON.stringify({ before, dropped }) : text}\n`);
+}
+
+/** A snapshot that this version cannot read may be intact. */
+async function refuseUnknownFormat(offset: number, bytes: Promise<Uint8Array>): Promise<void> {
+  const problem = await bytes.then(unknownSnapshotFormat, (error: unknown) => {
+    if (isMemoirError(error) && error.code === 'Damaged') return undefined;
+    throw error;
+  });
+  if (problem !== undefined)
+    throw new Failure(EXIT.unreadable, `snapshot ${offset} ${problem}. Use the version of memoir that wrote it`);
 }
 
 async function verified(terminal: Terminal, log: PostgresLog): Promise<ContentsReport> {

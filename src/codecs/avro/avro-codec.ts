@@ -2,13 +2,16 @@ import type avsc from 'avsc';
 
 import type { ByteCodec, RowReader } from '../schema/byte-codec.js';
 import type { ByteWriter } from '../bytes/byte-writer.js';
+import { ValueError } from '../bytes/value-error.js';
 import { convertingReader } from '../evolution/shape-converter.js';
+import { namedShapes } from '../shapes/named-shapes.js';
 import { recordPrefetcher, type PrefetchRecords } from '../shapes/record-prefetcher.js';
 import type { Shape } from '../shapes/shape.js';
 import { writeCanonical } from '../values/canonical-bytes.js';
 import { avscReader, bufferOf } from './avsc-reader.js';
 import { avscTypeOf } from './avsc-type.js';
 import { canonicalRowWriter, type WriteWithCanonical } from './canonical-row-writer.js';
+import { pathOfOverflow } from './overflow.js';
 import { rowReader } from './row-reader.js';
 import { rowWriter, type Write } from './row-writer.js';
 
@@ -24,7 +27,7 @@ export const avro: ByteCodec = {
     const { type, schema } = avscTypeOf(shape, namespace);
     const writeByAvsc: Write = (row, to) => write(type, row, to);
     const coder = { schema, read: readerOf(shape, type) };
-    if (shape.kind !== 'record') return { ...coder, write: writeByAvsc };
+    if (shape.kind !== 'record') return { ...coder, write: wholeValueWriter(shape, type) };
     // Compiled when they are first needed: most coders encode either batches or snapshots, or only read.
     let writeRow: Write | undefined;
     let writeBoth: WriteWithCanonical | undefined;
@@ -38,7 +41,7 @@ export const avro: ByteCodec = {
           writeRow(row, to);
         } catch (error) {
           to.at = at;
-          throw error;
+          throw withPath(error, shape, row);
         }
       },
       prefetch(rows) {
@@ -52,7 +55,7 @@ export const avro: ByteCodec = {
           writeBoth(row, to, canonical);
         } catch (error) {
           to.at = at;
-          throw error;
+          throw withPath(error, shape, row);
         }
       },
     };
@@ -60,6 +63,22 @@ export const avro: ByteCodec = {
   resolver: (writer, reader, namespace) =>
     convertingReader(readerOf(writer, avscTypeOf(writer, namespace).type), writer, reader),
 };
+
+function wholeValueWriter(shape: Shape, type: avsc.Type): Write {
+  return (value, to) => {
+    try {
+      write(type, value, to);
+    } catch (error) {
+      throw withPath(error, shape, value);
+    }
+  };
+}
+
+/** Adds the field to an error of the encoder, which refuses a valid value only for an integer beyond 64 bits. */
+function withPath(error: unknown, shape: Shape, value: unknown): unknown {
+  if (error instanceof ValueError) error.path.push(...(pathOfOverflow(shape, value, namedShapes(shape)) ?? []));
+  return error;
+}
 
 function writeSeparately(writeRow: Write): WriteWithCanonical {
   return (row, to, canonical) => {

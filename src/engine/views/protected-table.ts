@@ -3,7 +3,7 @@ import type { Watcher } from '../../codecs/values/modified-copies.js';
 import { isPlainObject } from '../../codecs/values/plain-data.js';
 import { protectWatched } from '../../codecs/values/protect.js';
 import { INSPECT } from './summary.js';
-import { UntypedTableReader } from './table-reader.js';
+import { scanAsJson, UntypedTableReader } from './table-reader.js';
 import type { Page } from './view-types.js';
 
 type Method = (...args: readonly unknown[]) => unknown;
@@ -23,6 +23,10 @@ export class ProtectedScan implements Iterable<Row> {
 
   [Symbol.iterator](): ProtectedIterator {
     return new ProtectedIterator(this.#rows[Symbol.iterator](), this.#watcher);
+  }
+
+  toJSON(): object {
+    return #watcher in this ? scanAsJson(this.#watcher) : {};
   }
 
   /** `console.log` shows what this returns in its place. */

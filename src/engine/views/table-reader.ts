@@ -42,12 +42,22 @@ export class Scan implements Iterable<Row> {
     return rows;
   }
 
+  toJSON(): object {
+    return #plan in this ? scanAsJson({ warn: this.#context.warn, table: this.#plan.table.name }) : {};
+  }
+
   [INSPECT](): object {
     return scanSummary(
       () => this.#plan,
       (plan) => new ScanIterator(plan),
     );
   }
+}
+
+/** What `JSON.stringify` makes of a scan. It has no rows, because a logger would otherwise print whole tables. */
+export function scanAsJson({ warn, ...subject }: Watcher): object {
+  warn('ScanSerialized', subject, () => 'a scan becomes {} in JSON. Make an array first: [...table.scan()]');
+  return {};
 }
 
 /**

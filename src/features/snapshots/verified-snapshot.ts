@@ -77,6 +77,8 @@ export class VerifiedSnapshotFile implements VerifiedSnapshot {
   }
 }
 
+export const BYTES_ADVICE = '`await snapshot.toBytes()` returns the bytes of a snapshot';
+
 /** Bytes copied per step. */
 const COPY_BYTES = 1 << 18;
 
@@ -89,7 +91,7 @@ export async function verifySnapshot(
   checkOptions('readSnapshot', options, ['codec', 'sliceMs']);
   const sliceMs = sliceMsOf(options);
   if (!(bytes instanceof Uint8Array))
-    throw new MemoirError('OptionInvalid', `readSnapshot needs a Uint8Array, got ${show(bytes)}`);
+    throw new MemoirError('OptionInvalid', `readSnapshot needs a Uint8Array, got ${show(bytes)}. ${BYTES_ADVICE}`);
   try {
     const own = ownsBytes ? bytes : new Uint8Array(bytes.length);
     if (!ownsBytes) for await (const _ of inSlices(copy(bytes, own), sliceMs, scheduler));

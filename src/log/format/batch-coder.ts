@@ -1,7 +1,7 @@
 import type { ByteCodec, RowCoder } from '../../codecs/schema/byte-codec.js';
 import { ByteReader, readBranch } from '../../codecs/bytes/byte-reader.js';
 import { ByteWriter } from '../../codecs/bytes/byte-writer.js';
-import { ValueError } from '../../codecs/bytes/value-error.js';
+import { toMemoirError, ValueError } from '../../codecs/bytes/value-error.js';
 import { plainToJson, plainFromJson } from '../../codecs/values/plain-json.js';
 import type { TableReader, SchemaReaders } from '../../codecs/evolution/schema-readers.js';
 import { avroName } from '../../codecs/shapes/avro-names.js';
@@ -111,8 +111,12 @@ export class BatchEncoder {
   #writeChange({ table, before, after }: AnyChange, to: ByteWriter): void {
     const { branch, coder } = this.#tables.get(table)!;
     to.long(branch);
-    writeRow(coder, before, to);
-    writeRow(coder, after, to);
+    try {
+      writeRow(coder, before, to);
+      writeRow(coder, after, to);
+    } catch (error) {
+      throw toMemoirError(error, `a row of ${table}`, { table });
+    }
   }
 }
 

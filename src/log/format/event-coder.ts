@@ -1,7 +1,7 @@
 import type { ByteCodec, RowCoder } from '../../codecs/schema/byte-codec.js';
 import { readBranch, type ByteReader } from '../../codecs/bytes/byte-reader.js';
 import type { ByteWriter } from '../../codecs/bytes/byte-writer.js';
-import { ValueError } from '../../codecs/bytes/value-error.js';
+import { toMemoirError, ValueError } from '../../codecs/bytes/value-error.js';
 import type { EventDataReader } from '../../codecs/evolution/schema-readers.js';
 import { avroName } from '../../codecs/shapes/avro-names.js';
 import { eventNamespace, type RowSchema } from '../../codecs/schema/store-schema.js';
@@ -89,7 +89,11 @@ export class EventEncoder {
   #writeEvent({ type, data, stream, position }: AnyEvent, to: ByteWriter): void {
     const { branch, coder } = this.#types.get(type)!;
     to.long(branch);
-    coder.write(data, to);
+    try {
+      coder.write(data, to);
+    } catch (error) {
+      throw toMemoirError(error, `the event ${type}`);
+    }
     to.long(stream === undefined ? 0 : 1);
     if (stream === undefined) return;
     to.string(stream);

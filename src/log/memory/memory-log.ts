@@ -37,6 +37,8 @@ export class MemoryLog implements Log {
   readonly historyChanges: HistoryChanges = { restores: 0, discontinuities: 0, erasures: 0 };
   /** The offset of the state with which the log began, or began again. Above 0, that state came from a snapshot. */
   origin: number;
+  /** Whether the batch at an offset after the head is waiting to become durable. */
+  isPending: (offset: number) => boolean = () => false;
   #floor: number;
   #head: number;
   #lastAt: number;

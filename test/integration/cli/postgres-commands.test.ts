@@ -1,5 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 
 import { openStore } from 'memoir';
 import { openControlSocket } from 'memoir/control';
@@ -10,6 +11,7 @@ import * as mailing from '../../../cli/test/support/mailing-store.js';
 import { memoir, memoirIn, root, scratch, valuesIn } from '../../../cli/test/support/memoir.js';
 import { modulePath, writeTasks } from '../../../cli/test/support/task-store.js';
 import { PostgresServer, sql } from '../../support/databases/postgres-server.js';
+import { snapshotBytes } from '../../support/logs/snapshot-bytes.js';
 
 const SECRET = 'readers-secret';
 const DEFINITIONS = ['--definitions', modulePath];
@@ -259,6 +261,17 @@ it('removes a damaged snapshot, and says why it cannot repair a block', async ()
   await sql(server.url, `delete from memoir_blocks where log = 'damaged' and index = 2`);
   expect((await on('damaged', 'verify')).code).toBe(4);
   expect((await on('damaged', 'repair')).err).toMatch(/block 2.*restore a backup/);
+});
+
+it('does not remove a snapshot with an unknown Avro codec', async () => {
+  const { store } = await start({ name: 'compressed' });
+  await store.close();
+  const log = await postgresLog({ connectionString: server.url, name: 'compressed' }).join();
+  onTestFinished(() => log.close());
+  await log.shelf.save(store.head, Readable.from([snapshotBytes(store.head, '', {}, 'zstandard')]));
+  const { code, err } = await on('compressed', 'repair');
+  expect([code, err]).toEqual([3, expect.stringContaining('"zstandard"')]);
+  expect(await log.shelf.list()).toContain(store.head);
 });
 
 it('lists, moves and removes consumers beside their program', async () => {

@@ -56,10 +56,7 @@ export class Proposals {
       const pause = this.#state.askAgain.fromNow();
       const attempt = await this.#attempt(proposal, deadline);
       if (attempt.kind === 'applied') return attempt.answer;
-      if (attempt.kind === 'unknown') {
-        const advice = 'Repeat it only if it has an `id`, or its handler recognizes a repetition';
-        throw new MemoirError('OutcomeUnknown', `the command may have run, or may still: ${attempt.why}. ${advice}`);
-      }
+      if (attempt.kind === 'unknown') throw outcomeUnknown(attempt.why, this.#state.halted);
       if (attempt.kind === 'void') continue;
       refusal = attempt.error;
       if (!isRefusal(refusal)) throw refusal;
@@ -113,6 +110,13 @@ export class Proposals {
   giveUp(why: string): void {
     for (const { end } of this.#pending.values()) end({ kind: 'unknown', why });
   }
+}
+
+function outcomeUnknown(why: string, halt: MemoirError | undefined): MemoirError {
+  const advice = 'Repeat it only if it has an `id`, or its handler recognizes a repetition';
+  const message = `the command may have run, or may still: ${why}. ${advice}`;
+  if (halt === undefined) return new MemoirError('OutcomeUnknown', message);
+  return new MemoirError('OutcomeUnknown', `${message}. The cause: ${messageOf(halt.cause)}`, { cause: halt.cause });
 }
 
 export function isRefusal(error: unknown): boolean {

@@ -29,7 +29,8 @@ export interface MachineRouting extends Pick<Routing, 'router' | 'readAs'> {
 
 export function halted(cause: Error): Outage {
   const detail = 'this node has halted: ask another one';
-  return { problem: new ProblemError(503, { code: 'LogRefused', reason: 'NodeHalted', detail, retryAfter: 1 }), cause };
+  const problem = new ProblemError(503, { code: 'LogRefused', reason: 'NodeHalted', detail, retryAfter: 1 });
+  return { problem: problem.causedBy(cause), cause };
 }
 
 /**

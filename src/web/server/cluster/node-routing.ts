@@ -126,9 +126,9 @@ function proposer(node: NodeInternals, machine: RunningMachine): Propose {
   return async (data) => {
     const answer = await node.propose(machine, data).catch((error: unknown) => {
       const code = error instanceof MemoirError ? error.code : undefined;
-      if (code !== 'LogRefused') throw code === 'OutcomeUnknown' ? unknownOutcome() : error;
+      if (code !== 'LogRefused') throw code === 'OutcomeUnknown' ? unknownOutcome().causedBy(error) : error;
       const detail = 'the cluster takes no commands at the moment: send them again';
-      throw new ProblemError(503, { code, detail, retryAfter: 1 });
+      throw new ProblemError(503, { code, detail, retryAfter: 1 }).causedBy(error);
     });
     // The offset may be of another lineage. A repetition gets the stored outcome from the next machine.
     if (machine.retired.aborted) throw unknownOutcome();

@@ -56,7 +56,7 @@ export function directRun(parts: ServerParts, { router, authenticator, whenReady
       if (outcome.status === 'rejected') throw rejectionOfRefusal(name, outcome);
       return outcome.value;
     } catch (error) {
-      throw error instanceof ProblemError ? errorOfProblem(error.problem) : error;
+      throw error instanceof ProblemError ? errorOfProblem(error.problem, error.cause) : error;
     }
   };
 }

@@ -25,7 +25,7 @@ export function machineExecutor(
     } catch (error) {
       if (error instanceof ProblemError) throw error;
       onError(error);
-      throw unknownOutcome();
+      throw unknownOutcome().causedBy(error);
     }
     if (answer.status === 'skipped') onError(new MemoirError('EntryInvalid', answer.message, { offset: answer.index }));
     if (answer.status === 'repeated' || answer.status === 'skipped' || answer.call === undefined)

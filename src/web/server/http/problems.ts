@@ -1,4 +1,4 @@
-import { MemoirError, type ErrorCode } from '../../../core/facade.js';
+import { MemoirError, messageOf, type ErrorCode } from '../../../core/facade.js';
 import type { Problem } from '../../protocol/problem.js';
 import { toWire } from '../../protocol/wire-values.js';
 import type { Limits } from '../limits.js';
@@ -49,6 +49,12 @@ export class ProblemError extends Error {
       ...(detail !== undefined && { detail: this.message }),
       ...(path !== undefined && { path: shortened(path) }),
     };
+  }
+
+  /** Sets the cause, which only callers in this process get. */
+  causedBy(cause: unknown): this {
+    this.cause = cause;
+    return this;
   }
 }
 
@@ -134,9 +140,14 @@ export function problemOf(error: unknown): Problem {
   return { title: TITLES[status], status, code };
 }
 
-/** The error for a caller in this process. */
-export function errorOfProblem({ code, detail = code, path }: Pick<Problem, 'code' | 'detail' | 'path'>): MemoirError {
-  return new MemoirError(code as ErrorCode, detail, path === undefined ? {} : { path });
+/** The error for a caller in this process. Unlike a client, that caller may learn the cause. */
+export function errorOfProblem(
+  { code, detail = code, path }: Pick<Problem, 'code' | 'detail' | 'path'>,
+  cause?: unknown,
+): MemoirError {
+  const fields = path === undefined ? {} : { path };
+  if (cause === undefined) return new MemoirError(code as ErrorCode, detail, fields);
+  return new MemoirError(code as ErrorCode, `${detail}. The cause: ${messageOf(cause)}`, { ...fields, cause });
 }
 
 export function problemReply(problem: Problem, extra: Readonly<Record<string, string>> = {}): ShortReply {

@@ -26,7 +26,7 @@ export function readAs({ policy, limits }: ReadParts, readStore: ReadStore) {
       const result = await readStore(user, request, createQuery(checked.guarded(), query.data));
       return visibleOf(checked.resultPart(), result) as A;
     } catch (error) {
-      throw error instanceof ProblemError ? errorOfProblem(error.problem) : error;
+      throw error instanceof ProblemError ? errorOfProblem(error.problem, error.cause) : error;
     }
   };
 }

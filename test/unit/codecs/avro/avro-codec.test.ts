@@ -198,13 +198,16 @@ describe('a snapshot in Avro', () => {
   it.each([
     [t.bigint, 2n ** 70n],
     [t.Int, 1e19],
-  ] as const)('rejects an integer of more than 64 bits, and names the table and the value: %#', async (codec, n) => {
-    const rows = table(t.strict({ k: t.string, n: codec }), { primaryKey: 'k' });
-    const store = createStore({ tables: { rows }, codec: avro });
-    store.transact((tx) => tx.rows.insert({ k: 'a', n }));
-    const message = expect.stringContaining(`a row of rows at offset 1: it is ${n}, and Avro holds 64 bits`) as string;
-    await expect(store.snapshot().toBytes()).rejects.toMatchObject({ code: 'RowInvalid', table: 'rows', message });
-    store.transact((tx) => tx.rows.delete('a'), { id: 'gone' });
-    await expect(store.snapshot().toBytes()).rejects.toMatchObject({ code: 'RowInvalid' });
-  });
+  ] as const)(
+    'rejects an integer of more than 64 bits, and names the table, the field and the value: %#',
+    async (codec, n) => {
+      const rows = table(t.strict({ k: t.string, n: codec }), { primaryKey: 'k' });
+      const store = createStore({ tables: { rows }, codec: avro });
+      store.transact((tx) => tx.rows.insert({ k: 'a', n }));
+      const message = expect.stringContaining(`a row of rows at offset 1: n is ${n}, and Avro holds 64 bits`) as string;
+      await expect(store.snapshot().toBytes()).rejects.toMatchObject({ code: 'RowInvalid', table: 'rows', message });
+      store.transact((tx) => tx.rows.delete('a'), { id: 'gone' });
+      await expect(store.snapshot().toBytes()).rejects.toMatchObject({ code: 'RowInvalid' });
+    },
+  );
 });

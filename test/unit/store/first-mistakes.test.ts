@@ -1,0 +1,75 @@
+import * as t from 'io-ts';
+import { createStore, date, openStore, readAt, readSnapshot, table } from 'memoir';
+import { createStore as createCoreStore } from 'memoir/core';
+import { commandOn, createFsm } from 'memoir/fsm';
+import { describe, expect, it } from 'vitest';
+
+import { SimulatedDisk } from '../../support/logs/simulated-disk.js';
+import { SimulatedHost } from '../../support/logs/simulated-host.js';
+
+const Order = t.strict({ id: t.string, lines: t.array(t.strict({ cents: t.bigint })) });
+const tables = {
+  orders: table(Order, { primaryKey: 'id' }),
+  visits: table(t.strict({ id: t.string, at: date }), { primaryKey: 'id' }),
+};
+const order = { id: 'a', lines: [] };
+const newLog = () => new SimulatedHost().plan(new SimulatedDisk());
+
+it('says to await the transaction of a batch only if that is pending', async () => {
+  await using store = await openStore({ tables, log: newLog(), stateHash: true });
+  const written = store.transact((tx) => tx.orders.insert(order));
+  for (const read of [() => store.asOf(1), () => store.diff(0, 1), () => store.stateHash(1)])
+    expect(read).toThrow('await its transaction');
+  expect(() => store.asOf(2)).toThrow(/the newest is 0$/);
+  await expect(readAt(store, 1, (db) => db.orders.size)).rejects.toThrow('await its transaction');
+  await written;
+});
+
+it('names openStore if createStore gets a log', () => {
+  const options = { tables, retain: 'all', log: newLog() } as never;
+  expect(() => createStore(options)).toThrow('await openStore');
+  expect(() => createCoreStore(options)).toThrow('await openStore');
+});
+
+it('names toBytes if a snapshot is passed in place of its bytes', async () => {
+  const store = createStore({ tables });
+  using taken = store.snapshot();
+  const snapshot = taken as never;
+  expect(() => createStore({ tables, snapshot })).toThrow('toBytes()');
+  await expect(readSnapshot(snapshot)).rejects.toThrow('toBytes()');
+  await expect(store.restore(snapshot)).rejects.toThrow('toBytes()');
+  const commands = { wait: commandOn(tables)(t.null, () => undefined) };
+  await expect(createFsm({ tables, commands }).restore(snapshot)).rejects.toThrow('toBytes()');
+});
+
+it('names the table or event, and the field, that a log cannot encode', async () => {
+  await using store = await openStore({ tables, events: { Ordered: Order }, log: newLog() });
+  const large = { id: 'a', lines: [{ cents: 1n }, { cents: 2n ** 63n }] };
+  const inserted = store.transact((tx) => tx.orders.insert(large));
+  await expect(inserted).rejects.toMatchObject({ code: 'RowInvalid', table: 'orders', path: 'lines.1.cents' });
+  await expect(inserted).rejects.toThrow('a row of orders: lines.1.cents is');
+  await expect(store.transact((tx) => tx.emit('Ordered', large))).rejects.toThrow('Ordered: lines.1.cents is');
+  expect(store.head).toBe(0);
+});
+
+describe.each([
+  ['development', 1],
+  ['production', 0],
+] as const)('in %s, JSON.stringify gives %i warning', (mode, count) => {
+  it.each(['orders', 'visits'] as const)('for scans of %s', async (name) => {
+    const errors: unknown[] = [];
+    const store = createStore({ tables, mode, onError: (error) => errors.push(error) });
+    expect(JSON.stringify([store.now()[name].scan(), store.now()[name].scan()])).toBe('[{},{}]');
+    await Promise.resolve();
+    expect(errors).toMatchObject(Array.from({ length: count }, () => ({ reason: 'ScanSerialized', table: name })));
+  });
+
+  it('for a scan after a write of an asynchronous transaction', async () => {
+    const errors: unknown[] = [];
+    await createStore({ tables, mode, onError: (error) => errors.push(error) }).transactAsync(async (tx) => {
+      tx.orders.insert(await Promise.resolve(order));
+      expect(JSON.stringify(tx.orders.scan())).toBe('{}');
+    });
+    expect(errors).toHaveLength(count);
+  });
+});
