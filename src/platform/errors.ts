@@ -71,7 +71,7 @@ export type WarningReason =
   // many stores
   | 'UpgradeMissed' | 'AddressShared'
   // memory
-  | 'HeapNearlyFull' | 'WindowReduced'
+  | 'HeapNearlyFull' | 'WindowReduced' | 'QuotaNearlyReached' | 'QuotaReached'
   // merges
   | 'MergeIncomplete';
 

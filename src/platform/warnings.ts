@@ -67,6 +67,8 @@ const CODES: Readonly<Record<WarningReason, ErrorCode>> = {
   AddressShared: 'OptionInvalid',
   HeapNearlyFull: 'HistoryFull',
   WindowReduced: 'OffsetCompacted',
+  QuotaNearlyReached: 'BatchTooLarge',
+  QuotaReached: 'BatchTooLarge',
   MergeIncomplete: 'OptionInvalid',
 };
 

@@ -78,12 +78,15 @@ export function storesSettings(options: AnyStoresOptions): CheckedOptions {
   };
 }
 
+/** Warnings about the data of one store, not about the program. */
+const PER_STORE = new Set<unknown>(['RowsNotUpgraded', 'QuotaNearlyReached', 'QuotaReached']);
+
 /** Returns a function that is false for a warning about the program that another store has given already. */
 function newWarnings(): (error: unknown, store: string | undefined) => boolean {
   const isNew = warningFilter();
   return (error, store) => {
     if (!isWarning(error) || error.reason === 'MomentNotReached') return true;
-    const key = [error.reason === 'RowsNotUpgraded' ? store : '', warningKey(error.reason, error)].join('\n');
+    const key = [PER_STORE.has(error.reason) ? store : '', warningKey(error.reason, error)].join('\n');
     return isNew(error.reason, key, error.offset);
   };
 }

@@ -43,7 +43,7 @@ export class TransactionHooks<Tx> {
   /** Add reserved sequences to the batch. Not in a dry run. */
   readonly stamp: readonly ((tx: Tx) => void)[] | undefined;
   /** Checks the state with all writes of the transaction. */
-  readonly checkState: (() => MemoirError | undefined) | undefined;
+  readonly checkState: ((isDryRun: boolean) => MemoirError | undefined) | undefined;
   /** Throws if a transaction with the option `at` must not be committed. */
   readonly checkDated: ((tx: Tx) => void) | undefined;
   readonly #owners = new Map<SinglePoint, string>();

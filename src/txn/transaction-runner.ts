@@ -299,7 +299,7 @@ export class TransactionRunner {
     let changes = derive === undefined ? own : derive(tx, own);
     if (storeEvents !== undefined) for (const store of storeEvents) changes = store(tx, changes);
     if (refusals === undefined) this.#stamp(tx);
-    if (checkState !== undefined) refuse(checkState(), refusals);
+    if (checkState !== undefined) refuse(checkState(refusals !== undefined), refusals);
     return changes;
   }
 

@@ -16,6 +16,17 @@ export interface QuotaStats {
 
 type TableStates = ReadonlyMap<string, TableState>;
 
+/** The usage of a limit before the running transaction, and what that adds. */
+interface Growth extends QuotaStats {
+  readonly added: number;
+}
+
+/** The part of a limit at which `onError` gets the first warning. */
+const WARNING_SHARE = 0.8;
+
+/** The number of tables that a warning lists. */
+const TABLES_MAX = 3;
+
 /** The limits that the transactions of a store adhere to. A store that only applies batches has none. */
 export class Quotas {
   readonly #engine: Engine;
@@ -44,7 +55,7 @@ export class Quotas {
       const limit = quota?.[unit];
       if (limit === undefined) continue;
       this.#limits.push({ table, unit, limit });
-      this.#hooks.set('checkState', 'quotas', () => this.error());
+      this.#hooks.set('checkState', 'quotas', (isDryRun) => (isDryRun ? this.error() : this.#check()));
     }
   }
 
@@ -54,14 +65,30 @@ export class Quotas {
 
   /** The error if the running transaction exceeds a limit. One that only shrinks the tables exceeds none. */
   error(): MemoirError | undefined {
+    const exceeded = this.#nearLimits().find(exceedsLimit);
+    return exceeded && quotaError(exceeded);
+  }
+
+  /** Like `error`, but also warns, because the error may go only to a remote caller. */
+  #check(): MemoirError | undefined {
+    const near = this.#nearLimits();
+    const exceeded = near.find(exceedsLimit);
+    for (const growth of exceeded === undefined ? near : [exceeded]) warnOfGrowth(this.#engine, growth);
+    return exceeded && quotaError(exceeded);
+  }
+
+  /** The limits whose usage the running transaction raises to `WARNING_SHARE` or more. */
+  #nearLimits(): readonly Growth[] {
     const { tables } = this.#engine;
+    const near: Growth[] = [];
     for (const one of this.#limits) {
       const size = sumOf(tables, one, sizeWithRunning);
-      if (size <= one.limit) continue;
+      if (size < WARNING_SHARE * one.limit) continue;
       const actual = sumOf(tables, one, sizeBefore);
-      if (size > actual) return quotaError({ ...one, actual }, size - actual);
+      if (size > actual)
+        near.push({ table: one.table, unit: one.unit, limit: one.limit, actual, added: size - actual });
     }
-    return undefined;
+    return near;
   }
 }
 
@@ -70,13 +97,40 @@ export function withMeasuredRows(definition: TableDefinition, ofStore: Quota | u
   return (ofStore?.bytes ?? definition.limits?.bytes) === undefined ? definition : { ...definition, isMeasured: true };
 }
 
-function quotaError({ table, unit, limit, actual }: QuotaStats, added: number): MemoirError {
+function exceedsLimit({ limit, actual, added }: Growth): boolean {
+  return actual + added > limit;
+}
+
+function quotaError({ table, unit, limit, actual, added }: Growth): MemoirError {
   return new MemoirError(
     'BatchTooLarge',
     `${table ?? 'the store'} has ${actual} ${unit}, the transaction adds ${added}, and limits.${unit} is ${limit}: ` +
       'delete rows first, or raise the limit',
     { reason: 'QuotaExceeded', ...(table !== undefined && { table }), limit, actual, requested: added },
   );
+}
+
+function warnOfGrowth({ tables, warn }: Engine, growth: Growth): void {
+  const { table, unit, limit, added } = growth;
+  const isRefused = exceedsLimit(growth);
+  const actual = isRefused ? growth.actual : growth.actual + added;
+  const reason = isRefused || actual === limit ? 'QuotaReached' : 'QuotaNearlyReached';
+  warn(reason, { path: `limits.${unit}`, limit, actual, ...(table !== undefined && { table }) }, () => {
+    const largest = table === undefined ? largestTables(tables, unit, isRefused ? sizeBefore : sizeWithRunning) : '';
+    const usage = `${table ?? 'the store'} has ${actual} ${unit}${largest && ` (largest tables: ${largest})`}`;
+    const effect = isRefused ? `A transaction that adds ${added} was refused` : 'Transactions that exceed it will fail';
+    return `${usage}, and limits.${unit} is ${limit}. ${effect}: delete rows, or raise the limit`;
+  });
+}
+
+/** Only for warnings: an error can reach a user who must not learn of other tables. */
+function largestTables(tables: TableStates, unit: QuotaStats['unit'], sizeOf: SizeOf): string {
+  return Array.from(tables, ([name, table]) => ({ name, size: sizeOf(table, unit) }))
+    .filter(({ size }) => size > 0)
+    .sort((a, b) => b.size - a.size)
+    .slice(0, TABLES_MAX)
+    .map(({ name, size }) => `${name} ${size}`)
+    .join(', ');
 }
 
 type SizeOf = (table: TableState, unit: QuotaStats['unit']) => number;

@@ -106,3 +106,10 @@ it('reports a warning about the program for the first store only', async () => {
   await deploy({ tables: withStreets, onError }, BOTH);
   expect(onError.mock.calls).toMatchObject([[{ isWarning: true }, 'busy']]);
 });
+
+it('reports a limit for each store that reaches it', async () => {
+  const onError = vi.fn();
+  const { deploy } = deployer(fileLogs({ dir: scratch() }));
+  await deploy({ tables: withStreets, limits: { rows: 1 }, onError }, BOTH, addAda);
+  expect(onError.mock.calls).toMatchObject(BOTH.map((name) => [{ reason: 'QuotaReached' }, name]));
+});

@@ -1,3 +1,4 @@
+import { MemoirError } from '../../../src/entries/index.js';
 import { feature } from '../harness/feature.js';
 import { rowsOf } from '../harness/model.js';
 
@@ -6,6 +7,8 @@ export const limits = feature({
   settings: (random) => ({ table: random.pick(['orders', 'people']), rows: random.between(2, 4) }),
   start: (_, tookEffect, { table, rows }) => ({
     tables: (plans) => void (plans[table]!.options['limits'] = { rows }),
+    expectsError: (error) =>
+      error instanceof MemoirError && error.isWarning === true && error.table === table && error.limit === rows,
     violations({ state }, moment) {
       if (moment !== 'commit' || rowsOf(state, table).length <= rows) return [];
       tookEffect();

@@ -15,6 +15,9 @@ import {
   tables,
 } from '../../support/state-machines/paying-machine.js';
 import { errorOf, rejectionOf } from '../../support/assertions/thrown-errors.js';
+import { allowWarnings } from '../../support/assertions/warnings.js';
+
+allowWarnings('QuotaNearlyReached', 'QuotaReached');
 
 const ON = { streamsAsState: true };
 const formatOf = (bytes: Uint8Array) => /memoir\.format.(\d)/s.exec(new TextDecoder().decode(bytes))![1];

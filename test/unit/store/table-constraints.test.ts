@@ -9,6 +9,9 @@ import { commandOn } from '../../../src/entries/commands.js';
 import { createFsm } from '../../../src/entries/fsm.js';
 import { createStore, openStore, projection, table } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
+import { allowWarnings } from '../../support/assertions/warnings.js';
+
+allowWarnings('QuotaNearlyReached', 'QuotaReached');
 
 const customers = table(t.strict({ id: t.string }), { primaryKey: 'id', limits: { rows: 3 } });
 const Ticket = t.strict({ id: t.string, customer: t.string });

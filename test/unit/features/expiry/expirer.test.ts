@@ -3,6 +3,9 @@ import { describe, expect, it } from 'vitest';
 
 import { createStore, date, projection, table, type MemoirError } from '../../../../src/entries/index.js';
 import { errorOf } from '../../../support/assertions/thrown-errors.js';
+import { allowWarnings } from '../../../support/assertions/warnings.js';
+
+allowWarnings('QuotaNearlyReached', 'QuotaReached');
 
 const locks = table(t.strict({ name: t.string, owner: t.string, until: t.number }), {
   primaryKey: 'name',

@@ -6,6 +6,9 @@ import { commandOn } from '../../../../src/entries/commands.js';
 import { createFsm } from '../../../../src/entries/fsm.js';
 import { errorOf } from '../../../support/assertions/thrown-errors.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
+import { allowWarnings } from '../../../support/assertions/warnings.js';
+
+allowWarnings('QuotaNearlyReached', 'QuotaReached');
 
 const Note = t.strict({ id: t.string, text: t.string });
 /** 8 for the row, 8 for each name, 2 + length for each string: 28 bytes and the text. */

@@ -6,7 +6,7 @@ import type { OpenOptions, Tables, Upgrade } from '../../../../src/entries/index
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
 
-allowWarnings('LikelyRename', 'NameSuspicious');
+allowWarnings('LikelyRename', 'NameSuspicious', 'QuotaNearlyReached', 'QuotaReached');
 
 const oldCustomers = table(t.strict({ id: t.string, name: t.string, street: t.string }), { primaryKey: 'id' });
 const oldTables = { customers: oldCustomers, notes: table(t.strict({ no: t.Int }), { primaryKey: 'no' }) };

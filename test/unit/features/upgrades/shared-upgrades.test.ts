@@ -4,6 +4,9 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { openStore, table, upgrade, type Tables, type Upgrade } from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
+import { allowWarnings } from '../../../support/assertions/warnings.js';
+
+allowWarnings('QuotaNearlyReached', 'QuotaReached');
 
 // A process of the older release can follow the newer one only if it allows rows without a street.
 const OldCustomer = t.intersection([t.strict({ id: t.string }), t.partial({ street: t.string })]);

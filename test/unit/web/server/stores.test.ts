@@ -27,6 +27,9 @@ import {
   servedBank,
   servedTables,
 } from '../../../support/servers/served-bank.js';
+import { allowWarnings } from '../../../support/assertions/warnings.js';
+
+allowWarnings('QuotaNearlyReached', 'QuotaReached');
 
 function folder() {
   const dir = mkdtempSync(join(tmpdir(), 'memoir-served-'));

@@ -14,6 +14,9 @@ import {
   results,
   servedBank,
 } from '../../../../support/servers/served-bank.js';
+import { allowWarnings } from '../../../../support/assertions/warnings.js';
+
+allowWarnings('QuotaNearlyReached', 'QuotaReached');
 
 const DAY = 86_400_000;
 
