@@ -19,6 +19,7 @@ const RUNS = new Map([
     { sizes: { MEMOIR_BATCHES: 10_000_000 }, args: '--project isolated consume.slow --testTimeout 900000' },
   ],
   ['pipelines', { sizes: { MEMOIR_EVENTS: 300_000 }, args: '--project integration shop-analytics' }],
+  ['starters', { sizes: { MEMOIR_SCALE: 1 }, args: '--project integration starter-soak' }],
   ['git', { sizes: { MEMOIR_COMMITS: 1000 }, args: '--project integration git-time-machine/main' }],
   ['neighbours', { sizes: { MEMOIR_TICKETS: '4500,45000' }, args: '--project integration noisy-neighbour' }],
   [

@@ -15,6 +15,7 @@ const SHARED_FILES = new Set([
   'config.ts',
   'login.ts',
   'package.json',
+  'stop-early.mjs',
   'tsconfig.json',
   'vitest.config.ts',
 ]);
@@ -54,7 +55,7 @@ export function clusterStarter(folder: string): Starter {
   // The shared files are one level up among the templates, but in the same folder in a project.
   const own = readTemplates(join(TEMPLATES, CLUSTER), folder).map(({ path, text }) => ({
     path,
-    text: dirname(path) === '.' ? text.replaceAll("from '../", "from './") : text,
+    text: dirname(path) === '.' ? text.replaceAll(/(?<=(?:from|import) ')\.\.\//g, './') : text,
   }));
   return {
     files: [...shared, ...own],

@@ -40,6 +40,14 @@ it('lets only the owner read or complete a task', async () => {
   await expect(handler.run('complete', { id }, { user: bob })).rejects.toMatchObject({ code: 'NotAllowed' });
 });
 
+it('lets only the owner delete a task', async () => {
+  const handler = await openHandler();
+  const id = await handler.run('add', { title: 'Obsolete' }, { user: ada });
+  await expect(handler.run('delete', { id }, { user: bob })).rejects.toMatchObject({ code: 'NotAllowed' });
+  await handler.run('delete', { id }, { user: ada });
+  expect(await handler.readAs(ada, tasks)).toEqual([]);
+});
+
 it('requires a known token', async () => {
   const handler = await openHandler();
   const get = (headers: Record<string, string>) => handler(new Request('http://localhost/openapi.json', { headers }));

@@ -7,6 +7,13 @@ import type { Config } from './config.js';
 import { tokenLogin } from './login.js';
 import * as schema from './schema.js';
 
+/** The outcomes of commands stay in memory, so that a retry runs only once. See "Capacity" in README.md. */
+export const outcomeOptions = {
+  retention: { idMs: 6 * 60_000, sessionMs: 14 * 24 * 3_600_000 },
+  // One user gets at most half of the store's bytes, so raise both.
+  limits: { outcomeBytesPerUser: 48 * 2 ** 20, outcomeBytesPerStore: 96 * 2 ** 20 },
+};
+
 /** Receives warnings and background failures. Send them to your error tracker before you go live. */
 export function onError(error: unknown): void {
   console.error(error);
@@ -24,6 +31,7 @@ export async function openApp({ dir, mode, environment, secret, tokens }: Config
   });
   const handler = serve(store, {
     commands,
+    ...outcomeOptions,
     authenticate: tokenLogin(tokens),
     access: { tasks: { read: (user) => ({ owner: user.id }) } }, // a table without a rule is hidden
     hideInResults: true, // fields that a rule hides are also removed from the results of commands

@@ -55,6 +55,7 @@ export function startBackup(url: string, { dir, environment }: Config, store: { 
 
 async function memoir(args: readonly string[]): Promise<void> {
   const child = spawn(process.execPath, [MEMOIR, ...args], { stdio: 'inherit' });
+  process.on('exit', () => child.kill());
   await once(child, 'exit');
   if (child.exitCode !== 0) throw new Error(`"memoir ${args.join(' ')}" has failed.`);
 }

@@ -22,4 +22,7 @@ export const commands = {
     },
     { allow: (tx, user, { id }) => tx.tasks.get(id)?.owner === user.id },
   ),
+  delete: command(z.object({ id: z.string() }), (tx, { id }) => void tx.tasks.delete(id), {
+    allow: (tx, user, { id }) => tx.tasks.get(id)?.owner === user.id,
+  }),
 };

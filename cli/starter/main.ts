@@ -8,12 +8,14 @@ import { nodeHandler } from 'memoir/server/node';
 import { onError, openApp } from './app.js';
 import { restoreIfEmpty, startBackup } from './backup.js';
 import { deployedConfig, developmentConfig } from './config.js';
+import './stop-early.mjs';
 
 process.umask(0o077); // only this user can read the data
 const config = process.argv.includes('--dev') ? developmentConfig() : deployedConfig();
 const backupUrl = config.mode === 'production' ? process.env['BACKUP_URL'] : undefined;
 if (backupUrl) await restoreIfEmpty(backupUrl, config);
 const { store, handler } = await openApp(config);
+const stopRequested = new Promise((resolve) => process.on('SIGINT', resolve).on('SIGTERM', resolve));
 const backup = backupUrl ? startBackup(backupUrl, config, store) : undefined;
 
 /** After a disk failure, the store refuses writes until it restarts. An empty transaction detects that. */
@@ -36,7 +38,7 @@ await once(server.listen(config.port, config.host), 'listening');
 console.log(`Listening on http://${config.host}:${(server.address() as AddressInfo).port} (${config.environment})`);
 
 const cause = await new Promise((resolve) => {
-  process.on('SIGINT', resolve).on('SIGTERM', resolve);
+  void stopRequested.then(resolve);
   void backup?.ended.then(() => resolve('backup'));
 });
 if (cause === 'backup') {

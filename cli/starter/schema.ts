@@ -6,8 +6,13 @@ import * as z from 'zod';
 
 const Task = z.object({ id: z.string(), owner: z.string(), title: z.string(), done: z.boolean() });
 
+// All current rows are in memory. With these limits, a write fails before a heap of 256 MiB is full, which Node gets in
+// a container of 512 MiB. Raise both in proportion to your heap, `store.stats().memory.limitBytes`.
+// Give each table that can grow a share. Do not limit the whole store: that would also count the outcomes of commands.
+const limits = { rows: 100_000, bytes: 20 * 2 ** 20 };
+
 export const tables = {
-  tasks: table(Task, { primaryKey: 'id', indexes: { byOwner: ['owner'] } }),
+  tasks: table(Task, { primaryKey: 'id', indexes: { byOwner: ['owner'] }, limits }),
   // These tables store the outcomes of commands, so that a retried command runs only once.
   ...sessionTables(),
 };
@@ -16,7 +21,3 @@ export const events = {
   // `personal` tells an erasure which fields hold personal data. This event has none.
   TaskCompleted: event(z.object({ task: z.string() }), { personal: [] }),
 };
-
-// All current rows are in memory. With these limits, a write fails before a heap of 256 MiB is full, which Node gets in
-// a container of 512 MiB. Raise both in proportion to your heap, `store.stats().memory.limitBytes`.
-export const limits = { rows: 200_000, bytes: 40 * 2 ** 20 };

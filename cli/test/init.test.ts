@@ -46,6 +46,31 @@ describe('memoir init', () => {
     expect(read('server/README.md')).toContain('npm run server:reset');
   });
 
+  it.each([{}, { 'app/memoir.tgz': 'packed' }])('copies a tarball into the build context: %j', async (files) => {
+    const { dir, read } = projectWith({
+      'memoir.tgz': 'packed',
+      'app/package.json': JSON.stringify({ dependencies }),
+      ...files,
+    });
+    expect((await memoir('init', join(dir, 'app'))).out).toContain('its own copy of memoir.tgz');
+    expect(read('app/memoir.tgz')).toBe('packed');
+    expect(JSON.parse(read('app/package.json'))).toHaveProperty('dependencies.memoir', 'file:memoir.tgz');
+  });
+
+  it.each<[string, string, Record<string, string>]>([
+    ['the tarball is gone', 'file:../memoir.tgz', {}],
+    ['another file has its name', 'file:../memoir.tgz', { 'memoir.tgz': 'packed', 'app/memoir.tgz': 'mine' }],
+    ['memoir is a linked folder', 'file:../memoir', { 'memoir/package.json': '{}' }],
+  ])('says what the Dockerfile needs if %s', async (_, path, files) => {
+    const { dir, read } = projectWith({
+      'app/package.json': JSON.stringify({ dependencies: { memoir: path } }),
+      ...files,
+    });
+    expect((await memoir('init', join(dir, 'app'))).out).toContain('put its .tgz next to package.json');
+    expect(JSON.parse(read('app/package.json'))).toHaveProperty('dependencies.memoir', path);
+    for (const [name, text] of Object.entries(files)) expect(read(name)).toBe(text);
+  });
+
   it.each<[string, Record<string, string>, string[]]>([
     ['does not exist', {}, []],
     ['is not valid JSON', { 'package.json': '{' }, []],

@@ -3,6 +3,7 @@ import { execFileSync, spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -56,7 +57,7 @@ function launch(variables: Record<string, string> = {}) {
     return ended;
   };
   onTestFinished(async () => void (await signal('SIGKILL')));
-  return { ended, signal, output: () => output };
+  return { ended, signal, stopServer: () => child.kill(), output: () => output };
 }
 
 async function start(variables?: Record<string, string>) {
@@ -144,6 +145,19 @@ it('does not start on an empty folder while the bucket is unavailable', async ()
   const machine = launch(WRONG_KEY);
   expect(await machine.ended).toBe(1);
   expect(machine.output()).toContain('--if-empty" has failed');
+});
+
+it('ends its restore on SIGTERM', async () => {
+  const silent = createServer((socket) => socket.on('error', () => undefined).resume()).listen(0, '127.0.0.1');
+  onTestFinished(() => void silent.close());
+  await once(silent, 'listening');
+  replaceDisk();
+  const machine = launch({ AWS_ENDPOINT_URL: `http://127.0.0.1:${(silent.address() as AddressInfo).port}` });
+  await once(silent, 'connection');
+  machine.stopServer();
+  // The restore shares the server's output, so this also waits for its end.
+  expect(await machine.ended).toBe(0);
+  expect(machine.output()).toBe('');
 });
 
 it('stops if the bucket refuses its backup', async () => {

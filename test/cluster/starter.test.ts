@@ -5,11 +5,11 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 
 import { freePorts } from '../support/databases/database-cluster.js';
 import { createContainers, PATIENTLY, post, type Container } from './starter/container.js';
-import { buildImage, rebuildImage, type Image } from './starter/image.js';
+import { buildImage, rebuildImage, unreadableFiles, type Image } from './starter/image.js';
 import { Load, type Task } from './starter/load.js';
 import { composeSpecs, kubernetesResources, podSpecs, secretsOf } from './starter/manifests.js';
 import { createProject, edit, shell } from './starter/project.js';
@@ -68,6 +68,28 @@ it("runs the single server's Dockerfile", async () => {
   expect(await container.post('/commands', ADD)).toMatchObject({ status: 200 });
   await container.stop();
   expectPrivate(container.volume);
+});
+
+it('locks no package outside the build context', () => {
+  expect(readFileSync(join(project, 'package-lock.json'), 'utf8')).not.toContain('file:..');
+});
+
+it.each(['single', 'server'])('builds a readable image of %s, which handles SIGTERM while it loads', async (folder) => {
+  const image = await buildImage(project, folder);
+  expect(statSync(join(project, folder, 'main.ts')).mode & 0o077).toBe(0);
+  expect(await unreadableFiles(image, folder)).toBe('');
+
+  // This stands for a program whose imports take long to compile.
+  writeFileSync(
+    join(image.cwd, folder, 'main.ts'),
+    "console.log('loading'); await new Promise(() => setInterval(() => {}, 1000));",
+  );
+  const child = spawn(image.command[0]!, image.command.slice(1), { cwd: image.cwd });
+  onTestFinished(() => void child.kill('SIGKILL'));
+  await once(child.stdout, 'data');
+  child.kill();
+  // Without a handler, the signal would end this process, but not the first process of a container.
+  expect(await once(child, 'exit')).toEqual([0, null]);
 });
 
 it('starts three local nodes with one command', async () => {

@@ -15,6 +15,7 @@ import { messageOf } from 'memoir';
 import memoirManifest from '../../../package.json' with { type: 'json' };
 import { EXIT, Failure } from '../failure.js';
 import type { Terminal } from '../output/terminal.js';
+import { adoptTarball } from '../starter-tarball.js';
 import { clusterStarter, serverStarter, type Starter } from '../starter.js';
 
 const DEPENDENCY_SECTIONS = ['dependencies', 'devDependencies', 'optionalDependencies', 'peerDependencies'] as const;
@@ -45,6 +46,7 @@ export async function runInit(
   const renamed = addScripts(manifest, starter, folder);
   addPackages(manifest, starter);
   accessSync(manifestPath, constants.W_OK);
+  const tarballNote = adoptTarball(project, manifest.dependencies);
 
   // The instructions must not point to a script of the project, whose `reset` could do anything.
   const withScriptNames = (text: string) => text.replaceAll(/(?<=npm run )\w+/g, (name) => renamed.get(name) ?? name);
@@ -57,6 +59,7 @@ export async function runInit(
   const lines = [
     `Created ${target}, and added its scripts and dependencies to ${manifestPath}.`,
     ...[...renamed].map(([name, other]) => `Kept your script "${name}"; the starter's is "${other}".`),
+    ...(tarballNote === undefined ? [] : [tarballNote]),
     '\nNext, run in the project:',
     ...starter.nextSteps.map((step) => `  ${withScriptNames(step)}`),
     `\n${join(target, 'README.md')} shows how to send a request, and how to deploy.`,

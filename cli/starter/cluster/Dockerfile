@@ -1,7 +1,7 @@
 # Build from the project's root: docker build --file __folder__/Dockerfile --tag tasks .
 FROM node:24-slim AS packages
 WORKDIR /app
-# If you install memoir from a tarball, keep that next to package.json.
+# A tarball of memoir must be next to package.json, and installed from there.
 COPY package.json package-lock.json *.tgz ./
 RUN npm ci --omit=dev
 
@@ -13,10 +13,12 @@ RUN CGO_ENABLED=0 go build -trimpath -buildvcs=false -o bin/raftd .
 FROM packages
 COPY --from=raftd /src/bin node_modules/memoir/raftd/bin
 COPY __folder__ __folder__
+# COPY keeps the modes of files and gives them to root, so those written under umask 077 would be unreadable.
+RUN chmod -R a+rX package.json __folder__
 # A new named volume takes its owner from this folder. 1000 is the image's user "node".
 RUN install -d -o 1000 -g 1000 -m 700 /data
 USER 1000:1000
 ENV NODE_ENV=production
 EXPOSE 3000 7400 9400
 # Without npm or a shell in between, the node receives SIGTERM.
-CMD ["node", "--import", "tsx", "__folder__/main.ts"]
+CMD ["node", "--import", "./__folder__/stop-early.mjs", "--import", "tsx", "__folder__/main.ts"]

@@ -24,12 +24,15 @@ async function start(first: Releases) {
   return { node, handler, restart: (releases: Releases) => node.close().then(() => open(releases)) };
 }
 
-it('lets only the owner complete a task', async () => {
+it('lets only the owner complete or delete a task', async () => {
   const { node, handler } = await start(await loadDraft());
   const { id } = await handler.run('add', { title: 'Deploy' }, { user: { id: 'ada' } });
   await expect(handler.run('complete', { id }, { user: { id: 'bob' } })).rejects.toMatchObject({ code: 'NotAllowed' });
   await handler.run('complete', { id }, { user: { id: 'ada' } });
   expect(await node.read((db) => db.tasks.get(id))).toMatchObject({ done: true });
+  await expect(handler.run('delete', { id }, { user: { id: 'bob' } })).rejects.toMatchObject({ code: 'NotAllowed' });
+  await handler.run('delete', { id }, { user: { id: 'ada' } });
+  expect(await node.read((db) => db.tasks.size)).toBe(0);
 });
 
 it('has every change in a release that can follow the previous one', async () => {

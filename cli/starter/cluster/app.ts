@@ -9,6 +9,13 @@ import { tokenLogin } from '../login.js';
 import type { Run } from './definitions/effects.js';
 import type { Releases } from './releases.js';
 
+/** The outcomes of commands stay in memory, so that a retry runs only once. See "Capacity" in README.md. */
+export const outcomeOptions = {
+  retention: { idMs: 6 * 60_000, sessionMs: 14 * 24 * 3_600_000 },
+  // One user gets at most half of the store's bytes, so raise both.
+  limits: { outcomeBytesPerUser: 128 * 2 ** 20, outcomeBytesPerStore: 256 * 2 ** 20 },
+};
+
 /** Receives warnings and background failures, such as a halted or diverged node. Send them to your error tracker. */
 export function onError(error: unknown): void {
   console.error(error);
@@ -31,6 +38,7 @@ export async function openApp<K extends Consensus>(config: Config, releases: Rel
     ...(previous && { previous: { ...previous.definitions, effects: previousEffects } }),
     consensus,
     log: fileLog({ dir: join(config.dir, 'state') }),
+    retain: 'all', // the whole history stays on disk
     mode: config.mode,
     environment: config.environment,
     onError,
@@ -39,6 +47,7 @@ export async function openApp<K extends Consensus>(config: Config, releases: Rel
   const handler = serve(node, {
     ...newest.served,
     ...(previous && { previous: previous.served }),
+    ...outcomeOptions,
     authenticate: tokenLogin(config.tokens),
     hideInResults: true, // a command's result omits the fields that a rule hides
     reconnectMs: 60_000, // how often an open stream must authenticate again

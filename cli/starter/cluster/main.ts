@@ -6,6 +6,7 @@ import { openControlSocket } from 'memoir/control';
 import { metrics } from 'memoir/metrics';
 import { nodeHandler } from 'memoir/server/node';
 
+import '../stop-early.mjs';
 import { adminHandler } from './admin.js';
 import { openApp } from './app.js';
 import { nodeConfig } from './node-config.js';
@@ -13,12 +14,11 @@ import { raftOf, watchCertificates } from './raft.js';
 import { loadDraft, loadFrozen } from './releases.js';
 
 process.umask(0o077); // only this user can read the data
-const stopRequested = new Promise((resolve) => process.on('SIGINT', resolve).on('SIGTERM', resolve));
-
 const isDevelopment = process.argv.includes('--dev');
 const config = nodeConfig(isDevelopment);
 const releases = isDevelopment ? await loadDraft() : await loadFrozen();
 const { node, handler } = await openApp(config, releases, raftOf(config));
+const stopRequested = new Promise((resolve) => process.on('SIGINT', resolve).on('SIGTERM', resolve));
 const control = await openControlSocket(node, { dir: join(config.dir, 'state') }); // for `memoir cluster`
 if (config.tlsDir) watchCertificates(node.consensus, config.tlsDir);
 

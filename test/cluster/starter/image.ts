@@ -58,6 +58,11 @@ export async function buildImage(project: string, folder: string): Promise<Image
   return image;
 }
 
+/** The files and folders that the image's user needs but cannot read, given that root owns them all. */
+export function unreadableFiles({ cwd }: Image, folder: string): Promise<string> {
+  return shell(`find -L package.json node_modules ${folder} ! -perm -o=r -o -type d ! -perm -o=x`, cwd);
+}
+
 /** Copies the application again, and reuses the packages, as Docker's cache would. */
 export function rebuildImage(image: Image, project: string, folder: string): Image {
   const root = newRoot(project);
@@ -72,7 +77,7 @@ async function runCached(command: string, { cwd, env }: Image): Promise<void> {
   const packages = join(cwd, 'node_modules');
   const cached = installations.get(key);
   if (cached !== undefined) return symlinkSync(cached, packages);
-  await shell(command, cwd, env);
+  await shell(`umask 022; ${command}`, cwd, env);
   if (command.startsWith('npm ci')) installations.set(key, packages);
 }
 

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 
@@ -21,14 +21,24 @@ export async function shell(command: string, cwd: string, variables: Variables =
   }
 }
 
-/** Creates a project with the cluster starter in `server`, and the plain one in `single`. */
+/**
+ * Creates a project with the cluster starter in `server`, and the plain one in `single`. As in the README, memoir is
+ * installed from a tarball outside the project. That is deleted afterwards, since a build cannot see it.
+ */
 export async function createProject(dir: string): Promise<void> {
+  const tarball = `${dir}-memoir.tgz`;
   mkdirSync(dir);
-  copyFileSync(inject('tarball'), join(dir, 'memoir.tgz'));
-  writeFileSync(join(dir, 'package.json'), '{"type":"commonjs","dependencies":{"memoir":"file:memoir.tgz"}}');
-  const memoir = join(inject('installed'), 'node_modules/.bin/memoir');
-  await shell(`${memoir} init --cluster && ${memoir} init --folder single`, dir);
-  await shell(`npm install --save-dev ${VALIDATORS.join(' ')}`, dir);
+  copyFileSync(inject('tarball'), tarball);
+  const steps = [
+    'umask 077',
+    `echo '{"type":"commonjs"}' > package.json`,
+    `npm install ${tarball} io-ts fp-ts rxjs zod`,
+    'node_modules/.bin/memoir init --cluster',
+    'node_modules/.bin/memoir init --folder single',
+    `npm install --save-dev ${VALIDATORS.join(' ')}`,
+  ];
+  await shell(steps.join(' && '), dir);
+  rmSync(tarball);
 }
 
 /** Replaces a text in a file, and returns a function that restores the file. */

@@ -1,7 +1,7 @@
 // Runs a scenario that fills a heap of 128 MB unless memoir bounds it, and prints the reasons of its warnings.
 import * as t from 'io-ts';
 
-import { limits } from '../../../cli/starter/schema.js';
+import { tables as starterTables } from '../../../cli/starter/schema.js';
 import { createStore, openStore, table, type MemoirError } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
 
@@ -68,7 +68,9 @@ const scenarios: Record<string, () => unknown> = {
   },
   'the limits of the starter'() {
     // They are for twice this heap. The text takes two bytes per character, and wastes a third of each page.
-    const store = createStore({ ...options, limits: { rows: limits.rows / 2, bytes: limits.bytes / 2 } });
+    const { limits } = createStore({ tables: starterTables }).stats();
+    const halves = Object.fromEntries(limits.map(({ unit, limit }) => [unit, limit / 2]));
+    const store = createStore({ ...options, limits: halves });
     const body = Buffer.alloc(88_000, 'ж');
     try {
       for (let id = 0; ; id++) store.transact((tx) => tx.docs.put({ id, views: 0, body: body.toString() }));

@@ -16,4 +16,7 @@ export const commands = {
   complete: command(z.object({ id: z.string() }), (tx, { id }) => void tx.tasks.update(id, { done: true }), {
     allow: (tx, user, { id }) => tx.tasks.get(id)?.owner === user.id,
   }),
+  delete: command(z.object({ id: z.string() }), (tx, { id }) => void tx.tasks.delete(id), {
+    allow: (tx, user, { id }) => tx.tasks.get(id)?.owner === user.id,
+  }),
 };

@@ -3,7 +3,10 @@ import type { InputOf } from 'memoir/commands';
 import type { User } from './access.js';
 import type { commands } from './commands.js';
 
-/** Runs a command as a user, whom its `allow` must accept. A repeated `id` runs only once. */
+/**
+ * Runs a command as a user, whom its `allow` must accept. A repeated `id` runs only once within `retention.idMs`. An
+ * effect can be retried later than that, so its command must be safe to repeat.
+ */
 export type Run = <N extends keyof typeof commands>(
   name: N,
   input: InputOf<(typeof commands)[N]>,
