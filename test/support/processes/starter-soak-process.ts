@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { readdirSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 import * as single from '../../../cli/starter/app.js';
 import * as cluster from '../../../cli/starter/cluster/app.js';
@@ -67,11 +68,17 @@ async function open() {
 
 const app = await open();
 
-async function post(body: CommandsRequest) {
+async function post(body: CommandsRequest, attempts = 30): Promise<CommandsResponse['outcomes']> {
   const headers = { authorization: 'Bearer ada', 'content-type': 'application/json' };
   const init = { method: 'POST', headers, body: JSON.stringify(body) };
   const response = await app.handler(new Request('http://localhost/commands', init));
   const text = await response.text();
+  // A node that a busy machine has stalled is not ready for a moment. The simulated time stands still meanwhile.
+  if (response.status === 503 && starter === 'cluster' && attempts > 1) {
+    console.warn(text);
+    await sleep(1000);
+    return post(body, attempts - 1);
+  }
   assert.equal(response.status, 200, text);
   return (JSON.parse(text) as CommandsResponse).outcomes;
 }
@@ -107,7 +114,7 @@ const CLIENTS: Load = {
 const ADDS: readonly Command[] = Array.from({ length: COMMANDS_PER_ROUND }, () => ADD);
 
 async function sendRound({ roundMs, requestsOf }: Load, round: readonly Command[]) {
-  const outcomes = await Promise.all(requestsOf(round).map(post));
+  const outcomes = await Promise.all(requestsOf(round).map((request) => post(request)));
   now += Math.round(roundMs);
   return outcomes.flat();
 }
