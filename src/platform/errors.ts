@@ -52,7 +52,7 @@ export type WarningReason =
   // erasure
   | 'ErasureIncomplete' | 'ErasureUndone' | 'ErasureMissed' | 'ErasedValuesCopied'
   // projections
-  | 'FoldChanged' | 'FoldPending' | 'ProjectionNotRetained' | 'HiddenState'
+  | 'FoldChanged' | 'FoldPending' | 'ProjectionNotRetained' | 'HiddenState' | 'SourceDiffers' | 'ReaderNotRebuilt'
   // background work
   | 'EffectFailing' | 'EffectHanging' | 'EffectMissing' | 'WriteNotAwaited' | 'ConsumerHanging'
   | 'ResultIgnored' | 'LeftCommitted'

@@ -34,6 +34,8 @@ const CODES: Readonly<Record<WarningReason, ErrorCode>> = {
   ErasedValuesCopied: 'OptionInvalid',
   FoldChanged: 'ProjectionStale',
   ProjectionNotRetained: 'OptionInvalid',
+  SourceDiffers: 'ProjectionStale',
+  ReaderNotRebuilt: 'ProjectionStale',
   FoldPending: 'ProjectionStale',
   HiddenState: 'Defect',
   EffectFailing: 'ProjectionFailed',

@@ -1,29 +1,19 @@
 import type { Row } from '../codecs/definitions/index-definition.js';
-import { equalPlain } from '../codecs/values/equality.js';
-import { isPlainObject } from '../codecs/values/plain-data.js';
 import type { AnyBatch } from '../log/batch.js';
 import type { RetainedLog } from '../log/retained-log.js';
 import type { Skipped } from '../log/skipped.js';
 import { erasureOffset } from '../log/system-catalog/erasures.js';
-import { lacksBackfill } from '../log/system-catalog/projection-dependencies.js';
+import { keptRowsCause, lacksBackfill } from '../log/system-catalog/projection-dependencies.js';
 import { MemoirError, show } from '../platform/errors.js';
 import { withScope, type ProjectionDefinition } from './definition/projection.js';
-import { UntypedTableReader } from '../engine/views/table-reader.js';
 import type { TableState } from '../engine/tables/table-state.js';
 import { insertBatches, tablesForRebuild, type StandaloneProjection } from './building/standalone-projection.js';
-import { HEAD_SCOPE } from './building/table-replacement.js';
 import { emptyState } from './new-build.js';
 import type { ProjectionParts } from './projections-feature.js';
-
-/** Sums of fractions depend on the order of their terms, which differs between the log and the rows. */
-const RELATIVE_ERROR_MAX = 1e-9;
-
-/** A row that the store and a new fold disagree on. */
-interface Difference {
-  readonly table: TableState;
-  readonly stored: Row | undefined;
-  readonly folded: Row | undefined;
-}
+import { findUpstreamChange } from './chains/source-batches.js';
+import { LoggedRowsNeeded, newUpstream, type Upstream } from './chains/upstream.js';
+import { foldError } from './building/fold-retry.js';
+import { differences, firstSignificant, howItDiffers, rowsAt, type Difference } from './row-differences.js';
 
 /**
  * Folds a projection again and compares the result with its tables. Returns the reason if the check is skipped or
@@ -43,22 +33,74 @@ export function checkProjection(
   const compare = (batches: Iterable<AnyBatch>): Difference | undefined =>
     source.transactions.forbidDuring(() => compareWithFold(definition, owner, batches));
   const compareWithLog = (): Difference | undefined => compare(log.read(1, owner.log.head));
+  const compareChain = (): ChainResult => compareWithUpstream(definition, source, owner.log.head, compare);
   const isErased = erasureOffset(metadata.sequences) !== undefined;
   if (definition.from === 'rows') {
     // Inserts cannot reveal what a pipeline remembers about a row, since each row occurs once.
     if (definition.pipeline !== undefined && log.floor === 1 && !isErased) compareWithLog();
     const difference = compare(insertsOf(definition, owner));
     // Folds from rows may depend on the order of their input, so agreeing with the log is enough.
-    if (difference === undefined || (log.floor === 1 && !isErased && compareWithLog() === undefined)) return undefined;
+    if (difference === undefined) return undefined;
+    if (log.floor === 1 && !isErased && (compareChain() === 'equal' || compareWithLog() === undefined))
+      return undefined;
     throw differenceError(name, difference);
   }
   if (lacksBackfill(owner.metadata.sequences, name))
     return skippedProjection(name, 'NoBackfill', 'which `skipBackfill` has applied only to later batches');
   if (log.floor > 1) return skippedForBatches(name, log);
-  if (isErased) return checkAfterErasure(name, compareWithLog);
+  const chain = compareChain();
+  if (chain === 'equal') return undefined;
+  const ofChain = source.settings.machine === undefined || owner !== source ? skippedChain(name, chain) : undefined;
+  if (isErased) return checkAfterErasure(name, compareWithLog) ?? ofChain;
+  if (chain === 'unverifiable' && ofChain !== undefined) return ofChain;
+  // Version 0.7 builds from the logged rows of upstream projections, so rows that agree with those only get a warning.
   const difference = compareWithLog();
   if (difference !== undefined) throw differenceError(name, difference);
-  return undefined;
+  return ofChain;
+}
+
+/** Undefined if there is no upstream projection to fold. `unverifiable`: the log does not reproduce the rows of one. */
+type ChainResult = 'equal' | 'different' | 'unverifiable' | undefined;
+
+/** Compares a projection with a new fold of itself and of the projections that it reads. */
+function compareWithUpstream(
+  definition: ProjectionDefinition,
+  source: ProjectionParts,
+  last: number,
+  compare: (batches: Iterable<AnyBatch>) => Difference | undefined,
+): ChainResult {
+  const { retained: log, metadata, engine, retention, settings } = source;
+  if (settings.isFollower === true)
+    return [...findUpstreamChange(source, definition)].includes(true) ? 'unverifiable' : undefined;
+  const upstream = newUpstream(
+    source,
+    [definition],
+    ({ name }) => keptRowsCause(metadata.sequences, name) !== undefined,
+  );
+  if (upstream === undefined) return undefined;
+  let difference: Difference | undefined;
+  try {
+    if (foldError(() => (difference = compare(converted(log.read(1, last), upstream)))) !== undefined)
+      return 'different';
+  } catch (error) {
+    if (error instanceof LoggedRowsNeeded) return 'unverifiable';
+    throw error;
+  }
+  if (difference === undefined) return 'equal';
+  const stored = { tables: engine.tables, version: retention.versions.at(log.head) };
+  return upstream.agreesWith(stored) ? 'different' : 'unverifiable';
+}
+
+function* converted(batches: Iterable<AnyBatch>, upstream: Upstream): Generator<AnyBatch> {
+  for (const batch of batches) yield upstream.convert(batch);
+}
+
+function skippedChain(name: string, chain: Exclude<ChainResult, 'equal'>): Skipped | undefined {
+  const why = {
+    different: 'which differs from a new fold because a projection that it reads has changed: raise its `version`',
+    unverifiable: 'since the log does not reproduce the rows of a projection that it reads',
+  };
+  return chain && skippedProjection(name, 'Stale', why[chain]);
 }
 
 /** @param why the clause that follows "the projection <name>, " in the message */
@@ -90,8 +132,7 @@ function checkAfterErasure(name: string, compare: () => Difference | undefined):
 
 /** Reads the rows at the head of the log, without the writes of pending batches. */
 function rowsOf(table: TableState, { retention, log }: ProjectionParts): Iterable<Row> {
-  const version = retention.versions.at(log.head);
-  return new UntypedTableReader(table, { ...HEAD_SCOPE, version, snapshotVersion: () => version }).scan();
+  return rowsAt(table, retention.versions.at(log.head));
 }
 
 function* insertsOf({ sources, pipeline }: ProjectionDefinition, owner: ProjectionParts): Iterable<AnyBatch> {
@@ -136,34 +177,10 @@ function compareWithFold(
   const state = foldAgain(definition, owner, batches);
   const version = retention.versions.at(log.head);
   for (const name of definition.tables.keys()) {
-    const table = engine.tables.get(name)!;
-    const again = state.engine.tables.get(name)!;
-    for (const stored of rowsOf(table, owner)) {
-      const folded = again.rowByKey(table.keyOf(stored));
-      if (!isClose(stored, folded)) return { table, stored, folded };
-    }
-    for (const folded of new UntypedTableReader(again, HEAD_SCOPE).scan())
-      if (table.rowByKey(table.keyOf(folded), version) === undefined) return { table, stored: undefined, folded };
+    const found = firstSignificant(differences(engine.tables.get(name)!, version, state.engine.tables.get(name)!));
+    if (found !== undefined) return found;
   }
   return undefined;
-}
-
-/** True if two values are equal except for rounding errors. */
-export function isClose(a: unknown, b: unknown): boolean {
-  if (equalPlain(a, b)) return true;
-  if (typeof a === 'number' && typeof b === 'number') {
-    if (Number.isSafeInteger(a) && Number.isSafeInteger(b)) return a === b;
-    return Math.abs(a - b) <= RELATIVE_ERROR_MAX * Math.max(1, Math.min(Math.abs(a), Math.abs(b)));
-  }
-  if (Array.isArray(a) && Array.isArray(b)) return a.length === b.length && a.every((item, i) => isClose(item, b[i]));
-  return isPlainObject(a) && isPlainObject(b) && Object.keys({ ...a, ...b }).every((name) => isClose(a[name], b[name]));
-}
-
-export function howItDiffers(stored: Difference['stored'], folded: Difference['folded']): string {
-  if (stored === undefined) return 'is missing';
-  if (folded === undefined) return 'should not exist';
-  const fields = Object.keys({ ...stored, ...folded }).filter((name) => !isClose(stored[name], folded[name]));
-  return `differs in ${fields.join(', ')}`;
 }
 
 function differenceError(projection: string, { table, stored, folded }: Difference): MemoirError {

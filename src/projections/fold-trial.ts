@@ -5,7 +5,7 @@ import { applyChange } from '../engine/tables/apply-batch.js';
 import { invertChange } from '../engine/tables/diff.js';
 import { changeOf } from '../txn/writes/row-change.js';
 import { transactionFor } from './building/standalone-projection.js';
-import { isClose } from './check-projection.js';
+import { isClose } from './row-differences.js';
 import type { ProjectionDefinition } from './definition/projection.js';
 import { probing } from './fold-probe.js';
 import type { ProjectionParts } from './projections-feature.js';

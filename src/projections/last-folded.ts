@@ -11,8 +11,10 @@ import { copyRows } from '../engine/tables/copy-rows.js';
  */
 export function loadLastFolded(
   parts: ProjectionParts,
-  { definition, engine }: StandaloneProjection,
+  { definition, engine, group, upstream }: StandaloneProjection,
 ): number | undefined {
+  // Other projections in the same build need the first batches.
+  if (group.length > 1 || upstream !== undefined) return undefined;
   const { gaps, retention, reconstruction, allMetadata } = parts;
   const { name, version } = definition;
   const offset = gaps.openSince(name) - 1;

@@ -2,7 +2,7 @@ import { platform } from '../platform/platform.js';
 import type { EngineDefinitions } from '../engine/tables/engine-definitions.js';
 import type { ProjectionDefinition } from './definition/projection.js';
 import { Engine } from '../engine/tables/engine.js';
-import { StandaloneProjection } from './building/standalone-projection.js';
+import { StandaloneProjection, tablesForRebuild } from './building/standalone-projection.js';
 import { OnlineBuild, type OnlineBuildPlan } from './building/online-build.js';
 import { loadLastFolded } from './last-folded.js';
 import type { StoreWriter } from '../core/store-writer.js';
@@ -25,6 +25,21 @@ export function emptyState(
   return new StandaloneProjection({ engine: new Engine(definitions, settings.filterRows), definition, settings });
 }
 
+/** Like `emptyState`, for a group of the store's projections. @param withSources false if no fold reads a source */
+export function emptyGroup(
+  { settings, engine: stored }: ProjectionParts,
+  group: readonly ProjectionDefinition[],
+  withSources: boolean,
+): StandaloneProjection {
+  const tables = new Map(group.flatMap((one) => [...tablesForRebuild(one, stored, withSources)]));
+  return new StandaloneProjection({
+    engine: new Engine(tables, settings.filterRows),
+    definition: group[0]!,
+    group,
+    settings,
+  });
+}
+
 /** True if a projection can be built from what the store still has. */
 export function canBuild(
   { retained: log }: ProjectionParts,
@@ -34,7 +49,10 @@ export function canBuild(
   return from === 'rows' || hasWholeLog(log, writer);
 }
 
-function hasWholeLog(log: ProjectionParts['retained'], writer: Pick<StoreWriter, 'readOlder'> | undefined): boolean {
+export function hasWholeLog(
+  log: ProjectionParts['retained'],
+  writer: Pick<StoreWriter, 'readOlder'> | undefined,
+): boolean {
   return log.floor === 1 || writer?.readOlder(log.head) !== undefined;
 }
 

@@ -10,7 +10,7 @@ import { SLICE_MS } from '../platform/scheduling/time-slices.js';
 import { definitionsOf } from '../engine/tables/engine-definitions.js';
 import { checkIndexes, checkSources, sortByDependency, checkSameTables } from './definition/projection-dependencies.js';
 import { projectionOf, withScope, type ProjectionDefinition } from './definition/projection.js';
-import { tablesForRebuild, SourceCopyNeeded, type StandaloneProjection } from './building/standalone-projection.js';
+import { SourceCopyNeeded, type StandaloneProjection } from './building/standalone-projection.js';
 import { withReplaced, replaceTables } from './building/table-replacement.js';
 import { DependencyRecord, type DependencyChange } from './building/dependency-record.js';
 import { refuseOutdated } from './building/projection-versions.js';
@@ -18,7 +18,10 @@ import type { OpenTransaction } from '../txn/transaction.js';
 import type { StoreWriter } from '../core/store-writer.js';
 import type { ProjectionParts } from './projections-feature.js';
 import type { RebuildOptions, Rebuilt } from './rebuild-types.js';
-import { canBuild, emptyState, newBuild, type Pace } from './new-build.js';
+import { canBuild, emptyGroup, hasWholeLog, newBuild, type Pace } from './new-build.js';
+import { alignWithStore } from './chains/chained-build.js';
+import { RebuildGroup } from './chains/rebuild-group.js';
+import { isReplaced, withUpstream, type Upstream } from './chains/upstream.js';
 
 /** Decides, given the rows that differ, whether a rebuilt projection replaces the current one. */
 type Accept = (changes: readonly AnyChange[]) => unknown;
@@ -27,6 +30,9 @@ interface RebuildWriter extends Pick<StoreWriter, 'commit' | 'readOlder'> {
   /** On a shared log: like `commit`, but with no other batch pending, since a build cannot undo a reverted batch. */
   commitAlone?<A>(append: () => A): Promise<A>;
 }
+
+/** Another rebuild has replaced a reader that this one has folded: start over with the new one. */
+class ReaderReplaced extends Error {}
 
 /** Rebuilds a store's own projections in separate tables, and then swaps the rows in. */
 export class ProjectionRebuilder {
@@ -79,9 +85,10 @@ export class ProjectionRebuilder {
   rebuildStaleNow(): void {
     for (const definition of this.suspendStale()) {
       if (definition.from === 'log') refuseOutdated([definition], this.#sequences);
-      const state = emptyState(this.#parts, definition, tablesForRebuild(definition, this.#parts.engine));
+      const state = emptyGroup(this.#parts, [definition], true);
       newBuild(this.#parts, this.#writer, state, { sliceMs: SLICE_MS }).readNow();
-      this.#swap(state, undefined);
+      const { changes } = this.#swap(state, undefined);
+      if (changes.length > 0) new RebuildGroup(this.#parts, definition, false).warnOfKeptReaders();
     }
   }
 
@@ -131,30 +138,43 @@ export class ProjectionRebuilder {
   }
 
   async #rebuild(next: ProjectionDefinition, pace: Pace, accept?: Accept): Promise<unknown> {
-    const { projector, settings, engine } = this.#parts;
+    const { settings, engine } = this.#parts;
     checkSources('projection', next, definitionsOf(engine), new Set(settings.events.keys()));
     checkIndexes('projection', next, definitionsOf(engine));
-    // Detect a cycle now, instead of at the swap after all the work.
-    sortByDependency(withReplaced(projector!.definitions, next));
-    try {
-      return await this.#rebuildWith(next, pace, false, accept);
-    } catch (error) {
-      if (!(error instanceof SourceCopyNeeded)) throw error;
-      return this.#rebuildWith(next, pace, true, accept);
+    const isWhole = hasWholeLog(this.#parts.retained, this.#writer);
+    // This also detects a cycle now, instead of at the swap after all the work.
+    const group = new RebuildGroup(this.#parts, next, isWhole);
+    let copiesSources = false;
+    for (;;) {
+      const members = group.members();
+      const attempt = (upstream?: Upstream) =>
+        this.#buildAndSwap(emptyGroup(this.#parts, members, copiesSources), upstream, pace, accept);
+      try {
+        const readsLog = isWhole && (next.from === 'log' || members.length > 1);
+        const rebuilt = await (readsLog ? withUpstream(this.#parts, members, attempt) : attempt());
+        if (rebuilt.from !== rebuilt.to || rebuilt.changes.length > 0) group.warnOfKeptReaders();
+        return rebuilt;
+      } catch (error) {
+        if (error instanceof SourceCopyNeeded) copiesSources = true;
+        else if (!(error instanceof ReaderReplaced) && !group.leaveOutAfter(error, members)) throw error;
+      }
     }
   }
 
-  /** @param copies true to give the folds a copy of the tables they read; `SourceCopyNeeded` says that they need it */
-  async #rebuildWith(next: ProjectionDefinition, pace: Pace, copies: boolean, accept?: Accept): Promise<unknown> {
-    const { retention, committer, engine } = this.#parts;
-    const state = emptyState(this.#parts, next, tablesForRebuild(next, engine, copies));
+  async #buildAndSwap(state: StandaloneProjection, upstream: Upstream | undefined, pace: Pace, accept?: Accept) {
+    const { retention, committer } = this.#parts;
+    const next = state.definition;
+    state.upstream = upstream;
     const build = newBuild(this.#parts, this.#writer, state, pace);
     const release = retention.pinBatches(`the rebuild of ${next.name}`, () => build.head + 1);
     try {
       await build.begin();
+      if (upstream !== undefined) await alignWithStore(this.#parts, build, upstream, false);
       await build.catchUp();
       const from = storedVersion(this.#sequences, next.name);
       const append = (): AnyBatch => {
+        upstream?.checkCurrent();
+        if (isReplaced(this.#parts, state.group.slice(1))) throw new ReaderReplaced();
         build.finish(committer.pendingBatches);
         return this.#swap(build.state, accept);
       };

@@ -29,7 +29,8 @@ interface Projections {
 
 /** What projections need of a store. */
 type Needed = StoreParts & {
-  readonly settings: ProjectionSettings & ProjectorSettings;
+  readonly settings: ProjectionSettings &
+    ProjectorSettings & { readonly isReadOnly: boolean; readonly machine?: unknown };
   readonly pending: { readonly storedProjections: readonly string[] };
   /** Rebuilds states that have left the memory. */
   readonly reconstruction: { stateAt(offset: number): PinnedState };

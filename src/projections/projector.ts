@@ -1,7 +1,7 @@
 import type { IndexDefinition } from '../codecs/definitions/index-definition.js';
 import { equalPlain } from '../codecs/values/equality.js';
 import type { AnyChange, AnyEvent } from '../log/batch.js';
-import { backfillEntry, lacksBackfill } from '../log/system-catalog/projection-dependencies.js';
+import { clearKeptRows } from '../log/system-catalog/projection-dependencies.js';
 import { isCurrentIn, markMissed } from '../log/system-catalog/projection-versions.js';
 import { differsFrom, type Sequences } from '../log/system-catalog/sequences.js';
 import { MemoirError, show } from '../platform/errors.js';
@@ -148,20 +148,26 @@ export class Projector {
   /**
    * Folds changes and events of a transaction.
    *
+   * @param skipped projections whose rebuilt rows are among the changes
    * @returns the given changes, followed by those of projections
    * @throws `ProjectionFailed`, `ImpureFold`
    */
-  fold(tx: OpenTransaction, own: readonly AnyChange[], events: readonly AnyEvent[]): readonly AnyChange[] {
+  fold(
+    tx: OpenTransaction,
+    own: readonly AnyChange[],
+    events: readonly AnyEvent[],
+    skipped?: readonly ProjectionDefinition[],
+  ): readonly AnyChange[] {
     const { engine, offset } = tx;
     const { purityCheckEvery } = this.#settings;
     const { savepoint } = engine;
     const { bytes, changes: count } = tx;
-    const changes = this.#fold(tx, own, events);
+    const changes = this.#fold(tx, own, events, skipped);
     if (purityCheckEvery === 0 || offset % purityCheckEvery !== 0 || this.pipeline !== undefined) return changes;
     engine.rollback(savepoint);
     tx.bytes = bytes;
     tx.changes = count;
-    const again = this.#fold(tx, own, events);
+    const again = this.#fold(tx, own, events, skipped);
     if (!equalPlain(changes, again)) throw notRepeatable(offset, changes, again);
     return again;
   }
@@ -178,11 +184,16 @@ export class Projector {
     return definition.pipeline?.scope !== 'batch' || hasInput(definition, { changes, events });
   }
 
-  #fold(tx: OpenTransaction, own: readonly AnyChange[], events: readonly AnyEvent[]): readonly AnyChange[] {
+  #fold(
+    tx: OpenTransaction,
+    own: readonly AnyChange[],
+    events: readonly AnyEvent[],
+    skipped: readonly ProjectionDefinition[] | undefined,
+  ): readonly AnyChange[] {
     const { engine } = tx;
     let changes = own;
     for (const one of this.#all) {
-      if (!this.#mustFold(one, changes, events)) continue;
+      if (!this.#mustFold(one, changes, events) || skipped?.includes(one.definition) === true) continue;
       const { savepoint } = engine;
       tx.indexesRead = one.indexesRead;
       if (this.#settings.development) foldGuarded(one, tx, changes, events);
@@ -240,8 +251,7 @@ function recordRebuild(one: Runnable, tx: OpenTransaction): void {
   // Record even an unchanged version: that identifies the batch as a rebuild.
   tx.recordSequence(...one.version);
   recordDependencies(one, tx);
-  const { name } = one.definition;
-  if (lacksBackfill(tx.storedSequences, name)) tx.setSequence(...backfillEntry(name, 'done'));
+  clearKeptRows(tx, one.definition.name);
 }
 
 function recordDependencies({ record }: Runnable, tx: OpenTransaction): void {

@@ -3,9 +3,10 @@ import type { ProjectionDefinition } from './definition/projection.js';
 import { foldError } from './building/fold-retry.js';
 import { tablesForFollower, type StandaloneProjection } from './building/standalone-projection.js';
 import type { StoreWriter } from '../core/store-writer.js';
-import { emptyState } from './new-build.js';
+import { emptyState, hasWholeLog } from './new-build.js';
 import type { ProjectionParts } from './projections-feature.js';
 import { projectedBatch } from './projected-batch.js';
+import { sourceBatches } from './chains/source-batches.js';
 
 /** Reads batches that a store no longer has in memory. */
 export type OlderBatches = Pick<StoreWriter, 'readOlder'>;
@@ -22,28 +23,18 @@ export function refoldedBatches(
   definition: ProjectionDefinition,
   last: number,
 ): AsyncIterable<AnyBatch> | undefined {
-  const { retained: log, engine } = source;
-  const batches = log.floor === 1 ? log.read(1) : older?.readOlder(last);
-  const state = emptyState(source, definition, tablesForFollower(definition, engine));
-  return batches && foldAll(source, state, batches, last);
+  if (!hasWholeLog(source.retained, older)) return undefined;
+  const state = emptyState(source, definition, tablesForFollower(definition, source.engine));
+  return foldAll(state, sourceBatches(source, older, definition, last));
 }
 
 async function* foldAll(
-  { retention }: ProjectionParts,
   state: StandaloneProjection,
-  batches: Iterable<AnyBatch> | AsyncIterable<AnyBatch>,
-  last: number,
+  batches: AsyncIterable<AnyBatch>,
 ): AsyncGenerator<AnyBatch, void, undefined> {
-  let next = 1;
-  const release = retention.pinBatches(`the projection ${state.definition.name}`, () => next);
   try {
-    for await (const batch of batches) {
-      if (batch.offset > last) return;
-      yield folded(state, batch);
-      next = batch.offset + 1;
-    }
+    for await (const batch of batches) yield folded(state, batch);
   } finally {
-    release();
     state.unsubscribe();
   }
 }

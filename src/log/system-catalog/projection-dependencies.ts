@@ -19,13 +19,25 @@ export interface Dependencies {
   readonly conversions: number;
 }
 
-const KINDS = ['options', 'migrations', 'definitions', 'conversions', 'since', 'replaced', 'partial'] as const;
+const KINDS = [
+  'options',
+  'migrations',
+  'definitions',
+  'conversions',
+  'since',
+  'replaced',
+  'partial',
+  'upstream',
+] as const;
 
 /**
  * Values of `definitions` that match no digest. `mixed`: batches were written under other definitions. `countedNulls`:
  * the tables are from a version of memoir whose measures counted nulls.
  */
 const MARKS = { mixed: -1, countedNulls: -2 };
+
+/** Values of `partial`: the rows were built from the log, kept by `skipBackfill`, or searched by an erasure. */
+const BACKFILLS = { done: 0, skipped: 1, searched: 2 };
 
 type Mark = keyof typeof MARKS;
 
@@ -103,11 +115,28 @@ export function takeReplaced(sequences: Map<string, number>): ReadonlyMap<string
 
 /** True after `skipBackfill`, until the next rebuild. */
 export function lacksBackfill(sequences: Sequences, projection: string): boolean {
-  return sequences.get(nameOf('partial', projection)) === 1;
+  return sequences.get(nameOf('partial', projection)) === BACKFILLS.skipped;
 }
 
-export function backfillEntry(projection: string, backfill: 'skipped' | 'done'): SequenceEntry {
-  return [nameOf('partial', projection), backfill === 'skipped' ? 1 : 0];
+/** Why the rows of a projection are not meant to equal a new fold of the log; undefined if they are. */
+export function keptRowsCause(sequences: Sequences, projection: string): string | undefined {
+  if (lacksBackfill(sequences, projection)) return `\`skipBackfill\` has applied ${projection} only to later batches`;
+  const isSearched = sequences.get(nameOf('partial', projection)) === BACKFILLS.searched;
+  return isSearched ? `an erasure has searched the rows of ${projection} for erased texts` : undefined;
+}
+
+export function backfillEntry(projection: string, backfill: keyof typeof BACKFILLS): SequenceEntry {
+  return [nameOf('partial', projection), BACKFILLS[backfill]];
+}
+
+/** Records that the rows of a projection equal a new fold of the log again. */
+export function clearKeptRows(tx: CatalogWriter, projection: string): void {
+  if (keptRowsCause(tx.storedSequences, projection) !== undefined) tx.setSequence(...backfillEntry(projection, 'done'));
+}
+
+/** For a background projection: a digest of the projections that it reads. */
+export function upstreamEntry(projection: string, digest: number): SequenceEntry {
+  return [nameOf('upstream', projection), digest];
 }
 
 export function dependencySequences(projection: string): readonly string[] {

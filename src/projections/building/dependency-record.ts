@@ -112,7 +112,7 @@ function defaultsOf(shape: Shape | undefined): Readonly<Record<string, unknown>>
   return Object.fromEntries(fields.flatMap(({ name, fallback }) => (fallback === undefined ? [] : [[name, fallback]])));
 }
 
-function digestOf(value: unknown): number {
+export function digestOf(value: unknown): number {
   const to = new ByteWriter();
   writeCanonical(withoutUndefined(value), to);
   return crc32c(to.since(0)) >>> 0;

@@ -6,10 +6,12 @@ import { tableLabel, type StateHash } from '../../codecs/values/state-hash.js';
 import { Projector } from '../projector.js';
 import { OpenTransaction } from '../../txn/transaction.js';
 import { DependencyRecord } from './dependency-record.js';
-import { refuseOutdated } from './projection-versions.js';
+import { readersToRebuild, refuseOutdated } from './projection-versions.js';
 import { insertBatches, StandaloneProjection, tablesForRebuild } from './standalone-projection.js';
 import type { StandaloneProjectionParts } from './standalone-projection.js';
 import { HEAD_SCOPE, replaceTables } from './table-replacement.js';
+import { NO_FIRST_BATCHES, warnOfKeptReader } from '../chains/kept-readers.js';
+import type { Warn } from '../../platform/warnings.js';
 
 /** A state that was loaded from a snapshot. */
 interface LoadedState {
@@ -23,6 +25,7 @@ interface LoadedState {
 type Settings = StandaloneProjectionParts['settings'] & {
   readonly filterRows: number;
   readonly onError: (error: unknown) => void;
+  readonly warn: Warn;
   readonly machine?: { readonly isHosted?: boolean } | undefined;
 };
 
@@ -59,26 +62,30 @@ export function* rebuildOutdated(
         yield undefined;
       }
     }
-    replaceIn(loaded, projection, projector, settings);
+    const hasChanged = replaceIn(loaded, projection, projector, settings);
+    if (hasChanged && settings.machine === undefined)
+      for (const reader of readersToRebuild(definitions, definition))
+        if (!stale.includes(reader)) warnOfKeptReader(settings.warn, reader, definition.name, NO_FIRST_BATCHES);
     if (settings.machine?.isHosted === true)
       loaded.sequences = new Map([...loaded.sequences, validSinceEntry(definition.name, loaded.head)]);
     projector.resume(definition.name);
   }
 }
 
-/** Replaces the projection's tables in the loaded state, without keeping history. */
+/** Replaces the projection's tables in the loaded state, without keeping history. Returns true if a row has changed. */
 function replaceIn(
   loaded: LoadedState,
   projection: StandaloneProjection,
   projector: Projector,
   settings: Settings,
-): void {
+): boolean {
   const { engine, head: offset, at, rows, sequences } = loaded;
   const { development } = settings;
   engine.begin();
   const labels = { offset, at, id: undefined, meta: {}, lineage: '' };
   const tx = new OpenTransaction({ engine, settings, sequences, hooks: undefined, development, ...labels });
-  for (const { table, before, after } of replaceTables(tx, projection, projector)) {
+  const changes = replaceTables(tx, projection, projector);
+  for (const { table, before, after } of changes) {
     if (before !== undefined) rows?.remove(tableLabel(table), before);
     if (after !== undefined) rows?.add(tableLabel(table), after);
   }
@@ -86,4 +93,5 @@ function replaceIn(
   engine.endTransaction();
   engine.trim(engine.version, Infinity);
   loaded.sequences = new Map([...sequences, ...(tx.changedSequences ?? [])]);
+  return changes.length > 0;
 }

@@ -110,17 +110,19 @@ export class OnlineBuild {
   /**
    * Folds the existing rows, or the batches that have left memory.
    *
+   * @param prefersOlder true to read `older` even if all batches are in memory
    * @throws (rejects) `OffsetCompacted`, `WaitAborted`, `StoreClosed`, `ProjectionFailed`, `SourceCopyNeeded`; so do
    *   the other methods that fold
    */
-  async begin(): Promise<void> {
+  async begin(prefersOlder = false): Promise<void> {
     const { log, older } = this.#plan;
-    if (this.state.definition.from === 'rows') return this.#readRows();
+    if (this.state.from === 'rows') return this.#readRows();
     const backlog = new BatchBacklog(this.#fold, log);
     this.#backlog = backlog;
-    if (log.windowFloor === 1) return;
+    if (log.windowFloor === 1 && !prefersOlder) return;
     const batches = older();
     if (batches === undefined) {
+      if (log.windowFloor === 1) return;
       const start = this.#plan.loadState?.();
       if (start === undefined) throw missingLogError(log, this.state.definition, this.#retry !== undefined);
       backlog.head = start;

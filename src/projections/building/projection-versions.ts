@@ -43,6 +43,44 @@ export function withReaders(
   return found;
 }
 
+/**
+ * The projections whose tables a group reads, directly or not, and does not write itself.
+ *
+ * @param all sorted as for `withReaders`; the result has the same order
+ * @param isIncluded returns false for a projection at which the search ends
+ */
+export function upstreamOf(
+  all: readonly ProjectionDefinition[],
+  group: readonly ProjectionDefinition[],
+  isIncluded: (one: ProjectionDefinition) => boolean = () => true,
+): readonly ProjectionDefinition[] {
+  const wanted = new Set(inputTablesOf(group));
+  const found: ProjectionDefinition[] = [];
+  for (const one of all.toReversed()) {
+    if (![...one.tables.keys()].some((name) => wanted.has(name)) || !isIncluded(one)) continue;
+    found.unshift(one);
+    for (const name of one.sources.keys()) wanted.add(name);
+  }
+  return found;
+}
+
+/** The tables that a group of projections reads, and does not write itself. */
+export function inputTablesOf(group: readonly ProjectionDefinition[]): readonly string[] {
+  const sources = group.flatMap((one) => [...one.sources.keys()]);
+  return sources.filter((name) => !group.some(({ tables }) => tables.has(name)));
+}
+
+/** The direct and indirect readers of a projection that folding the changes of its rebuild does not correct. */
+export function readersToRebuild(
+  all: readonly ProjectionDefinition[],
+  rebuilt: ProjectionDefinition,
+): readonly ProjectionDefinition[] {
+  const chain = withReaders(all, (one) => one === rebuilt);
+  const missesChanges = ({ sources, changes }: ProjectionDefinition): boolean =>
+    [...sources.keys()].some((name) => !changes.has(name) && chain.some(({ tables }) => tables.has(name)));
+  return chain.filter((one) => one !== rebuilt && (one.from === 'log' || missesChanges(one)));
+}
+
 function reads({ sources }: ProjectionDefinition, { tables }: ProjectionDefinition): boolean {
   return [...tables.keys()].some((name) => sources.has(name));
 }

@@ -10,11 +10,14 @@ import { changeOf } from '../../txn/writes/row-change.js';
 import { Projector, type ProjectorSettings } from '../projector.js';
 import { OpenTransaction } from '../../txn/transaction.js';
 import type { WriteSettings } from '../../txn/writes/write-context.js';
+import { inputTablesOf } from './projection-versions.js';
 
 export interface StandaloneProjectionParts {
   /** Has the projection's tables and, if its folds read them, its sources. */
   readonly engine: Engine;
   readonly definition: ProjectionDefinition;
+  /** The projections that are folded, each after those that it reads. Default: only `definition`. */
+  readonly group?: readonly ProjectionDefinition[];
   readonly settings: WriteSettings & ProjectorSettings;
 }
 
@@ -38,24 +41,35 @@ const ROWS_PER_BATCH = 32;
 export class SourceCopyNeeded extends Error {}
 
 /**
- * One projection with an engine of its own, outside the store: its tables, and copies of the tables that it reads. Many
- * folds read none; building without copies takes half the time.
+ * A projection, or a group of them, with an engine of its own, outside the store: its tables, and copies of the tables
+ * that it reads. Many folds read none; building without copies takes half the time.
  */
 export class StandaloneProjection {
   /** Replaced when another engine adopts the tables. */
   engine: Engine;
   readonly definition: ProjectionDefinition;
+  readonly group: readonly ProjectionDefinition[];
+  /** While this is set, `buildFold` and `buildSkip` read the projections upstream as it folds them. */
+  upstream: { convert(batch: AnyBatch): AnyBatch } | undefined;
+  readonly #sources: ReadonlySet<string>;
   readonly #settings: StandaloneProjectionParts['settings'];
   readonly #projector: Projector;
   readonly #hasSources: boolean;
   #needsCopy = false;
 
-  constructor({ engine, definition, settings }: StandaloneProjectionParts) {
+  constructor({ engine, definition, group = [definition], settings }: StandaloneProjectionParts) {
     this.#settings = settings;
     this.engine = engine;
     this.definition = definition;
-    this.#hasSources = [...definition.sources.keys()].every((name) => engine.tables.has(name));
-    this.#projector = new Projector([definition], settings, () => this.#onRead());
+    this.group = group;
+    this.#sources = new Set(inputTablesOf(group));
+    this.#hasSources = [...this.#sources].every((name) => engine.tables.has(name));
+    this.#projector = new Projector(group, settings, () => this.#onRead());
+  }
+
+  /** What the state is built from. Several projections are always folded from the log. */
+  get from(): ProjectionDefinition['from'] {
+    return this.group.length > 1 || this.upstream !== undefined ? 'log' : this.definition.from;
   }
 
   /**
@@ -87,7 +101,7 @@ export class StandaloneProjection {
     const { pipeline } = this.#projector;
     if (pipeline === undefined) return;
     pipeline.onFailure = onFailure;
-    if (!pipeline.isSubscribed) this.fold({ offset, at: 0, id: undefined, meta: {}, changes: [], events: NO_EVENTS });
+    if (!pipeline.isSubscribed) this.fold(batchOfChanges([], { offset, at: 0 }));
   }
 
   /** Ends the subscription of a pipeline. Another batch would start a new one. */
@@ -105,11 +119,13 @@ export class StandaloneProjection {
   }
 
   /** Like `fold`, but keeps no history: for building, when nobody reads the tables yet. @throws `SourceCopyNeeded` */
-  buildFold(batch: AnyBatch): void {
+  buildFold(logged: AnyBatch): readonly AnyChange[] {
     const { engine } = this;
+    const batch = this.upstream?.convert(logged) ?? logged;
+    let changes: readonly AnyChange[] = [];
     engine.beginAtSameVersion();
     try {
-      this.#transact(batch, (tx) => this.#projector.fold(tx, this.#applyToSources(batch), batch.events));
+      changes = this.#transact(batch, (tx) => this.#projector.fold(tx, this.#applyToSources(batch), batch.events));
     } catch (error) {
       if (!this.#needsCopy) throw error;
     }
@@ -117,17 +133,19 @@ export class StandaloneProjection {
     if (this.#needsCopy) throw new SourceCopyNeeded();
     // Drops the row versions that scans within the folds have caused.
     engine.trim(engine.version, Infinity);
+    return changes;
   }
 
   /** Like `skip`, but keeps no history. */
-  buildSkip(batch: AnyBatch): void {
+  buildSkip(logged: AnyBatch): void {
+    const batch = this.upstream?.convert(logged) ?? logged;
     this.engine.beginAtSameVersion();
     this.#transact(batch, () => this.#applyToSources(batch));
   }
 
   /** Returns the changes of the sources. */
   #applyToSources({ offset, changes }: AnyBatch): readonly AnyChange[] {
-    const own = changes.filter(({ table }) => this.definition.sources.has(table));
+    const own = changes.filter(({ table }) => this.#sources.has(table));
     if (this.#hasSources) for (const change of own) applyChange(this.engine, offset, change);
     return own;
   }
@@ -138,11 +156,11 @@ export class StandaloneProjection {
     throw new SourceCopyNeeded();
   }
 
-  #transact(batch: AnyBatch, work: (tx: OpenTransaction) => void): void {
+  #transact<A>(batch: AnyBatch, work: (tx: OpenTransaction) => A): A {
     const { engine } = this;
     const tx = transactionFor(batch, engine, this.#settings);
     try {
-      work(tx);
+      return work(tx);
     } catch (error) {
       engine.rollback(0);
       throw error;
@@ -207,15 +225,22 @@ export function tablesForFollower({ tables, sources }: ProjectionDefinition, eng
 export function* insertBatches(
   source: TableState,
   all: Iterable<Row>,
-  { offset, at }: Pick<AnyBatch, 'offset' | 'at'>,
+  last: Pick<AnyBatch, 'offset' | 'at'>,
 ): Generator<AnyBatch> {
   let changes: AnyChange[] = [];
-  const batch = (): AnyBatch => ({ offset, at, id: undefined, meta: {}, changes, events: NO_EVENTS });
   for (const row of all) {
     changes.push(changeOf(source, undefined, row));
     if (changes.length < ROWS_PER_BATCH) continue;
-    yield batch();
+    yield batchOfChanges(changes, last);
     changes = [];
   }
-  if (changes.length > 0) yield batch();
+  if (changes.length > 0) yield batchOfChanges(changes, last);
+}
+
+/** A batch that is not in the log, with the offset and the time of the last one that is. */
+export function batchOfChanges(
+  changes: readonly AnyChange[],
+  { offset, at }: Pick<AnyBatch, 'offset' | 'at'>,
+): AnyBatch {
+  return { offset, at, id: undefined, meta: {}, changes, events: NO_EVENTS };
 }

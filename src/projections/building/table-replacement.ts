@@ -8,22 +8,25 @@ import type { Projector } from '../projector.js';
 import { changeOf } from '../../txn/writes/row-change.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { StandaloneProjection } from './standalone-projection.js';
+import { backfillEntry } from '../../log/system-catalog/projection-dependencies.js';
 
 /**
- * Replaces the rows of a projection in the store by those of a rebuilt one, writing only rows that differ. Projections
- * that read its tables fold these changes. Returns all changes.
+ * Replaces the rows of a group of projections by the rebuilt ones, writing only rows that differ. Other projections
+ * that read their tables fold these changes. Returns all changes.
  */
 export function replaceTables(
   tx: OpenTransaction,
   rebuilt: StandaloneProjection,
   projector: Projector,
 ): readonly AnyChange[] {
-  const { definition } = rebuilt;
-  for (const name of definition.tables.keys()) {
+  const { definition, group } = rebuilt;
+  for (const name of group.flatMap(({ tables }) => [...tables.keys()])) {
     replaceRows(tx, tx.engine.tables.get(name)!, rebuilt.engine.tables.get(name)!);
   }
   projector.recordVersions(tx, definition.name);
-  return projector.fold(tx, tx.engine.changes(changeOf), []);
+  // Tells the search for changed folds that these rows were not folded from this batch.
+  for (const { name } of group.slice(1)) tx.recordSequence(...backfillEntry(name, 'done'));
+  return projector.fold(tx, tx.engine.changes(changeOf), [], group);
 }
 
 /** Writes in the order of keys, so that every replica makes the same batch. */

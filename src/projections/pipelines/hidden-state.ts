@@ -1,7 +1,7 @@
 import type { AnyBatch, AnyChange } from '../../log/batch.js';
 import { MemoirError, show, type ErrorFields } from '../../platform/errors.js';
 import { foldError } from '../building/fold-retry.js';
-import { howItDiffers, isClose } from '../check-projection.js';
+import { howItDiffers, isClose } from '../row-differences.js';
 import type { PipelineBuild } from '../definition/pipeline-contract.js';
 
 /** Compares the builds after every batch, because a later write can hide a difference. @throws `Defect` */

@@ -11,7 +11,7 @@ import { StandaloneProjection, tablesForFollower } from '../../projections/build
 import { adoptProjections } from '../../projections/building/stored-projections.js';
 import { checkSources } from '../../projections/definition/projection-dependencies.js';
 import { projectionOf, type ProjectionDefinition } from '../../projections/definition/projection.js';
-import { canBuild, emptyState, newBuild } from '../../projections/new-build.js';
+import { canBuild, emptyState, hasWholeLog, newBuild } from '../../projections/new-build.js';
 import type { OlderBatches } from '../../projections/refolded-batches.js';
 import { LoadedState } from '../../features/snapshots/snapshot-loader.js';
 import { VerifiedSnapshotFile } from '../../features/snapshots/verified-snapshot.js';
@@ -22,7 +22,7 @@ import { onAbort } from '../../platform/async/abort.js';
 import { deferred } from '../../platform/async/promises.js';
 import { checkOptions, invalidDefinition, MemoirError, show } from '../../platform/errors.js';
 import { platform, TIMER_MS_MAX } from '../../platform/platform.js';
-import { SLICE_MS } from '../../platform/scheduling/time-slices.js';
+import { inSlices, SLICE_MS } from '../../platform/scheduling/time-slices.js';
 import { definitionsOf, type EngineDefinitions } from '../../engine/tables/engine-definitions.js';
 import { Engine } from '../../engine/tables/engine.js';
 import { checkKeep, limitOrDefault } from '../../core/store-settings.js';
@@ -36,12 +36,18 @@ import {
   discard,
   projectionMetadata,
   settingsWithSteps,
+  upstreamEntries,
   type FollowPlan,
   type Hold,
   type ProjectedStart,
   type StartState,
 } from './projection-start.js';
 import { refuseStaleSources } from './stale-sources.js';
+import { alignWithStore } from '../../projections/chains/chained-build.js';
+import { NO_FIRST_BATCHES, warnOfKeptReader } from '../../projections/chains/kept-readers.js';
+import { findUpstreamChange, upstreamIn } from '../../projections/chains/source-batches.js';
+import { withUpstream, type Upstream } from '../../projections/chains/upstream.js';
+import { differsFrom } from '../../log/system-catalog/sequences.js';
 
 /**
  * Starts a projection that follows a store at its own pace, with tables and history of its own.
@@ -130,7 +136,36 @@ async function buildState(
   plan: FollowPlan,
   signal?: AbortSignal,
 ): Promise<StartState> {
+  const request = { source, older, definition, plan, signal };
+  const isChained = definition.from === 'log' && upstreamIn(source, definition).length > 0;
+  if (!isChained || !canBuild(source, older, definition)) return runBuild(request);
+  // A projection that can read the logged rows starts at offset 0, and so has a history of its own.
+  if (source.retained.windowFloor === 1 && !(await hasUpstreamChanged(source, definition))) return runBuild(request);
+  return withUpstream(source, [definition], (upstream) => runBuild(request, { upstream }));
+}
+
+async function hasUpstreamChanged(source: FullParts, definition: ProjectionDefinition): Promise<boolean> {
+  const hold = holdBatches(source, definition, () => 0);
+  try {
+    for await (const _ of inSlices(findUpstreamChange(source, definition), SLICE_MS, platform)) return true;
+    return false;
+  } finally {
+    hold.release();
+  }
+}
+
+interface BuildRequest extends Pick<ProjectedStart, 'source' | 'older' | 'plan'> {
+  readonly definition: ProjectionDefinition;
+  readonly signal: AbortSignal | undefined;
+}
+
+/** @param chain set to fold the upstream projections again, which `older` does if the source is a projection itself */
+async function runBuild(
+  { source, older, definition, plan, signal }: BuildRequest,
+  chain?: { readonly upstream: Upstream | undefined },
+): Promise<StartState> {
   const empty = emptyState(source, definition, tablesForFollower(definition, source.engine));
+  empty.upstream = chain?.upstream;
   // A wait before another attempt ends with the source, or when the build is aborted.
   const stopped = new AbortController();
   const stop = (): void => stopped.abort();
@@ -144,7 +179,8 @@ async function buildState(
     hold.release();
   });
   try {
-    await build.begin();
+    await build.begin(chain !== undefined && source.settings.isFollower === true);
+    if (chain?.upstream !== undefined) await alignWithStore(source, build, chain.upstream, true);
     // Rows read in slices are of different offsets until the batches in between are folded.
     if (definition.from === 'rows') await build.settle();
     const { state, head, at, parked } = build;
@@ -179,19 +215,25 @@ async function loadState(
   const hold = holdBatches(source, definition, () => offset);
   try {
     const { fingerprint, isCertain } = await checkOrigin(source, snapshot);
-    if (offset + 1 < retained.retainedFrom) throw compactedError(retained, offset + 1, retained.retainedFrom);
+    const lacksBatches = offset + 1 < retained.retainedFrom;
+    // The log of a source that is a projection begins at its build, but it can fold its older batches again.
+    if (lacksBatches && !hasWholeLog(retained, older))
+      throw compactedError(retained, offset + 1, retained.retainedFrom);
     if (offset > log.head) throw inFutureError(log, offset);
     const image = await LoadedState.loadInSlices(snapshot, new Engine(definitions, filterRows), plan);
     refuseOutdated([definition], image.sequences);
     adoptProjections(image, { ...settings, projections: [definition] }, { written: snapshot.schema, current });
     const record = new DependencyRecord(definition, settings);
     const isErased = wasErasedAfter(source, offset);
-    const mayDiffer = isErased || !isCertain || record.changeSince(image.sequences) !== undefined;
-    if (mayDiffer && canBuild(source, older, definition)) {
+    const hasOtherUpstream = upstreamEntries(source, definition).some((entry) => differsFrom(image.sequences, entry));
+    const mayDiffer = isErased || hasOtherUpstream || !isCertain || record.changeSince(image.sequences) !== undefined;
+    if ((mayDiffer || lacksBatches) && canBuild(source, older, definition)) {
       hold.release();
       return undefined;
     }
     if (isErased) reportMissedErasure(definition, offset, settings);
+    if (hasOtherUpstream)
+      warnOfKeptReader(settings.warn, definition, upstreamIn(source, definition).at(-1)!.name, NO_FIRST_BATCHES);
     record.keepOrRefuse(definition.name, image.sequences, settings.onError, 'the option `migrate` of `project`');
     const state = new StandaloneProjection({ engine: image.engine, definition, settings });
     const parked = parkedOffsets(image.sequences).map((at) => ({ offset: at, error: parkedBefore(definition, at) }));
@@ -256,7 +298,7 @@ function createProjectionParts(source: FullParts, start: StartState, plan: Follo
   };
   const log = createLog(source.log.lineage, { head: start.head, lastAt: start.at });
   const metadata = new StoredMetadata(0, settings.stateHash);
-  metadata.reset({ head: start.head, ...projectionMetadata(start, ofSource) });
+  metadata.reset({ head: start.head, ...projectionMetadata(start, source, plan) });
   return createFullParts({ settings, engine, log, metadata, createCommitter: commitToMemory });
 }
 

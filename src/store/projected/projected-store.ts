@@ -5,7 +5,7 @@ import { parkedSequences } from '../../log/system-catalog/parked-batches.js';
 import { detached } from '../../platform/async/async-context.js';
 import type { Abort } from '../../platform/async/abort.js';
 import { checkOptions, MemoirError } from '../../platform/errors.js';
-import type { AnyBatch, AnyChange } from '../../log/batch.js';
+import type { AnyBatch } from '../../log/batch.js';
 import type { Listener } from '../../log/memory/feed.js';
 import { compactedError, inFutureError, notKeptError, offsetOf, type Position } from '../../log/position.js';
 import { storeFailedError } from '../../log/streams/store-failure.js';
@@ -24,7 +24,6 @@ import { checkProjection, skippedProjection } from '../../projections/check-proj
 import {
   discard,
   projectionMetadata,
-  settingsWithSteps,
   type CatchUpWaiter,
   type Follow,
   type Hold,
@@ -40,10 +39,11 @@ import { buildAborted } from '../../projections/building/online-build.js';
 import { withParked, type Parked } from '../../projections/building/parked-batches.js';
 import { retry, foldError } from '../../projections/building/fold-retry.js';
 import type { StandaloneProjection } from '../../projections/building/standalone-projection.js';
-import { approximateBytes } from '../../features/encoding/stored-batches.js';
-import { projectedBatch } from '../../projections/projected-batch.js';
+import { commitFolded, withoutWrites } from './commit-folded.js';
 import { isWholeBatch } from './parked-entries.js';
 import { sharingGuard } from '../../platform/runtime/purity-guard.js';
+import { correctionAfterRebuild, rebuiltSource } from './source-rebuilds.js';
+import { canBuild } from '../../projections/new-build.js';
 
 /** A projection that follows a store at its own pace: a read-only store with tables, log and history of its own. */
 export class ProjectionFollower<S extends Tables>
@@ -216,17 +216,12 @@ export class ProjectionFollower<S extends Tables>
 
   /** Keeps a pipeline subscribed, and resolves `project` once the projection has caught up. */
   #beginTurn(): void {
-    if (!this.#isOutdated) this.#withoutWrites(() => this.#state.subscribe(this.head, () => this.#wake()));
+    if (!this.#isOutdated) withoutWrites(this.#start, () => this.#state.subscribe(this.head, () => this.#wake()));
     if (this.#waiter === undefined) return;
     if (this.#isOutdated) throw buildAborted(this.#definition.name);
     if (this.head < this.#waiter.head) return;
     this.#waiter.resolve();
     this.#waiter = undefined;
-  }
-
-  /** Folds must write neither to this store nor to the source. */
-  #withoutWrites(work: () => void): void {
-    this.#start.source.transactions.forbidDuring(() => this.#parts.transactions.forbidDuring(work));
   }
 
   /** Waits for a batch. Having folded everything, the projection stops holding batches, unless `hold` is set. */
@@ -245,7 +240,9 @@ export class ProjectionFollower<S extends Tables>
     const { retained: log } = this.#start.source;
     for (let left = this.#start.plan.batches; left > 0 && this.lag > 0 && !this.#isOutdated; left--) {
       if (this.head + 1 < log.floor) return this.#overtaken();
-      const folding = this.#erasures.isPending ? this.#foldErased() : this.#foldNext(log.at(this.head + 1));
+      const folding = this.#erasures.isPending
+        ? this.#foldErased()
+        : this.#foldNext(this.#erasures.inputFor(log.at(this.head + 1)));
       if (folding !== undefined || this.#waiter === undefined) await folding;
       if (this.#isOver()) return;
     }
@@ -253,10 +250,9 @@ export class ProjectionFollower<S extends Tables>
 
   async #foldErased(): Promise<void> {
     const skipped = this.#progress.parked.filter(isWholeBatch).map(({ offset }) => offset);
-    const error = await this.#erasures.foldNext(skipped, async (correction) => {
+    const error = await this.#erasures.foldNext(skipped, async (batch, correction) => {
       if (correction !== undefined) this.#progress.eraseParked();
-      const batch = this.#start.source.retained.find(this.head + 1);
-      if (batch !== undefined && !this.#isOver() && !this.#isOutdated) await this.#foldNext(batch, correction);
+      if (!this.#isOver() && !this.#isOutdated) await this.#foldNext(batch, correction);
     });
     if (error === undefined || this.#isOver()) return;
     this.#erasures.clearIfPending();
@@ -266,11 +262,21 @@ export class ProjectionFollower<S extends Tables>
 
   /** Folds a batch, retries as the plan says, and skips it if that fails. A pipeline has only one attempt. */
   #foldNext(batch: AnyBatch, correction?: Correction): Promise<void> | void {
+    if (correction === undefined && rebuiltSource(this.#start.source, this.#definition, batch) !== undefined)
+      return this.#foldRebuild(batch);
     const fold = (): void =>
-      this.#apply(batch, (take) => this.#state.fold(batch, take, correction), correction?.sequences);
+      commitFolded(this.#start, batch, (take) => this.#state.fold(batch, take, correction), correction?.sequences);
     if (this.#state.definition.pipeline !== undefined) return fold();
     const first = foldError(fold);
     return first && this.#retryOrPark(batch, fold, first, correction);
+  }
+
+  /** Follows a batch that rebuilds an upstream projection. Batches that were parked may succeed with its new rows. */
+  async #foldRebuild(batch: AnyBatch): Promise<void> {
+    const { source, older } = this.#start;
+    if (this.#progress.parked.length > 0 && canBuild(source, older, this.#definition)) return this.#rebuild();
+    const correction = await correctionAfterRebuild(this.#start, this.#definition, batch);
+    if (correction !== undefined && !this.#isOver()) await this.#foldNext(batch, correction);
   }
 
   async #retryOrPark(batch: AnyBatch, fold: () => void, first: MemoirError, correction?: Correction): Promise<void> {
@@ -287,28 +293,15 @@ export class ProjectionFollower<S extends Tables>
   #park(batch: AnyBatch, error: MemoirError, correction: Correction | undefined): void {
     const { plan } = this.#start;
     this.#progress.parked = withParked(this.#progress.parked, { offset: batch.offset, error }, plan);
-    const sequences: Sequences = () => ({ ...correction?.sequences?.(), ...parkedSequences([batch.offset]) });
-    this.#apply(batch, (take) => this.#state.skip(batch, take, correction), sequences);
+    const sequences = () => ({ ...correction?.sequences?.(), ...parkedSequences([batch.offset]) });
+    commitFolded(this.#start, batch, (take) => this.#state.skip(batch, take, correction), sequences);
     plan.onError(error);
-  }
-
-  #apply(batch: AnyBatch, work: Work, sequencesOf: Sequences | undefined): void {
-    const { engine, metadata, committer } = this.#parts;
-    let made: AnyBatch | undefined;
-    const folding = (): void =>
-      work((changes) => {
-        made = projectedBatch(batch, changes, sequencesOf?.());
-        committer.prepare(made);
-      });
-    this.#withoutWrites(folding);
-    metadata.apply(made!);
-    committer.commit(made!, engine.version, approximateBytes(made!));
   }
 
   /** Called when the source has dropped batches that were yet to be folded. */
   async #overtaken(): Promise<void> {
-    const { retained: log } = this.#start.source;
-    if (this.#definition.from === 'log' && log.retainedFrom > 1) throw compactedError(log, this.head + 1);
+    const { source, older } = this.#start;
+    if (!canBuild(source, older, this.#definition)) throw compactedError(source.retained, this.head + 1);
     await this.#rebuild();
   }
 
@@ -388,13 +381,7 @@ export class ProjectionFollower<S extends Tables>
     this.#progress.parked = reached.parked;
     const { head, at } = reached;
     const { source, plan } = this.#start;
-    const metadata = projectionMetadata(reached, settingsWithSteps(source, plan));
+    const metadata = projectionMetadata(reached, source, plan);
     replaceState(this.#parts, { engine, head, at, ...metadata }, source.log.lineage);
   }
 }
-
-/** Returns the sequences of a batch that has been folded. */
-type Sequences = () => AnyBatch['sequences'];
-
-/** Folds a batch and passes its changes on, while they can still be undone. */
-type Work = (take: (changes: readonly AnyChange[]) => void) => void;

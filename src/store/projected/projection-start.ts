@@ -4,7 +4,7 @@ import { UnknownTables } from '../../log/format/unknown-tables.js';
 import { fingerprintEntry } from '../../log/system-catalog/fingerprints.js';
 import { parkedSequences } from '../../log/system-catalog/parked-batches.js';
 import { versionEntry } from '../../log/system-catalog/projection-versions.js';
-import { DependencyRecord, type DependencySources } from '../../projections/building/dependency-record.js';
+import { DependencyRecord, digestOf } from '../../projections/building/dependency-record.js';
 import type { RetryPolicy } from '../../projections/building/fold-retry.js';
 import type { Parked } from '../../projections/building/parked-batches.js';
 import type { StandaloneProjection } from '../../projections/building/standalone-projection.js';
@@ -12,6 +12,10 @@ import type { ProjectionDefinition } from '../../projections/definition/projecti
 import type { OlderBatches } from '../../projections/refolded-batches.js';
 import type { FullParts } from '../full-parts.js';
 import type { ProjectOptions } from '../types/readable-store.js';
+import { upstreamEntry } from '../../log/system-catalog/projection-dependencies.js';
+import type { SequenceEntry } from '../../log/system-catalog/sequences.js';
+import { upstreamIn } from '../../projections/chains/source-batches.js';
+import { withSources } from '../../features/erasure/refolding/followers.js';
 
 /** The checked options of a projection that follows a store. */
 export interface FollowPlan extends RetryPolicy {
@@ -92,19 +96,34 @@ export interface Hold {
 /** The sequences that record the version and dependencies of a projection, and the batches that it lacks. */
 export function projectionMetadata(
   { state, rows, parked, fingerprint }: ProjectionState,
-  source: DependencySources,
+  source: FullParts,
+  plan: FollowPlan,
 ): Omit<MetadataStart, 'head'> {
   const all = [
     versionEntry(state.definition),
+    ...upstreamEntries(source, state.definition),
     fingerprintEntry(fingerprint),
     ...Object.entries(parkedSequences(parked.map(({ offset }) => offset))),
   ];
   return {
-    sequences: new Map([...all, ...new DependencyRecord(state.definition, source).entries]),
+    sequences: new Map([...all, ...new DependencyRecord(state.definition, settingsWithSteps(source, plan)).entries]),
     streams: new Map(),
     unknown: new UnknownTables(),
     ids: [],
     newest: undefined,
     rows,
   };
+}
+
+/** Records the projections that one reads, through all stores that it follows. Empty if it reads none. */
+export function upstreamEntries(source: FullParts, definition: ProjectionDefinition): readonly SequenceEntry[] {
+  const entries: SequenceEntry[] = [];
+  let reader = definition;
+  for (const store of withSources(source)) {
+    const upstream = upstreamIn(store, reader);
+    for (const one of upstream) entries.push(versionEntry(one), ...new DependencyRecord(one, store.settings).entries);
+    // A store that follows another has exactly one projection.
+    reader = upstream[0] ?? reader;
+  }
+  return entries.length === 0 ? [] : [upstreamEntry(definition.name, digestOf(Object.fromEntries(entries)))];
 }

@@ -1,6 +1,5 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { kindOf, type AnyBatch, type AnyChange } from '../../../log/batch.js';
-import { compactedError } from '../../../log/position.js';
 import { correctionSequences } from '../../../log/system-catalog/erasures.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { platform } from '../../../platform/platform.js';
@@ -20,6 +19,7 @@ import { addFollower, followersOf, type FollowerParts } from './followers.js';
 import { Refold } from './refold.js';
 import { correctingChanges } from '../targets/row-patches.js';
 import { Scrubber } from '../scrubbing/scrubber.js';
+import { sourceBatches, upstreamIn } from '../../../projections/chains/source-batches.js';
 
 /** What a projection does in addition when it folds its next batch. */
 export interface Correction extends Revision {
@@ -35,6 +35,8 @@ export class FollowerErasures {
   readonly #follower: FollowerParts;
   readonly #remove: () => void;
   #since: ErasuresSince<StoreErasure>;
+  /** By offset, the batches up to an erasure with newly folded upstream rows: the log lacks the affected rows. */
+  #refoldedInput: Map<number, AnyBatch> | undefined;
 
   constructor(follower: FollowerParts) {
     const { source } = follower;
@@ -48,8 +50,16 @@ export class FollowerErasures {
     return this.#since().length > 0;
   }
 
+  /** The batch that the projection must fold in place of a logged one. */
+  inputFor(logged: AnyBatch): AnyBatch {
+    if (this.#refoldedInput === undefined) return logged;
+    this.#refoldedInput.delete(logged.offset - 1);
+    return rebased(this.#refoldedInput.get(logged.offset) ?? logged, this.#follower.parts.engine);
+  }
+
   /** Call when the projection has been built again. */
   forget(): void {
+    this.#refoldedInput = undefined;
     this.#since = this.#follower.source.erasures.fromNow();
   }
 
@@ -74,7 +84,7 @@ export class FollowerErasures {
    */
   async foldNext(
     skipped: readonly number[],
-    fold: (correction: Correction | undefined) => Promise<void>,
+    fold: (batch: AnyBatch, correction: Correction | undefined) => Promise<void>,
   ): Promise<MemoirError | undefined> {
     const { source, parts } = this.#follower;
     await source.erasures.whenIdle();
@@ -90,7 +100,8 @@ export class FollowerErasures {
     const end = parts.erasures.begin(erasureOf(scrubbers));
     try {
       const sequences = () => ({ ...correction!.sequences?.(), ...correctionSequences(offset) });
-      await fold(correction && { ...correction, sequences });
+      const batch = this.#refoldedInput?.get(offset) ?? source.retained.find(offset);
+      if (batch !== undefined) await fold(batch, correction && { ...correction, sequences });
       if (parts.log.head < offset) return undefined;
       this.#since = later;
       // Followers that wait for the batch get it as it was committed.
@@ -107,6 +118,7 @@ export class FollowerErasures {
     const definition = this.#follower.definition();
     const scrubbers = plans.map((plan) => scrubberFor(plan, parts, definition));
     if (canBuild(source, older, definition)) {
+      if (definition.from === 'log') for (const one of scrubbers) touchUpstream(one, upstreamIn(source, definition));
       if (!scrubbers.some((scrubber) => scrubber.affects(definition))) return { scrubbers, correction: undefined };
       const refold = await this.#refold(definition, scrubbers, skipped);
       return refold instanceof MemoirError ? refold : { scrubbers, correction: replacement(refold, scrubbers, parts) };
@@ -150,25 +162,26 @@ export class FollowerErasures {
   /** The projection's own batches have no events, and begin where it was built. */
   async #refoldSource(refold: Refold, history: History, fold: (batch: AnyBatch) => void): Promise<void> {
     const { source, older, parts } = this.#follower;
-    const { retained: log, retention } = source;
     const { floor, head } = history;
+    const definition = this.#follower.definition();
+    const later = upstreamIn(source, definition).length === 0 ? undefined : new Map<number, AnyBatch>();
+    const last = later === undefined ? head : source.log.head;
     refold.startComparing(history);
-    if (head === 0) return;
-    let next = 1;
-    const batches = log.floor === 1 ? log.read(1, head) : older?.readOlder(head);
-    if (batches === undefined) throw compactedError(log, 1);
-    const release = log.floor === 1 ? retention.pinBatches('erase()', () => next) : undefined;
-    try {
-      await forEachInSlices(batches, (batch) => {
-        parts.streams.checkOpen();
-        fold(batch);
-        next = batch.offset + 1;
-        return next === floor ? refold.compareOldest(history) : undefined;
-      });
-    } finally {
-      release?.();
-    }
+    if (last === 0) return;
+    await forEachInSlices(sourceBatches(source, older, definition, last), (batch) => {
+      parts.streams.checkOpen();
+      if (batch.offset > head) later!.set(batch.offset, batch);
+      else fold(batch);
+      return batch.offset + 1 === floor ? refold.compareOldest(history) : undefined;
+    });
+    this.#refoldedInput = later;
   }
+}
+
+/** A build folds upstream rows that the log never had, so the erasure of the store may not have found them. */
+function touchUpstream({ findings }: Scrubber, upstream: readonly ProjectionDefinition[]): void {
+  for (const one of upstream)
+    for (const table of one.tables.keys()) findings.touchTable(table, findings.firstTouched(one));
 }
 
 function refoldError({ name: projection }: ProjectionDefinition, cause: MemoirError): MemoirError {

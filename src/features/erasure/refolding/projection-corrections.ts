@@ -10,6 +10,9 @@ import type { ErasureParts } from '../erasure-parts.js';
 import type { History } from '../storage/history.js';
 import { Refold } from './refold.js';
 import type { Scrubber } from '../scrubbing/scrubber.js';
+import { backfillEntry, clearKeptRows } from '../../../log/system-catalog/projection-dependencies.js';
+import { batchOfChanges } from '../../../projections/building/standalone-projection.js';
+import { splitAdjustment, Upstream, withUpstream, type Adjustment } from '../../../projections/chains/upstream.js';
 
 type Definitions = readonly ProjectionDefinition[];
 
@@ -21,6 +24,7 @@ export class ProjectionCorrections {
   readonly searched: Definitions;
   readonly #parts: ErasureParts;
   readonly #all: Definitions;
+  readonly #hasWholeLog: boolean;
   #refolded: Definitions = [];
   #refold: Refold | undefined;
   /** The newest batch that was folded again. */
@@ -30,6 +34,7 @@ export class ProjectionCorrections {
   constructor(parts: ErasureParts, history: History, failed: ReadonlySet<string>) {
     this.#parts = parts;
     this.#all = parts.projector?.definitions ?? [];
+    this.#hasWholeLog = history.floor === 1;
     this.searched = withReaders(
       this.#all,
       ({ name, from }) => failed.has(name) || (from === 'log' && history.floor > 1),
@@ -63,9 +68,35 @@ export class ProjectionCorrections {
     const refold = new Refold({ parts: this.#parts, definitions, scrubber, scrubRow: scrubber.row.bind(scrubber) });
     this.#refold = refold;
     await refold.load(history);
-    await history.forEachBatch((batch) => refold.fold(scrubber.batch(batch), batch.changes));
+    const { upstream, adjustment } = await this.#verifiedUpstream(history, scrubber);
+    await history.forEachBatch((batch) => refold.fold(this.#input(batch, scrubber, upstream), batch.changes));
+    if (adjustment !== undefined) {
+      const { folded, copied } = splitAdjustment(adjustment, definitions);
+      const last = { offset: history.head, at: this.#parts.log.timeOf(history.head) };
+      refold.skip(batchOfChanges(copied, last));
+      refold.fold(batchOfChanges(folded, last), undefined);
+    }
     // Old snapshots and replicas can have states before the oldest batch.
     if (history.floor > 1) for (const table of tablesOf(definitions)) scrubber.searched.set(table, history.floor - 1);
+  }
+
+  /** A refold cannot start over, so a first pass finds the upstream projections that can be folded again. */
+  async #verifiedUpstream(
+    history: History,
+    scrubber: Scrubber,
+  ): Promise<{ upstream?: Upstream; adjustment?: Adjustment }> {
+    if (this.#refolded.every(({ from }) => from === 'rows')) return {};
+    return withUpstream(this.#parts, this.#refolded, async (upstream) => {
+      if (upstream === undefined) return {};
+      await history.forEachBatch((batch) => this.#input(batch, scrubber, upstream));
+      const adjustment = await upstream.compare(history.state);
+      return { upstream: new Upstream(this.#parts, upstream.definitions), adjustment };
+    });
+  }
+
+  #input(batch: AnyBatch, scrubber: Scrubber, upstream: Upstream | undefined): AnyBatch {
+    const scrubbed = scrubber.batch(batch);
+    return upstream === undefined ? scrubbed : this.#parts.transactions.forbidDuring(() => upstream.convert(scrubbed));
   }
 
   /** Folds the batches up to an offset that were appended since. Yields after each. */
@@ -96,7 +127,10 @@ export class ProjectionCorrections {
     for (const { name, tables } of this.searched) {
       projector!.foldInto(name, tx, engine.changes(changeOf));
       for (const table of tables.keys()) eraseCopies(tx, table, scrubber);
+      // Keeps later builds from folding the removed texts again. Without the first batches, there are no such builds.
+      if (this.#hasWholeLog) tx.setSequence(...backfillEntry(name, 'searched'));
     }
+    for (const { name } of this.#refolded) clearKeptRows(tx, name);
     for (const [name, last] of Object.entries(incomplete.sequencesFor(this.incomplete, tx.offset) ?? {}))
       tx.recordSequence(name, last);
   }

@@ -7,6 +7,7 @@ import { EVERYTHING, type ByteSearch } from '../texts/byte-search.js';
 import type { ErasureParts } from '../erasure-parts.js';
 import { keyId } from '../targets/erasure-plan.js';
 import type { WrittenRow } from '../older-schemas/written-rows.js';
+import type { PinnedState } from '../../../engine/views/view.js';
 
 /** Where the batches of a store are read from. */
 export interface BatchSource {
@@ -97,6 +98,11 @@ export class History {
     await forEachInSlices(this.#source.writtenRows?.(table, this, isWanted) ?? [], (rows) => {
       for (const row of rows) visit(row);
     });
+  }
+
+  /** The tables at the head. */
+  get state(): PinnedState {
+    return this.#view.state;
   }
 
   /** A row at the head. */

@@ -1,0 +1,196 @@
+// The logged rows of a projection are those of past releases. So a build from the log folds the projections that it
+// reads, its upstream projections, in the same pass. See ADR 096.
+
+import { getOwn } from '../../codecs/values/plain-data.js';
+import type { PinnedState } from '../../engine/views/view.js';
+import { createBatch, type AnyBatch, type AnyChange } from '../../log/batch.js';
+import { erasureOffset } from '../../log/system-catalog/erasures.js';
+import { keptRowsCause } from '../../log/system-catalog/projection-dependencies.js';
+import { MemoirError } from '../../platform/errors.js';
+import { platform } from '../../platform/platform.js';
+import { inSlices, SLICE_MS } from '../../platform/scheduling/time-slices.js';
+import { changeOf } from '../../txn/writes/row-change.js';
+import { upstreamOf } from '../building/projection-versions.js';
+import type { StandaloneProjection } from '../building/standalone-projection.js';
+import type { ProjectionDefinition } from '../definition/projection.js';
+import { emptyGroup } from '../new-build.js';
+import type { ProjectionParts } from '../projections-feature.js';
+import { differences, firstSignificant, type Difference } from '../row-differences.js';
+
+type Definitions = readonly ProjectionDefinition[];
+type StoredState = Pick<PinnedState, 'tables' | 'version'>;
+
+/** An upstream projection cannot be folded again: the build must start over, and read its logged rows. */
+export class LoggedRowsNeeded extends Error {
+  constructor(
+    readonly projection: string,
+    cause: string,
+  ) {
+    super(cause);
+  }
+}
+
+/** A rebuild has replaced a projection that this build has folded: the build must start over with the new one. */
+class UpstreamReplaced extends Error {}
+
+/** The changes that turn the newly folded upstream rows into the stored ones. */
+export interface Adjustment {
+  /** The build must fold these, or the later changes of the store would not fit its rows. */
+  readonly significant: readonly AnyChange[];
+  readonly rounding: readonly AnyChange[];
+  /** The changes of projections that await their own rebuild. */
+  readonly stale: readonly AnyChange[];
+}
+
+/** The changes that a group of projections must fold, and those that only its copies of the sources get. */
+export function splitAdjustment({ significant, rounding, stale }: Adjustment, group: Definitions) {
+  // Ready-made folds find rows by their exact values. Folds of the log would count a rounding error as a change.
+  return group.some(({ from }) => from === 'rows')
+    ? { folded: [...significant, ...rounding], copied: stale }
+    : { folded: significant, copied: [...stale, ...rounding] };
+}
+
+/** Folds the upstream projections of a build, from the first batch on. */
+export class Upstream {
+  readonly definitions: Definitions;
+  readonly #parts: ProjectionParts;
+  readonly #state: StandaloneProjection;
+  readonly #tables: ReadonlySet<string>;
+  /** A build that retries a batch converts it again. */
+  #last: AnyBatch | undefined;
+
+  constructor(parts: ProjectionParts, definitions: Definitions) {
+    this.definitions = definitions;
+    this.#parts = parts;
+    this.#state = emptyGroup(parts, definitions, true);
+    this.#tables = new Set(definitions.flatMap(({ tables }) => [...tables.keys()]));
+  }
+
+  /** Replaces the logged upstream changes of the next batch by newly folded ones. @throws `LoggedRowsNeeded` */
+  convert(batch: AnyBatch): AnyBatch {
+    if (this.#last?.offset === batch.offset) return this.#last;
+    const changes = batch.changes.filter(({ table }) => !this.#tables.has(table));
+    try {
+      for (const change of this.#state.buildFold(batch)) if (this.#tables.has(change.table)) changes.push(change);
+    } catch (error) {
+      if (!(error instanceof MemoirError) || error.projection === undefined) throw error;
+      throw new LoggedRowsNeeded(error.projection, error.message);
+    }
+    // No spread: `createBatch` says why.
+    const { offset, at, id, hasGeneratedId, meta, events, sequences } = batch;
+    this.#last = createBatch({ offset, at, id, hasGeneratedId, meta, changes, events, sequences });
+    return this.#last;
+  }
+
+  /**
+   * Compares the folded rows with the state of the store after the last converted batch, and warns if they differ.
+   *
+   * @throws (rejects) `LoggedRowsNeeded` if the stored rows may have been edited on purpose; `UpstreamReplaced`
+   */
+  async compare(stored: PinnedState): Promise<Adjustment> {
+    const adjustment: Record<keyof Adjustment, AnyChange[]> = { significant: [], rounding: [], stale: [] };
+    this.checkCurrent();
+    // The batch of a rebuild may still be pending.
+    const committed = this.#parts.projector!.definitionsAt(stored.offset);
+    const stale = this.definitions.filter((one) => !committed.includes(one) || awaitsRebuild(this.#parts, one));
+    for (const definition of this.definitions) {
+      const found: Difference[] = [];
+      for await (const one of inSlices(this.#differences(definition, stored), SLICE_MS, platform)) found.push(one);
+      const isStale = [definition, ...upstreamOf(this.definitions, [definition])].some((one) => stale.includes(one));
+      const kind = isStale ? 'stale' : firstSignificant(found) === undefined ? 'rounding' : 'significant';
+      if (kind === 'significant') this.#reportDifference(definition);
+      for (const { table, folded, stored: row } of found) adjustment[kind].push(changeOf(table, folded, row));
+    }
+    return adjustment;
+  }
+
+  /** @throws `UpstreamReplaced`, on which `withUpstream` starts over */
+  checkCurrent(): void {
+    if (isReplaced(this.#parts, this.definitions)) throw new UpstreamReplaced();
+  }
+
+  /** Like `compare`, but synchronous and without warnings. */
+  agreesWith(stored: StoredState): boolean {
+    return this.definitions.every((one) => firstSignificant(this.#differences(one, stored)) === undefined);
+  }
+
+  *#differences(definition: ProjectionDefinition, { tables, version }: StoredState): Generator<Difference | undefined> {
+    for (const name of definition.tables.keys())
+      yield* differences(tables.get(name)!, version, this.#state.engine.tables.get(name)!);
+  }
+
+  #reportDifference({ name, tables }: ProjectionDefinition): void {
+    const { settings, metadata } = this.#parts;
+    const steps = (settings.migrate ?? {}) as Readonly<Record<string, unknown>>;
+    if ([...tables.keys()].some((table) => getOwn(steps, table) !== undefined))
+      throw new LoggedRowsNeeded(name, 'its rows were converted by `migrate`, and differ from a new fold');
+    // Version 0.7 does not record which projections an erasure has searched.
+    if (erasureOffset(metadata.sequences) !== undefined)
+      throw new LoggedRowsNeeded(name, 'its rows differ from a new fold, and an erasure may have edited them');
+    const message =
+      `the stored rows of the projection ${name} differ from a new fold of the log, so the projections that read it ` +
+      `may be wrong. ${remedy(name)}`;
+    settings.warn('SourceDiffers', { projection: name }, () => message);
+  }
+}
+
+/**
+ * Runs a build of projections from the log, and repeats it whenever an upstream projection is replaced, or cannot
+ * be folded again.
+ *
+ * @param build gets undefined if there is nothing to fold upstream
+ */
+export async function withUpstream<A>(
+  parts: ProjectionParts,
+  built: Definitions,
+  build: (upstream: Upstream | undefined) => Promise<A>,
+): Promise<A> {
+  const causes = new Map<string, string>();
+  const readsLoggedRows = ({ name }: ProjectionDefinition): boolean => {
+    const cause = causes.get(name) ?? keptRowsCause(parts.metadata.sequences, name);
+    if (cause === undefined) return false;
+    const message =
+      `the build of ${built[0]!.name} reads the rows of the projection ${name} as past releases have logged them, so ` +
+      `its result can differ from that of a new store. It cannot fold ${name} again: ${cause}. ${remedy(name)}`;
+    parts.settings.warn('SourceDiffers', { projection: name }, () => message);
+    return true;
+  };
+  for (;;) {
+    try {
+      return await build(newUpstream(parts, built, readsLoggedRows));
+    } catch (error) {
+      if (error instanceof UpstreamReplaced) continue;
+      if (!(error instanceof LoggedRowsNeeded) || causes.has(error.projection)) throw error;
+      causes.set(error.projection, error.message);
+    }
+  }
+}
+
+/** Returns undefined if there is nothing to fold upstream. */
+export function newUpstream(
+  parts: ProjectionParts,
+  built: Definitions,
+  readsLoggedRows: (one: ProjectionDefinition) => boolean,
+): Upstream | undefined {
+  const { projector, settings } = parts;
+  // The log of a background projection has no events to fold. Its `readOlder` folds those of its source.
+  if (projector === undefined || settings.isFollower === true) return undefined;
+  // A read-only store may define another version than the one that the writer keeps up to date.
+  const isForeign = (one: ProjectionDefinition): boolean => settings.isReadOnly && awaitsRebuild(parts, one);
+  const definitions = upstreamOf(projector.definitions, built, (one) => !isForeign(one) && !readsLoggedRows(one));
+  return definitions.length === 0 ? undefined : new Upstream(parts, definitions);
+}
+
+/** True if the stored rows of a projection are stale, and a rebuild of its own will replace them. */
+export function awaitsRebuild({ projector, projectionGuard }: ProjectionParts, one: ProjectionDefinition): boolean {
+  return projector!.isSuspended(one.name) || projectionGuard.isStale(one);
+}
+
+/** True if a rebuild has replaced one of these projections in the store. */
+export function isReplaced({ projector }: ProjectionParts, definitions: Definitions): boolean {
+  return definitions.some((one) => !projector!.definitions.includes(one));
+}
+
+function remedy(projection: string): string {
+  return `To rebuild ${projection} and its readers from the log, raise its \`version\``;
+}

@@ -1,0 +1,32 @@
+import { approximateBytes } from '../../features/encoding/stored-batches.js';
+import type { AnyBatch, AnyChange } from '../../log/batch.js';
+import { projectedBatch } from '../../projections/projected-batch.js';
+import type { ProjectedStart } from './projection-start.js';
+
+/**
+ * Folds a batch of the source, and commits the result as a batch of the background projection.
+ *
+ * @param fold passes its changes on while they can still be undone
+ * @param sequencesOf returns the sequences of the new batch, once it has been folded
+ */
+export function commitFolded(
+  start: ProjectedStart,
+  batch: AnyBatch,
+  fold: (take: (changes: readonly AnyChange[]) => void) => void,
+  sequencesOf: (() => AnyBatch['sequences']) | undefined,
+): void {
+  const { engine, metadata, committer } = start.parts;
+  let made: AnyBatch | undefined;
+  const take = (changes: readonly AnyChange[]): void => {
+    made = projectedBatch(batch, changes, sequencesOf?.());
+    committer.prepare(made);
+  };
+  withoutWrites(start, () => fold(take));
+  metadata.apply(made!);
+  committer.commit(made!, engine.version, approximateBytes(made!));
+}
+
+/** Folds must write neither to the projection's store nor to its source. */
+export function withoutWrites({ source, parts }: ProjectedStart, work: () => void): void {
+  source.transactions.forbidDuring(() => parts.transactions.forbidDuring(work));
+}

@@ -1,0 +1,78 @@
+// How a background projection follows the rebuild of a projection that it reads. See ADR 096.
+
+import { applyChange } from '../../engine/tables/apply-batch.js';
+import type { Correction } from '../../features/erasure/refolding/follower-erasure.js';
+import { forEachInSlices } from '../../features/erasure/storage/history.js';
+import type { AnyBatch } from '../../log/batch.js';
+import { projectionStatus, versionEntry } from '../../log/system-catalog/projection-versions.js';
+import { messageOf } from '../../platform/error-message.js';
+import { batchOfChanges, tablesForFollower } from '../../projections/building/standalone-projection.js';
+import type { Revision } from '../../projections/building/standalone-projection.js';
+import { replaceRows } from '../../projections/building/table-replacement.js';
+import { NO_FIRST_BATCHES, warnOfKeptReader } from '../../projections/chains/kept-readers.js';
+import { sourceBatches, upstreamIn } from '../../projections/chains/source-batches.js';
+import type { ProjectionDefinition } from '../../projections/definition/projection.js';
+import { canBuild, emptyState } from '../../projections/new-build.js';
+import { changeOf } from '../../txn/writes/row-change.js';
+import type { FullParts } from '../full-parts.js';
+import { upstreamEntries, type ProjectedStart } from './projection-start.js';
+
+/** Folds a batch like any other. */
+const NO_REVISION: Revision = { before: (_, batch) => batch, after: ({ engine }) => engine.changes(changeOf) };
+
+/** The name of the upstream projection that a batch rebuilds, if any. */
+export function rebuiltSource(source: FullParts, reader: ProjectionDefinition, batch: AnyBatch): string | undefined {
+  const { offset, sequences } = batch;
+  if (sequences === undefined || offset === 1) return undefined;
+  return upstreamIn(source, reader).find(({ name }) => projectionStatus(sequences, name) === 'current')?.name;
+}
+
+/**
+ * Folds the log again up to a batch that rebuilds an upstream projection, and returns the correction for that batch.
+ * Returns undefined if the store was erased or restored meanwhile, or the projection has closed.
+ */
+export async function correctionAfterRebuild(
+  start: ProjectedStart,
+  definition: ProjectionDefinition,
+  batch: AnyBatch,
+): Promise<Correction | undefined> {
+  const { source, older, parts } = start;
+  const stamp = source.log.stamp();
+  let revision = NO_REVISION;
+  let failure: string | undefined;
+  try {
+    if (!canBuild(source, older, definition)) failure = NO_FIRST_BATCHES;
+    else if (definition.from === 'log') revision = await refold(start, definition, batch.offset);
+  } catch (error) {
+    failure = messageOf(error);
+  }
+  if (!stamp.isValid || source.retained.isErasing || !parts.streams.isOpen) return undefined;
+  if (failure !== undefined)
+    warnOfKeptReader(source.settings.warn, definition, rebuiltSource(source, definition, batch)!, failure);
+  // The version marks the batch as a rebuild for the projections that follow this one.
+  const sequences = Object.fromEntries([versionEntry(definition), ...upstreamEntries(source, definition)]);
+  return { ...revision, sequences: () => sequences };
+}
+
+async function refold(start: ProjectedStart, definition: ProjectionDefinition, last: number): Promise<Revision> {
+  const { source, older, parts } = start;
+  const state = emptyState(source, definition, tablesForFollower(definition, source.engine));
+  try {
+    await forEachInSlices(sourceBatches(source, older, definition, last), (batch) => {
+      parts.streams.checkOpen();
+      source.transactions.forbidDuring(() => state.buildFold(batch));
+    });
+  } finally {
+    state.unsubscribe();
+  }
+  return {
+    ...NO_REVISION,
+    before(tx, batch) {
+      const { engine } = tx;
+      for (const change of batch.changes) if (definition.sources.has(change.table)) applyChange(engine, last, change);
+      for (const name of definition.tables.keys())
+        replaceRows(tx, engine.tables.get(name)!, state.engine.tables.get(name)!);
+      return batchOfChanges([], batch);
+    },
+  };
+}

@@ -1,0 +1,38 @@
+// Random lives of a chain of projections. The oracle is the rule of ADR 096: a new store with today's definitions.
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { it } from 'vitest';
+
+import { TestRandom } from '../../support/random/test-random.js';
+import { Life } from './life.js';
+
+const { MEMOIR_SEED = '1', MEMOIR_SEEDS = '30' } = process.env;
+const SEEDS = Array.from({ length: Number(MEMOIR_SEEDS) }, (_, i) => Number(MEMOIR_SEED) + i);
+const STEPS = ['write', 'write', 'release', 'release', 'rebuild', 'erase'] as const;
+
+it.each(SEEDS)(
+  'chained projections equal those of a new store after each step, with seed %i',
+  { timeout: 60_000 },
+  async (seed) => {
+    const dir = mkdtempSync(join(tmpdir(), 'memoir-chains-'));
+    const life = new Life(new TestRandom(seed), dir);
+    const trace: string[] = [];
+    await life.open();
+    try {
+      await life.write();
+      while (trace.length < 16) {
+        const step = life.random.pick(STEPS);
+        trace.push(step);
+        await life[step]();
+        await life.check();
+      }
+    } catch (cause) {
+      throw new Error(`failed after: ${trace.join(', ')}`, { cause });
+    } finally {
+      await life.close();
+      rmSync(dir, { recursive: true });
+    }
+  },
+);
