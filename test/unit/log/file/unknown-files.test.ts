@@ -43,6 +43,6 @@ it.each([
 it.each([SEGMENT, SNAPSHOT])('repairs %s if its header does not match its hash', async (file) => {
   const { disk, plan } = await logWith(file, {}, 'zstandard');
   const bytes = disk.bytesOf(file);
-  disk.replaceFile(file, bytes.with(-4, bytes.at(-4)! ^ 1));
+  disk.replaceFile(file, bytes.with(bytes.length - 4, bytes.at(-4)! ^ 1));
   expect((await plan.repair()).after).toMatchObject({ isWhole: true, head: 2 });
 });
