@@ -59,6 +59,8 @@ export class BlockLog extends BlockReader implements ByteLog {
   #location: Location = {};
   /** Set if `refresh` has renewed the lineage. */
   warning: MemoirError | undefined;
+  /** Stops all heartbeats, so that other processes take over whatever this one holds. */
+  isSilent = false;
   /** Called after each block that is accepted. */
   onAccepted: (block: Block) => void = () => undefined;
   /** Called before each append of entries; returns whether another process should append next. */
@@ -285,6 +287,7 @@ export class BlockLog extends BlockReader implements ByteLog {
 
   /** Shows the other processes that one is alive: by default, the present writer. */
   async sendHeartbeat(process = this.writer): Promise<void> {
+    if (this.isSilent) return;
     const { name, value } = this.nextHeartbeat(process);
     await this.#store.put(name, value);
   }

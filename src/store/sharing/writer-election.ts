@@ -132,6 +132,7 @@ export class WriterElection {
   async #prepare(): Promise<void> {
     const { log, prepare } = this.#parts;
     const start = platform.elapsed();
+    log.isSilent = false;
     try {
       await prepare();
       this.#isPrepared = log.mayWrite;
@@ -153,6 +154,8 @@ export class WriterElection {
       log.mayWrite ? 0 : PAUSE_PER_LOST_ATTEMPT * tookMs,
     );
     this.#failure = { error, count: earlier + 1, retryAt: platform.elapsed() + pauseMs };
+    // This frees the projections that it has swapped before the failure, and the log if resigning fails.
+    log.isSilent = true;
     onError(error);
     if (!this.#isClosed()) await this.#append(() => log.resign()).catch(log.report);
   }
@@ -180,8 +183,7 @@ export class WriterElection {
         if (log.mayWrite) {
           silence.forget();
           this.update(); // tries again if the store could not be prepared
-          // If it could not resign, its silence lets another process take over.
-          if (log.writer === log.process && !this.#isPaused()) await log.sendHeartbeat();
+          if (log.writer === log.process) await log.sendHeartbeat();
           continue;
         }
         // New blocks do not prove that the writer is alive: any process can append a marker in `sync`.

@@ -4,17 +4,22 @@ import { createServer, request, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 
+import { openStore } from 'memoir';
 import { openControlSocket } from 'memoir/control';
 import { S3Store } from 'memoir/internal/s3';
 import { fileLog } from 'memoir/log/file';
+import { postgresLog } from 'memoir/log/postgres';
 import { fileLogs, openStores } from 'memoir/stores';
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 
 import { memoir, memoirIn, scratch, valuesIn } from '../../../../cli/test/support/memoir.js';
 import { requestEach } from '../../../../src/log/s3/object-store.js';
 import { S3Server } from '../../../support/databases/s3-server.js';
+import { createDatabase } from '../../../support/databases/shared-postgres.js';
 import { idsIn, openPeople, people } from '../../../support/logs/backups.js';
 import { idsOf, testCluster } from '../../../support/state-machines/nodes.js';
+import * as large from '../../../support/stores/large-rebuild.js';
+import { joining } from '../../../support/stores/letters.js';
 
 let server: S3Server;
 beforeAll(async () => void (server = await S3Server.start()), 120_000);
@@ -202,4 +207,20 @@ it.each([[[]], [['--keep-history']]])('restores a cluster with the flags %j', as
   onTestFinished(() => control.close());
   await succeed('cluster', root, 'restore', url, '--yes', ...flags);
   expect(await idsOf(node)).toEqual(['a']);
+});
+
+it('backs up and restores a rebuild that is larger than a transaction on PostgreSQL', async () => {
+  const { tables, events, projections, rebuildBytesMax, USERS } = large;
+  const connectionString = await createDatabase();
+  const options = { tables, events, mode: 'production' } as const;
+  const log = postgresLog({ connectionString, name: 'letters', rebuildBytesMax });
+  await using first = await openStore({ ...options, log });
+  await first.transact(joining(1, USERS));
+  await first.close();
+  await (await openStore({ ...options, projections, log })).close();
+  await succeed('backup', connectionString, server.url('rebuild'), '--log', 'letters');
+  await succeed('restore', server.url('rebuild'), connectionString, '--log', 'restored');
+  const copy = postgresLog({ connectionString, name: 'restored' });
+  await using restored = await openStore({ ...options, projections, log: copy, readOnly: true });
+  expect([restored.head, restored.now().offers.get(USERS)?.text]).toEqual([2, large.textOf(USERS)]);
 });
