@@ -18,6 +18,7 @@ const RUNS = new Map([
     'consumers',
     { sizes: { MEMOIR_BATCHES: 10_000_000 }, args: '--project isolated consume.slow --testTimeout 900000' },
   ],
+  ['scenarios', { sizes: { MEMOIR_CONSENSUS: 'raft' }, args: '--project integration integration/scenarios' }],
   ['pipelines', { sizes: { MEMOIR_EVENTS: 300_000 }, args: '--project integration shop-analytics' }],
   ['starters', { sizes: { MEMOIR_SCALE: 1 }, args: '--project integration starter-soak' }],
   ['rebuilds', { sizes: { MEMOIR_MIB: 64 }, args: '--project integration large-rebuilds backups/s3 -t rebuild' }],

@@ -99,12 +99,6 @@ describe.each(Object.entries(LOGS))('an old store in %s', (_, logOf) => {
     expect((await store.transactAsync((tx) => decideOn(tx, 'rare', total, 1).state)).result).toBe(101);
   });
 
-  it('undoes an old batch', async () => {
-    const store = await open();
-    await store.undo(60, { compensate: () => undefined });
-    expect(store.now().cards.get('rare')?.n).toBe(30);
-  });
-
   it('erases from its history, also for a reader', async () => {
     const store = await open();
     const reader = await open({ readOnly: true });

@@ -1,0 +1,184 @@
+import { randomUUID } from 'node:crypto';
+import { join } from 'node:path';
+
+import { createStore, openStore, readSnapshot } from 'memoir';
+import { openNode, type ConsensusPlan } from 'memoir/fsm';
+import { fileLog } from 'memoir/log/file';
+import { postgresLog } from 'memoir/log/postgres';
+import { hashicorpRaft } from 'memoir/raft';
+import { openStores, type StoreLogs } from 'memoir/stores';
+import { localCluster } from 'memoir/testing';
+import { expect } from 'vitest';
+
+import { memoir, scratch } from '../../../cli/test/support/memoir.js';
+import { freePorts } from '../../support/databases/database-cluster.js';
+import { runServed, type Deployment, type Release, type ShopStore } from './site.js';
+
+export type OnError = (error: unknown) => void;
+
+/** A small window, so that the past comes from the log, as it does in an old store. */
+const WINDOW = { keep: { batches: 2 }, retain: 'all' } as const;
+
+const definitionsOf = ({ commands: _commands, ...definitions }: Release) => definitions;
+
+async function commandLine(...args: readonly string[]): Promise<void> {
+  expect(await memoir(...args)).toMatchObject({ code: 0, err: '' });
+}
+
+/** A store without a log. A snapshot carries its state to the next release, and serves as its backup. */
+export function inMemory(onError: OnError): Deployment {
+  let release: Release;
+  let store: ShopStore | undefined;
+  let backup: Uint8Array;
+  return {
+    stores: () => [store!],
+    run: (name, input) => runServed(store!, release, name, input),
+    async deploy(next) {
+      const state = store && { snapshot: await readSnapshot(await store.snapshot().toBytes()) };
+      const created = createStore({ ...definitionsOf(next), ...state, onError });
+      await store?.close();
+      store = created as unknown as ShopStore;
+      release = next;
+    },
+    backUp: async () => void (backup = await store!.snapshot().toBytes()),
+    restore: () => store!.restore(backup),
+    close: async () => store?.close(),
+  };
+}
+
+/** A log, and the arguments that name it in the command line. */
+interface Place {
+  readonly log: ReturnType<typeof fileLog | typeof postgresLog>;
+  readonly args: readonly string[];
+}
+
+function onLog(onError: OnError, emptyPlace: () => Place): Deployment {
+  const backup = join(scratch(), 'backup');
+  let place = emptyPlace();
+  let release: Release;
+  let store: ShopStore | undefined;
+  async function deploy(next: Release): Promise<void> {
+    await store?.close();
+    store = await openStore({ ...definitionsOf(next), ...WINDOW, log: place.log, onError });
+    release = next;
+  }
+  return {
+    stores: () => [store!],
+    run: (name, input) => runServed(store!, release, name, input),
+    deploy,
+    backUp: () => commandLine('backup', ...place.args, backup),
+    async restore() {
+      place = emptyPlace();
+      await commandLine('restore', backup, ...place.args);
+      await deploy(release);
+    },
+    close: async () => store?.close(),
+  };
+}
+
+export function onFolder(onError: OnError): Deployment {
+  const root = scratch();
+  return onLog(onError, () => {
+    const dir = join(root, randomUUID());
+    return { log: fileLog({ dir }), args: [dir] };
+  });
+}
+
+export function onPostgres(onError: OnError, connectionString: string): Deployment {
+  return onLog(onError, () => {
+    const name = randomUUID();
+    return { log: postgresLog({ connectionString, name }), args: [connectionString, '--log', name] };
+  });
+}
+
+export function inTenant(onError: OnError, logs: StoreLogs): Deployment {
+  const backup = join(scratch(), 'backup');
+  const open = (next: Release) => openStores({ ...definitionsOf(next), ...WINDOW, logs, onError });
+  let release: Release;
+  let tenants: Awaited<ReturnType<typeof open>> | undefined;
+  let held: { readonly store: ShopStore; release(): void } | undefined;
+  async function close(): Promise<void> {
+    held?.release();
+    await tenants?.close();
+  }
+  return {
+    stores: () => [held!.store],
+    run: (name, input) => runServed(held!.store, release, name, input),
+    async deploy(next) {
+      await close();
+      tenants = await open(next);
+      held = await tenants.hold('acme', { create: true });
+      release = next;
+    },
+    backUp: async () => void (await tenants!.export('acme', backup)),
+    async restore() {
+      held!.release();
+      await tenants!.import('acme', backup, { replace: true });
+      held = await tenants!.hold('acme');
+    },
+    close,
+  };
+}
+
+const NODE_IDS = ['a', 'b', 'c'];
+
+type ConsensusOf = (id: string) => ConsensusPlan;
+
+export function localConsensus(): ConsensusOf {
+  const cluster = localCluster();
+  return (id) => cluster.member(id);
+}
+
+export async function realRaft(): Promise<ConsensusOf> {
+  const root = scratch();
+  const ports = await freePorts(NODE_IDS.length);
+  const bootstrap = Object.fromEntries(NODE_IDS.map((id, i) => [id, `127.0.0.1:${ports[i]}`]));
+  return (id) => hashicorpRaft({ id, dir: join(root, id), address: bootstrap[id]!, bootstrap, onLog: () => undefined });
+}
+
+/** Three nodes with folders. Each deploy is a numbered release that goes node by node. */
+export function onCluster(onError: OnError, consensusOf: ConsensusOf): Deployment {
+  const root = scratch();
+  const backup = join(root, 'backup');
+  let active: (Release & { readonly release: number }) | undefined;
+  const open = (id: string, release: Release) =>
+    openNode({
+      ...release,
+      ...WINDOW,
+      ...(active && { previous: active, activation: 'manual' }),
+      consensus: consensusOf(id),
+      log: fileLog({ dir: join(root, id) }),
+      onError,
+    });
+  const nodes = new Map<string, Awaited<ReturnType<typeof open>>>();
+  const all = () => [...nodes.values()];
+  const first = () => all()[0]!;
+  const catchUp = () => Promise.all(all().map((node) => node.read(() => undefined)));
+
+  async function restart(id: string, release: Release): Promise<void> {
+    await nodes.get(id)?.close();
+    nodes.delete(id);
+    nodes.set(id, await open(id, release));
+  }
+
+  return {
+    stores: () => all().map(({ store }) => store as unknown as ShopStore),
+    run: (name, input) => runServed(first() as never, active!, name, input).then(catchUp),
+    async deploy(next) {
+      const release = { ...next, release: (active?.release ?? 0) + 1, subscriptions: ['broker'] };
+      for (const id of NODE_IDS) {
+        await restart(id, release);
+        if (active) await catchUp();
+      }
+      if (active) await first().activate();
+      await Promise.all(all().map((node) => node.waitForRelease()));
+      active = release;
+    },
+    backUp: () => commandLine('backup', join(root, 'a'), backup),
+    async restore() {
+      await nodes.get(first().status().leader!)!.restore(fileLog({ dir: backup }), { keepHistory: true });
+      await catchUp();
+    },
+    close: async () => void (await Promise.all(all().map((node) => node.close()))),
+  };
+}

@@ -1,0 +1,124 @@
+// Runs every scenario on every deployment, and compares each result with its cell in docs/storage/logs.md.
+import { randomUUID } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { fileLogs } from 'memoir/stores';
+import { postgresLogs } from 'memoir/stores/postgres';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+
+import { scratch } from '../../../cli/test/support/memoir.js';
+import { rejectionOf } from '../../support/assertions/thrown-errors.js';
+import { createDatabase } from '../../support/databases/shared-postgres.js';
+import { root } from '../../support/repository/repository.js';
+import { buildRaftd } from '../../support/state-machines/raft-nodes.js';
+import {
+  inMemory,
+  inTenant,
+  localConsensus,
+  onCluster,
+  onFolder,
+  onPostgres,
+  realRaft,
+  type OnError,
+} from './deployments.js';
+import { SCENARIOS, type Task } from './scenarios.js';
+import { shop } from './shop.js';
+import { siteOf, type Deployment, type Site } from './site.js';
+
+const COLUMNS = ['memory', 'folder', 'PostgreSQL', 'tenant', 'cluster'] as const;
+type Column = (typeof COLUMNS)[number];
+
+const TASKS = Object.keys(SCENARIOS) as Task[];
+
+const connectionString = await createDatabase();
+
+/** Elections and the processes of raftd take minutes in all, so only `test:long` sets this. */
+const hasRealRaft = process.env['MEMOIR_CONSENSUS'] === 'raft';
+if (hasRealRaft) beforeAll(buildRaftd, 300_000);
+
+const DEPLOYMENTS: [string, Column, (onError: OnError) => Deployment | Promise<Deployment>][] = [
+  ['in memory', 'memory', inMemory],
+  ['on a folder', 'folder', onFolder],
+  ['on PostgreSQL', 'PostgreSQL', (onError) => onPostgres(onError, connectionString)],
+  ['in a tenant with a folder', 'tenant', (onError) => inTenant(onError, fileLogs({ dir: scratch() }))],
+  [
+    'in a tenant on PostgreSQL',
+    'tenant',
+    (onError) => inTenant(onError, postgresLogs({ connectionString, name: randomUUID() })),
+  ],
+  ['on a cluster', 'cluster', async (onError) => onCluster(onError, hasRealRaft ? await realRaft() : localConsensus())],
+];
+
+/** An error whose message `says` what to do, or a method that the store `lacks`, in its type as well. */
+type Refusal = { readonly says: RegExp } | { readonly lacks: string };
+
+const REFUSALS: Partial<Record<Column, Partial<Record<Task, Refusal>>>> = {
+  memory: {
+    'resume a named subscription': { says: /keep the `position` of the messages for `after`/ },
+    'add a projection of past events': { says: /projection points.*open the store on its log/ },
+    'change a projection of past events': { says: /projection points.*call `rebuild`/ },
+    'change the source of a chain': { says: /projection points.*call `rebuild`/ },
+    'deploy with an online rebuild': { says: /^rebuild: unknown option/ },
+    'read the past after a restore': { says: /the oldest readable batch is 5/ },
+  },
+  cluster: {
+    'add a projection of past events': { says: /add `skipBackfill: \['points'\]`/ },
+    'change a projection of past events': { says: /add `skipBackfill: \['points'\]`/ },
+    'change the source of a chain': { says: /add `skipBackfill: \['points'\]`/ },
+    'deploy with an online rebuild': { says: /has no option rebuild.*leave it out/ },
+    'move data with an upgrade': { says: /keep the old tables until a command has moved their rows/ },
+    'rebuild a projection without a restart': { lacks: 'rebuild' },
+    'undo and redo': { lacks: 'undo' },
+    'replay and merge': { lacks: 'merge' },
+    'erase a person': { lacks: 'erase' },
+  },
+};
+
+/** Returns what the table must say. Anything but a success or the expected refusal fails the test. */
+async function resultOf(task: Task, site: Site, refusal: Refusal | undefined): Promise<string> {
+  if (refusal !== undefined && 'lacks' in refusal) {
+    expect(await site.deploy(shop)).not.toHaveProperty(refusal.lacks);
+    return `no \`${refusal.lacks}\``;
+  }
+  if (refusal === undefined) {
+    await SCENARIOS[task](site);
+    for (const store of site.stores()) store.check({ report: true });
+    return 'yes';
+  }
+  const error = await rejectionOf(SCENARIOS[task](site));
+  expect(error.message).toMatch(refusal.says);
+  // A refusal leaves the program running.
+  await site.run('register', { id: 'zoe', email: 'zoe@example.org' });
+  for (const store of site.stores()) expect(store.now().customers.has('zoe')).toBe(true);
+  return `\`${error.code}\``;
+}
+
+/** The cells of the table of tasks, by line, with the text of each link in its place. */
+function documentedTable(): string[][] {
+  const page = readFileSync(join(root, 'docs/storage/logs.md'), 'utf8').replaceAll(/\[(.*?)\]\(.*?\)/g, '$1');
+  const lines = page
+    .split('\n\n')
+    .find((block) => block.startsWith('| task '))!
+    .split('\n');
+  return lines.map((line) => line.split(/ *\| */).slice(1, -1));
+}
+
+const [header, _rule, ...rows] = documentedTable();
+
+it('has a row in the manual for each scenario, and a column for each deployment', () => {
+  expect(header).toEqual(['task', ...COLUMNS]);
+  expect(rows.map(([task]) => task)).toEqual(TASKS);
+});
+
+describe.each(DEPLOYMENTS)('a program %s', (_, column, start) => {
+  it.each(TASKS)('does as the manual says: %s', async (task) => {
+    const warnings: unknown[] = [];
+    const deployment = await start((warning) => void warnings.push(warning));
+    onTestFinished(() => deployment.close());
+
+    const result = await resultOf(task, siteOf(deployment), REFUSALS[column]?.[task]);
+    expect(result).toBe(rows.find(([name]) => name === task)?.[header!.indexOf(column)]);
+    expect(warnings).toEqual([]);
+  });
+});

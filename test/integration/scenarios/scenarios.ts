@@ -1,0 +1,236 @@
+// The manual's main tasks. No scenario knows its deployment. Each key is a row of the table in docs/storage/logs.md.
+import { readAt, table, upgrade } from 'memoir';
+import { commandOn } from 'memoir/commands';
+import { replay } from 'memoir/replay';
+import { firstValueFrom, merge, mergeMap, take, tap, toArray } from 'rxjs';
+import { expect } from 'vitest';
+import * as z from 'zod';
+
+import { commandsWithFee, contacts, Customer, ordered, points, shop, statements } from './shop.js';
+import type { Site } from './site.js';
+
+const ada = (amount: number) => ({ customer: 'ada', amount });
+
+/** Subscribes in every process, and acknowledges the next `count` payments. */
+function nextPayments(site: Site, count: number) {
+  const messages = merge(...site.stores().map((store) => store.changes({ name: 'broker', events: ['Paid'], from: 1 })));
+  return firstValueFrom(
+    messages.pipe(
+      tap((message) => message.ack()),
+      mergeMap(({ events }) => events.map(({ data }) => data)),
+      take(count),
+      toArray(),
+    ),
+  );
+}
+
+export const SCENARIOS = {
+  async 'resume a named subscription'(site) {
+    const store = await site.deploy(shop);
+    const offset = await site.run('pay', ada(1));
+    expect(await nextPayments(site, 1)).toEqual([ada(1)]);
+    await expect.poll(() => store.consumers()[0]?.offset).toBeGreaterThanOrEqual(offset);
+
+    await site.run('pay', ada(2));
+    await site.deploy(shop);
+    await site.run('pay', ada(3));
+    expect(await nextPayments(site, 2)).toEqual([ada(2), ada(3)]);
+  },
+
+  async 'read the past'(site) {
+    const store = await site.deploy(shop);
+    const emails = ['ada@school.example', 'ada@home.example', 'ada@work.example', 'ada@club.example'];
+    const offsets = [];
+    for (const email of emails) offsets.push(await site.run('register', { id: 'ada', email }));
+
+    expect(await readAt(store, offsets[0]!, (db) => db.customers.get('ada')?.email)).toBe(emails[0]);
+    expect((await store.historyAsync('customers', 'ada')).map(({ after }) => after?.email)).toEqual(emails);
+    const changes = await store.diffAsync(offsets[0]!, offsets[2]!);
+    expect(changes.filter((change) => change.table === 'customers')).toMatchObject([
+      { before: { email: emails[0] }, after: { email: emails[2] } },
+    ]);
+    expect((await store.firstWhereAsync((db) => db.customers.get('ada')?.email === emails[1]))?.offset).toBe(
+      offsets[1],
+    );
+  },
+
+  async 'add and change a projection of rows'(site) {
+    await site.deploy(shop);
+    for (const amount of [1, 20]) await site.run('order', ada(amount));
+
+    const added = await site.deploy({ ...shop, projections: [ordered()] });
+    expect(added.now().ordered.get('ada')).toMatchObject(ada(21));
+
+    const changed = await site.deploy({ ...shop, projections: [ordered({ version: 2, totalMin: 10 })] });
+    await site.run('order', ada(300));
+    expect(changed.now().ordered.get('ada')).toMatchObject(ada(320));
+  },
+
+  async 'add a projection of past events'(site) {
+    await site.deploy(shop);
+    for (const amount of [1, 20]) await site.run('pay', ada(amount));
+
+    const store = await site.deploy({ ...shop, projections: [points()] });
+    await site.run('pay', ada(300));
+    expect(store.now().points.get('ada')).toEqual(ada(321));
+  },
+
+  async 'change a projection of past events'(site) {
+    await site.deploy({ ...shop, projections: [points()] });
+    for (const amount of [1, 20]) await site.run('pay', ada(amount));
+
+    const changed = await site.deploy({ ...shop, projections: [points({ version: 2, rate: 2 })] });
+    await site.run('pay', ada(300));
+    expect(changed.now().points.get('ada')).toEqual(ada(642));
+
+    const rolledBack = await site.deploy({ ...shop, projections: [points()] });
+    expect(rolledBack.now().points.get('ada')).toEqual(ada(321));
+  },
+
+  async 'chain projections'(site) {
+    const store = await site.deploy({ ...shop, projections: [points(), statements] });
+    for (const amount of [1, 20, 300]) await site.run('pay', ada(amount));
+    expect(store.now().statements.get('ada')?.balances).toEqual([1, 21, 321]);
+  },
+
+  async 'change the source of a chain'(site) {
+    await site.deploy({ ...shop, projections: [points(), statements] });
+    for (const amount of [1, 20]) await site.run('pay', ada(amount));
+
+    const store = await site.deploy({ ...shop, projections: [points({ version: 2, rate: 2 }), statements] });
+    await site.run('pay', ada(300));
+    expect(store.now().statements.get('ada')?.balances).toEqual([2, 42, 642]);
+  },
+
+  async 'deploy with an online rebuild'(site) {
+    await site.deploy({ ...shop, projections: [points()] });
+    for (const amount of [1, 20]) await site.run('pay', ada(amount));
+
+    const store = await site.deploy({ ...shop, projections: [points({ version: 2, rate: 2 })], rebuild: 'online' });
+    await site.run('pay', ada(300));
+    await store.waitForRebuilds();
+    expect(store.now().points.get('ada')).toEqual(ada(642));
+  },
+
+  async 'rebuild a projection without a restart'(site) {
+    const store = await site.deploy({ ...shop, projections: [points()] });
+    for (const amount of [1, 20]) await site.run('pay', ada(amount));
+
+    await Promise.all([store.rebuild(points({ version: 2, rate: 2 })), site.run('pay', ada(300))]);
+    expect(store.now().points.get('ada')).toEqual(ada(642));
+  },
+
+  async 'run a projection in the background'(site) {
+    const store = await site.deploy({ ...shop, projections: [points()] });
+    for (const amount of [1, 20, 300]) await site.run('pay', ada(amount));
+
+    const report = await store.project(statements);
+    await report.waitFor(await site.run('pay', ada(4000)));
+    expect(report.now().statements.get('ada')?.balances).toEqual([1, 21, 321, 4321]);
+  },
+
+  async 'undo and redo'(site) {
+    const store = await site.deploy({ ...shop, projections: [ordered()] });
+    const mistake = await site.run('order', ada(4000));
+    for (const amount of [1, 20, 300]) await site.run('order', ada(amount));
+
+    const undone = await store.undo(mistake);
+    expect(store.now().orders.has(1)).toBe(false);
+    expect(store.now().ordered.get('ada')).toMatchObject(ada(321));
+
+    await store.undo(undone.offset);
+    expect(store.now().ordered.get('ada')).toMatchObject(ada(4321));
+  },
+
+  async 'replay and merge'(site) {
+    const store = await site.deploy({ ...shop, commands: commandsWithFee(50), projections: [ordered()] });
+    const firstBad = await site.run('order', ada(100));
+    for (const amount of [200, 300]) await site.run('order', ada(amount));
+
+    using fork = await store.fork({ at: firstBad - 1 });
+    await replay(store, { onto: fork, commands: commandsWithFee(5) });
+    await site.run('order', ada(400));
+    await store.merge(fork, { catchUp: true });
+    expect(Array.from(store.now().orders.scan(), ({ total }) => total)).toEqual([105, 205, 305, 405]);
+    expect(store.now().ordered.get('ada')).toMatchObject(ada(1020));
+  },
+
+  async 'erase a person'(site) {
+    const release = { ...shop, projections: [contacts] as const };
+    const store = await site.deploy(release);
+    for (const id of ['ada', 'bob', 'eve']) await site.run('register', { id, email: `${id}@example.org` });
+
+    const receipt = await store.erase({ table: 'customers', key: 'ada' }, { fields: { email: 'erased' } });
+    expect(receipt.isComplete).toBe(true);
+    const log = JSON.stringify(await firstValueFrom(store.changes({ from: 1 }).pipe(take(store.head), toArray())));
+    expect(log).not.toContain('ada@example.org');
+    expect(log).toContain('bob@example.org');
+
+    const db = (await site.deploy(release)).now();
+    expect([db.customers.get('ada')?.email, db.contacts.get('ada')?.email]).toEqual(['erased', 'erased']);
+  },
+
+  async 'rename a field, and roll back'(site) {
+    const customers = table(z.object({ id: z.string(), address: z.string() }), {
+      primaryKey: 'id',
+      fields: { address: { aliases: ['email'] } },
+    });
+    const tables = { ...shop.tables, customers };
+    const register = commandOn(tables)(Customer, (tx, { id, email }) => void tx.customers.put({ id, address: email }), {
+      allow: true,
+    });
+    await site.deploy(shop);
+    await site.run('register', { id: 'ada', email: 'ada@example.org' });
+
+    const renamed = await site.deploy({ ...shop, tables, commands: { register } });
+    expect(renamed.now().customers.get('ada')?.address).toBe('ada@example.org');
+    await site.run('register', { id: 'bob', email: 'bob@example.org' });
+
+    const rolledBack = await site.deploy(shop);
+    const emails = Array.from(rolledBack.now().customers.scan(), ({ email }) => email);
+    expect(emails).toEqual(['ada@example.org', 'bob@example.org']);
+  },
+
+  async 'move data with an upgrade'(site) {
+    const tables = { ...shop.tables, logins: table(Customer, { primaryKey: 'email' }) };
+    const addLogins = upgrade({
+      name: 'add logins',
+      from: { customers: shop.tables.customers },
+      to: tables,
+      run(old, tx) {
+        for (const customer of old.customers.scan()) tx.logins.insert(customer);
+      },
+    });
+    await site.deploy(shop);
+    await site.run('register', { id: 'ada', email: 'ada@example.org' });
+
+    const store = await site.deploy({ ...shop, tables, upgrades: [addLogins] });
+    expect(store.now().logins.get('ada@example.org')?.id).toBe('ada');
+  },
+
+  async 'back up and restore'(site) {
+    await site.deploy({ ...shop, projections: [ordered()] });
+    await site.run('order', ada(1));
+    await site.backUp();
+    await site.run('order', ada(20));
+
+    const store = await site.restore();
+    await site.run('order', ada(300));
+    expect([...store.now().orders.scan()]).toMatchObject([
+      { id: 1, total: 1 },
+      { id: 2, total: 300 },
+    ]);
+  },
+
+  async 'read the past after a restore'(site) {
+    await site.deploy(shop);
+    const first = await site.run('order', ada(1));
+    for (const amount of [20, 300, 4000]) await site.run('order', ada(amount));
+    await site.backUp();
+
+    const store = await site.restore();
+    expect(await readAt(store, first, (db) => db.orders.size)).toBe(1);
+  },
+} satisfies Record<string, (site: Site) => Promise<void>>;
+
+export type Task = keyof typeof SCENARIOS;
