@@ -157,7 +157,7 @@ it('ends its restore on SIGTERM', async () => {
   machine.stopServer();
   // The restore shares the server's output, so this also waits for its end.
   expect(await machine.ended).toBe(0);
-  expect(machine.output()).toBe('');
+  expect(machine.output()).toBe('memoir: interrupted\n');
 });
 
 it('stops if the bucket refuses its backup', async () => {

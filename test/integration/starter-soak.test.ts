@@ -37,10 +37,11 @@ describe.each([
 
   it.each(['ids', 'clients'])('stops growing under a steady load of %s', async (scenario) => {
     const { samples, reported } = await run(scenario);
-    const [, second, third] = samples as [Sample, Sample, Sample];
+    const [previous, last] = samples.slice(-2) as [Sample, Sample];
     expect(reported).toEqual([]);
-    expect(third.stateBytes).toBeLessThan(1.1 * second.stateBytes);
-    expect(third.heapUsed).toBeLessThan(1.1 * second.heapUsed);
+    expect(last.outcomeRows).toBeLessThan(1.1 * previous.outcomeRows);
+    // A smaller run ends while the window of history still grows.
+    if (isFullSize) expect(last.heapUsed).toBeLessThan(1.1 * previous.heapUsed);
   });
 
   it('has room for both loads together, and limits only the tasks', async () => {

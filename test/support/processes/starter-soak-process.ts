@@ -127,13 +127,16 @@ async function runRound(load: Load, round: readonly Command[]): Promise<unknown[
   });
 }
 
-/** Adds and deletes tasks for three retention periods. Retries one command for as long as that must be safe. */
+/** At full scale, the window of 100,000 batches must fill before the last period, which takes the clients four. */
+const PERIODS = scale === 1 ? 5 : 3;
+
+/** Adds and deletes tasks for some retention periods. Retries one command for as long as that must be safe. */
 async function soak(load: Load): Promise<Sample[]> {
   const start = now;
   const retried = load.requestsOf([ADD])[0]!;
   await post(retried);
   const samples: Sample[] = [];
-  while (samples.length < 3) {
+  while (samples.length < PERIODS) {
     if (now - start < load.safeMs) assert.equal((await post(retried))[0]!.repeated, true);
     const tasks = (await runRound(load, ADDS)) as (string | { id: string })[];
     const deletes = tasks.map((task) => ({ name: 'delete', input: { id: typeof task === 'string' ? task : task.id } }));
@@ -162,7 +165,9 @@ function sample() {
   gc!();
   const { heapUsed, rss } = process.memoryUsage();
   const { stateBytes, windowBytes } = app.store.stats().memory;
-  return { batches: app.store.head, heapUsed, rss, stateBytes, windowBytes, diskBytes: bytesIn(dir) };
+  const view = app.store.now();
+  const outcomeRows = view['memoir.commandIds'].size + view['memoir.sessions'].size + view['memoir.outcomes'].size;
+  return { batches: app.store.head, outcomeRows, heapUsed, rss, stateBytes, windowBytes, diskBytes: bytesIn(dir) };
 }
 
 const samples = await (scenario === 'both' ? fill() : soak(scenario === 'ids' ? IDS : CLIENTS));
