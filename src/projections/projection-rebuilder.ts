@@ -11,7 +11,9 @@ import { definitionsOf } from '../engine/tables/engine-definitions.js';
 import { checkIndexes, checkSources, sortByDependency, checkSameTables } from './definition/projection-dependencies.js';
 import { projectionOf, withScope, type ProjectionDefinition } from './definition/projection.js';
 import { SourceCopyNeeded, type StandaloneProjection } from './building/standalone-projection.js';
-import { withReplaced, replaceTables } from './building/table-replacement.js';
+import { buildAborted } from './building/online-build.js';
+import type { TableComparison } from './building/table-comparison.js';
+import { compareTables, withReplaced, replaceTables } from './building/table-replacement.js';
 import { DependencyRecord, type DependencyChange } from './building/dependency-record.js';
 import { refuseOutdated } from './building/projection-versions.js';
 import type { OpenTransaction } from '../txn/transaction.js';
@@ -25,6 +27,11 @@ import { isReplaced, withUpstream, type Upstream } from './chains/upstream.js';
 
 /** Decides, given the rows that differ, whether a rebuilt projection replaces the current one. */
 type Accept = (changes: readonly AnyChange[]) => unknown;
+
+interface Job extends Pace {
+  /** True if it rebuilds the store's own definition, which `rebuild` may replace meanwhile. */
+  readonly isRepair?: true;
+}
 
 interface RebuildWriter extends Pick<StoreWriter, 'commit' | 'readOlder'> {
   /** On a shared log: like `commit`, but with no other batch pending, since a build cannot undo a reverted batch. */
@@ -75,10 +82,10 @@ export class ProjectionRebuilder {
     for (const definition of this.suspendStale()) await this.#rebuild(definition, { sliceMs: SLICE_MS });
   }
 
-  /** Rebuilds a projection that other processes have made stale, while the store is in use. */
+  /** Rebuilds a stale projection while the store is in use. */
   async repair(definition: ProjectionDefinition, signal: Abort): Promise<void> {
     this.#needsRebuildForDependencies(definition);
-    await this.#rebuild(definition, { sliceMs: SLICE_MS, signal });
+    await this.#rebuild(definition, { sliceMs: SLICE_MS, signal, isRepair: true });
   }
 
   /** As `rebuildStale`, synchronously, for a store that has rows but no log. @throws `ProjectionStale` */
@@ -137,7 +144,7 @@ export class ProjectionRebuilder {
     return false;
   }
 
-  async #rebuild(next: ProjectionDefinition, pace: Pace, accept?: Accept): Promise<unknown> {
+  async #rebuild(next: ProjectionDefinition, job: Job, accept?: Accept): Promise<unknown> {
     const { settings, engine } = this.#parts;
     checkSources('projection', next, definitionsOf(engine), new Set(settings.events.keys()));
     checkIndexes('projection', next, definitionsOf(engine));
@@ -148,7 +155,7 @@ export class ProjectionRebuilder {
     for (;;) {
       const members = group.members();
       const attempt = (upstream?: Upstream) =>
-        this.#buildAndSwap(emptyGroup(this.#parts, members, copiesSources), upstream, pace, accept);
+        this.#buildAndSwap(emptyGroup(this.#parts, members, copiesSources), upstream, job, accept);
       try {
         const readsLog = isWhole && (next.from === 'log' || members.length > 1);
         const rebuilt = await (readsLog ? withUpstream(this.#parts, members, attempt) : attempt());
@@ -161,22 +168,25 @@ export class ProjectionRebuilder {
     }
   }
 
-  async #buildAndSwap(state: StandaloneProjection, upstream: Upstream | undefined, pace: Pace, accept?: Accept) {
-    const { retention, committer } = this.#parts;
+  async #buildAndSwap(state: StandaloneProjection, upstream: Upstream | undefined, job: Job, accept?: Accept) {
+    const { retention, committer, engine, rebuilds } = this.#parts;
     const next = state.definition;
     state.upstream = upstream;
-    const build = newBuild(this.#parts, this.#writer, state, pace);
+    const build = newBuild(this.#parts, this.#writer, state, job);
+    const comparisons = new Map<string, TableComparison>();
+    if (job.isRepair && rebuilds.running !== undefined) rebuilds.running.build = build;
     const release = retention.pinBatches(`the rebuild of ${next.name}`, () => build.head + 1);
     try {
       await build.begin();
       if (upstream !== undefined) await alignWithStore(this.#parts, build, upstream, false);
-      await build.catchUp();
+      await build.inspect(compareTables(engine, state, comparisons));
       const from = storedVersion(this.#sequences, next.name);
       const append = (): AnyBatch => {
+        if (job.isRepair && isReplaced(this.#parts, [next])) throw buildAborted(next.name);
         upstream?.checkCurrent();
         if (isReplaced(this.#parts, state.group.slice(1))) throw new ReaderReplaced();
         build.finish(committer.pendingBatches);
-        return this.#swap(build.state, accept);
+        return this.#swap(state, accept, comparisons);
       };
       const batch = await (this.#writer.commitAlone?.(append) ?? this.#writer.commit(append));
       const changes = this.#changesOf(next, batch.changes);
@@ -187,7 +197,7 @@ export class ProjectionRebuilder {
   }
 
   /** Replaces the tables of a projection with the rebuilt ones, in one batch. If it throws, nothing has changed. */
-  #swap(state: StandaloneProjection, accept?: Accept): AnyBatch {
+  #swap(state: StandaloneProjection, accept?: Accept, comparisons?: ReadonlyMap<string, TableComparison>): AnyBatch {
     const { projector, transactions, committer, log, gaps, projectionGuard } = this.#parts;
     const { definition } = state;
     const { name, version } = definition;
@@ -197,7 +207,7 @@ export class ProjectionRebuilder {
     const ordered = sortByDependency(withReplaced(projector!.definitions, definition));
     const restore = projector!.replace(ordered, committer.head + 1, log.head);
     const swap = (tx: OpenTransaction): readonly AnyChange[] => {
-      const changes = replaceTables(tx, state, projector!);
+      const changes = replaceTables(tx, state, projector!, comparisons);
       if (this.#invalidatesPast(name, changes)) tx.setSequence(...validSinceEntry(name, tx.offset));
       if (accept !== undefined) checkAccepted(name, accept(this.#changesOf(definition, changes)));
       return changes;
@@ -218,10 +228,10 @@ export class ProjectionRebuilder {
 
   /**
    * True if a rebuild makes the earlier states unreadable. They stay readable after a mere change of version, and after
-   * a change of dependencies that made no difference.
+   * a change of dependencies that made no difference, unless the store has accepted writes before the rebuild.
    */
   #invalidatesPast(name: string, changes: readonly AnyChange[]): boolean {
-    if (this.#parts.gaps.isMigrating(name)) return true;
+    if (this.#parts.gaps.isMigrating(name) || this.#parts.rebuilds.isDeferred(name)) return true;
     const change = this.#changes.get(name);
     return change !== undefined && (change.forbidsUse || changes.length > 0);
   }

@@ -7,6 +7,7 @@ import type { ProjectionDefinition } from './definition/projection.js';
 import { reportPendingFolds } from './pending-folds.js';
 import { ProjectionGuard } from './projection-guard.js';
 import { Projector, type ProjectorSettings } from './projector.js';
+import { RebuildStatus } from './rebuild-status.js';
 import type { StoreParts } from '../core/store-parts.js';
 import type { PinnedState } from '../engine/views/view.js';
 
@@ -25,6 +26,7 @@ interface Projections {
   readonly gaps: ProjectionGaps;
   readonly incomplete: IncompleteStates;
   readonly projectionGuard: ProjectionGuard;
+  readonly rebuilds: RebuildStatus;
 }
 
 /** What projections need of a store. */
@@ -50,7 +52,9 @@ export function addProjections(parts: Omit<Needed, 'reconstruction'>, known: Pro
     gaps.check(table, offset);
   };
   const incomplete = new IncompleteStates({ log, metadata, projections, check });
+  const rebuilds = new RebuildStatus({ log, settings, streams: parts.streams, projectionGuard: guard });
   if (projector !== undefined) {
+    parts.feed.add(rebuilds);
     hooks.set('derive', 'projections', (tx, changes) => {
       projector.recordVersions(tx);
       return projector.fold(tx, changes, tx.events ?? []);
@@ -67,7 +71,7 @@ export function addProjections(parts: Omit<Needed, 'reconstruction'>, known: Pro
     if (guard.unknown.size > 0) for (const name of guard.unknown) markMissed(tx, name);
   });
   views.tableCheck = () => incomplete.tableCheck();
-  return { projector, gaps, incomplete, projectionGuard: guard };
+  return { projector, gaps, incomplete, projectionGuard: guard, rebuilds };
 }
 
 /** Checks the option `checkPurity`. @throws `DefinitionInvalid` */

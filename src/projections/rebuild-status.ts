@@ -1,3 +1,4 @@
+import type { StoreParts } from '../core/store-parts.js';
 import type { AnyBatch } from '../log/batch.js';
 import type { HistoryStamp } from '../log/history-stamp.js';
 import type { Listener } from '../log/memory/feed.js';
@@ -6,7 +7,7 @@ import { deferred } from '../platform/async/promises.js';
 import { messageOf } from '../platform/error-message.js';
 import { MemoirError } from '../platform/errors.js';
 import type { ProjectionDefinition } from './definition/projection.js';
-import type { ProjectionParts } from './projections-feature.js';
+import type { ProjectionGuard } from './projection-guard.js';
 
 /** A projection whose tables throw `ProjectionStale` until it is rebuilt. */
 export interface RebuildStats {
@@ -21,6 +22,10 @@ export interface RebuildStats {
   readonly lastError?: { readonly at: number; readonly message: string };
 }
 
+type RebuildStatusParts = Pick<StoreParts, 'log' | 'settings' | 'streams'> & {
+  readonly projectionGuard: ProjectionGuard;
+};
+
 interface Failure {
   readonly cause: unknown;
   readonly at: number;
@@ -30,16 +35,16 @@ interface Failure {
 
 /** Tracks the projections that an open store has yet to rebuild, for those who observe or await that. */
 export class RebuildStatus implements Listener {
-  running: { readonly projection: string; progress: () => number } | undefined;
-  readonly #parts: ProjectionParts;
+  /** The attempt that is under way in the background. */
+  running: { readonly projection: string; build?: { readonly progress: number } } | undefined;
+  readonly #parts: RebuildStatusParts;
   /** The projections that have been stale since this process began to accept writes. */
   readonly #deferred = new Map<string, ProjectionDefinition>();
   readonly #failures = new Map<string, Failure>();
   readonly #waiters = new Set<() => void>();
 
-  constructor(parts: ProjectionParts) {
+  constructor(parts: RebuildStatusParts) {
     this.#parts = parts;
-    if (parts.projector !== undefined) parts.feed.add(this);
   }
 
   defer(projections: readonly ProjectionDefinition[]): void {
@@ -77,7 +82,7 @@ export class RebuildStatus implements Listener {
       return {
         projection,
         state: running === undefined ? idleState : 'building',
-        progress: running?.progress() ?? 0,
+        progress: running?.build?.progress ?? 0,
         failures: failure?.count ?? 0,
         ...(failure && { lastError: { at: failure.at, message: messageOf(causeOf(failure)) } }),
       };

@@ -14,7 +14,6 @@ import { addPastStates, type PastStateParts } from '../features/past-states/past
 import { SlicedRead } from '../features/past-states/sliced-read.js';
 import type { ProjectionGaps } from '../projections/building/projection-gaps.js';
 import { addProjections, type ProjectionParts } from '../projections/projections-feature.js';
-import { RebuildStatus } from '../projections/rebuild-status.js';
 import { addQuotas } from '../features/quotas/quotas-feature.js';
 import { addRecording } from '../features/recorded-commands/recording-feature.js';
 import { addReferences } from '../features/references/references-feature.js';
@@ -54,7 +53,6 @@ export type FullParts = {
   readonly settings: FullSettings;
   readonly consumers: Consumers;
   readonly writes: WriteMetrics;
-  readonly rebuilds: RebuildStatus;
 } & EventParts &
   ExpiryParts &
   TimerParts &
@@ -101,7 +99,7 @@ export function createFullParts<C extends Committer>(init: FullPartsInit<C>): Fu
     addMemoryBudget(full);
     checkFirstBatches(full);
     parts.streams.inSlices = (work) => new SlicedRead(parts, undefined).run(work);
-    return Object.assign(full, { pastChecks: pastChecksOf(full), rebuilds: new RebuildStatus(full) });
+    return Object.assign(full, { pastChecks: pastChecksOf(full) });
   });
 }
 

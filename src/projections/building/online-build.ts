@@ -102,6 +102,13 @@ export class OnlineBuild {
     return this.#backlog.at;
   }
 
+  /** The share of the batches or rows that is folded, from 0 to 1. */
+  get progress(): number {
+    const { log, tables } = this.#plan;
+    const backlog = this.#backlog;
+    return backlog instanceof RowBacklog ? backlog.shareRead(tables) : backlog.head / Math.max(1, log.head);
+  }
+
   /** The batches that could not be folded and are missing from the state. */
   get parked(): readonly Parked[] {
     return this.#retry?.parked ?? [];
@@ -188,6 +195,14 @@ export class OnlineBuild {
       await this.#runInSlices(this.#backlog.work(), share < 1 ? turns : this.#shared(share), slice);
       before = left;
     }
+  }
+
+  /** Catches up, reads the built tables in slices while nothing is folded, and catches up again. */
+  async inspect(reading: Iterable<undefined>): Promise<void> {
+    await this.catchUp();
+    // The few batches that are left may be large.
+    for (const work of [this.#backlog.work(), reading]) await this.#runInSlices(work, this.#shared(SHARE_CATCHING_UP));
+    await this.catchUp();
   }
 
   /** Folds until the backlog is empty, so that the tables reflect exactly the head of the log. */

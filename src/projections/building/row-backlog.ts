@@ -21,6 +21,7 @@ export class RowBacklog implements Backlog {
   /** The number of sources that have been read, and the last key read of the next one. */
   #read = 0;
   #last: Key | undefined;
+  #rowsRead = 0;
   /** Batches to be folded, oldest first. Kept here, because the log soon compresses them. */
   #batches: AnyBatch[] = [];
   head: number;
@@ -37,6 +38,11 @@ export class RowBacklog implements Backlog {
   /** True when all rows have been read. */
   get isRead(): boolean {
     return this.#read === this.#sources.length;
+  }
+
+  shareRead(tables: Tables): number {
+    const rows = this.#sources.reduce((sum, name) => sum + tables.get(name)!.rowCountAt(Infinity), 0);
+    return this.isRead || this.#rowsRead >= rows ? 1 : this.#rowsRead / rows;
   }
 
   get left(): number {
@@ -75,6 +81,7 @@ export class RowBacklog implements Backlog {
       for (const batch of insertBatches(tables.get(name)!, rows, { offset: view.offset, at })) {
         const waits = this.#fold(batch);
         if (waits !== undefined) yield* waits;
+        this.#rowsRead += batch.changes.length;
         this.#last = tupleOf(batch.changes.at(-1)!.key);
         yield undefined;
         if (isEnough()) return;

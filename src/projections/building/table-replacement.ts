@@ -1,4 +1,4 @@
-import { equalPlain } from '../../codecs/values/equality.js';
+import type { Engine } from '../../engine/tables/engine.js';
 import type { AnyChange } from '../../log/batch.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
 import { UntypedTableReader } from '../../engine/views/table-reader.js';
@@ -8,6 +8,7 @@ import type { Projector } from '../projector.js';
 import { changeOf } from '../../txn/writes/row-change.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { StandaloneProjection } from './standalone-projection.js';
+import { TableComparison } from './table-comparison.js';
 import { backfillEntry } from '../../log/system-catalog/projection-dependencies.js';
 
 /**
@@ -18,10 +19,13 @@ export function replaceTables(
   tx: OpenTransaction,
   rebuilt: StandaloneProjection,
   projector: Projector,
+  comparisons?: ReadonlyMap<string, TableComparison>,
 ): readonly AnyChange[] {
   const { definition, group } = rebuilt;
-  for (const name of group.flatMap(({ tables }) => [...tables.keys()])) {
-    replaceRows(tx, tx.engine.tables.get(name)!, rebuilt.engine.tables.get(name)!);
+  for (const name of tablesOfGroup(rebuilt)) {
+    const comparison = comparisons?.get(name);
+    if (comparison !== undefined) comparison.write(tx.engine);
+    else replaceRows(tx, tx.engine.tables.get(name)!, rebuilt.engine.tables.get(name)!);
   }
   projector.recordVersions(tx, definition.name);
   // Tells the search for changed folds that these rows were not folded from this batch.
@@ -29,21 +33,32 @@ export function replaceTables(
   return projector.fold(tx, tx.engine.changes(changeOf), [], group);
 }
 
-/** Writes in the order of keys, so that every replica makes the same batch. */
+/** Compares the rebuilt tables with the store's, in steps, so that `replaceTables` has little left to compare. */
+export function* compareTables(
+  store: Engine,
+  rebuilt: StandaloneProjection,
+  comparisons: Map<string, TableComparison>,
+): Generator<undefined> {
+  for (const name of tablesOfGroup(rebuilt)) {
+    const from = rebuilt.engine.tables.get(name)!;
+    const { tree } = from.indexes.find(({ plan }) => plan.name === 'primaryKey')!;
+    // Otherwise the scan would sort all keys in its first step.
+    for (; tree.isBehind; tree.catchUp()) yield undefined;
+    const comparison = new TableComparison(store.tables.get(name)!, from);
+    yield* comparison.compare(new UntypedTableReader(from, HEAD_SCOPE).scan());
+    comparisons.set(name, comparison);
+  }
+}
+
+/** Makes a table equal to another one, without pausing. */
 export function replaceRows(tx: OpenTransaction, into: TableState, from: TableState): void {
-  const { engine } = tx;
-  const wanted = [...new UntypedTableReader(from, HEAD_SCOPE).scan()];
-  for (const row of Array.from(new UntypedTableReader(into, tx).scan())) {
-    const key = into.keyOf(row);
-    if (from.slotOf(key) < 0 || from.rows.at(from.slotOf(key)) === undefined) engine.remove(into, into.slotOf(key));
-  }
-  for (const row of wanted) {
-    const key = into.keyOf(row);
-    const slot = into.slotOf(key);
-    if (slot >= 0 && equalPlain(into.rows.at(slot), row)) continue;
-    into.prepare(row);
-    engine.put(into, key, into.slotOf(key), row);
-  }
+  const comparison = new TableComparison(into, from);
+  for (const _ of comparison.compare(new UntypedTableReader(from, HEAD_SCOPE).scan()));
+  comparison.write(tx.engine);
+}
+
+function tablesOfGroup({ group }: StandaloneProjection): readonly string[] {
+  return group.flatMap(({ tables }) => [...tables.keys()]);
 }
 
 /** Reads the head of an engine that nobody writes to meanwhile. */

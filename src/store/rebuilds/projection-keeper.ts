@@ -141,7 +141,7 @@ export class ProjectionKeeper implements Listener {
     const history = parts.retained.stamp();
     this.#running = { projection: name, stopping };
     owners?.claim(name);
-    parts.rebuilds.running = { projection: name, progress: () => 0 };
+    parts.rebuilds.running = { projection: name };
     try {
       // The caller of `openStore` goes first. This also keeps repeated attempts from blocking the event loop.
       await platform.pause();

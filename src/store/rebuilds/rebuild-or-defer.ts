@@ -1,6 +1,8 @@
 import type { StoreWriter } from '../../core/store-writer.js';
+import { keptRowsCause } from '../../log/system-catalog/projection-dependencies.js';
 import { isCurrentIn, markMissed } from '../../log/system-catalog/projection-versions.js';
 import { withReaders } from '../../projections/building/projection-versions.js';
+import type { ProjectionDefinition } from '../../projections/definition/projection.js';
 import { canBuild } from '../../projections/new-build.js';
 import { ProjectionRebuilder } from '../../projections/projection-rebuilder.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
@@ -21,11 +23,13 @@ export async function rebuildOrDefer(
   if (stale.length === 0) return;
   const affected = withReaders(projector.definitions, (one) => stale.includes(one));
   // Rows that cannot be built again must not miss a batch: no release could use them afterwards.
-  if (!affected.every((one) => canBuild(parts, writer, one))) return rebuilder.rebuildStale();
+  const keepsRows = (one: ProjectionDefinition): boolean =>
+    !canBuild(parts, writer, one) || (!stale.includes(one) && keptRowsCause(pending.sequences, one.name) !== undefined);
+  if (affected.some(keepsRows)) return rebuilder.rebuildStale();
 
   guard.activate();
   // If the version is unchanged, a snapshot would pass the rows off as current, so the log must say that they are not.
-  const unmarked = stale.filter((one) => isCurrentIn(pending.sequences, one)).map(({ name }) => name);
+  const unmarked = affected.filter((one) => isCurrentIn(pending.sequences, one)).map(({ name }) => name);
   const mark = (tx: OpenTransaction): readonly [] => {
     for (const name of unmarked) markMissed(tx, name);
     return [];
