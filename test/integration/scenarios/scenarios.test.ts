@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
+import type { MemoirError } from 'memoir';
 import { fileLogs } from 'memoir/stores';
 import { postgresLogs } from 'memoir/stores/postgres';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
@@ -119,6 +120,7 @@ describe.each(DEPLOYMENTS)('a program %s', (_, column, start) => {
 
     const result = await resultOf(task, siteOf(deployment), REFUSALS[column]?.[task]);
     expect(result).toBe(rows.find(([name]) => name === task)?.[header!.indexOf(column)]);
-    expect(warnings).toEqual([]);
+    // A node warns if it takes 10 s to start, as it can on a busy machine.
+    expect(warnings.filter((warning) => (warning as MemoirError).reason !== 'NodeStale')).toEqual([]);
   });
 });
