@@ -29,7 +29,7 @@ export interface LogEntry {
 export interface LogCaps {
   /** The size limit of a body, in bytes. */
   readonly bodyBytesMax: number;
-  /** A higher limit for the batch of a projection's rebuild, which cannot be split. Default: `bodyBytesMax`. */
+  /** A higher limit for the batch of a rebuild or an erasure, which cannot be split. Default: `bodyBytesMax`. */
   readonly rebuildBytesMax?: number;
   /**
    * How durable an entry is once its append has resolved. `memory`: it is lost when the process ends. `os`: it is

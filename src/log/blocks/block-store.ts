@@ -14,7 +14,7 @@ import { HEADER_BYTES_MAX } from './block.js';
 export interface BlockStore {
   /** The size limit of a block, and of a value, in bytes. */
   readonly bytesMax: number;
-  /** A higher limit for a block that has only the batch of a projection's rebuild. Default: `bytesMax`. */
+  /** A higher limit for a block that has only the batch of a rebuild or an erasure. Default: `bytesMax`. */
   readonly rebuildBytesMax?: number;
   /** How durable a block is once its append has resolved. */
   readonly durability: LogCaps['durability'];

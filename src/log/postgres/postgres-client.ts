@@ -6,8 +6,9 @@ import { platform, TIMER_MS_MAX } from '../../platform/platform.js';
 import { settlesWithin } from '../../platform/async/settles-within.js';
 import { backoffMs, type Backoff } from '../../platform/scheduling/backoff.js';
 import { addLogPool } from '../log-pools.js';
+import { timeLimitFor } from '../time-limit.js';
 import { isServerError, isStandby, isTransient, NoAnswer, postgresError } from './postgres-errors.js';
-import type { PostgresOptions } from './postgres-options.js';
+import { BYTES_MAX, type PostgresOptions } from './postgres-options.js';
 
 /** Runs one statement, and returns its rows with all values as text. Without values, there may be several. */
 export type Query = (text: string, values?: readonly unknown[]) => Promise<readonly Row[]>;
@@ -162,8 +163,9 @@ export class PostgresClient {
     const client = await this.#connect(limitMs);
     const query: Query = async (text, values = []) => {
       const answer = queryAsText(client, text, values);
+      const bytes = Math.max(0, ...values.map((value) => (value instanceof Uint8Array ? value.length : 0)));
       // Several statements have a result each.
-      return [await this.#within(limitMs, 'answer', answer)].flat().at(-1)!.rows;
+      return [await this.#within(timeLimitFor(bytes, BYTES_MAX, limitMs), 'answer', answer)].flat().at(-1)!.rows;
     };
     let isUsable = true;
     try {

@@ -45,7 +45,7 @@ export interface PostgresOptions {
   readonly timeoutMs?: number;
   /**
    * The size limit of the batch in which a projection's rebuild writes its changed rows, in bytes: from 8 to 256 MiB.
-   * Only the process that rebuilds needs it. Default: 64 MiB.
+   * It also applies to an erasure, which can write those rows again. Default: 64 MiB.
    */
   readonly rebuildBytesMax?: number | undefined;
 }

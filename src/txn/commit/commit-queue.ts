@@ -21,6 +21,7 @@ import type { ByteLog, WrittenSchema } from '../../log/byte-log.js';
 import { LogMoved } from '../../log/blocks/block.js';
 import type { Feed } from '../../log/memory/feed.js';
 import type { MemoryLog } from '../../log/memory/memory-log.js';
+import { timeLimitFor } from '../../log/time-limit.js';
 import type { Retention } from '../../engine/history/retention.js';
 import type { StoreMetadata } from '../metadata/store-metadata.js';
 import { withoutOldValues } from '../metadata/erases.js';
@@ -318,7 +319,7 @@ export class CommitQueue implements Committer {
   async #append(group: readonly Pending[]): Promise<boolean> {
     const { durableLog, sharing } = this.#parts;
     const answered = sharing && new Cancellation();
-    if (answered !== undefined) void this.#giveUpAfter(sharing!.timeoutMs, group, answered);
+    if (answered !== undefined) void this.#giveUpAtTimeout(group, answered);
     try {
       const bodies = group.map(({ body }) => body);
       await durableLog.append(bodies, group[0]!.format.schema, this.#isAlone);
@@ -335,13 +336,15 @@ export class CommitQueue implements Committer {
   }
 
   /**
-   * If the log has not answered by then, tells the callers of the group that its outcome is unknown, and those behind
+   * If the log has not answered in time, tells the callers of the group that its outcome is unknown, and those behind
    * it that they have failed. The group remains pending, because it may still be appended.
    */
-  async #giveUpAfter(ms: number, group: readonly Pending[], answered: Abort): Promise<void> {
+  async #giveUpAtTimeout(group: readonly Pending[], answered: Abort): Promise<void> {
+    const { durableLog, sharing } = this.#parts;
+    const ms = timeLimitFor(group[0]!.body.length, durableLog.caps.bodyBytesMax, sharing!.timeoutMs);
     await platform.wait(ms, answered);
     if (answered.aborted) return;
-    this.#unanswered = timedOutError(ms, this.#parts.sharing!.lastFailure());
+    this.#unanswered = timedOutError(ms, sharing!.lastFailure());
     this.#revertFrom(group.length);
     rejectWaiters(this.#waiters.splice(0), group, this.#unanswered);
   }

@@ -1,15 +1,19 @@
 import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { LogCaps } from '../../log/byte-log.js';
+import { erasesOf } from '../../log/erasure-batch.js';
 import type { BatchFormat } from '../../log/format/batch-schema.js';
 import { projectionStatus } from '../../log/system-catalog/projection-versions.js';
 import { MemoirError } from '../../platform/errors.js';
 
-/** The most bytes that a log accepts for this batch. A rebuild names its projection, and records its version. */
-export function sizeLimitOf({ meta, sequences }: AnyBatch, { bodyBytesMax, rebuildBytesMax }: LogCaps): number {
-  const name = meta['projection'];
-  const isRebuild = typeof name === 'string' && projectionStatus(sequences, name) === 'current';
-  return isRebuild ? (rebuildBytesMax ?? bodyBytesMax) : bodyBytesMax;
+/**
+ * The most bytes that a log accepts for this batch. A rebuild names its projection, and records its version. An erasure
+ * gets the same limit, because it can write all rows of a rebuilt projection again.
+ */
+export function sizeLimitOf(batch: AnyBatch, { bodyBytesMax, rebuildBytesMax }: LogCaps): number {
+  const name = batch.meta['projection'];
+  const isRebuild = typeof name === 'string' && projectionStatus(batch.sequences, name) === 'current';
+  return isRebuild || erasesOf(batch) !== undefined ? (rebuildBytesMax ?? bodyBytesMax) : bodyBytesMax;
 }
 
 /** @param limit the most bytes that the log accepts @throws `BatchTooLarge` */

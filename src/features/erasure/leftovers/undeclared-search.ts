@@ -3,6 +3,7 @@ import { systemTableOf } from '../../../codecs/schema/table-roles.js';
 import { tupleOf, type AnyBatch, type AnyEvent, type Meta } from '../../../log/batch.js';
 import { RECORDING } from '../../../log/command-record.js';
 import type { EventDefinition } from '../../../codecs/definitions/event.js';
+import { rebuiltBy } from '../../../projections/building/projection-versions.js';
 import type { EventRow } from '../../events/stream-state/stream-tables.js';
 import { storedRecordOf } from '../../recorded-commands/stored-record.js';
 import type { ErasureParts } from '../erasure-parts.js';
@@ -70,13 +71,15 @@ export class UndeclaredSearch {
   }
 
   /** Takes a batch as it is before the erasure. */
-  searchBatch({ offset, meta, events, changes }: AnyBatch): void {
+  searchBatch(batch: AnyBatch): void {
+    const { offset, meta, events, changes } = batch;
     const inTables = changes.filter(({ table }) => this.#rows.hasTable(table));
     const isOwn = inTables.length > 0 && inTables.every(({ table, key }) => this.#rows.of(table, key).length > 0);
     for (const event of events) this.#searchEvent(event, offset, isOwn);
     for (const { table, key, before, after } of changes)
       for (const row of [before, after]) if (row !== undefined) this.searchRow(table, key, row);
-    this.searchMeta(meta, offset);
+    // The version in the `meta` of a rebuild can equal the erased key.
+    if (rebuiltBy(batch) === undefined) this.searchMeta(meta, offset);
     const record = storedRecordOf(meta);
     if (record === undefined || record.inputRules !== undefined) return;
     if (this.#keepsValues(record.input, WITHOUT_CODEC) && (isOwn || this.#isAbout([record.input, record.user.id])))

@@ -218,8 +218,12 @@ it('backs up and restores a rebuild that is larger than a transaction on Postgre
   await first.transact(joining(1, USERS));
   await first.close();
   await (await openStore({ ...options, projections, log })).close();
-  await succeed('backup', connectionString, server.url('rebuild'), '--log', 'letters');
-  await succeed('restore', server.url('rebuild'), connectionString, '--log', 'restored');
+  const uploaded = newDir();
+  const downloaded = newDir();
+  await succeed('backup', connectionString, uploaded, '--log', 'letters');
+  await succeed('backup', uploaded, server.url('rebuild'));
+  await succeed('restore', server.url('rebuild'), downloaded);
+  await succeed('restore', downloaded, connectionString, '--log', 'restored');
   const copy = postgresLog({ connectionString, name: 'restored' });
   await using restored = await openStore({ ...options, projections, log: copy, readOnly: true });
   expect([restored.head, restored.now().offers.get(USERS)?.text]).toEqual([2, large.textOf(USERS)]);

@@ -137,3 +137,17 @@ describe('a process that builds while it opens', () => {
     expect([store.role, errors]).toMatchObject(['reader', [{ message: expect.stringContaining('raise takeoverMs') }]]);
   });
 });
+
+it('waits longer than timeoutMs for a rebuild that is larger than a block', async () => {
+  const medium = new BlockMedium();
+  await written('one', medium);
+  const slow = logIn(medium, 'one', (store) => {
+    const unlimited = medium.open();
+    const append: BlockStore['append'] = (...block) => platform.wait(150).then(() => unlimited.append(...block));
+    return Object.assign(store, { bytesMax: 8000, rebuildBytesMax: unlimited.bytesMax, append });
+  });
+  const { store, errors } = await open({ ...slow, timeoutMs: 100 }, [
+    letters('greetings', 2, () => 'x'.repeat(400_000)),
+  ]);
+  expect([store.role, errors]).toEqual(['writer', []]);
+});
