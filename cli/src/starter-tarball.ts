@@ -13,7 +13,7 @@ export function adoptTarball(project: string, dependencies: Record<string, strin
   const name = basename(path);
   const source = resolve(project, path);
   const copy = resolve(project, name);
-  const advice = `The Dockerfile cannot install memoir from ${path}: put its .tgz next to package.json, and install that.`;
+  const advice = `The Dockerfile cannot install ${path}: put its .tgz next to package.json, and install that.`;
   if (!name.endsWith('.tgz') || !isFile(source)) return advice;
   if (source === copy) return undefined;
 

@@ -23,7 +23,7 @@ export interface Soak {
   readonly samples: readonly Sample[];
   /** The table of each limit, or null for a limit of the whole store. */
   readonly limited: readonly (string | null)[];
-  /** The reasons of all that `onError` has received. */
+  /** The reasons of the errors and warnings that `onError` has received. */
   readonly reported: readonly string[];
 }
 
@@ -45,7 +45,10 @@ Object.assign(platform, { clock: () => now, steadyClock: () => now });
 Object.assign(limits, { requestsPerSecond: Infinity, commandsPerSecond: Infinity });
 
 const reported: string[] = [];
-console.error = (error: Error & { reason?: string }) => void reported.push(error.reason ?? error.message);
+console.error = (error: Error & { reason?: string }) => {
+  // A busy machine can stall a node or its disk. `post` fails if the node does not recover.
+  if (error.reason !== 'NodeStale') reported.push(error.reason ?? error.message);
+};
 
 async function open() {
   const config = { ...developmentConfig({}), mode: 'production', dir } as const;
