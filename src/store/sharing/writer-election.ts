@@ -138,14 +138,14 @@ export class WriterElection {
       this.#isPrepared = log.mayWrite;
       this.#failure = undefined;
     } catch (error) {
-      await this.#giveWay(error, platform.elapsed() - start);
+      await this.#giveWay(platform.elapsed() - start, error);
     } finally {
       this.#preparing = undefined;
     }
     if (this.#isPrepared) this.update();
   }
 
-  async #giveWay(error: unknown, tookMs: number): Promise<void> {
+  async #giveWay(tookMs: number, error: unknown): Promise<void> {
     const { log, plan, onError } = this.#parts;
     const earlier = this.#failure?.count ?? 0;
     const pauseMs = Math.max(
