@@ -17,7 +17,7 @@ function report(figures: Figures): string {
   const rows = PARTS.flatMap((part) => figures.orders(part)).map((order) => [
     order.part,
     String(order['rebuild']),
-    ...['opening', 'longestWrite', 'readable'].map((name) => digits(figures.median(order, name)!)),
+    ...['opening', 'longestWrite', 'readable'].map((name) => digits(figures.median(order, name))),
   ]);
   const head = ['log', 'projection', 'opening', 'longest write afterwards', 'until the table is readable'];
   return ['**Opening with a changed projection, in ms**:', table(head, rows)].join('\n\n');

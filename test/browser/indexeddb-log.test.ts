@@ -1,13 +1,14 @@
 import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { openStore, table } from '../../src/entries/index.js';
+import { openStore, table, type Projection } from '../../src/entries/index.js';
 import { indexedDbLog } from '../../src/entries/log-indexeddb.js';
 import { IndexedDbBlockStore } from '../../src/log/indexeddb/indexeddb-block-store.js';
 import type { LogContent } from '../../src/log/indexeddb/stored-blocks.js';
 import { answerTo, IndexedDb } from '../../src/platform/browser/indexed-db.js';
 import { blockStoreContract, bytesOf } from '../support/logs/block-store-contract.js';
 import { sharedErasure } from '../support/sharing/shared-erasure.js';
+import { centsIn, holdBuild, orders, spent } from '../support/stores/online-rebuilds.js';
 
 const page = globalThis as unknown as {
   indexedDB: { deleteDatabase(name: string): Parameters<typeof answerTo>[0] };
@@ -88,4 +89,22 @@ it('lets another tab delete the database, and then refuses writes with that caus
 it('refuses options that it does not know, and an empty name', () => {
   expect(() => indexedDbLog({ name: '' })).toThrow(expect.objectContaining({ code: 'OptionInvalid' }));
   expect(() => indexedDbLog({ name: 'a', dir: '.' } as never)).toThrow(/dir/);
+});
+
+it('accepts writes while it builds a projection online', async () => {
+  const options = { tables: { orders }, log: indexedDbLog({ name: 'online' }), mode: 'production' } as const;
+  const before = await openStore(options);
+  const rows = Array.from({ length: 60 }, (_, id) => ({ id, buyer: 'ada', cents: 1 }));
+  await Promise.all(rows.map((row) => before.transact((tx) => tx.orders.insert(row))));
+  await before.close();
+  const { onFold, reached, release } = holdBuild();
+  const projections = [spent(2, { onFold })] as Projection[] as [];
+  const store = await openStore({ ...options, projections, rebuild: 'online' });
+  onTestFinished(() => store.close());
+  await reached;
+  await store.transact((tx) => tx.orders.insert({ id: 60, buyer: 'ada', cents: 1 }));
+  expect(store.read(centsIn)).toBe('ProjectionStale');
+  release();
+  await store.waitForRebuilds();
+  expect(store.read(centsIn)).toBe(122);
 });

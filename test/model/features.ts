@@ -25,6 +25,7 @@ import { merges } from './features/merges.js';
 import { migrations } from './features/migrations.js';
 import { mirrors } from './features/mirrors.js';
 import { modifyingCaller } from './features/modifying-caller.js';
+import { onlineRebuilds } from './features/online-rebuilds.js';
 import { partialReads } from './features/partial-reads.js';
 import { pending } from './features/pending.js';
 import { personalFields } from './features/personal-fields.js';
@@ -51,6 +52,8 @@ import { undo } from './features/undo.js';
 /** All features that programs draw from. The first one is always on. */
 export const features = [
   rows,
+  // Before the features that read projections when the store has opened.
+  onlineRebuilds,
   references,
   indexes,
   limits,

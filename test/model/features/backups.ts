@@ -97,6 +97,7 @@ export const backups = feature({
       expectMatch('the outcome of opening a restored backup', outcome.code && outcome, undefined);
       await using store = outcome.value as unknown as Store;
       expectTrue('a restored backup has the old lineage', store.lineage !== world.writer.lineage, store.lineage);
+      await store.waitForRebuilds();
       const projections = (options['projections'] ?? []) as Projection<Tables>[];
       for (const one of projections) if (staleProjections!.includes(one.name)) await store.rebuild(one);
       store.read((db) => world.checkView(db, at));

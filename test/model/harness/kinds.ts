@@ -70,7 +70,9 @@ function openFolder(site: Site, options: object, host: object = { disk: fastDisk
 
 /** Leaves out the options that only stores with transactions of their own have. */
 function following(options: Record<string, unknown>): Record<string, unknown> {
-  return Object.fromEntries(Object.entries(options).filter(([name]) => !['expiry', 'clockJumpMax'].includes(name)));
+  return Object.fromEntries(
+    Object.entries(options).filter(([name]) => !['expiry', 'clockJumpMax', 'rebuild'].includes(name)),
+  );
 }
 
 const withReader: Open = async (site) => {

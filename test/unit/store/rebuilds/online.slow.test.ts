@@ -315,8 +315,8 @@ describe('an online rebuild', () => {
     const commands = { run: commandOn({})(t.number, () => undefined) };
     const consensus = localCluster().member('a');
     expect(() => createStore(options)).toThrow('rebuild: unknown option');
-    expect(() => createFsm({ ...options, commands } as never)).toThrow('no option rebuild');
-    await expect(openNode({ ...options, commands, consensus } as never)).rejects.toThrow('no option rebuild');
+    expect(() => createFsm({ ...options, commands })).toThrow('no option rebuild');
+    await expect(openNode({ ...options, commands, consensus })).rejects.toThrow('no option rebuild');
     await expect(open(folder(), [], { readOnly: true })).rejects.toThrow('is not an option of a read-only store');
     await expect(open(folder(), [], { rebuild: true })).rejects.toThrow("must be 'blocking' or 'online'");
   });

@@ -203,6 +203,7 @@ describe('processes that all write, of which one lacks a projection', () => {
     const [older, newer, log] = await overlap([total(1)], [total(100, 'renamed')]);
     await order(older);
     await order(newer);
+    await expect.poll(() => [valueOf(older), valueOf(newer, 'renamed')]).toEqual([3, 300]);
     await expectNoMoreBatches(newer);
     expect([valueOf(older), valueOf(newer, 'renamed')]).toEqual([3, 300]);
     expect(valueOf(await follow(log, [total(1)]))).toBe(3);
