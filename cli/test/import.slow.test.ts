@@ -6,11 +6,14 @@ import { openControlSocket } from 'memoir/control';
 import { fileLog } from 'memoir/log/file';
 import { describe, expect, it } from 'vitest';
 
+import { allowWarnings } from '../../test/support/assertions/warnings.js';
 import { memoir, memoirIn, scratch, valuesIn } from './support/memoir.js';
 import { modulePath as limitedModule } from './support/limited-store.js';
 import { modulePath } from './support/task-store.js';
 import { modulePath as treeModule, tables as treeTables } from './support/tree-store.js';
 import { modulePath as upgradedModule, tables, upgrades } from './support/upgraded-store.js';
+
+allowWarnings('QuotaReached');
 
 const HEADER = 'id,queue,priority,done,due,note\n';
 const OPTIONS = ['--definitions', modulePath, '--empty', 'absent'];
