@@ -14,7 +14,7 @@ import { projectionOf, type ProjectionDefinition } from '../../projections/defin
 import { canBuild, emptyState, hasWholeLog, newBuild } from '../../projections/new-build.js';
 import type { OlderBatches } from '../../projections/refolded-batches.js';
 import { LoadedState } from '../../features/snapshots/snapshot-loader.js';
-import { VerifiedSnapshotFile } from '../../features/snapshots/verified-snapshot.js';
+import { BYTES_ADVICE, VerifiedSnapshotFile } from '../../features/snapshots/verified-snapshot.js';
 import { hashRows } from '../../features/state-hashes/rows-hash.js';
 import { compactedError, inFutureError } from '../../log/position.js';
 import type { Keep } from '../../log/retention-options.js';
@@ -206,7 +206,10 @@ async function loadState(
   const { engine, log, retained } = source;
   const settings = settingsWithSteps(source, follow);
   if (!(snapshot instanceof VerifiedSnapshotFile))
-    throw new MemoirError('OptionInvalid', `snapshot must come from readSnapshot(bytes), got ${show(snapshot)}`);
+    throw new MemoirError(
+      'OptionInvalid',
+      `snapshot must come from readSnapshot(bytes), got ${show(snapshot)}. ${BYTES_ADVICE}`,
+    );
   const { offset } = snapshot;
   const { development, filterRows, stateHash } = settings;
   const definitions = tablesForFollower(definition, engine);

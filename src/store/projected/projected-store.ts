@@ -42,7 +42,7 @@ import type { StandaloneProjection } from '../../projections/building/standalone
 import { commitFolded, withoutWrites } from './commit-folded.js';
 import { isWholeBatch } from './parked-entries.js';
 import { sharingGuard } from '../../platform/runtime/purity-guard.js';
-import { correctionAfterRebuild, rebuiltSource } from './source-rebuilds.js';
+import { awaitsSource, correctionAfterRebuild, rebuiltSource } from './source-rebuilds.js';
 import { canBuild } from '../../projections/new-build.js';
 
 /** A projection that follows a store at its own pace: a read-only store with tables, log and history of its own. */
@@ -262,6 +262,8 @@ export class ProjectionFollower<S extends Tables>
 
   /** Folds a batch, retries as the plan says, and skips it if that fails. A pipeline has only one attempt. */
   #foldNext(batch: AnyBatch, correction?: Correction): Promise<void> | void {
+    if (correction === undefined && awaitsSource(this.#start, this.#definition, batch.offset))
+      return commitFolded(this.#start, batch, (take) => this.#state.skip(batch, take), undefined);
     if (correction === undefined && rebuiltSource(this.#start.source, this.#definition, batch) !== undefined)
       return this.#foldRebuild(batch);
     const fold = (): void =>

@@ -27,6 +27,14 @@ export function rebuiltSource(source: FullParts, reader: ProjectionDefinition, b
   return upstreamIn(source, reader).find(({ name }) => projectionStatus(sequences, name) === 'current')?.name;
 }
 
+/** True for a batch from an online build of an upstream projection. It is folded after that build, with its rows. */
+export function awaitsSource({ source, older }: ProjectedStart, reader: ProjectionDefinition, offset: number): boolean {
+  if (source.settings.rebuild !== 'online' || reader.from === 'rows') return false;
+  const stale = source.projectionGuard.staleAt(offset);
+  if (stale.length === 0) return false;
+  return upstreamIn(source, reader).some(({ name }) => stale.includes(name)) && canBuild(source, older, reader);
+}
+
 /**
  * Folds the log again up to a batch that rebuilds an upstream projection, and returns the correction for that batch.
  * Returns undefined if the store was erased or restored meanwhile, or the projection has closed.

@@ -5,7 +5,11 @@ import type { FullParts } from '../full-parts.js';
  * Makes reads of a background projection throw `ProjectionStale` while a stored projection that it reads is stale, as
  * when another release writes the log. Stale ranges that have ended are ignored, so reads work during a build.
  */
-export function refuseStaleSources({ views }: FullParts, source: FullParts, { sources }: ProjectionDefinition): void {
+export function refuseStaleSources(
+  { views }: FullParts,
+  source: FullParts,
+  { sources, from }: ProjectionDefinition,
+): void {
   const derived = [...sources.keys()].filter((name) => source.settings.derivedTables.has(name));
   if (derived.length === 0) return;
   const checkSources = (offset: number): void => {
@@ -28,6 +32,9 @@ export function refuseStaleSources({ views }: FullParts, source: FullParts, { so
     return (table, offset) => {
       ownCheck(table, offset);
       if (isStaleNow()) checkSources(offset);
+      // The projection has skipped the batches of an online build.
+      else if (from === 'log' && source.settings.rebuild === 'online')
+        for (const name of derived) source.projectionGuard.check(name, offset);
     };
   };
 }

@@ -22,7 +22,15 @@ async function auction(first: readonly Projection[] = chain()) {
     warnings.push(`${(error as MemoirError).reason} ${(error as MemoirError).projection}`);
   const open = async (list: readonly Projection[], options = {}) => {
     const projections = list as ReturnType<typeof chain>;
-    const store = await openStore({ tables, events, projections, log: medium.plan(), retain: 'all', onError, ...options });
+    const store = await openStore({
+      tables,
+      events,
+      projections,
+      log: medium.plan(),
+      retain: 'all',
+      onError,
+      ...options,
+    });
     onTestFinished(() => store.close());
     return store;
   };
@@ -192,6 +200,18 @@ describe('a background projection of a stored one', () => {
     report.changes().subscribe(({ changes }) => seen.push(changes.find(({ table }) => table === 'bids')?.after?.n));
     await report.waitFor((await store.rebuild(prices(2))).offset);
     expect([seen, report.asOf(2).bids.get('lamp')?.n]).toEqual([[64], 12]);
+  });
+
+  it('waits for the online build of its source, instead of failing for the missing rows', async () => {
+    const { open, warnings } = await auction([]);
+    const store = await open([prices()], { rebuild: 'online' });
+    const report = await store.project(picky(0), { retry: { times: 0 } });
+    const bid = store.transact((tx) => tx.emit('Bid', offer(2)));
+    expect(store.stats().rebuilds).toHaveLength(1);
+    await Promise.all([bid, store.waitForRebuilds()]);
+    await report.waitFor(store.head);
+    expect([report.now().picky.get('lamp')?.n, report.parked, warnings]).toEqual([20, [], []]);
+    expect(() => report.asOf(5).picky.size).toThrow(expect.objectContaining({ code: 'ProjectionStale' }));
   });
 
   it('keeps its rows with a warning if it cannot fold the rows of the rebuilt source', async () => {
