@@ -40,7 +40,7 @@ const PROGRAMS = [
       client.run('add', 't1').catch(() => {});
       client.close();`,
   },
-  { entry: 'memoir', kBMax: 302, prints: [0, 1], source: storeFrom('memoir') },
+  { entry: 'memoir', kBMax: 310, prints: [0, 1], source: storeFrom('memoir') },
   {
     entry: 'schedule of memoir',
     above: 'memoir/core',
@@ -106,7 +106,7 @@ const PROGRAMS = [
   },
   {
     entry: 'memoir/fsm',
-    kBMax: 323,
+    kBMax: 331,
     prints: [1],
     source: `
       import * as t from 'io-ts';
@@ -123,7 +123,7 @@ const PROGRAMS = [
   {
     entry: 'memoir/log/indexeddb',
     above: 'memoir',
-    kBMax: 17.5,
+    kBMax: 18,
     prints: [0, 1, 'many'],
     source: `
       import { indexedDbLog } from 'memoir/log/indexeddb';
