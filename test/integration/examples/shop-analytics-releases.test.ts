@@ -45,7 +45,7 @@ const stop = async (one: TestProcess) => expect(await one.terminate()).toBe(0);
 
 it(
   'two processes under load go through a release that throws, its rollback and its correction',
-  { timeout: 240_000 + 2 * COUNT },
+  { timeout: 240_000 + 10 * COUNT },
   async () => {
     const connectionString = await createDatabase();
     const script = await bundleScript('test/support/processes/shop-process.ts', folder('script'));

@@ -1,4 +1,4 @@
-// `node shop-process URL RELEASE COUNT` runs a release of the shop until SIGTERM. As the writer, it continues a log that
+// `node shop-process URL RELEASE COUNT` runs a release until SIGTERM. As the writer, it continues a log that
 // began with COUNT events. Each transaction adds one event and one user, and is reported as `have USER`.
 import { writeSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
