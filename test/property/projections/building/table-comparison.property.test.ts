@@ -41,8 +41,8 @@ it('writes exactly the rows that differ, in order, although both tables change a
       rebuilt.write(before[1]);
       const comparison = new TableComparison(stored.state, rebuilt.state);
       const left = [...meanwhile];
-      for (const _ of comparison.compare(IDS.flatMap((id) => rebuilt.state.rowByKey([id]) ?? [])))
-        stored.write(left.pop() ?? []);
+      const rows = IDS.map((id) => rebuilt.state.rowByKey([id])).filter((row) => row !== undefined);
+      for (const _ of comparison.compare(rows)) stored.write(left.pop() ?? []);
       stored.write(afterwards[0]);
       rebuilt.write(afterwards[1]);
 
