@@ -5,6 +5,7 @@ import {
   createStore,
   openStore,
   readSnapshot,
+  type DurableStore,
   type MemoirError,
   type ProjectedStore,
   type Projection,
@@ -54,6 +55,7 @@ export class Life {
       log: writers ? sharedLog(() => Promise.resolve(medium.open()), { name: 'chains', writers }) : fileLog({ dir }),
       keep: random.bool(0.5) ? 'all' : { batches: 4 },
       retain: 'all',
+      rebuild: random.pick(['blocking', 'blocking', 'online']),
       mode: random.pick(['development', 'production']),
       stateHash: true,
       onError: (error: MemoirError) => this.#errors.push(error),
@@ -132,6 +134,8 @@ export class Life {
     }
     if (random.bool(0.4)) this.#stored = random.below(CHAIN.length + 1);
     await this.open();
+    await this.write();
+    await (this.#store as unknown as DurableStore<Tables>).waitForRebuilds();
   }
 
   /** Rebuilds some projections concurrently, during writes. */
@@ -176,7 +180,7 @@ async function transact(store: Store, writes: readonly Write[]): Promise<void> {
   await store.transact((tx) => {
     for (const { kind, item, person, n } of writes) {
       if (kind === 'people') tx['people']!.put({ id: person, n });
-      else tx.emit(kind, { item, person, n });
+      else tx.emit(kind, { item, person, n }, {});
     }
   });
 }

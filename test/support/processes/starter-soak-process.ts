@@ -167,7 +167,7 @@ function bytesIn(folder: string): number {
 function sample() {
   gc!();
   const { heapUsed, rss } = process.memoryUsage();
-  const { stateBytes, windowBytes } = app.store.stats().memory;
+  const { stateBytes, windowBytes } = app.store.stats().memory!;
   const view = app.store.now();
   const outcomeRows = view['memoir.commandIds'].size + view['memoir.sessions'].size + view['memoir.outcomes'].size;
   return { batches: app.store.head, outcomeRows, heapUsed, rss, stateBytes, windowBytes, diskBytes: bytesIn(dir) };

@@ -59,7 +59,8 @@ describe.each([
   it.each(['orders', 'visits'] as const)('for scans of %s', async (name) => {
     const errors: unknown[] = [];
     const store = createStore({ tables, mode, onError: (error) => errors.push(error) });
-    expect(JSON.stringify([store.now()[name].scan(), store.now()[name].scan()])).toBe('[{},{}]');
+    const rows: { scan(): unknown } = store.now()[name];
+    expect(JSON.stringify([rows.scan(), rows.scan()])).toBe('[{},{}]');
     await Promise.resolve();
     expect(errors).toMatchObject(Array.from({ length: count }, () => ({ reason: 'ScanSerialized', table: name })));
   });

@@ -211,6 +211,7 @@ describe('the cost of stats', () => {
     const reconstruction = { ranges: [], checkpoints: { all: [], bytes: 0 } };
     const { tables: counted } = statsOf({
       settings: { clock: () => 0 },
+      rebuilds: { stats: () => [] },
       timerQueue: { isUsed: false, due: () => [] },
       engine,
       log,
