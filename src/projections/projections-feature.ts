@@ -52,7 +52,7 @@ export function addProjections(parts: Omit<Needed, 'reconstruction'>, known: Pro
     gaps.check(table, offset);
   };
   const incomplete = new IncompleteStates({ log, metadata, projections, check });
-  const rebuilds = new RebuildStatus({ log, settings, streams: parts.streams, projectionGuard: guard });
+  const rebuilds = new RebuildStatus({ log, settings, streams: parts.streams, projectionGuard: guard, projector });
   if (projector !== undefined) {
     parts.feed.add(rebuilds);
     hooks.set('derive', 'projections', (tx, changes) => {

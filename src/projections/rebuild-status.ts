@@ -8,8 +8,9 @@ import { messageOf } from '../platform/error-message.js';
 import { MemoirError } from '../platform/errors.js';
 import type { ProjectionDefinition } from './definition/projection.js';
 import type { ProjectionGuard } from './projection-guard.js';
+import type { Projector } from './projector.js';
 
-/** A projection whose tables throw `ProjectionStale` until it is rebuilt. */
+/** A projection whose tables throw `ProjectionStale` until it is rebuilt, or whose build has failed. */
 export interface RebuildStats {
   readonly projection: string;
   /** `waiting`: for another projection, or for another process. `failed`: for the next attempt. */
@@ -24,6 +25,7 @@ export interface RebuildStats {
 
 type RebuildStatusParts = Pick<StoreParts, 'log' | 'settings' | 'streams'> & {
   readonly projectionGuard: ProjectionGuard;
+  readonly projector: Projector | undefined;
 };
 
 interface Failure {
@@ -56,6 +58,11 @@ export class RebuildStatus implements Listener {
     return this.#deferred.has(projection);
   }
 
+  /** True if this process has deferred the build of the projection, and no build has failed. */
+  isUnderWay(projection: string): boolean {
+    return this.#failures.size === 0 && this.isDeferred(projection);
+  }
+
   get hasDeferred(): boolean {
     return this.#deferred.size > 0;
   }
@@ -74,8 +81,16 @@ export class RebuildStatus implements Listener {
     return rebuildError(projection, cause);
   }
 
+  /** Records why the builds before the first write have failed. They run in order, so the first one left has failed. */
+  recordBlockingFailure(cause: unknown): void {
+    const { projector, log } = this.#parts;
+    const suspended = projector?.definitions.find(({ name }) => projector.isSuspended(name));
+    const projection = suspended?.name ?? this.#pendingAt(log.head)[0];
+    if (projection !== undefined) this.recordFailure(projection, cause);
+  }
+
   stats(): readonly RebuildStats[] {
-    return this.#parts.projectionGuard.staleAt(this.#parts.log.head).map((projection) => {
+    return this.#pendingAt(this.#parts.log.head).map((projection) => {
       const failure = this.#failures.get(projection);
       const running = this.running?.projection === projection ? this.running : undefined;
       const idleState = failure === undefined ? 'waiting' : 'failed';
@@ -91,10 +106,10 @@ export class RebuildStatus implements Listener {
 
   /** Implements `waitForRebuilds`. */
   async wait(signal: Abort | undefined): Promise<void> {
-    const { streams, projectionGuard, log } = this.#parts;
+    const { streams, log } = this.#parts;
     for (;;) {
       streams.checkOpen();
-      if (projectionGuard.staleAt(log.head).length === 0) return;
+      if (this.#pendingAt(log.head).length === 0) return;
       const [failed] = this.#failures;
       if (failed !== undefined) throw rebuildError(failed[0], causeOf(failed[1]));
       if (signal?.aborted === true) throw new MemoirError('WaitAborted', 'waitForRebuilds was aborted by its signal');
@@ -120,11 +135,20 @@ export class RebuildStatus implements Listener {
     this.#update();
   }
 
-  /** Forgets the projections that can be read at an offset, and lets the waiters check again. */
+  /** A projection whose dependencies have changed may still be readable after its build has failed. */
+  #pendingAt(offset: number): readonly string[] {
+    const { projectionGuard, projector } = this.#parts;
+    const stale = projectionGuard.staleAt(offset);
+    if (this.#failures.size === 0) return stale;
+    const failed = [...this.#failures.keys()].filter((name) => projector!.isSuspended(name));
+    return [...new Set([...stale, ...failed])];
+  }
+
+  /** Forgets the projections that are built at an offset, and lets the waiters check again. */
   #update(offset = this.#parts.log.head): void {
-    const stale = this.#parts.projectionGuard.staleAt(offset);
+    const pending = this.#pendingAt(offset);
     for (const byName of [this.#deferred, this.#failures])
-      for (const name of byName.keys()) if (!stale.includes(name)) byName.delete(name);
+      for (const name of byName.keys()) if (!pending.includes(name)) byName.delete(name);
     for (const wake of this.#waiters) wake();
   }
 }

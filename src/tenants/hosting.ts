@@ -14,6 +14,8 @@ export type HostedStore = DurableStore<Tables, Events>;
 export interface Hold extends StoreHold<HostedStore> {
   /** False while this process is a guest in the store. */
   readonly isOwner: boolean;
+  /** Defined while the store refuses writes, because this process could not build its projections. */
+  readonly buildFailure: { readonly error: unknown } | undefined;
   /** As a listener of `signal`, but cheaper. A hold has one, which is called at once if the signal has aborted. */
   onAbort(listener: () => void): void;
 }

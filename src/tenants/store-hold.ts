@@ -21,6 +21,10 @@ export class CallerHold implements Hold {
     return this.#resident.claim.isOwner;
   }
 
+  get buildFailure(): Hold['buildFailure'] {
+    return this.#resident.buildFailure;
+  }
+
   get signal(): AbortSignal {
     this.#controller ??= new AbortController();
     return this.#controller.signal;

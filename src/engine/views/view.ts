@@ -30,6 +30,8 @@ export class PinnedView implements ReadContext {
   isOpen = true;
   /** Called before a table is read for the first time; throws if the table is not up to date at this offset. */
   checkTable: ((table: string, offset: number) => void) | undefined;
+  /** The tables for which `checkTable` has thrown. */
+  refusedTables: Set<string> | undefined;
   /** The table read last. `#readers` is created for the second one: most views are used for one table. */
   #reader: UntypedTableReader | undefined;
   #readerName: string | undefined;
@@ -65,7 +67,7 @@ export class PinnedView implements ReadContext {
     if (this.#reader !== undefined && this.#readerName === name) return this.#reader;
     let reader = this.#readers?.get(name);
     if (reader === undefined) {
-      this.checkTable?.(name, this.offset);
+      this.#check(name);
       const table = this.state.tables.get(name)!;
       reader = this.state.readerOf?.(table, this) ?? new UntypedTableReader(table, this);
       if (this.#reader !== undefined) {
@@ -76,6 +78,15 @@ export class PinnedView implements ReadContext {
     this.#readerName = name;
     this.#reader = reader;
     return reader;
+  }
+
+  #check(table: string): void {
+    try {
+      this.checkTable?.(table, this.offset);
+    } catch (error) {
+      (this.refusedTables ??= new Set()).add(table);
+      throw error;
+    }
   }
 
   close(): void {

@@ -335,11 +335,12 @@ export class Delivery {
     }
   }
 
-  /** Pauses while a projection is stale because a process of another release has written to the log. */
+  /** Pauses while a projection is stale. That is no cause for a warning during a healthy online build. */
   *#waitForProjection(error: MemoirError): Steps<void> {
     const { parts, term, emitter, reports } = this.#parts;
     parts.streams.checkOpen();
-    reports.stuck(`waits until it can load a table: ${error.message}`);
+    if (!parts.rebuilds.isUnderWay(error.projection!))
+      reports.stuck(`waits until it can load a table: ${error.message}`);
     term.stepDown();
     yield emitter.nextChange();
   }

@@ -65,7 +65,7 @@ function staleError(table: string, projection: string, offset: number, { to }: R
       ? 'try again when a process of this release has rebuilt it; `stats().rebuilds` shows the progress'
       : `read it at offset ${to + 1} or later`;
   const message =
-    `table ${table} is not up to date at offset ${offset}, because another release has written to the log with ` +
-    `another version of the projection ${projection} or of its input, or without it: ${hint}`;
+    `table ${table} is not up to date at offset ${offset}, because the projection ${projection} was not built ` +
+    `up to that offset with the definitions of this process: ${hint}`;
   return new MemoirError('ProjectionStale', message, { table, projection, offset });
 }

@@ -82,7 +82,13 @@ export class SharedWriter implements FullWriter {
     }
     const commit = <A>(append: () => A): Promise<A> =>
       this.#retryConflicts(() => (log.mayWrite ? writer.commit(append) : Promise.reject(replacedError())));
-    await rebuildOrDefer(parts, { commit, readOlder: (last) => writer.readOlder(last) });
+    try {
+      await rebuildOrDefer(parts, { commit, readOlder: (last) => writer.readOlder(last) });
+    } catch (error) {
+      // A process that was replaced waits for the build of its successor.
+      if (log.mayWrite) parts.rebuilds.recordBlockingFailure(error);
+      throw error;
+    }
   }
 
   /** Resolves when this or another process has run the upgrades. @throws (rejects) if one fails in this process */

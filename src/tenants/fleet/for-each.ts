@@ -108,6 +108,8 @@ export class ForEachRun {
     });
     if (hold === undefined) return false;
     try {
+      // Unlike a folder, a shared log opens after a failed build.
+      if (hold.buildFailure !== undefined) throw hold.buildFailure.error;
       await this.#work(hold.store, name);
       return true;
     } finally {

@@ -37,6 +37,7 @@ it.each([
   const { problems } = await planRelease(release);
   await using next = await openStore({ ...release, onError: (error) => errors.push(error) });
   expect(errors).toMatchObject([{ code: 'BatchTooLarge', projection: 'offers', message: problems[0] }]);
+  await expect(next.waitForRebuilds()).rejects.toMatchObject({ reason: 'RebuildFailed', cause: errors[0] });
   await using previous = await openStore(options);
   expect([next.role, previous.role]).toEqual(['reader', 'writer']);
   await previous.transact(joining(0));
@@ -54,13 +55,13 @@ it('a plan finds a projection that needs removed batches', async () => {
 /** A tenant with one event, and a function that starts a process. Nothing connects to the addresses. */
 async function oneTenant() {
   const connectionString = await createDatabase();
-  const start = (release: 'previous' | 'next', idleMs = 60_000) => {
+  const start = (release: 'previous' | 'next', idleMs = 60_000, rebuild: 'blocking' | 'online' = 'blocking') => {
     const logs = postgresLogs({ connectionString, address: `http://localhost/${release}` });
     const greetings = letters('greetings', release === 'next' ? 2 : 1, () => release);
     const projections = [greetings, ...(release === 'next' ? [letters('offers', 1, noText)] : [])] as [
       typeof greetings,
     ];
-    return openStores({ tables, events, projections, logs, idleMs, onError() {} });
+    return openStores({ tables, events, projections, logs, idleMs, rebuild, onError() {} });
   };
   await using first = await start('previous');
   await first.use('acme', (store) => store.transact(joining(1)), { create: true });
@@ -97,4 +98,12 @@ it('a tenant that cannot be built does not wake up again and again', async () =>
   await next.use('acme', () => undefined);
   await sleep(2500);
   expect(next.stats()).toMatchObject({ open: 0, opened: 1 });
+});
+
+it.each(['blocking', 'online'] as const)('forEach lists a tenant whose %s build fails', async (rebuild) => {
+  await using next = await (await oneTenant())('next', 60_000, rebuild);
+  const error = { projection: 'offers' };
+  const result = await next.forEach((store) => (rebuild === 'online' ? store.waitForRebuilds() : undefined));
+  expect(result).toMatchObject({ done: 0, failures: [{ name: 'acme', error }] });
+  await expect(next.use('acme', (store) => store.waitForRebuilds())).rejects.toMatchObject(error);
 });

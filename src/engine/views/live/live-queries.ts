@@ -33,6 +33,7 @@ export type OpenTracked = (reads: ReadSet) => TrackedView;
 
 /** Opens the views of live queries. */
 export interface LiveViews {
+  readonly tableCheck: (() => PinnedView['checkTable']) | undefined;
   pinNewest(label: string): PinnedState;
   openTracked(reads: ReadSet, pinned?: PinnedState): TrackedView;
   unpinnedAt(offset: number): ViewFacade | undefined;
@@ -64,6 +65,8 @@ export class LiveQueries implements Listener {
   readonly #parts: LiveParts;
   readonly #ranges = new ReadRanges<LiveQuery>();
   readonly #queries = new Set<LiveQuery>();
+  /** By table, the queries that have caught its refusal, as of a stale projection. They rerun once it can be read. */
+  readonly #waiting = new Map<string, Set<LiveQuery>>();
   readonly #maintainers = new Map<MaintainerClass, Maintainer>();
   /** The subscribers of maintained queries. */
   readonly #maintained = new Set<SafeSink<Stamped<unknown>>>();
@@ -182,7 +185,7 @@ export class LiveQueries implements Listener {
     for (const sink of Array.from(this.#maintained)) sink.complete();
   }
 
-  /** The queries that read a range which a batch changes; undefined if there are none. */
+  /** The queries that read a range which a batch changes, or whose table is readable again; undefined if none. */
   #affectedBy(batch: AnyBatch): ReadonlySet<LiveQuery> | undefined {
     let affected: Set<LiveQuery> | undefined;
     const found = (live: LiveQuery): void => {
@@ -194,7 +197,18 @@ export class LiveQueries implements Listener {
       if (affected?.size === this.#queries.size) break;
       this.#ranges.findReaders(change, found);
     }
+    for (const [table, queries] of this.#waiting) if (this.#canRead(table)) for (const live of queries) found(live);
     return affected;
+  }
+
+  #canRead(table: string): boolean {
+    const { views, log } = this.#parts;
+    try {
+      views.tableCheck?.()?.(table, log.head);
+      return true;
+    } catch {
+      return false;
+    }
   }
 
   /** Reruns a query, unless it has already run on the state at an offset or on a later one. */
@@ -216,6 +230,7 @@ export class LiveQueries implements Listener {
       if (live.sink.closed) return;
       const source = { tables: tracked.view.state.tables, reads: reads.reads() };
       this.#watch(live, source.reads);
+      this.#setWaiting(live, tracked.view.refusedTables);
       const missed = this.#missedBatch(live);
       if (missed === undefined) live.emit(value, source);
       else this.#rerun(live, missed);
@@ -262,7 +277,16 @@ export class LiveQueries implements Listener {
     for (const range of before) if (!kept.has(range.entry)) remove(range, live);
   }
 
+  #setWaiting(live: LiveQuery, tables: Iterable<string> = []): void {
+    for (const [table, queries] of this.#waiting) {
+      queries.delete(live);
+      if (queries.size === 0) this.#waiting.delete(table);
+    }
+    for (const table of tables) this.#waiting.set(table, (this.#waiting.get(table) ?? new Set<LiveQuery>()).add(live));
+  }
+
   #unwatch(live: LiveQuery): void {
+    this.#setWaiting(live, []);
     for (const range of live.ranges) remove(range, live);
     live.ranges = [];
   }

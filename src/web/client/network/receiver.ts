@@ -7,7 +7,7 @@
 // - A state tells which of the stored commands it includes. So a stream reports on the tabs that have commands in the
 //   queue, and on any other tab of the user whose commands have run lately or run while it is open.
 
-import type { Tables } from '../../../core/facade.js';
+import { backoffMs, type Backoff, type Tables } from '../../../core/facade.js';
 import { ANY_CLIENT, CLIENTS_MAX, type SyncRequest } from '../../protocol/sync.js';
 import { rowsDoNotFit, type ClientDefinitions } from './client-definitions.js';
 import type { CommandQueue } from '../queue/command-queue.js';
@@ -17,8 +17,11 @@ import { changesStore, isOlder, resumeFrom, type ServerState, type Subscribed } 
 import type { ClientStorage } from '../storage/storage.js';
 import { StreamPermit } from './stream-permit.js';
 import type { Subscriptions } from '../subscriptions.js';
-import { SyncStream } from './sync-stream.js';
+import { SyncStream, type Update } from './sync-stream.js';
 import { isUnreadable, serverIsBehind, ServerError } from './transport.js';
+
+/** The pauses between requests for a query whose projection is being rebuilt. */
+const STALE_BACKOFF: Backoff = { firstMs: 250, maxMs: 5000, jitter: 'equal' };
 
 export interface ReceiverParts {
   readonly url: string | URL;
@@ -46,6 +49,8 @@ export class Receiver {
   #sendsResume = true;
   /** True if the server's log has lost its end, but has kept its lineage. */
   #isRewound = false;
+  /** How often in succession the server has refused a query with `ProjectionStale`. */
+  #staleAnswers = 0;
   #pollTimer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(parts: ReceiverParts) {
@@ -188,7 +193,7 @@ export class Receiver {
 
   /** Applies the received updates, unless the stream is still behind the one that it replaces. */
   #applyReceived(stream: SyncStream, succeeded?: () => void): void {
-    const { replica, subscriptions, storage, onChange, onError } = this.#parts;
+    const { replica, storage, onChange, onError } = this.#parts;
     const isRewound = this.#isRewound || changesStore(stream.state, replica.state);
     const update = !isRewound && isOlder(stream.state!.position, replica.state?.position) ? undefined : stream.take();
     if (update === undefined) return;
@@ -201,19 +206,32 @@ export class Receiver {
     this.#isRewound = false;
     storage?.saveState(update.isWhole ? undefined : update.rows, isRewound);
     succeeded?.();
-    for (const [key, problem] of update.failures) {
-      this.#keys?.delete(key);
-      subscriptions.fail(key, new ServerError(problem));
-    }
+    this.#handleFailures(update);
     // A subscriber may have stopped the client.
     if (stream === this.#stream) onChange((this.#isOnline = true));
+  }
+
+  /** Ends the refused queries. Those of a stale projection keep loading, and are asked for again. */
+  #handleFailures({ failures, state }: Update): void {
+    let isStale = false;
+    for (const [key, problem] of failures) {
+      this.#keys?.delete(key);
+      if (problem.code === 'ProjectionStale') isStale = true;
+      else this.#parts.subscriptions.fail(key, new ServerError(problem));
+    }
+    if (isStale && this.#stream !== undefined) this.#pollAfter(backoffMs(STALE_BACKOFF, this.#staleAnswers++));
+    else if (!state.served.includes('failed')) this.#staleAnswers = 0;
   }
 
   #pollUnlessPermitted(): void {
     if (this.#permit.isHeld || this.#stream === undefined) return;
     this.#closeStream();
+    this.#pollAfter(this.#permit.pollMs);
+  }
+
+  #pollAfter(ms: number): void {
     clearTimeout(this.#pollTimer);
-    this.#pollTimer = setTimeout(() => this.loop.wake(), this.#permit.pollMs);
+    this.#pollTimer = setTimeout(() => this.loop.wake(), ms);
   }
 
   #closeStream(): void {

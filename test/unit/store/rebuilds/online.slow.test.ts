@@ -129,6 +129,26 @@ describe.each([
       expect(await readAt(next, offset, centsIn)).toBe(cents);
   });
 
+  it.each([
+    ['changes rows', 1],
+    ['changes no row', 0],
+  ])('reruns a live query that has caught the error, only after a swap that %s', async (__, cents) => {
+    const log = newLog();
+    const first = await open(log, [spent(1)]);
+    for (let id = 0; id < 100; id++) await first.transact((tx) => tx.orders.insert({ id, buyer: 'ada', cents }));
+    await first.close();
+    const { onFold, reached, release } = holdBuild();
+    const store = await open(log, [spent(2, { onFold })]);
+    await reached;
+    const runs: unknown[] = [];
+    store.live((db) => runs.push(centsIn(db))).subscribe();
+    await store.transact((tx) => tx.orders.delete(1));
+    release();
+    await built(store);
+    await store.transact((tx) => tx.orders.delete(2));
+    expect(runs).toEqual([STALE, 200 * cents]);
+  });
+
   it('holds back the projections that read it', async () => {
     const of = { spent: spent(1).tables['spent']! };
     const reader = groupBy({ name: 'reader', of, by: 'buyer', measures: { cents: sum('cents') } });
@@ -233,6 +253,19 @@ describe('an online rebuild', () => {
     expect(store.stats().rebuilds).toBeUndefined();
   });
 
+  it('lets a subscription wait for the swap without a warning', async () => {
+    const { store, release } = await building(await filled(folder()));
+    const markers: unknown[] = [];
+    store.changes({ name: 'copy', initial: true }).subscribe((message) => {
+      markers.push(message.marker);
+      message.ack();
+    });
+    await order(store, 3);
+    release();
+    await expect.poll(() => markers).toContain('loaded');
+    expect(errors).toEqual([]);
+  });
+
   it('continues when a signal ends a wait', async () => {
     const { store, release } = await building(await filled(folder()));
     const waiting = store.waitForRebuilds({ signal: AbortSignal.timeout(1) });
@@ -321,3 +354,17 @@ describe('an online rebuild', () => {
     await expect(open(folder(), [], { rebuild: true })).rejects.toThrow("must be 'blocking' or 'online'");
   });
 });
+
+it.each(['one', 'many'] as const)(
+  'a failed blocking build shows until it passes, with writers: %s',
+  async (writers) => {
+    let isBroken = true;
+    const store = await open(await filled(shared(writers)), [broken(() => isBroken)], { rebuild: 'blocking' });
+    await expect(store.waitForRebuilds()).rejects.toMatchObject({ reason: 'RebuildFailed', cause: errors.pop() });
+    expect(store.stats().rebuilds).toMatchObject([{ projection: 'spent', state: 'failed', failures: 1 }]);
+    expect(metrics(store).text()).toMatch(/^memoir_rebuilds_failing.* 1$/m);
+    isBroken = false;
+    await expect.poll(() => store.stats().rebuilds, { timeout: 5000 }).toBeUndefined();
+    expect(await built(store)).toBe(200);
+  },
+);
