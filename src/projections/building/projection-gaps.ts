@@ -139,6 +139,8 @@ export class ProjectionGaps {
       if (status !== undefined) {
         if (status === 'missed' || isMissing) this.open(name, offset);
         else this.close(name, offset);
+        // `addConversions` must not take this rebuild, whose rows cannot be read, for one without a batch.
+        if (isMissing && validSince(sequences, name) === offset) this.#lastMissing.set(name, offset + 1);
       } else if (isMissing) {
         if (hasInput(projection, batch)) this.open(name, offset);
         // The schema has opened the gap, but the projection has missed nothing yet.

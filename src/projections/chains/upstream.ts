@@ -90,9 +90,7 @@ export class Upstream {
   async compare(stored: PinnedState): Promise<Adjustment> {
     const adjustment: Record<keyof Adjustment, AnyChange[]> = { significant: [], rounding: [], stale: [] };
     this.checkCurrent();
-    // The batch of a rebuild may still be pending.
-    const committed = this.#parts.projector!.definitionsAt(stored.offset);
-    const stale = this.definitions.filter((one) => !committed.includes(one) || awaitsRebuild(this.#parts, one));
+    const stale = this.definitions.filter((one) => isStaleAt(this.#parts, one, stored.offset));
     for (const definition of this.definitions) {
       const found: Difference[] = [];
       for await (const one of inSlices(this.#differences(definition, stored), SLICE_MS, platform)) found.push(one);
@@ -184,6 +182,13 @@ export function newUpstream(
 /** True if the stored rows of a projection are stale, and a rebuild of its own will replace them. */
 export function awaitsRebuild({ projector, projectionGuard }: ProjectionParts, one: ProjectionDefinition): boolean {
   return projector!.isSuspended(one.name) || projectionGuard.isStale(one);
+}
+
+/** Like `awaitsRebuild`, but also true if the batch of that rebuild comes after an offset, or is still pending. */
+function isStaleAt(parts: ProjectionParts, one: ProjectionDefinition, offset: number): boolean {
+  const { projector, projectionGuard } = parts;
+  const isNewer = !projector!.definitionsAt(offset).includes(one);
+  return isNewer || awaitsRebuild(parts, one) || projectionGuard.staleAt(offset).includes(one.name);
 }
 
 /** True if a rebuild has replaced one of these projections in the store. */

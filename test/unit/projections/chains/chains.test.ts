@@ -74,6 +74,16 @@ describe('a projection that reads another', () => {
     expect(store.now().bids.get('lamp')?.n).toBe(34);
   });
 
+  it('is rebuilt for a new column of its source, even after an online build', async () => {
+    const { open, warnings } = await auction();
+    const online = await open(chain(prices(2)), { rebuild: 'online' });
+    await online.waitForRebuilds();
+    await online.transact((tx) => tx.emit('Bid', offer(2)));
+    await online.close();
+    const store = await open(chain(prices(2, { isWide: true }), { isWide: true }));
+    expect([store.now().prices.get('lamp')?.n, store.now().bids.get('lamp')?.n, warnings]).toEqual([40, 106, []]);
+  });
+
   it('is rebuilt in the same batch as its source, and not again at the next start', async () => {
     const { open, warnings } = await auction();
     const store = await open(chain(prices(2)));
