@@ -6,6 +6,7 @@ import { shapeToJson } from '../../codecs/shapes/shape-json.js';
 import type { SnapshotState } from '../../log/format/snapshot-encoder.js';
 import { SnapshotLayout } from '../../log/format/snapshot-layout.js';
 import type { PinnedView } from '../../engine/views/view.js';
+import { MemoirError } from '../../platform/errors.js';
 
 type State = SnapshotState & { readonly view: PinnedView };
 
@@ -22,7 +23,9 @@ export function* fittingLayout(layout: SnapshotLayout, state: State): Generator<
     yield* tryEncoding(layout, state);
     return layout;
   } catch (error) {
-    if (error instanceof ValueError) return new SnapshotLayout(json, schema);
+    // The encoder of batches adds the table or the event to its errors.
+    if (error instanceof ValueError || (error instanceof MemoirError && error.code === 'RowInvalid'))
+      return new SnapshotLayout(json, schema);
     throw error;
   }
 }

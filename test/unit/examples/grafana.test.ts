@@ -15,6 +15,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { count, groupBy } from '../../../src/entries/folds.js';
 import { parsePrometheus } from '../../support/assertions/prometheus-parser.js';
 import { root } from '../../support/repository/repository.js';
+import { MemoryMedium } from '../../support/logs/memory-byte-log.js';
 
 interface Dashboard {
   readonly panels: readonly {
@@ -68,7 +69,22 @@ async function exportedByStores(): Promise<string[]> {
   const tasks = table(t.strict({ id: t.Int }), { primaryKey: 'id' });
   await using teams = await openStores({ tables: { tasks }, logs: fileLogs({ dir }) });
   await teams.create('acme');
-  const text = await teams.use('acme', () => metrics({ teams }).text());
+  return namesIn(await teams.use('acme', () => metrics({ teams }).text()));
+}
+
+/** The metrics of a store that has yet to build a projection. */
+async function exportedByRebuild(): Promise<string[]> {
+  const tables = { tasks: table(t.strict({ id: t.Int }), { primaryKey: 'id' }) };
+  const medium = new MemoryMedium();
+  const old = await openStore({ tables, log: medium.plan() });
+  await old.transact((tx) => tx.tasks.insert({ id: 1 }));
+  await old.close();
+  const projections = [groupBy({ name: 'ids', of: tables, by: 'id', measures: { n: count() } })];
+  await using store = await openStore({ tables, projections, log: medium.plan(), rebuild: 'online' });
+  return namesIn(metrics({ store }).text());
+}
+
+function namesIn(text: string): string[] {
   return [...parsePrometheus(text).values()].flatMap(({ samples }) => samples.map(({ name }) => name));
 }
 
@@ -95,7 +111,7 @@ describe('the Grafana dashboard', () => {
 it('docs/operate/monitor.md lists every metric', async () => {
   const page = readFileSync(join(root, 'docs/operate/monitor.md'), 'utf8');
   const listed = [...page.matchAll(/^\| `memoir_[^|]+/gm)].flatMap(([names]) => names.match(/\w+/g)!);
-  const all = [...(await exported()).keys(), ...(await exportedByStores())];
+  const all = [...(await exported()).keys(), ...(await exportedByStores()), ...(await exportedByRebuild())];
   const names = all.map((name) => name.replace(/_(bucket|sum|count)$/, ''));
   expect(listed.toSorted()).toEqual([...new Set(names)].toSorted());
 });
