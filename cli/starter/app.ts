@@ -1,4 +1,4 @@
-import { openStore } from 'memoir';
+import { MemoirError, openStore } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { serve } from 'memoir/server';
 
@@ -16,6 +16,8 @@ export const outcomeOptions = {
 
 /** Receives warnings and background failures. Send them to your error tracker before you go live. */
 export function onError(error: unknown): void {
+  // A full table can refuse thousands of commands. The warning `QuotaReached` reports that once.
+  if (error instanceof MemoirError && error.reason === 'QuotaExceeded') return;
   console.error(error);
 }
 

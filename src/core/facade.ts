@@ -28,7 +28,7 @@ export { purely, watchPurity } from '../platform/runtime/purity-guard.js';
 export { isStackFull } from '../platform/runtime/stack-guard.js';
 export { TimeSlice } from '../platform/scheduling/time-slices.js';
 export { backoffMs, type Backoff } from '../platform/scheduling/backoff.js';
-export { warnOnce, type Warn } from '../platform/warnings.js';
+export { QUOTA_WARNING_SHARE, warnOnce, type Warn } from '../platform/warnings.js';
 export { toBase64Url } from '../codecs/bytes/base64url.js';
 export { concatBytes } from '../codecs/bytes/byte-arrays.js';
 export { toHex } from '../codecs/bytes/hex.js';

@@ -90,6 +90,9 @@ const RECURRING: readonly unknown[] = [
 const PAUSE_MS_MIN = 60_000;
 const PAUSE_MS_MAX = 3_600_000;
 
+/** The part of a limit at which `onError` gets `QuotaNearlyReached`. */
+export const QUOTA_WARNING_SHARE = 0.8;
+
 /** Warnings for development that come from code which does not know the mode of its store. */
 const DEVELOPMENT_ONLY: readonly WarningReason[] = ['ScanSerialized'];
 
@@ -98,7 +101,9 @@ export type Warn = (reason: WarningReason, fields: ErrorFields, message: () => s
 
 /** Equal for two warnings if the second one says nothing new. */
 export function warningKey(reason: string | undefined, fields: ErrorFields): string {
-  return [reason, ...SUBJECT.map((name) => fields[name])].join('\n');
+  // One oversized transaction must not use up the warning that a table is full.
+  const hasRoom = reason === 'QuotaReached' && fields.actual! < QUOTA_WARNING_SHARE * fields.limit!;
+  return [reason, hasRoom, ...SUBJECT.map((name) => fields[name])].join('\n');
 }
 
 /** Returns a function that tells whether to report a warning with this key, and takes note if so. */

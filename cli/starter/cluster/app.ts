@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 
+import { MemoirError } from 'memoir';
 import { openNode, type Consensus, type ConsensusPlan } from 'memoir/fsm';
 import { fileLog } from 'memoir/log/file';
 import { serve } from 'memoir/server';
@@ -18,6 +19,8 @@ export const outcomeOptions = {
 
 /** Receives warnings and background failures, such as a halted or diverged node. Send them to your error tracker. */
 export function onError(error: unknown): void {
+  // A full table can refuse thousands of commands. The warning `QuotaReached` reports that once.
+  if (error instanceof MemoirError && error.reason === 'QuotaExceeded') return;
   console.error(error);
 }
 

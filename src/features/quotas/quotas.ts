@@ -4,6 +4,7 @@ import { MemoirError } from '../../platform/errors.js';
 import type { Engine } from '../../engine/tables/engine.js';
 import type { TableState } from '../../engine/tables/table-state.js';
 import type { TransactionRunner } from '../../txn/transaction-runner.js';
+import { QUOTA_WARNING_SHARE } from '../../platform/warnings.js';
 
 /** The usage of one of the `limits` of a store or table, including transactions that are not yet in the log. */
 export interface QuotaStats {
@@ -20,9 +21,6 @@ type TableStates = ReadonlyMap<string, TableState>;
 interface Growth extends QuotaStats {
   readonly added: number;
 }
-
-/** The part of a limit at which `onError` gets the first warning. */
-const WARNING_SHARE = 0.8;
 
 /** The number of tables that a warning lists. */
 const TABLES_MAX = 3;
@@ -77,13 +75,13 @@ export class Quotas {
     return exceeded && quotaError(exceeded);
   }
 
-  /** The limits whose usage the running transaction raises to `WARNING_SHARE` or more. */
+  /** The limits whose usage the running transaction raises to `QUOTA_WARNING_SHARE` or more. */
   #nearLimits(): readonly Growth[] {
     const { tables } = this.#engine;
     const near: Growth[] = [];
     for (const one of this.#limits) {
       const size = sumOf(tables, one, sizeWithRunning);
-      if (size < WARNING_SHARE * one.limit) continue;
+      if (size < QUOTA_WARNING_SHARE * one.limit) continue;
       const actual = sumOf(tables, one, sizeBefore);
       if (size > actual)
         near.push({ table: one.table, unit: one.unit, limit: one.limit, actual, added: size - actual });

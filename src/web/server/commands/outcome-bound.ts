@@ -12,7 +12,7 @@
 
 import { FORGET_MAX, type Call } from '../../../commands/run-once.js';
 import type { SessionTables } from '../../../commands/session-tables.js';
-import { COMMAND_IDS, OUTCOMES, SESSIONS, type View } from '../../../core/facade.js';
+import { COMMAND_IDS, OUTCOMES, QUOTA_WARNING_SHARE, SESSIONS, type View } from '../../../core/facade.js';
 import type { ServerParts } from '../route.js';
 import type { Job } from './executor.js';
 import { OutcomeCounter } from './outcome-counter.js';
@@ -68,10 +68,32 @@ export class OutcomeBound {
     const total = tally.total.bytes + (flying === undefined ? 0 : this.#inFlightBytes);
     if (held < this.#allowance(tally, total)) {
       if (holding !== undefined) holding.fullAt = undefined;
+      this.#warnIfNearlyFull(holding?.bytes ?? 0, tally);
       return 'new';
     }
     if (this.isRepeated(call)) return 'repeated';
-    return flying?.ends.values().next().value ?? this.#admitWithoutRoom(call, tally);
+    if (flying !== undefined) return flying.ends.values().next().value!;
+    const admission = this.#admitWithoutRoom(call, tally);
+    if (admission !== 'new') this.#warn('QuotaReached', admission.limit, held, tally);
+    return admission;
+  }
+
+  #warnIfNearlyFull(held: number, tally: OutcomeTally): void {
+    const { outcomeBytesPerUser, outcomeBytesPerStore } = this.#parts.limits;
+    if (held >= QUOTA_WARNING_SHARE * outcomeBytesPerUser)
+      this.#warn('QuotaNearlyReached', 'outcomeBytesPerUser', held, tally);
+    // A user must hold less than the store has free, so the user's outcomes count twice.
+    else if (held + tally.total.bytes >= QUOTA_WARNING_SHARE * outcomeBytesPerStore)
+      this.#warn('QuotaNearlyReached', 'outcomeBytesPerStore', held, tally);
+  }
+
+  #warn(reason: 'QuotaNearlyReached' | 'QuotaReached', name: NoRoom['limit'], held: number, tally: OutcomeTally): void {
+    const limit = this.#parts.limits[name];
+    const effect = reason === 'QuotaReached' ? 'are refused' : 'will be refused at the limit';
+    const message = (): string =>
+      `the stored outcomes of commands take ${tally.total.bytes} bytes, ${held} of them for one user, and ` +
+      `limits.${name} is ${limit}. That user's commands ${effect}: shorten \`retention\`, or raise the limit`;
+    this.#parts.warn(reason, { path: `limits.${name}`, limit }, message);
   }
 
   /** Counts a command until it has ended. */

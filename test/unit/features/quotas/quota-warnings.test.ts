@@ -62,3 +62,13 @@ it('does not warn of a dry run, or of a table that does not grow', () => {
   add('tags', 1);
   expect(warnings).toEqual([]);
 });
+
+it('reports a full table, even if an oversized transaction was refused while it was empty', () => {
+  const { warnings, add } = storeWith({}, { rows: 5 });
+  errorOf(() => add('notes', 6));
+  add('notes', 5);
+  expect(warnings).toMatchObject([
+    { reason: 'QuotaReached', actual: 0 },
+    { reason: 'QuotaReached', actual: 5 },
+  ]);
+});

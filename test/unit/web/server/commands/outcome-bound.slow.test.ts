@@ -21,7 +21,7 @@ import {
 } from '../../../../support/servers/served-bank.js';
 import { allowWarnings } from '../../../../support/assertions/warnings.js';
 
-allowWarnings('ErasureIncomplete');
+allowWarnings('ErasureIncomplete', 'QuotaNearlyReached', 'QuotaReached');
 
 const commands = { ...bankCommands, fill: command(t.number, (_tx, length) => 'x'.repeat(length)) };
 
@@ -38,6 +38,24 @@ const postTo = (served: object, options: object = {}) =>
 /** For each command, whether it has run now, has run before, or was refused. */
 const fates = ({ body }: { body: { outcomes: ({ repeated?: true } | null)[] } }) =>
   body.outcomes.map((one) => (one === null ? 'refused' : one.repeated ? 'repeated' : 'new'));
+
+it.each([
+  ['outcomeBytesPerUser', limits],
+  ['outcomeBytesPerStore', { outcomeBytesPerUser: 9 * LIMIT, outcomeBytesPerStore: 2 * LIMIT }],
+])('warns once near %s, and once when it refuses a command', async (name, given) => {
+  const warnings: unknown[] = [];
+  const post = postTo(createStore({ tables: servedTables }), {
+    limits: given,
+    onError: (error: { path?: string; reason: string }) =>
+      error.path === `limits.${name}` && warnings.push(error.reason),
+  });
+  await post(withIds('a', 'b'));
+  expect(warnings).toEqual([]);
+  await post(withIds('c'));
+  expect(warnings).toEqual(['QuotaNearlyReached']);
+  for (const id of ['d', 'e']) await post(withIds(id));
+  expect(warnings).toEqual(['QuotaNearlyReached', 'QuotaReached']);
+});
 
 describe('outcomeBytesPerUser', () => {
   it('refuses new commands before they run, and answers repeated ones wherever they stand', async () => {
