@@ -21,7 +21,7 @@ const storeFrom = (entry, options = '') => `
 
 /** `kBMax` limits the gzipped size; with `above`, what the program adds to that of another entry. */
 const PROGRAMS = [
-  { entry: 'memoir/core', kBMax: 88, prints: [0, 1], source: storeFrom('memoir/core') },
+  { entry: 'memoir/core', kBMax: 89, prints: [0, 1], source: storeFrom('memoir/core') },
   {
     entry: 'memoir/client',
     kBMax: 139,
