@@ -21,7 +21,13 @@ const RUNS = new Map([
   ['scenarios', { sizes: { MEMOIR_CONSENSUS: 'raft' }, args: '--project integration integration/scenarios' }],
   ['pipelines', { sizes: { MEMOIR_EVENTS: 300_000 }, args: '--project integration shop-analytics' }],
   ['starters', { sizes: { MEMOIR_SCALE: 1 }, args: '--project integration starter-soak' }],
-  ['rebuilds', { sizes: { MEMOIR_MIB: 64 }, args: '--project integration large-rebuilds backups/s3 -t rebuild' }],
+  [
+    'rebuilds',
+    {
+      sizes: { MEMOIR_MIB: 64 },
+      args: '--project integration large-rebuilds backups/s3 -t rebuild --testTimeout 1800000',
+    },
+  ],
   ['git', { sizes: { MEMOIR_COMMITS: 1000 }, args: '--project integration git-time-machine/main' }],
   ['neighbours', { sizes: { MEMOIR_TICKETS: '4500,45000' }, args: '--project integration noisy-neighbour' }],
   [

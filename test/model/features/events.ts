@@ -3,7 +3,7 @@ import * as t from 'io-ts';
 import { MemoirError } from '../../../src/entries/index.js';
 import { feature } from '../harness/feature.js';
 import { expectMatch, expectTrue } from '../harness/match.js';
-import { attempt } from '../harness/outcome.js';
+import { attempt, until } from '../harness/outcome.js';
 import { statement, step } from '../harness/part.js';
 import type { Event } from '../harness/store-types.js';
 import { KEYS, TEXTS } from './rows.js';
@@ -24,7 +24,9 @@ export const events = feature({
     const { model } = world;
     let drawn = 0;
 
-    function read(name: string): void {
+    async function read(name: string): Promise<void> {
+      const findsFloor = (): boolean => attempt(() => world.reader.stream(name).floor).code !== 'OffsetCompacted';
+      if (world.kind === 'read-only') await until('the reader notices that files were deleted', findsFloor);
       for (const store of world.stores) {
         const stream = store.stream(name);
         const all = model.eventsOf(name);
@@ -70,7 +72,9 @@ export const events = feature({
           for (const store of world.stores)
             expectMatch('the head of a stream', store.stream(name).head, model.eventsOf(name).length);
       },
-      finish: () => STREAMS.forEach(read),
+      async finish() {
+        for (const name of STREAMS) await read(name);
+      },
       expectsError: (error) => error instanceof MemoirError && error.reason === 'StreamsNotRetained',
     };
   },

@@ -79,7 +79,14 @@ it('a rebuild above the limit of transactions reaches every reader and copy, and
   const withCity = () =>
     sql(url, `select 1 from memoir_blocks where log = 'restored' and position('City 1.' in block) > 0`);
   expect(await withCity()).toHaveLength(2);
-  expect(await restored.erase({ table: 'users', key: 1 })).toMatchObject({ isComplete: true });
+  expect(await restored.erase({ table: 'users', key: 1 })).toMatchObject({
+    isComplete: true,
+    searched: [],
+    historyFrom: 1,
+    remaining: [],
+    undeclared: [],
+    unsure: [],
+  });
   expect([await withCity(), restored.now().offers.get(1)?.city, errors]).toEqual([[], 'unknown', []]);
 });
 
