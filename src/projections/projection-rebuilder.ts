@@ -33,13 +33,25 @@ interface Job extends Pace {
   readonly isRepair?: true;
 }
 
+/** The other projections that take part in a build. */
+interface Chain {
+  readonly group: RebuildGroup;
+  readonly upstream: Upstream | undefined;
+}
+
+/** What a build in time slices has prepared for its swap. */
+interface Prepared {
+  readonly comparisons?: ReadonlyMap<string, TableComparison>;
+  readonly upstream?: Upstream | undefined;
+}
+
 interface RebuildWriter extends Pick<StoreWriter, 'commit' | 'readOlder'> {
   /** On a shared log: like `commit`, but with no other batch pending, since a build cannot undo a reverted batch. */
   commitAlone?<A>(append: () => A): Promise<A>;
 }
 
-/** Another rebuild has replaced a reader that this one has folded: start over with the new one. */
-class ReaderReplaced extends Error {}
+/** Another rebuild has changed the readers that this one must include: start over. */
+class ReadersChanged extends Error {}
 
 /** Rebuilds a store's own projections in separate tables, and then swaps the rows in. */
 export class ProjectionRebuilder {
@@ -149,13 +161,13 @@ export class ProjectionRebuilder {
     checkSources('projection', next, definitionsOf(engine), new Set(settings.events.keys()));
     checkIndexes('projection', next, definitionsOf(engine));
     const isWhole = hasWholeLog(this.#parts.retained, this.#writer);
-    // This also detects a cycle now, instead of at the swap after all the work.
     const group = new RebuildGroup(this.#parts, next, isWhole);
     let copiesSources = false;
     for (;;) {
+      // This also detects a cycle now, instead of at the swap after all the work.
       const members = group.members();
       const attempt = (upstream?: Upstream) =>
-        this.#buildAndSwap(emptyGroup(this.#parts, members, copiesSources), upstream, job, accept);
+        this.#buildAndSwap(emptyGroup(this.#parts, members, copiesSources), { group, upstream }, job, accept);
       try {
         const readsLog = isWhole && (next.from === 'log' || members.length > 1);
         const rebuilt = await (readsLog ? withUpstream(this.#parts, members, attempt) : attempt());
@@ -163,12 +175,12 @@ export class ProjectionRebuilder {
         return rebuilt;
       } catch (error) {
         if (error instanceof SourceCopyNeeded) copiesSources = true;
-        else if (!(error instanceof ReaderReplaced) && !group.leaveOutAfter(error, members)) throw error;
+        else if (!(error instanceof ReadersChanged) && !group.leaveOutAfter(error, members)) throw error;
       }
     }
   }
 
-  async #buildAndSwap(state: StandaloneProjection, upstream: Upstream | undefined, job: Job, accept?: Accept) {
+  async #buildAndSwap(state: StandaloneProjection, { group, upstream }: Chain, job: Job, accept?: Accept) {
     const { retention, committer, engine, rebuilds } = this.#parts;
     const next = state.definition;
     state.upstream = upstream;
@@ -184,9 +196,9 @@ export class ProjectionRebuilder {
       const append = (): AnyBatch => {
         if (job.isRepair && isReplaced(this.#parts, [next])) throw buildAborted(next.name);
         upstream?.checkCurrent();
-        if (isReplaced(this.#parts, state.group.slice(1))) throw new ReaderReplaced();
+        if (group.hasChangedSince(state.group)) throw new ReadersChanged();
         build.finish(committer.pendingBatches);
-        return this.#swap(state, accept, comparisons);
+        return this.#swap(state, accept, { comparisons, upstream });
       };
       const batch = await (this.#writer.commitAlone?.(append) ?? this.#writer.commit(append));
       const changes = this.#changesOf(next, batch.changes);
@@ -197,7 +209,7 @@ export class ProjectionRebuilder {
   }
 
   /** Replaces the tables of a projection with the rebuilt ones, in one batch. If it throws, nothing has changed. */
-  #swap(state: StandaloneProjection, accept?: Accept, comparisons?: ReadonlyMap<string, TableComparison>): AnyBatch {
+  #swap(state: StandaloneProjection, accept?: Accept, { comparisons, upstream }: Prepared = {}): AnyBatch {
     const { projector, transactions, committer, log, gaps, projectionGuard } = this.#parts;
     const { definition } = state;
     const { name, version } = definition;
@@ -208,6 +220,7 @@ export class ProjectionRebuilder {
     const restore = projector!.replace(ordered, committer.head + 1, log.head);
     const swap = (tx: OpenTransaction): readonly AnyChange[] => {
       const changes = replaceTables(tx, state, projector!, comparisons);
+      upstream?.markForeign(tx);
       if (this.#invalidatesPast(name, changes)) tx.setSequence(...validSinceEntry(name, tx.offset));
       if (accept !== undefined) checkAccepted(name, accept(this.#changesOf(definition, changes)));
       return changes;

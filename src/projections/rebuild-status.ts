@@ -41,7 +41,7 @@ export class RebuildStatus implements Listener {
   running: { readonly projection: string; build?: { readonly progress: number } } | undefined;
   readonly #parts: RebuildStatusParts;
   /** The projections that have been stale since this process began to accept writes. */
-  readonly #deferred = new Map<string, ProjectionDefinition>();
+  readonly #deferred = new Set<string>();
   readonly #failures = new Map<string, Failure>();
   readonly #waiters = new Set<() => void>();
 
@@ -50,7 +50,7 @@ export class RebuildStatus implements Listener {
   }
 
   defer(projections: readonly ProjectionDefinition[]): void {
-    for (const one of projections) this.#deferred.set(one.name, one);
+    for (const one of projections) this.#deferred.add(one.name);
     this.#update();
   }
 
@@ -69,7 +69,9 @@ export class RebuildStatus implements Listener {
 
   /** True while the next attempt, or a rollback to the previous release, would have to fold from the first batch. */
   get needsWholeLog(): boolean {
-    return [...this.#deferred.values()].some(({ from }) => from === 'log');
+    const { projector, log } = this.#parts;
+    const pending = this.#pendingAt(log.head);
+    return projector?.definitions.some(({ name, from }) => from === 'log' && pending.includes(name)) === true;
   }
 
   /** Returns the error to report. */

@@ -6,7 +6,7 @@ import { sortByDependency } from '../definition/projection-dependencies.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
 import type { ProjectionParts } from '../projections-feature.js';
 import { NO_FIRST_BATCHES, warnOfKeptReader } from './kept-readers.js';
-import { awaitsRebuild } from './upstream.js';
+import { awaitsRebuild, isReplaced } from './upstream.js';
 
 /** The errors of reading and folding old batches. */
 const ERRORS_OF_OLD_BATCHES: readonly ErrorCode[] = [
@@ -23,25 +23,28 @@ const ERRORS_OF_OLD_BATCHES: readonly ErrorCode[] = [
 export class RebuildGroup {
   readonly #parts: ProjectionParts;
   readonly #first: ProjectionDefinition;
-  /** The readers that keep their rows, each with the cause. */
-  readonly #kept = new Map<string, string>();
+  readonly #hasWholeLog: boolean;
+  /** The readers that have failed, each with the cause. */
+  readonly #failed = new Map<string, string>();
 
   constructor(parts: ProjectionParts, first: ProjectionDefinition, hasWholeLog: boolean) {
     this.#parts = parts;
     this.#first = first;
-    for (const { name } of this.members().slice(1)) {
-      const cause = hasWholeLog ? keptRowsCause(parts.metadata.sequences, name) : NO_FIRST_BATCHES;
-      if (cause !== undefined) this.#kept.set(name, cause);
-    }
+    this.#hasWholeLog = hasWholeLog;
   }
 
   /** The projection, the readers that need a rebuild, and those between them, in the order in which they fold. */
   members(): readonly ProjectionDefinition[] {
     const chain = this.#chain();
-    const kept = withReaders(chain, ({ name }) => this.#kept.has(name));
+    const kept = withReaders(chain, (one) => this.#causeToKeep(one) !== undefined);
     const readers = readersToRebuild(chain, this.#first).filter((one) => !kept.includes(one));
     const between = upstreamOf(chain, readers);
     return chain.filter((one) => one === this.#first || readers.includes(one) || between.includes(one));
+  }
+
+  /** True if a reader was replaced during a build of these members, or no longer awaits a rebuild of its own. */
+  hasChangedSince(members: readonly ProjectionDefinition[]): boolean {
+    return isReplaced(this.#parts, members.slice(1)) || this.members().some((one) => !members.includes(one));
   }
 
   /** Leaves out the readers that may have caused an error. Returns false if a rebuild without them would fail too. */
@@ -52,16 +55,26 @@ export class RebuildGroup {
     // Without its readers, a projection from rows does not read the log.
     const isOfLog = this.#first.from === 'rows' && ERRORS_OF_OLD_BATCHES.includes(error.code);
     const dropped = failed.length === 0 && (isOfLog || error.code === 'BatchTooLarge') ? readers : failed;
-    for (const { name } of dropped) this.#kept.set(name, error.message);
+    for (const { name } of dropped) this.#failed.set(name, error.message);
     return dropped.length > 0;
   }
 
   warnOfKeptReaders(): void {
     const chain = this.#chain();
     const readers = readersToRebuild(chain, this.#first);
-    for (const [kept, cause] of this.#kept)
-      for (const reader of withReaders(chain, ({ name }) => name === kept))
+    for (const kept of chain) {
+      const cause = this.#causeToKeep(kept);
+      if (cause === undefined) continue;
+      for (const reader of withReaders(chain, (one) => one === kept))
         if (readers.includes(reader)) warnOfKeptReader(this.#parts.settings.warn, reader, this.#first.name, cause);
+    }
+  }
+
+  /** Why a reader keeps its rows; undefined if it can be rebuilt. */
+  #causeToKeep({ name }: ProjectionDefinition): string | undefined {
+    if (name === this.#first.name) return undefined;
+    if (!this.#hasWholeLog) return NO_FIRST_BATCHES;
+    return this.#failed.get(name) ?? keptRowsCause(this.#parts.metadata.sequences, name);
   }
 
   /** The projection and its readers, except those that a later rebuild will replace. */

@@ -16,6 +16,8 @@ import type { ProjectionDefinition } from '../definition/projection.js';
 import { emptyGroup } from '../new-build.js';
 import type { ProjectionParts } from '../projections-feature.js';
 import { differences, firstSignificant, type Difference } from '../row-differences.js';
+import { markMissed } from '../../log/system-catalog/projection-versions.js';
+import type { CatalogWriter } from '../../log/system-catalog/sequences.js';
 
 type Definitions = readonly ProjectionDefinition[];
 type StoredState = Pick<PinnedState, 'tables' | 'version'>;
@@ -105,6 +107,16 @@ export class Upstream {
   /** @throws `UpstreamReplaced`, on which `withUpstream` starts over */
   checkCurrent(): void {
     if (isReplaced(this.#parts, this.definitions)) throw new UpstreamReplaced();
+  }
+
+  /**
+   * Call in the batch of a rebuild. If another release has replaced an upstream projection meanwhile, the new rows do
+   * not fit it. This marks that projection as stale, so that its next rebuild corrects them.
+   */
+  markForeign(tx: CatalogWriter): void {
+    const { projector, projectionGuard } = this.#parts;
+    for (const one of this.definitions)
+      if (projectionGuard.isStale(one) && !projector!.isSuspended(one.name)) markMissed(tx, one.name);
   }
 
   /** Like `compare`, but synchronous and without warnings. */

@@ -97,7 +97,7 @@ export class LogRetention {
   async #compact(): Promise<void> {
     const { parts, log } = this.#parts;
     const { retention, rebuilds } = parts;
-    if (rebuilds.needsWholeLog) return;
+    if (log.floor === 1 && rebuilds.needsWholeLog) return;
     // Batches go only when enough snapshots have them: with fewer, the log itself is the fallback.
     const fallback = (await log.shelf.list())[SNAPSHOTS_KEPT - 1] ?? 0;
     const first = await this.#firstRetained();
