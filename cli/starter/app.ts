@@ -14,10 +14,15 @@ export const outcomeOptions = {
   limits: { outcomeBytesPerUser: 48 * 2 ** 20, outcomeBytesPerStore: 96 * 2 ** 20 },
 };
 
+let quietUntil = 0;
+
 /** Receives warnings and background failures. Send them to your error tracker before you go live. */
 export function onError(error: unknown): void {
-  // A full table can refuse thousands of commands. The warning `QuotaReached` reports that once.
-  if (error instanceof MemoirError && error.reason === 'QuotaExceeded') return;
+  // A full table can refuse thousands of commands, so log one of them a minute.
+  if (error instanceof MemoirError && error.reason === 'QuotaExceeded') {
+    if (process.uptime() < quietUntil) return;
+    quietUntil = process.uptime() + 60;
+  }
   console.error(error);
 }
 
