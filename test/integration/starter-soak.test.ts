@@ -47,8 +47,7 @@ describe.each([
   it('has room for both loads together, and limits only the tasks', async () => {
     const { limited, reported } = await run('both');
     expect(limited).toEqual(['tasks', 'tasks']);
-    expect(new Set(reported)).toEqual(
-      new Set(isFullSize ? ['QuotaNearlyReached', 'QuotaReached', 'QuotaExceeded'] : []),
-    );
+    const refusal = starter === 'single' ? 'QuotaExceeded' : 'BatchTooLarge';
+    expect(new Set(reported)).toEqual(new Set(isFullSize ? ['QuotaNearlyReached', 'QuotaReached', refusal] : []));
   });
 });

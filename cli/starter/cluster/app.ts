@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 
-import { MemoirError } from 'memoir';
+import type { MemoirError } from 'memoir';
 import { openNode, type Consensus, type ConsensusPlan } from 'memoir/fsm';
 import { fileLog } from 'memoir/log/file';
 import { serve } from 'memoir/server';
@@ -22,7 +22,8 @@ let quietUntil = 0;
 /** Receives warnings and background failures, such as a halted or diverged node. Send them to your error tracker. */
 export function onError(error: unknown): void {
   // A full table can refuse thousands of commands, so log one of them a minute.
-  if (error instanceof MemoirError && error.reason === 'QuotaExceeded') {
+  const { code, isWarning } = (error ?? {}) as Partial<MemoirError>;
+  if (code === 'BatchTooLarge' && isWarning !== true) {
     if (process.uptime() < quietUntil) return;
     quietUntil = process.uptime() + 60;
   }

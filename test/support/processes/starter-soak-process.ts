@@ -45,9 +45,9 @@ Object.assign(platform, { clock: () => now, steadyClock: () => now });
 Object.assign(limits, { requestsPerSecond: Infinity, commandsPerSecond: Infinity });
 
 const reported: string[] = [];
-console.error = (error: Error & { reason?: string }) => {
+console.error = (error: Error & { reason?: string; code?: string }) => {
   // A busy machine can stall a node or its disk. `post` fails if the node does not recover.
-  if (error.reason !== 'NodeStale') reported.push(error.reason ?? error.message);
+  if (error.reason !== 'NodeStale') reported.push(error.reason ?? error.code ?? error.message);
 };
 
 async function open() {

@@ -31,8 +31,10 @@ export function machineExecutor(
     if (answer.status === 'repeated' || answer.status === 'skipped' || answer.call === undefined)
       throw unknownOutcome();
     const { kind, refusal, violated, isUnexpected = false } = answer.call;
-    if (answer.status === 'rejected' && (isUnexpected || answer.code === 'CommandFailed') && kind === 'new')
-      onError(new Error(`the command ${command.name} of entry ${answer.index} has failed: ${answer.message}`));
+    if (answer.status === 'rejected' && (isUnexpected || answer.code === 'CommandFailed') && kind === 'new') {
+      const message = `the command ${command.name} of entry ${answer.index} has failed: ${answer.message}`;
+      onError(Object.assign(new Error(message), { code: answer.code }));
+    }
     const value = answer.status === 'accepted' ? answer.value : undefined;
     // Only in this answer: the stored outcome is hashed, and must be the same on nodes of all versions.
     const named = refusal && nameFields(refusal, violated, job.call.user);
