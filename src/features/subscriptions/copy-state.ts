@@ -85,7 +85,7 @@ export class CopyState {
 
   /** Finds the tables that must be loaded before a batch. Without `initial`, warns if whole rows are erased. */
   inspect(batch: AnyBatch): void {
-    if (this.#parts.engine.tables.size !== this.#tableCount) this.#compareTables();
+    this.#findAddedTables();
     const tables = tablesOutdatedBy(this.#parts, batch);
     if (tables.length === 0) return;
     if (this.#settings.initial) {
@@ -140,6 +140,8 @@ export class CopyState {
     if (this.#settings.needsBatches) return;
     const loadedFrom = [...this.#loads.values()].map((load) => load[1]);
     this.offset = Math.max(this.offset, Math.min(offset, ...loadedFrom));
+    // The batches that were just skipped may have written to a new table.
+    this.#findAddedTables();
   }
 
   /** A digest per selected table. When a digest changes, the table must be reloaded. */
@@ -147,6 +149,10 @@ export class CopyState {
     const versions = tableVersions(this.#parts);
     const rest = `${this.#lateAcks} ${codeOf(this.#settings.stream.where)}`;
     return new Map(this.#selection.tables.map((table) => [table, digestOf(versions.get(table)!.definition + rest)]));
+  }
+
+  #findAddedTables(): void {
+    if (this.#parts.engine.tables.size !== this.#tableCount) this.#compareTables();
   }
 
   #compareTables(): void {

@@ -194,6 +194,24 @@ it('loads a table that is added, and delivers the rest when the store closes', a
   expect(one.end).toBe('complete');
 });
 
+it('loads a table that is added while a load of the others is due', async () => {
+  const store = storeWith();
+  const loaded: string[] = [];
+  let resume: (() => void) | undefined;
+  messagesOf(store, { initial: true }).subscribe((message) => {
+    if (message.marker === 'loaded') loaded.push(String(message.tables));
+    if (message.marker === 'loaded' && resume === undefined) resume = () => message.ack();
+    else message.ack();
+  });
+  await expect.poll(() => loaded).toEqual(['a,b']);
+  await store.restore(await store.snapshot().toBytes());
+  await store.addTable('c', rowsWith());
+  await put('c', { id: 'z' })(store);
+  resume!();
+  await expect.poll(() => loaded).toEqual(['a,b', 'a,b', 'c']);
+  await store.close();
+});
+
 it('warns of a reset that is ignored, and of an erasure without `initial`', async () => {
   const { onError, warnings } = collectWarnings();
   const store = storeWith({ onError });
