@@ -10,6 +10,7 @@ import { features } from './features.js';
 import { Crossings } from './harness/crossings.js';
 import { printProgram, runProgram, runSeed, type Failure, type Program } from './harness/program.js';
 import { shrink } from './harness/shrink.js';
+import { onlineRebuilds } from './features/online-rebuilds.js';
 
 const { MEMOIR_PROGRAMS = 24, MEMOIR_PROGRAM } = process.env;
 
@@ -18,6 +19,11 @@ const FOCUSED_MAX = 500;
 
 function report({ program, error }: Failure, advice: string): Error {
   return new Error(`this program fails, see the cause below:\n${printProgram(program)}\n${advice}`, { cause: error });
+}
+
+async function shrunkReport(failure: Failure, seed: number): Promise<Error> {
+  const advice = `It was shrunk from seed ${seed}. To repeat it, save it and set MEMOIR_PROGRAM to its file.`;
+  return report(await shrink(features, failure), advice);
 }
 
 beforeEach(useSmallRuns);
@@ -29,17 +35,24 @@ it('a whole store does what the model does, in programs that cross all pairs of 
     if (failure !== undefined) throw report(failure, '');
     return;
   }
-  const crossings = new Crossings(features);
+  const crossed = features.filter((one) => one !== onlineRebuilds);
+  const crossings = new Crossings(crossed);
   const count = Number(MEMOIR_PROGRAMS);
   let done = 0;
   for (; done < count || (crossings.missing.length > 0 && done < count + FOCUSED_MAX); done++) {
     const seed = randomSeed + done;
     const missing = done < count ? [] : crossings.missing;
-    const failure = await runSeed(features, seed, crossings, missing[seed % missing.length]);
-    if (failure === undefined) continue;
-    const advice = `It was shrunk from seed ${seed}. To repeat it, save it and set MEMOIR_PROGRAM to its file.`;
-    throw report(await shrink(features, failure), advice);
+    const failure = await runSeed(crossed, seed, crossings, missing[seed % missing.length]);
+    if (failure !== undefined) throw await shrunkReport(failure, seed);
   }
   console.info(`Of ${done} programs from seed ${randomSeed}, these have crossed each pair:\n${crossings.toString()}`);
   expect(crossings.missing).toEqual([]);
+});
+
+// An online build races with writes. Above, one program decides the next, so a race would change them all.
+it.skipIf(MEMOIR_PROGRAM !== undefined)('a store that builds its projections online does the same', async () => {
+  for (let seed = randomSeed; seed < randomSeed + Number(MEMOIR_PROGRAMS) / 2; seed++) {
+    const failure = await runSeed(features, seed, undefined, [onlineRebuilds.name]);
+    if (failure !== undefined) throw await shrunkReport(failure, seed);
+  }
 });
