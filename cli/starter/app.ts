@@ -11,7 +11,7 @@ import * as schema from './schema.js';
 export const outcomeOptions = {
   retention: { idMs: 6 * 60_000, sessionMs: 14 * 24 * 3_600_000 },
   // One user gets at most half of the store's bytes, so raise both.
-  limits: { outcomeBytesPerUser: 48 * 2 ** 20, outcomeBytesPerStore: 96 * 2 ** 20 },
+  limits: { outcomeBytesPerUser: 60 * 2 ** 20, outcomeBytesPerStore: 120 * 2 ** 20 },
 };
 
 let quietUntil = 0;
