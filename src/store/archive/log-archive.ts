@@ -188,6 +188,8 @@ export class LogArchive implements Archive, StoredBatches {
     const entries = new EntryCursor(this, pacer);
     // Remembered, since the pacer reads the clock only in some of its calls.
     let isDue = false;
+    // A node appends its batches to the folder after it has committed them, and keeps them in memory until then.
+    const unwritten = (offset: number) => (offset > this.log.head ? this.#parts.log.find(offset) : undefined);
     return {
       find: (offset) => {
         isDue ||= pacer.isDue();
@@ -198,8 +200,7 @@ export class LogArchive implements Archive, StoredBatches {
         // Without I/O, a reader that never waits would keep the event loop to itself.
         if (pacer.isDue(true)) await pacer.pause();
         isDue = false;
-        const entry = await runSteps(entries.at(offset));
-        return this.decoders.decode(entry);
+        return unwritten(offset) ?? this.decoders.decode(await runSteps(entries.at(offset)));
       },
     };
   }

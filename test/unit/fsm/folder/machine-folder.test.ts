@@ -5,7 +5,15 @@ import { z } from 'zod';
 
 import { avro } from '../../../../src/entries/avro.js';
 import { commandOn } from '../../../../src/entries/commands.js';
-import { openStore, readAt, table, timeline, type Store, type Tables } from '../../../../src/entries/index.js';
+import {
+  openStore,
+  projection,
+  readAt,
+  table,
+  timeline,
+  type Store,
+  type Tables,
+} from '../../../../src/entries/index.js';
 import { buildFsm } from '../../../../src/fsm/create-fsm.js';
 import {
   newestSnapshot,
@@ -26,7 +34,7 @@ import {
   rowsIn,
   snapshotOf,
 } from '../../../support/state-machines/folder-machine.js';
-import { orders, totals } from '../../../support/stores/order-projections.js';
+import { orders, totals, totalsTables } from '../../../support/stores/order-projections.js';
 
 function folder(disk = new SimulatedDisk(), logOptions: object = {}) {
   const host = new SimulatedHost();
@@ -53,6 +61,16 @@ describe('a machine with a folder', () => {
     const calls = disk.calls.length;
     for (let index = 1; index <= 9; index++) putOrder(fsm, index, 'a');
     expect([disk.calls.length, fsm.store.batch(1).offset]).toEqual([calls, 1]);
+    await close();
+  });
+
+  it('builds a background projection from old batches, and from one that the folder still lacks', async () => {
+    const { fsm, close } = await folder().filled(6);
+    const seen: number[] = [];
+    const on = { changes: { orders: () => void seen.push(seen.length + 1) } };
+    putOrder(fsm, 13, 'a');
+    await fsm.store.project(projection({ name: 'seen', from: 'log', sources: { orders }, tables: totalsTables, on }));
+    expect(seen).toHaveLength(7);
     await close();
   });
 
