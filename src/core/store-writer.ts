@@ -25,6 +25,8 @@ export interface StoreWriter {
    * @returns its result
    */
   commit<A>(append: () => A): A | Promise<A>;
+  /** Only for the leader of a cluster: runs a transaction inside the `append` of `commit`. */
+  transactInCommit?: StoreWriter['transact'];
   /** Only on a log that processes share: as `commit`, when no other batch of this process is pending. */
   commitAlone?<A>(append: () => A): Promise<A>;
   /** Reads the batches from the first one to `last` where the log outside the process still has them all. */

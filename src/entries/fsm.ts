@@ -10,6 +10,7 @@ export type {
   DeleteHistoryOptions,
   MemberStatus,
   NodeOptions,
+  NodeRebuild,
   NodeRestoreOptions,
   NodeStatus,
   Release,

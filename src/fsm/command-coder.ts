@@ -7,6 +7,7 @@ import { decodeCommand, encodeCommand, type EncodedCommand } from './command-enc
 import { CommandInputCoder } from './command-input.js';
 import { OUTBOX } from './outbox-command.js';
 import { SETUP_COMMANDS } from './setup.js';
+import { PREPARED } from './prepared-command.js';
 
 export interface CommandCoderParts {
   readonly commands: ReadonlyMap<string, AnyCommand>;
@@ -73,7 +74,7 @@ export class CommandCoder {
   decode({ name, version, at, input, call }: EncodedCommand, isRejected = false): DecodedCommand {
     const decodedCall = call && this.#calls.decode(call);
     const hasInput = decodedCall?.refusal === undefined && (!isRejected || isBuiltIn(name));
-    const value = hasInput ? this.#inputs.get(name)!.decode(version, input) : undefined;
+    const value = hasInput && name !== PREPARED ? this.#inputs.get(name)!.decode(version, input) : undefined;
     const handler = isRejected ? reject : this.#parts.commands.get(name)!.handler;
     // No spread: V8 (Node 20) creates a new hidden class whenever a field is added to a copied object.
     return { name, version, at, input, value, decodedCall, handler };
@@ -86,7 +87,7 @@ export class CommandCoder {
 }
 
 function isBuiltIn(name: string): boolean {
-  return SETUP_COMMANDS.includes(name) || name === OUTBOX;
+  return SETUP_COMMANDS.includes(name) || name === OUTBOX || name === PREPARED;
 }
 
 function reject(): never {

@@ -11,7 +11,7 @@ import {
   type Tables,
   type Transaction,
 } from '../core/facade.js';
-import type { InternalWrites, MachineSetup } from '../store/facade.js';
+import type { InternalWrites, MachineSetup, PreparedBatches } from '../store/facade.js';
 import { internalsOf, STORED_LAST_BATCH, type Firing, type OutboxEntry, type Store } from '../store/facade.js';
 import { answerOf } from './call-answer.js';
 import { CommandCoder, type CommandCoderParts, type DecodedCommand } from './command-coder.js';
@@ -31,6 +31,7 @@ import { OUTBOX } from './outbox-command.js';
 import { FIRE_TIMER } from './setup.js';
 import type { EntryInfo } from '../commands/command-types.js';
 import type { Answer, Entry } from './types.js';
+import { PREPARED } from './prepared-command.js';
 
 /** What a state machine does with a command that is unknown or cannot be decoded: stop, or skip the entry. */
 export type OnInvalid = 'halt' | 'skip';
@@ -39,6 +40,7 @@ export interface EntryApplierParts extends CommandCoderParts {
   readonly store: Store<Tables>;
   readonly guard: CommandGuard;
   readonly setup: MachineSetup;
+  readonly prepared: PreparedBatches | undefined;
   readonly onInvalid: OnInvalid;
   /** True if all nodes have the same inputs, so that they all skip one that cannot be decoded. */
   readonly hasSameInputs: boolean;
@@ -138,6 +140,7 @@ export class EntryApplier {
     const info = { index, term, at: Math.max(before, command.at) };
     if (command.name === FIRE_TIMER) return this.#fireTimer(command, info);
     if (command.name === OUTBOX && this.#parts.setup.effects !== undefined) return this.#changeOutbox(command, info);
+    if (command.name === PREPARED && !isRejected) return this.#applyPrepared(command, info);
     const call = command.decodedCall;
     return call === undefined ? this.#run(command, info) : this.#runCall(command, call, info);
   }
@@ -225,6 +228,27 @@ export class EntryApplier {
     const { code, message } = rejectionReason(done.error);
     const offset = timer.park(done.error, { id: idOf(index), meta: { ...entry, outcome: 'rejected', code } });
     return { status: 'rejected', index, offset, code, message };
+  }
+
+  /** Applies a batch that the leader has computed, unless another batch has come first. */
+  #applyPrepared(command: DecodedCommand, info: EntryInfo): Answer<unknown> {
+    const { index, term, at } = info;
+    const batches = this.#parts.prepared!;
+    const entry = { command: PREPARED, index, term };
+    const skip = (message: string): Answer<unknown> => {
+      const { offset } = this.#append({ ...entry, outcome: 'skipped' }, at);
+      return { status: 'skipped', index, offset, message };
+    };
+    const prepared = batches.decode(command.input);
+    if (prepared === undefined) return skip('another batch has come first');
+    const meta = sortedMeta({ ...prepared.batch.meta, ...entry, outcome: 'accepted' });
+    this.#parts.setTime(at);
+    const done =
+      prepared.rebuilds === undefined
+        ? this.#transact(command, info, meta, (tx) => batches.write(tx, prepared))
+        : { offset: batches.rebuilds.swap(prepared, idOf(index), meta) };
+    if ('error' in done) return skip(messageOf(done.error));
+    return { status: 'accepted', index, offset: done.offset, value: undefined };
   }
 
   #changeOutbox({ value }: DecodedCommand, { index, term, at }: EntryInfo): Answer<unknown> {

@@ -42,6 +42,9 @@ export interface FsmOptions<
   readonly stateHash?: boolean;
 }
 
-/** The options of any state machine. Only a node's machine accepts `effects` and `skipBackfill`. */
+/** The options of any state machine. Only a node's machine accepts `effects`, `skipBackfill` and `rebuild`. */
 export type AnyFsmOptions = FsmOptions<Tables, Commands<Tables, EventSchemas>, EventSchemas, readonly Projection[]> &
-  Pick<StoreOptions<Tables, EventSchemas>, 'effects'> & { readonly skipBackfill?: readonly string[] };
+  Pick<StoreOptions<Tables, EventSchemas>, 'effects'> & {
+    readonly skipBackfill?: readonly string[];
+    readonly rebuild?: 'online';
+  };

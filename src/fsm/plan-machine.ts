@@ -1,12 +1,20 @@
 import type { AnyCommand } from '../commands/command-types.js';
-import { json, MemoirError, type Abort, type EventSchemas, type Tables } from '../core/facade.js';
-import { MACHINE, type MachineSettings, type MachineSetup, type Store, type StoreOptions } from '../store/facade.js';
+import { json, MemoirError, show, type Abort, type EventSchemas, type Tables } from '../core/facade.js';
+import {
+  MACHINE,
+  PreparedBatches,
+  type MachineSettings,
+  type MachineSetup,
+  type Store,
+  type StoreOptions,
+} from '../store/facade.js';
 import { CommandGuard } from './command-guard.js';
 import type { AnyFsmOptions } from './fsm-options.js';
 import { EntryApplier } from './entry-applier.js';
 import { OUTBOX, outboxCommand } from './outbox-command.js';
 import { ReplicatedFsm } from './replicated-fsm.js';
 import { SETUP_COMMANDS, setupCommands } from './setup.js';
+import { PREPARED, preparedCommand } from './prepared-command.js';
 
 /** The hidden option that passes the release number to a node's machine. */
 export const RELEASE = Symbol('memoir.release');
@@ -38,6 +46,7 @@ export function planMachine(
     commands,
     effects,
     skipBackfill,
+    rebuild,
     onInvalid = 'halt',
     contiguous = false,
     stateHash = true,
@@ -56,6 +65,7 @@ export function planMachine(
     isHosted: hosting !== undefined,
     release: isActive ? options[RELEASE] : undefined,
     skipBackfill,
+    rebuild: isActive ? rebuild : undefined,
     attach: (given) => void (attached = given),
   };
   const storeOptions = {
@@ -72,7 +82,10 @@ export function planMachine(
   } as const;
   const complete = (store: Store<Tables>): ReplicatedFsm => {
     const setup = attached!;
-    const all = { ...commands, ...setupCommands(setup), ...(hosting && { [OUTBOX]: outboxCommand() }) };
+    const setTime = (at: number): void => void (now = at);
+    const prepared = hosting && new PreparedBatches(store, setTime);
+    const ofNode = hosting && { [OUTBOX]: outboxCommand(), [PREPARED]: preparedCommand() };
+    const all = { ...commands, ...setupCommands(setup), ...ofNode };
     const applier = new EntryApplier({
       store,
       guard,
@@ -84,9 +97,10 @@ export function planMachine(
       contiguous,
       development: options.mode !== 'production',
       purityCheckEvery: options.checkPurity?.every ?? 0,
-      setTime: (at) => void (now = at),
+      setTime,
+      prepared,
     });
-    return new ReplicatedFsm({ store, applier, guard, setup, commandNames: Object.keys(commands) });
+    return new ReplicatedFsm({ store, applier, guard, setup, prepared, commandNames: Object.keys(commands) });
   };
   return { storeOptions, complete };
 }
@@ -102,13 +116,13 @@ const REFUSED: Readonly<Record<string, string>> = {
   effects: 'option effects, because every node would run them: use openNode, whose leader runs them',
   environment: 'option environment: leave it out',
   skipBackfill: 'option skipBackfill, because each node would start at another entry: use openNode',
-  rebuild: 'option rebuild, because each node would finish the build at another entry: leave it out',
+  rebuild: 'option rebuild, because each node would finish the build at another entry: use openNode',
   upgrades:
     'option upgrades: keep the old tables until a command has moved their rows, at the same entry on every node',
 };
 
 /** The options in `REFUSED` that a node does accept. */
-const OF_NODES = ['effects', 'environment', 'skipBackfill'];
+const OF_NODES = ['effects', 'environment', 'skipBackfill', 'rebuild'];
 
 export function isRefusedOption(name: string, isHosted: boolean): boolean {
   return Object.hasOwn(REFUSED, name) && !(isHosted && OF_NODES.includes(name));
@@ -122,9 +136,11 @@ function checkOptions(options: AnyFsmOptions, isHosted: boolean): void {
   if (!['halt', 'skip'].includes(onInvalid)) throw invalid(`onInvalid must be 'halt' or 'skip', got ${onInvalid}`);
   const refused = Object.keys(REFUSED).find((name) => name in options && isRefusedOption(name, isHosted));
   if (refused !== undefined) throw invalid(`a state machine has no ${REFUSED[refused]}`);
+  if (![undefined, 'online'].includes(options.rebuild))
+    throw invalid(`rebuild must be 'online' or left out in a cluster, got ${show(options.rebuild)}`);
   if (typeof idWindow === 'number' && idWindow < 1)
     throw invalid(`idWindow must be 1 or more, got ${idWindow}: a snapshot stores its index as the last id`);
-  const builtIn = isHosted ? [...SETUP_COMMANDS, OUTBOX] : SETUP_COMMANDS;
+  const builtIn = isHosted ? [...SETUP_COMMANDS, OUTBOX, PREPARED] : SETUP_COMMANDS;
   const reserved = builtIn.find((name) => Object.hasOwn(commands, name));
   if (reserved !== undefined) throw invalid(`every state machine has a command ${reserved}: choose another name`);
 }

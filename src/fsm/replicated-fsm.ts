@@ -12,7 +12,7 @@ import {
   type Events,
   type Tables,
 } from '../core/facade.js';
-import type { MachineSetup } from '../store/facade.js';
+import type { MachineSetup, PreparedBatches } from '../store/facade.js';
 import { verifyOwnSnapshot, type ReadableStore, type Store, type VerifiedSnapshot } from '../store/facade.js';
 import type { EncodedCommand } from './command-encoding.js';
 import type { CommandGuard } from './command-guard.js';
@@ -45,6 +45,7 @@ export interface FsmParts {
   readonly applier: EntryApplier;
   readonly guard: CommandGuard;
   readonly setup: MachineSetup;
+  readonly prepared: PreparedBatches | undefined;
 }
 
 interface RestoreAs {
@@ -69,6 +70,8 @@ export class ReplicatedFsm {
   readonly [COMMAND_NAMES]: readonly string[];
   readonly store: ReadableStore<Tables>;
   readonly setup: MachineSetup;
+  /** Only the machine of a node has them. */
+  readonly prepared: PreparedBatches | undefined;
   readonly #store: Store<Tables>;
   readonly #applier: EntryApplier;
   /** Called after entries are applied, and after a restore or a close. */
@@ -78,11 +81,12 @@ export class ReplicatedFsm {
   #isRestoring = false;
   #isClosed = false;
 
-  constructor({ store, applier, guard, setup, commandNames }: FsmParts) {
+  constructor({ store, applier, guard, setup, prepared, commandNames }: FsmParts) {
     this[COMMAND_NAMES] = commandNames;
     this.#store = store;
     this.#applier = applier;
     this.setup = setup;
+    this.prepared = prepared;
     this.store = readOnlyStore(store, guard);
   }
 

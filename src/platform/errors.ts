@@ -52,7 +52,7 @@ export type WarningReason =
   // erasure
   | 'ErasureIncomplete' | 'ErasureUndone' | 'ErasureMissed' | 'ErasedValuesCopied'
   // projections
-  | 'FoldChanged' | 'FoldPending' | 'ProjectionNotRetained' | 'HiddenState' | 'SourceDiffers' | 'ReaderNotRebuilt'
+  | 'FoldChanged' | 'FoldPending' | 'ProjectionNotRetained' | 'HiddenState' | 'SourceDiffers' | 'ReaderNotRebuilt' | 'BackfillSkipped'
   // background work
   | 'EffectFailing' | 'EffectHanging' | 'EffectMissing' | 'WriteNotAwaited' | 'ConsumerHanging'
   | 'ResultIgnored' | 'LeftCommitted'
@@ -116,6 +116,7 @@ export interface ErrorFields {
     | 'StoreNotFound'
     | 'ReleaseTooOld'
     | 'NoLeader'
+    | 'MemberOutdated'
     | 'NodeHalted'
     | 'NodeStale'
     | 'NodeDiverged'

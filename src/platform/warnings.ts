@@ -35,6 +35,7 @@ const CODES: Readonly<Record<WarningReason, ErrorCode>> = {
   FoldChanged: 'ProjectionStale',
   ProjectionNotRetained: 'OptionInvalid',
   SourceDiffers: 'ProjectionStale',
+  BackfillSkipped: 'ProjectionStale',
   ReaderNotRebuilt: 'ProjectionStale',
   FoldPending: 'ProjectionStale',
   HiddenState: 'Defect',

@@ -45,9 +45,16 @@ interface Prepared {
   readonly upstream?: Upstream | undefined;
 }
 
-interface RebuildWriter extends Pick<StoreWriter, 'commit' | 'readOlder'> {
+export type RebuildWriter = LocalWriter | ClusterWriter;
+
+interface LocalWriter extends Pick<StoreWriter, 'commit' | 'readOlder'> {
   /** On a shared log: like `commit`, but with no other batch pending, since a build cannot undo a reverted batch. */
   commitAlone?<A>(append: () => A): Promise<A>;
+}
+
+interface ClusterWriter extends Pick<StoreWriter, 'readOlder'> {
+  /** Lets all nodes swap in the rows that `finish` returns. No other batch may come after that call. */
+  replicate(projection: ProjectionDefinition, finish: () => readonly AnyChange[]): Promise<AnyBatch>;
 }
 
 /** Another rebuild has changed the readers that this one must include: start over. */
@@ -193,14 +200,14 @@ export class ProjectionRebuilder {
       if (upstream !== undefined) await alignWithStore(this.#parts, build, upstream, false);
       await build.inspect(compareTables(engine, state, comparisons));
       const from = storedVersion(this.#sequences, next.name);
-      const append = (): AnyBatch => {
+      const finish = (): Prepared => {
         if (job.isRepair && isReplaced(this.#parts, [next])) throw buildAborted(next.name);
         upstream?.checkCurrent();
         if (group.hasChangedSince(state.group)) throw new ReadersChanged();
         build.finish(committer.pendingBatches);
-        return this.#swap(state, accept, { comparisons, upstream });
+        return { comparisons, upstream };
       };
-      const batch = await (this.#writer.commitAlone?.(append) ?? this.#writer.commit(append));
+      const batch = await this.#commit(state, finish, accept);
       const changes = this.#changesOf(next, batch.changes);
       return { projection: next.name, from, to: next.version, offset: batch.offset, changes };
     } finally {
@@ -208,9 +215,18 @@ export class ProjectionRebuilder {
     }
   }
 
+  /** @param finish folds the last batches, in the same turn as the swap */
+  #commit(state: StandaloneProjection, finish: () => Prepared, accept?: Accept): AnyBatch | Promise<AnyBatch> {
+    const writer = this.#writer;
+    const changes = () => [...finish().comparisons!.values()].flatMap((one) => one.changes());
+    if ('replicate' in writer) return writer.replicate(state.definition, changes);
+    const append = (): AnyBatch => this.#swap(state, accept, finish());
+    return writer.commitAlone?.(append) ?? writer.commit(append);
+  }
+
   /** Replaces the tables of a projection with the rebuilt ones, in one batch. If it throws, nothing has changed. */
   #swap(state: StandaloneProjection, accept?: Accept, { comparisons, upstream }: Prepared = {}): AnyBatch {
-    const { projector, transactions, committer, log, gaps, projectionGuard } = this.#parts;
+    const { projector, transactions, committer, log } = this.#parts;
     const { definition } = state;
     const { name, version } = definition;
     // An index may have been dropped during the build.
@@ -227,11 +243,7 @@ export class ProjectionRebuilder {
     };
     try {
       const batch = transactions.append(swap, { projection: name, version });
-      projector!.resume(name);
-      gaps.close(name, batch.offset);
-      gaps.endMigration(name, batch.offset);
-      gaps.addRebuilds(batch.sequences);
-      projectionGuard.update(batch.offset);
+      endRebuild(this.#parts, name, batch);
       return batch;
     } catch (error) {
       restore();
@@ -253,6 +265,15 @@ export class ProjectionRebuilder {
     const own = changes.filter(({ table }) => tables.has(table));
     return handOutChanges(own, this.#parts.settings.development);
   }
+}
+
+/** Lets the store fold and read a projection again, from the batch with its rebuilt rows on. */
+export function endRebuild({ projector, gaps, projectionGuard }: ProjectionParts, name: string, batch: AnyBatch): void {
+  projector!.resume(name);
+  gaps.close(name, batch.offset);
+  gaps.endMigration(name, batch.offset);
+  gaps.addRebuilds(batch.sequences);
+  projectionGuard.update(batch.offset);
 }
 
 /** Replaces the advice of `BatchTooLarge`: unlike a transaction, the batch of a rebuild cannot be split. */

@@ -14,7 +14,7 @@ export {
 export { isCodecEvent } from '../codecs/definitions/event.js';
 export type { OldEvents } from '../features/events/old-events.js';
 export type { PersonalFields } from '../codecs/definitions/personal-fields.js';
-export type { MergePreview } from '../features/merge/merge-types.js';
+export type { MergeOptions, MergePreview } from '../features/merge/merge-types.js';
 export type { PastWork } from '../features/past-states/read-at.js';
 export { nextBoundary } from '../features/past-states/timeline/intervals.js';
 export { smallerRecording, type CommandRecorder } from '../features/recorded-commands/command-recorder.js';
@@ -30,7 +30,7 @@ export { MachineSetup } from '../features/state-machines/machine-setup.js';
 export { MACHINE, type MachineSettings } from '../features/state-machines/machine-settings.js';
 export type { IndexStats, StoreStats, TableStats } from '../features/statistics/stats.js';
 export type { CommandStacks, StackTop, UndoStep } from '../features/undo/command-stacks.js';
-export type { UndoRange } from '../features/undo/undo-types.js';
+export type { UndoOptions, UndoRange } from '../features/undo/undo-types.js';
 export { projectionsIn } from '../log/system-catalog/projection-versions.js';
 export { createStore } from './create-store.js';
 export { readAt, timeline, workOnPast } from './past-functions.js';
@@ -84,6 +84,8 @@ export { storeHeadIn, storeHeadSequences } from '../log/system-catalog/store-hea
 export { BackupHistory } from './node/backup-history.js';
 export { copyHistory, readWhole } from './node/copy-history.js';
 export type { HistoryListing, HistoryPart, HistorySource } from './node/history-source.js';
+export type { Hold, Turn } from './node/prepared/hold.js';
+export { PreparedBatches } from './node/prepared/prepared-batches.js';
 export type { OpenFolder } from './node/open-folder.js';
 export { SUBSCRIPTIONS_TABLE } from '../codecs/schema/table-roles.js';
 export type { ConsumerPosition } from '../log/byte-log.js';

@@ -73,7 +73,6 @@ export interface FullSettings
   readonly options: Omit<StoreOptions<Tables, Events>, 'snapshot'>;
   /** What a log outside the process retains: `window` for the batches in memory. Undefined if the log decides. */
   readonly retain?: Keep | 'window' | undefined;
-  readonly rebuild?: 'blocking' | 'online' | undefined;
   /** Set for a read-only store that has the rows of these tables only. */
   readonly loadedTables?: ReadonlySet<string> | undefined;
   /** True if no transactions will run: the batches come from elsewhere. */
@@ -140,6 +139,7 @@ export function resolveStoreOptions(given: Partial<StoreOptions<Tables, Events>>
     releases,
     codecCheck: new CodecCheck(own, defined, core.warn),
     isReadOnly,
+    rebuild: defined.machine?.rebuild,
     hasDefaultKeep: (options.keep ?? DEFAULT_KEEP) === DEFAULT_KEEP,
     snapshot,
     lineage: snapshot === undefined ? core.lineage : (options.lineage ?? lineageOfCopy(core.lineage)),

@@ -27,6 +27,7 @@ import { refuseOutdated } from '../projections/building/projection-versions.js';
 import { adoptProjections } from '../projections/building/stored-projections.js';
 import { approximateBytes } from '../features/encoding/stored-batches.js';
 import { skipBackfill } from '../projections/building/skip-backfill.js';
+import { deferBuilds } from '../projections/building/deferred-builds.js';
 
 /** By log, the position that its last restored snapshot had in the original log. */
 const origins = new WeakMap<FullParts['log'], Position & { readonly stamp: HistoryStamp }>();
@@ -197,14 +198,16 @@ async function updateProjections(
   const schemas = { written: image.schema, current: schemaOfLoaded(loaded, parts) };
   const withProjections = { ...settings, projections: definitions };
   adoptProjections(loaded, withProjections, schemas);
-  if (settings.machine?.release !== undefined)
-    skipBackfill(loaded, withProjections, schemas, settings.machine.skipBackfill ?? []);
+  const { release, rebuild, skipBackfill: skipped = [] } = settings.machine ?? {};
+  const deferred = rebuild === 'online' ? deferBuilds(loaded, withProjections, skipped) : [];
+  const projections = definitions.filter((one) => !deferred.includes(one));
+  if (release !== undefined) skipBackfill(loaded, { ...settings, projections }, schemas, skipped);
   if (options.projections === undefined) checkProjectionVersions(loaded, parts);
   // Tables of removed projections are not loaded. With their versions left, they would seem up to date if added again.
   else loaded.sequences = withoutUnknownProjections(loaded.sequences, definitions);
   // A replica gets rebuilt tables from the store that it follows.
   if (settings.isReadOnly) return;
-  for await (const _ of inSlices(rebuildOutdated(loaded, definitions, settings), sliceMsOf(options), platform));
+  for await (const _ of inSlices(rebuildOutdated(loaded, projections, settings), sliceMsOf(options), platform));
 }
 
 /** A node records the dependencies of projections by the history of the state, as its folder does when it opens. */
@@ -213,8 +216,10 @@ function settingsFor({ releases }: LoadedState, { settings }: FullParts): FullPa
 }
 
 /** Compares with the projections at the head of the log, because a restore discards pending batches. */
-function checkProjectionVersions({ head, sequences }: LoadedState, { projector, log }: FullParts): void {
-  if (head > 0) refuseOutdated(projector?.definitionsAt(log.head) ?? [], sequences);
+function checkProjectionVersions({ head, sequences }: LoadedState, { projector, log, settings }: FullParts): void {
+  // `deferBuilds` has marked the outdated projections of such a node.
+  if (head === 0 || settings.machine?.rebuild === 'online') return;
+  refuseOutdated(projector?.definitionsAt(log.head) ?? [], sequences);
 }
 
 /** Refuses a state that was loaded before a projection was rebuilt with the same version and other options. */

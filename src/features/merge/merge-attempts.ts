@@ -3,10 +3,10 @@ import type { MergeParts } from './expired-rows.js';
 
 /** The merges of one fork. Their transaction ids reveal one that is still pending, or whose outcome was unknown. */
 export class MergeAttempts {
-  /** The ids of those that have written their rows, and so may have been committed. */
-  readonly ids = new Set<string>();
   /** The batch that has merged the fork. Ids alone would not do: a store forgets them after a while. */
   offset: number | undefined;
+  /** By id, the offsets of the attempts that have written their rows, and so may have been committed. */
+  readonly #written = new Map<string, number>();
   readonly #parent: MergeParts;
   readonly #lineage: string;
   #count = 0;
@@ -20,9 +20,13 @@ export class MergeAttempts {
     return `merge ${this.#lineage} ${this.#count++}`;
   }
 
+  add(id: string, offset: number): void {
+    this.#written.set(id, offset);
+  }
+
   /** @throws `Conflict` if the fork is merged */
   checkUnmerged(): void {
-    const offset = this.offset ?? [...this.ids].map((id) => this.#mergedWith(id)).find(Boolean);
+    const offset = this.offset ?? [...this.#written.keys()].map((id) => this.#mergedWith(id)).find(Boolean);
     if (offset === undefined) return;
     const message = `batch ${offset} has already merged this fork: make a new one for further changes`;
     throw new MemoirError('Conflict', message, { reason: 'AlreadyMerged', offset });
@@ -38,8 +42,12 @@ export class MergeAttempts {
   }
 
   #mergedWith(id: string): number | undefined {
-    const { pending, committer } = this.#parent;
-    const offset = this.ids.has(id) ? pending.find(id)?.offset : undefined;
+    const { pending, committer, retained } = this.#parent;
+    const tried = this.#written.get(id);
+    if (tried === undefined) return undefined;
+    // A cluster replaces the id by the index of the entry, but commits at this offset or not at all.
+    if (retained.find(tried)?.meta['merges'] === this.#lineage) return tried;
+    const offset = pending.find(id)?.offset;
     const batch = offset === undefined ? undefined : committer.find(offset);
     return batch === undefined || batch.meta['merges'] === this.#lineage ? offset : undefined;
   }

@@ -68,7 +68,7 @@ async function runMerge(call: MergeCall, writer: StoreWriter): Promise<unknown> 
   if (link.replayLater === undefined || attempts.offset !== undefined) return run(theirs, writer);
   const later = await link.replayLater(theirs, { catchUp, signal });
   try {
-    const atOnce = { transact: parent.transactions.run.bind(parent.transactions) };
+    const atOnce = { transact: writer.transactInCommit ?? parent.transactions.run.bind(parent.transactions) };
     const work = (): unknown => run(later.result(), atOnce);
     return await afterLaterBatches(later, parent.committer, dryRun ? undefined : writer, work);
   } finally {
@@ -102,7 +102,7 @@ function mergeOf(call: MergeCall, theirs: ForkChanges): Merge {
       for (const { type, data, stream } of events) eventsOf(tx).emitted.emit(type, data, { stream }, 'normalize');
       if (theirs.events.length > 0) warnIfLeftOut(call, 'events');
       if (!link.hasFiredTimers && timers.some(changesTimer)) warnIfLeftOut(call, 'timers');
-      if (!dryRun) attempts.ids.add(id);
+      if (!dryRun) attempts.add(id, tx.offset);
     },
     options: { id, evenEmpty: true, meta: isPlainObject(meta) ? { ...meta, merges: link.parts.log.lineage } : meta },
   };

@@ -20,6 +20,8 @@ export interface MachineSettings {
   readonly release?: number | undefined;
   /** The projections that the active release applies only from its activation on. */
   readonly skipBackfill?: readonly string[] | undefined;
+  /** `online` if the active release leaves the builds from the log to the leader. */
+  readonly rebuild?: 'online' | undefined;
   readonly attach: (setup: MachineSetup) => void;
 }
 

@@ -20,7 +20,7 @@ import {
 import { Leader } from './leader/leader.js';
 import type { LeaderSettings } from './leader/leader-parts.js';
 import type { GivenRelease } from './node-internals.js';
-import type { NodeStatus } from './node-types.js';
+import type { NodeRebuild, NodeStatus } from './node-types.js';
 import { checkConversion } from './releases/check-conversion.js';
 import { Releases, type ReleaseOptions } from './releases/releases.js';
 import { CommandWindow } from './requests/command-window.js';
@@ -165,6 +165,7 @@ export class Host {
     state.leader = id;
     state.hasReported = false;
     state.activation.onLeaderStatus(undefined);
+    state.leaderRebuilds = undefined;
     state.leaderServesHistory = undefined;
     if (this.#background === undefined || state.isClosed) return;
     this.leader?.end();
@@ -185,9 +186,20 @@ export class Host {
     wait: (ms, signal) => sleep(this.runtime, ms, signal),
   });
 
+  /** @param what the call that needs the leader @throws `LogRefused` on another node, naming the leader */
+  leading(what: string): Leader {
+    if (this.leader !== undefined) return this.leader;
+    const message = `${what} works only on the leader, which is ${this.state.leader ?? 'not elected yet'}`;
+    throw new MemoirError('LogRefused', message, { reason: 'NoLeader' });
+  }
+
   status(): NodeStatus {
-    const { halted, leader, members, digests, waiting, activation } = this.state;
+    const { halted, leader, members, digests, waiting, activation, leaderRebuilds } = this.state;
     const { fsm } = this.machines.current;
+    const rebuilds = fsm.prepared!.rebuilds.stats().map(({ projection }): NodeRebuild => {
+      const ofLeader = leaderRebuilds?.find((one) => one.projection === projection);
+      return { projection, state: 'waiting', progress: 0, ...ofLeader };
+    });
     return {
       id: this.consensus.id,
       ...this.#health.status(),
@@ -196,6 +208,7 @@ export class Host {
       leader,
       release: fsm.setup.hosted.release.number,
       ...(activation.status && { activation: { ...activation.status } }),
+      ...(rebuilds.length > 0 && { rebuilds }),
       appliedIndex: fsm.appliedIndex,
       ...(digests.divergedAt !== undefined && { divergedAt: digests.divergedAt }),
       members: members.map((member) => ({ ...member })),

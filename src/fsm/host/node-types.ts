@@ -12,6 +12,7 @@ import type {
 import type { FsmOptions } from '../fsm-options.js';
 import type { Fsm, WaitOptions } from '../types.js';
 import type { Consensus, ConsensusPlan, Member } from './consensus.js';
+import type { CorrectionMethods } from './correction-types.js';
 
 /** The options of a state machine that each node chooses for itself, for all releases. */
 export const LOCAL_OPTIONS = ['keep', 'history', 'mode', 'onError', 'checkPurity', 'lineage', 'environment'] as const;
@@ -37,9 +38,15 @@ export interface Release<
   readonly subscriptions?: readonly string[];
   /**
    * The names of projections with `from: 'log'` that this release adds, or gives another `version`. They keep the rows
-   * that they have, and apply to the batches after the activation. Default: none, so a cluster with data refuses that.
+   * that they have, and apply to the batches after the activation. Default: none.
    */
   readonly skipBackfill?: readonly string[];
+  /**
+   * Lets the leader build the new and changed projections with `from: 'log'` after the activation. Until then, they and
+   * their readers throw `ProjectionStale`. The leader needs a `log` with the whole history. Default: none, so a cluster
+   * with data refuses such a projection, unless `skipBackfill` names it.
+   */
+  readonly rebuild?: 'online';
 }
 
 /** The definitions of a release, without their types. */
@@ -170,6 +177,17 @@ export interface MemberStatus extends Member {
   readonly deletedBefore?: number;
 }
 
+/** A projection whose tables throw `ProjectionStale` until the leader has built it. */
+export interface NodeRebuild {
+  readonly projection: string;
+  /** `waiting`: for another projection, or for a leader. */
+  readonly state: 'waiting' | 'building' | 'failed';
+  /** The share of the batches or rows that the leader has folded, from 0 to 1. */
+  readonly progress: number;
+  /** Why the last attempt has failed, or why the leader cannot begin, in words that may change. */
+  readonly problem?: string;
+}
+
 /** The state of a node, as plain data. */
 export interface NodeStatus {
   readonly id: string;
@@ -197,6 +215,8 @@ export interface NodeStatus {
     /** What delays or prevents the activation, in words that may change. */
     readonly problem?: string;
   };
+  /** Present while projections of the active release are yet to be built. */
+  readonly rebuilds?: readonly NodeRebuild[];
   readonly appliedIndex: number;
   /** The index of the first entry whose outcome on this node differed from the leader's. */
   readonly divergedAt?: number;
@@ -248,6 +268,7 @@ export interface ClusterNode<
 >
   extends
     ReleaseMethods<S, C, E>,
+    CorrectionMethods<S, E>,
     Pick<Fsm<S, C, E>, 'appliedIndex' | 'offsetOf' | 'indexOf' | 'waitFor' | 'watch' | 'stateHash'>,
     AsyncDisposable {
   /** The node of the consensus library, for example to remove a member. */
@@ -266,6 +287,11 @@ export interface ClusterNode<
    * last member has it. @throws (rejects) `WaitAborted`, `StoreClosed`; `LogRefused` if the node halts
    */
   waitForRelease(options?: WaitOptions): Promise<void>;
+  /**
+   * Like `waitForRelease`, but also waits until this node has the projections that `rebuild: 'online'` builds.
+   * @throws (rejects) `ProjectionStale` if a build has failed, or the leader lacks the history
+   */
+  waitForRebuilds(options?: WaitOptions): Promise<void>;
   /**
    * Activates the release of this node, and resolves when it is active here. The leader tests the conversion
    * first, so commands wait up to twice as long as it takes to write and load a snapshot. Live queries and

@@ -45,6 +45,11 @@ export function versionEntry({ name, version }: Versioned): SequenceEntry {
   return [VERSION_PREFIX + name, version];
 }
 
+/** Records a version whose tables are yet to be built. */
+export function missedEntry({ name, version }: Versioned): SequenceEntry {
+  return [VERSION_PREFIX + name, -version];
+}
+
 export function forgetVersion(sequences: Map<string, number>, projection: string): void {
   sequences.delete(VERSION_PREFIX + projection);
 }

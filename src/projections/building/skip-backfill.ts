@@ -1,13 +1,14 @@
-// Nodes retain different parts of the log, so a cluster cannot build a projection from it. With `skipBackfill`, a new
-// or changed one keeps the rows that it has, and applies from the activation of its release on.
+// With `skipBackfill`, a new or changed projection of a cluster is not built from the log. It keeps the rows that it
+// has, and applies from the activation of its release on.
 import { canReadTable } from '../../codecs/evolution/incompatibilities.js';
 import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { backfillEntry, validSinceEntry } from '../../log/system-catalog/projection-dependencies.js';
-import { isCurrentIn, versionEntry } from '../../log/system-catalog/projection-versions.js';
+import { isCurrentIn, storedVersion, versionEntry } from '../../log/system-catalog/projection-versions.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
 import { DependencyRecord, type DependencySources } from './dependency-record.js';
 import type { Schemas } from './stored-projections.js';
+import type { Warn } from '../../platform/warnings.js';
 
 interface ConvertedState {
   readonly head: number;
@@ -22,7 +23,7 @@ interface ConvertedState {
  */
 export function skipBackfill(
   state: ConvertedState,
-  settings: DependencySources & { readonly projections: readonly ProjectionDefinition[] },
+  settings: DependencySources & { readonly projections: readonly ProjectionDefinition[]; readonly warn: Warn },
   schemas: Schemas,
   names: readonly string[],
 ): void {
@@ -31,6 +32,9 @@ export function skipBackfill(
     if (from === 'rows' || isCurrentIn(state.sequences, definition)) continue;
     if (!names.includes(name)) throw backfillNeeded(definition);
     refuseLostRows(definition, schemas);
+    const stored = storedVersion(state.sequences, name);
+    if (stored !== undefined)
+      settings.warn('BackfillSkipped', { projection: name }, () => keptRows(definition, stored));
     state.sequences = new Map([
       ...state.sequences,
       ...new DependencyRecord(definition, settings).entries,
@@ -43,11 +47,19 @@ export function skipBackfill(
 
 function backfillNeeded({ name, events }: ProjectionDefinition): MemoirError {
   const message =
-    `the projection ${name} is new or has changed, and a cluster cannot build it from older batches. To apply it ` +
-    `from the activation on and keep its rows, add \`skipBackfill: ['${name}']\` to the release. To include older ` +
-    'events, run it with `node.store.project` instead' +
+    `the projection ${name} is new or has changed. To let the leader build it from older batches, give the release ` +
+    `\`rebuild: 'online'\`. To apply it from the activation on and keep its rows, add \`skipBackfill: ['${name}']\` ` +
+    'to the release. To keep it out of the replicated state, run it with `node.store.project` instead' +
     (events.size === 0 ? ". If it depends only on the current rows, give it `from: 'rows'`" : '');
   return new MemoirError('ProjectionStale', message, { projection: name });
+}
+
+function keptRows({ name, version }: ProjectionDefinition, stored: number): string {
+  const rows = stored === version ? 'rows whose build has not finished' : `the rows of version ${stored}`;
+  return (
+    `version ${version} of the projection ${name} continues with ${rows}, because \`skipBackfill\` names it. To ` +
+    "compute them again, raise its `version` in a release with `rebuild: 'online'`, and leave it out of `skipBackfill`"
+  );
 }
 
 /** Loading skips the stored rows of a projection that do not fit, because a rebuild usually follows. */

@@ -3,6 +3,8 @@ import { compareKeys, type Key } from '../../codecs/keys/key.js';
 import { equalPlain } from '../../codecs/values/equality.js';
 import type { Engine } from '../../engine/tables/engine.js';
 import type { TableState } from '../../engine/tables/table-state.js';
+import type { AnyChange } from '../../log/batch.js';
+import { changeOf } from '../../txn/writes/row-change.js';
 
 /** The row that a key must get; undefined to delete it. */
 interface Write {
@@ -45,6 +47,12 @@ export class TableComparison {
       table.prepare(row);
       engine.put(table, key, table.slotOf(key), row);
     }
+  }
+
+  /** What `write` would do, as changes that have `before` only if they delete the row. */
+  changes(): readonly AnyChange[] {
+    const { table } = this.#stored;
+    return this.#currentWrites().map(({ key, row }) => changeOf(table, row ? undefined : table.rowByKey(key), row));
   }
 
   /** Merges the writes that were found ahead with those for the keys that have changed since. */

@@ -47,7 +47,7 @@ export function settingsWith(
   const { codec = plan.codec, keep = plan.keep } = options;
   const resolved = resolveStoreOptions({ ...options, codec, ...(keep !== undefined && { keep }) }, isReadOnly);
   checkRebuild(rebuild);
-  const settings = { ...withReleaseOrder(resolved, plan), rebuild };
+  const settings = { ...withReleaseOrder(resolved, plan), rebuild: rebuild ?? resolved.rebuild };
   const isSingleStore = !('join' in plan) && settings.releaseOrder === undefined && settings.machine === undefined;
   if (isSingleStore) settings.releases!.isSingleStore = true;
   if (retain === undefined) return { ...settings, retain: typeof keep === 'object' ? 'window' : keep };

@@ -32,6 +32,7 @@ import { openFolder, type FolderParts, type OpenFolder } from '../node/open-fold
 import { asMachineState, isOfSingleStore } from '../node/single-store.js';
 import { WriteBehind } from '../node/write-behind.js';
 import { checkFolds, closeOnError, prepareExclusiveLog } from './phases.js';
+import { projectionStatus } from '../../log/system-catalog/projection-versions.js';
 
 type Options = StoreOptions<Tables, Events>;
 
@@ -78,7 +79,7 @@ export async function openNodeStore(options: Options, own: NodeStoreOptions): Pr
     // Check the definitions.
     await checkFolds(recovery);
     parts.streamState.checkOption();
-    // Rebuild: a node must not need one.
+    // Rebuild: only the leader does, for the projections that the state marks as stale.
     const writer = new DurableWriter({ ...recovery, queue, durableLog: log, plan });
     refuseStaleProjections(parts, writer);
     // Record. Readers and backups look for the history of the schema in the newest segment.
@@ -139,7 +140,13 @@ function inLineage(position: ConsumerPosition, lineage: string, sequences: Reado
 
 /** A rebuild would append a batch that other nodes lack. */
 function refuseStaleProjections(parts: FullParts, writer: DurableWriter): void {
-  const projection = new ProjectionRebuilder(parts, writer).suspendStale()[0]?.name;
+  const { settings, metadata, projector } = parts;
+  const stale = new ProjectionRebuilder(parts, writer).suspendStale().map(({ name }) => name);
+  const isDeferred = (name: string): boolean =>
+    settings.rebuild === 'online' && projectionStatus(metadata.sequences, name) === 'missed';
+  // `ProjectionGuard` keeps these from being folded, in the same way on all nodes.
+  for (const name of stale.filter(isDeferred)) projector!.resume(name);
+  const projection = stale.find((name) => !isDeferred(name));
   if (projection === undefined) return;
   const message =
     `the folder of this node was written with another definition of the projection ${projection}. Start the release ` +

@@ -1,9 +1,8 @@
-import type { StoreWriter } from '../../core/store-writer.js';
 import { storedVersion } from '../../log/system-catalog/projection-versions.js';
 import { rebuiltBy, withReaders } from '../../projections/building/projection-versions.js';
 import type { ProjectionDefinition } from '../../projections/definition/projection.js';
 import { canBuild } from '../../projections/new-build.js';
-import { ProjectionRebuilder } from '../../projections/projection-rebuilder.js';
+import { ProjectionRebuilder, type RebuildWriter } from '../../projections/projection-rebuilder.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { Listener } from '../../log/memory/feed.js';
 import { MemoirError } from '../../platform/errors.js';
@@ -22,7 +21,7 @@ const RETRY_MS_MAX = 600_000;
 interface ProjectionKeeperParts {
   /** Of a store that has projections. */
   readonly parts: FullParts;
-  readonly writer: Pick<StoreWriter, 'commit' | 'readOlder'>;
+  readonly writer: RebuildWriter;
   /** Set if several processes write concurrently, so that projections can become stale at any time. */
   readonly owners?: ProjectionOwners | undefined;
   /** Replaces `RETRY_MS`. */

@@ -153,6 +153,7 @@ export function onCluster(onError: OnError, consensusOf: ConsensusOf): Deploymen
   const nodes = new Map<string, Awaited<ReturnType<typeof open>>>();
   const all = () => [...nodes.values()];
   const first = () => all()[0]!;
+  const leader = () => nodes.get(first().status().leader!) ?? first();
   const catchUp = () => Promise.all(all().map((node) => node.read(() => undefined)));
 
   async function restart(id: string, release: Release): Promise<void> {
@@ -162,23 +163,34 @@ export function onCluster(onError: OnError, consensusOf: ConsensusOf): Deploymen
   }
 
   return {
-    stores: () => all().map(({ store }) => store as unknown as ShopStore),
+    stores: () => [...new Set([leader(), ...all()])].map(withMethodsOfNode),
     run: (name, input) => runServed(first() as never, active!, name, input).then(catchUp),
     async deploy(next) {
-      const release = { ...next, release: (active?.release ?? 0) + 1, subscriptions: ['broker'] };
+      const release = { ...next, release: (active?.release ?? 0) + 1, subscriptions: ['broker'], ...OF_CLUSTERS };
       for (const id of NODE_IDS) {
         await restart(id, release);
         if (active) await catchUp();
       }
       if (active) await first().activate();
-      await Promise.all(all().map((node) => node.waitForRelease()));
+      await Promise.all(all().map((node) => node['rebuild' in next ? 'waitForRelease' : 'waitForRebuilds']()));
       active = release;
     },
     backUp: () => commandLine('backup', join(root, 'a'), backup),
     async restore() {
-      await nodes.get(first().status().leader!)!.restore(fileLog({ dir: backup }), { keepHistory: true });
+      await leader().restore(fileLog({ dir: backup }), { keepHistory: true });
       await catchUp();
     },
     close: async () => void (await Promise.all(all().map((node) => node.close()))),
   };
+}
+
+/** The options that the manual gives a release, so that its cluster can correct its past. */
+const OF_CLUSTERS = { rebuild: 'online' } as const;
+
+/** A cluster has these methods on its node. A single store has them itself, and scenarios call them there. */
+const NODE_METHODS = ['undo', 'merge', 'waitForRebuilds'];
+
+function withMethodsOfNode(node: { readonly store: object }): ShopStore {
+  const methods = NODE_METHODS.map((name) => [name, (Reflect.get(node, name) as () => unknown).bind(node)]);
+  return Object.assign(Object.create(node.store), Object.fromEntries(methods)) as ShopStore;
 }

@@ -64,14 +64,8 @@ const REFUSALS: Partial<Record<Column, Partial<Record<Task, Refusal>>>> = {
     'read the past after a restore': { says: /the oldest readable batch is 5/ },
   },
   cluster: {
-    'add a projection of past events': { says: /add `skipBackfill: \['points'\]`/ },
-    'change a projection of past events': { says: /add `skipBackfill: \['points'\]`/ },
-    'change the source of a chain': { says: /add `skipBackfill: \['points'\]`/ },
-    'deploy with an online rebuild': { says: /has no option rebuild.*leave it out/ },
     'move data with an upgrade': { says: /keep the old tables until a command has moved their rows/ },
     'rebuild a projection without a restart': { lacks: 'rebuild' },
-    'undo and redo': { lacks: 'undo' },
-    'replay and merge': { lacks: 'merge' },
     'erase a person': { lacks: 'erase' },
   },
 };

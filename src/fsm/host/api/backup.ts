@@ -12,7 +12,7 @@ import { toJson } from '../envelope.js';
 import { recordRestore, UNKNOWN_LINEAGE } from '../history/restore-batch.js';
 import { restoredLineage } from '../history/restored-lineage.js';
 import type { Host } from '../host.js';
-import { restoreUnknown, type Leader } from '../leader/leader.js';
+import { restoreUnknown } from '../leader/leader.js';
 import type { NodeRelease } from '../releases/releases.js';
 import { bytesOf } from '../state/node-machines.js';
 
@@ -33,13 +33,13 @@ export async function restoreBackup(host: Host, backup: Backup, keepHistory: boo
   if (keepHistory && (!isFolder(backup) || machines.current.folder === undefined))
     throw cannotKeep('needs a node with a `log`, and a backup that is a folder');
   await state.until(() => state.leader !== undefined, deadline);
-  leaderOf(host);
+  host.leading('restore');
   const { bytes, lineage, offset, index, release, history } = await prepare(host, backup, keepHistory);
   await history?.verify();
   const replaced = machines.current.fsm.setup.hosted.release;
   // The leader refuses a second restore, which must not take the history away from the first.
   if (!state.isRestoring) state.backup = history && { lineage, offset, history };
-  await leaderOf(host).restore(bytes, index);
+  await host.leading('restore').restore(bytes, index);
   // A new cluster gets no warning: `since` is 0 there, and the restore is not an attempt to roll back.
   if (replaced.since > 0 && release < replaced.number && host.settings.leader.activation === 'automatic')
     state.report(activatesAgain(release, replaced.number));
@@ -103,12 +103,6 @@ function activatesAgain(restored: number, newest: number): MemoirError {
     `the backup has release ${restored}, and the leader activates release ${newest} again. To go back, deploy this ` +
     `program with activation: 'manual', restore the backup again, and then deploy the previous program`;
   return new MemoirError('SchemaIncompatible', message, { reason: 'ReleaseDiffers', isWarning: true });
-}
-
-function leaderOf({ leader, state }: Host): Leader {
-  if (leader !== undefined) return leader;
-  const message = `restore works only on the leader, which is ${state.leader ?? 'not elected yet'}`;
-  throw new MemoirError('LogRefused', message, { reason: 'NoLeader' });
 }
 
 /** Refuses a backup whose release a member lacks, because that member would halt. */

@@ -23,6 +23,7 @@ import { Deadline, Deadlines } from '../runtime.js';
 import { restoreBackup } from './backup.js';
 import { checkSessionTables, encodeWithId } from './call-with-id.js';
 import { nodeEffects } from './node-effects.js';
+import { correct, waitForRebuilds } from './corrections.js';
 
 /** Implements `ClusterNode`, without its type parameters. */
 export class Node {
@@ -135,6 +136,20 @@ export class Node {
     const { number } = releases.newest;
     if (await state.until(() => state.isFollowing && this.#fsm.setup.hosted.release.number === number, signal)) return;
     throw new MemoirError('WaitAborted', `the wait for release ${number} was aborted`);
+  }
+
+  async waitForRebuilds(options: WaitOptions = {}): Promise<void> {
+    checkOptions('waitForRebuilds', options, ['signal']);
+    await this.waitForRelease(options);
+    await waitForRebuilds(this.#host, options.signal);
+  }
+
+  undo(target: never, options: RequestOptions = {}): Promise<unknown> {
+    return correct(this.#host, 'undo', target, options);
+  }
+
+  merge(fork: never, options: RequestOptions = {}): Promise<unknown> {
+    return correct(this.#host, 'merge', fork, options);
   }
 
   async watch<A>(query: (view: View) => A, options: WatchOptions): Promise<Watched<A>> {

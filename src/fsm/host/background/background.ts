@@ -10,6 +10,7 @@ import { deleteRecordedHistory, type NodeMachines } from '../state/node-machines
 import type { NodeState } from '../state/node-state.js';
 import type { ClockWarnings } from './clock-warnings.js';
 import type { Health } from './health.js';
+import { RULES } from '../rules.js';
 
 export interface BackgroundParts {
   readonly consensus: Consensus;
@@ -67,10 +68,11 @@ export class Background {
 
   async #report(): Promise<void> {
     const { consensus, client, machines, releases, state, runtime, status, localOffsets, clocks, health } = this.#parts;
-    const { leader, members: _, activation: _activation, ...own } = status();
+    const { leader, members: _, activation: _activation, rebuilds: _rebuilds, ...own } = status();
     const report: Report = {
       ...own,
       kind: 'report',
+      rules: RULES,
       clock: runtime.clock(),
       releases: releases.all.map(({ number }) => number),
       digests: releases.all.map(({ digest }) => digest),
@@ -79,8 +81,9 @@ export class Background {
       rejecting: state.rejecting,
     };
     const sentAt = runtime.elapsed();
-    const { members, lineage, index, notReady, activation, servesHistory = false } = await client.ask(report);
+    const { members, lineage, index, notReady, activation, rebuilds, servesHistory = false } = await client.ask(report);
     if (state.leader === leader) {
+      state.leaderRebuilds = rebuilds;
       state.leaderServesHistory = servesHistory;
       state.activation.onLeaderStatus(activation, machines.current.fsm.setup.hosted.release.number);
     }

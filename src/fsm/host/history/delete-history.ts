@@ -1,7 +1,7 @@
 import { MemoirError, show, type Abort } from '../../../core/facade.js';
 import { toJson } from '../envelope.js';
 import type { Host } from '../host.js';
-import { lastOffsetUpTo } from '../state/node-machines.js';
+import { lastOffsetUpTo, type NodeMachine } from '../state/node-machines.js';
 
 /** Implements `node.deleteHistory`. */
 export async function deleteHistory(host: Host, before: number, waitForSubscribers: boolean, deadline: Abort) {
@@ -12,7 +12,10 @@ export async function deleteHistory(host: Host, before: number, waitForSubscribe
     throw new MemoirError('OffsetInvalid', `the index must be from 0 to ${fsm.appliedIndex}, got ${before}`);
   const control = { kind: 'delete-history', before, offset: fsm.findOffset(before) ?? -1 } as const;
   if (waitForSubscribers) await whenRead(host, before, deadline);
-  await host.propose(toJson(control), deadline, () => machines.current.release);
+  await host.propose(toJson(control), deadline, () => {
+    refuseDuringRebuild(machines.current);
+    return machines.current.release;
+  });
   // The leader's list may lack a member that has just joined.
   const ids = (await consensus.members()).map(({ id }) => id);
   const hasDeleted = (id: string) => (state.members.find((one) => one.id === id)?.deletedBefore ?? 0) >= before;
@@ -22,6 +25,13 @@ export async function deleteHistory(host: Host, before: number, waitForSubscribe
     'WaitAborted',
     `the history is not yet deleted on ${left().join(', ')}, which will do so later`,
   );
+}
+
+function refuseDuringRebuild({ fsm }: NodeMachine): void {
+  const [projection] = fsm.prepared!.rebuilds.needingHistory;
+  if (projection === undefined) return;
+  const message = `no history was deleted, because the projection ${projection} is yet to be built from it`;
+  throw new MemoirError('ProjectionStale', `${message}. Wait for node.waitForRebuilds()`, { projection });
 }
 
 /** Waits until the named subscribers of all members have acknowledged the batches up to an index. */

@@ -7,6 +7,8 @@ import { Deadline } from '../runtime.js';
 import { activating, type ActivationStatus } from '../state/activation-progress.js';
 import type { TaskParts } from './leader-parts.js';
 import { CLOCK_UNCONFIRMED, REPORT_MS } from './members.js';
+import type { LoadedMachine } from '../state/node-machines.js';
+import { missingHistory } from './rebuilds.js';
 
 /** How long an activation waits for deliveries before that is reported, in ms. */
 const DELIVERIES_MS = 10_000;
@@ -160,11 +162,21 @@ export class Activator {
     }
   }
 
+  /** Stale rows miss the batches after the activation, so the leader must be able to build them. */
+  async #convert(release: NodeRelease): Promise<LoadedMachine> {
+    const { machines } = this.#parts;
+    const next = await convertState(machines, release);
+    const error = missingHistory(machines.current, next);
+    if (error === undefined) return next;
+    next.fsm.close();
+    throw error;
+  }
+
   async #convertOnTrial(release: NodeRelease): Promise<Trial> {
     const { machines } = this.#parts;
     const { retired } = machines.current;
     try {
-      const trial = await Trial.run(machines.current, () => convertState(machines, release));
+      const trial = await Trial.run(machines.current, () => this.#convert(release));
       this.#failure = undefined;
       return trial;
     } catch (cause) {

@@ -1,4 +1,4 @@
-import { Cancellation, equalPlain, MemoirError, messageOf, SerialQueue } from '../../../core/facade.js';
+import { Cancellation, equalPlain, MemoirError, messageOf, SerialQueue, type Abort } from '../../../core/facade.js';
 import { divergedError } from '../applying/outcome-digests.js';
 import { ANNOUNCEMENTS } from '../consensus.js';
 import { decodeEnvelope, encodeUnbound, stamp, toJson, type Control } from '../envelope.js';
@@ -12,6 +12,9 @@ import { CHECK_MS, Checks } from './checks.js';
 import { DueEntries } from './due-entries.js';
 import type { LeaderParts } from './leader-parts.js';
 import { CLOCK_UNCONFIRMED, Members, REPORT_MS, type Acknowledgement, type Report } from './members.js';
+import type { Turn } from '../../../store/facade.js';
+import { HOLDING, Holds } from './holds.js';
+import { rebuildStatuses, startRebuilds } from './rebuilds.js';
 
 /** The pause after a failure, and after an attempt to step down, in ms. */
 const RETRY_MS = 500;
@@ -29,6 +32,7 @@ export class Leader {
   readonly #activator: Activator;
   readonly #checks: Checks;
   readonly #dueEntries: DueEntries;
+  readonly #holds: Holds;
   readonly #ended = new Cancellation();
   readonly #appending = new Set<Promise<unknown>>();
   readonly #barriers = new SerialQueue();
@@ -51,12 +55,20 @@ export class Leader {
     this.#activator = new Activator(tasks, () => this.#stopCommands().then(() => parts.consensus.readBarrier()));
     this.#checks = new Checks(tasks);
     this.#dueEntries = new DueEntries(tasks);
+    this.#holds = new Holds({
+      ...tasks,
+      ended: this.#ended,
+      refusal: () => this.#refusal(),
+      drain: () => Promise.allSettled(this.#appending).then(() => parts.consensus.readBarrier()),
+      append: (entry) => this.#append(entry, true),
+      onChange: () => this.#announceChanges(),
+    });
     void this.#run();
   }
 
   /** True if the leader has caught up and accepts commands. */
   get isReady(): boolean {
-    return this.#ready === this.#parts.machines.current;
+    return this.#ready === this.#parts.machines.current && !this.#holds.isHolding;
   }
 
   end(): void {
@@ -78,6 +90,11 @@ export class Leader {
     this.#checkClock();
     stamp(entry, runtime.clock());
     await this.#append(entry, false);
+  }
+
+  /** Runs work while no entry makes a batch, once all members support `RULES`. See `Holds`. */
+  hold<A>(work: (turn: Turn) => Promise<A>, deadline: Abort): Promise<A> {
+    return this.#holds.run(work, deadline);
   }
 
   /** Replaces the state of the cluster. No entry that was made for the old state may follow the new one. */
@@ -108,11 +125,18 @@ export class Leader {
     await appended.finally(() => this.#appending.delete(appended));
   }
 
+  #refusal(): MemoirError | undefined {
+    if (!this.isReady) return this.#notReady();
+    const clocks = this.#members.compareClocks(this.#parts.settings.clockSkewMax);
+    return clocks === 'agreed' ? undefined : refused(CLOCK_UNCONFIRMED);
+  }
+
   #notReady(): MemoirError {
     const { waiting } = this.#parts.state;
     const { running, blockers } = this.#activator;
     if (waiting !== undefined) return refused(`the leader waits for ${waiting.what}`);
     if (running !== undefined) return activating(running);
+    if (this.#holds.isHolding) return refused(HOLDING);
     if (blockers.length === 0) return refused('the leader is not ready yet');
     const advice = 'Run openNode on all members, or remove those that are gone';
     return refused(`no release is active yet, because ${blockers.join(', and ')}. ${advice}`);
@@ -154,6 +178,7 @@ export class Leader {
       lineage: store.lineage,
       index,
       activation,
+      rebuilds: state.isSettled ? rebuildStatuses(machines.current) : [],
       servesHistory: true,
       ...notReady,
     };
@@ -201,8 +226,8 @@ export class Leader {
       await this.#appendVerdictIfDue();
     }
     if (state.halted !== undefined) return this.#stepDown();
-    if (state.isReplacing || state.isRestoring || state.waiting !== undefined || this.#activator.isRunning)
-      return REPORT_MS;
+    const isPaused = state.isRestoring || this.#activator.isRunning || this.#holds.isHolding;
+    if (isPaused || state.isReplacing || state.waiting !== undefined) return REPORT_MS;
     if (machines.current.isActive) await this.#checks.proposeIfDue(machines.current);
     const clocks = this.#members.compareClocks(settings.clockSkewMax);
     this.#skewedSince = clocks === 'skewed' ? Math.min(this.#skewedSince, runtime.elapsed()) : Infinity;
@@ -229,13 +254,17 @@ export class Leader {
       await this.#propose({ kind: 'environment', name: releases.environment }, machine);
     for (const payload of fsm.setupEntries({ at: runtime.clock() })) await this.#propose(payload, machine);
     this.#setReady(machine);
+    this.#parts.state.changed.notify();
   }
 
   #setReady(machine: NodeMachine | undefined): void {
     this.#ready?.fsm.setup.effects?.setActive(false);
+    this.#ready?.fsm.prepared!.rebuilds.stop();
     const isPaused = this.#parts.state.isRestoring || this.#activator.isRunning;
     this.#ready = this.#ended.aborted || isPaused ? undefined : machine;
     this.#ready?.fsm.setup.effects?.setActive(true);
+    if (this.#ready !== undefined)
+      startRebuilds(this.#ready, (work) => this.hold(work, this.#ended), this.#parts.state);
     this.#announceChanges();
   }
 
@@ -271,6 +300,7 @@ export class Leader {
     const encode = () => {
       if (state.isRestoring || machine.retired.aborted || machine.fsm.store.lineage !== lineage)
         throw refused('the state was replaced');
+      if (this.#holds.isHolding) throw refused(HOLDING);
       // A check carries no timestamp, so it is safe even if the leader's clock is wrong.
       if (isEncoded || message.kind !== 'check') this.#checkClock();
       return { release: number, payload };

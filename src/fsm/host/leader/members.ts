@@ -1,8 +1,9 @@
 import type { Member } from '../consensus.js';
 import type { Verdict } from '../envelope.js';
-import type { MemberStatus } from '../node-types.js';
+import type { MemberStatus, NodeRebuild } from '../node-types.js';
 import type { Runtime } from '../runtime.js';
 import type { ActivationStatus } from '../state/activation-progress.js';
+import { RULES } from '../rules.js';
 
 /** Time between two reports of a member, in ms. */
 export const REPORT_MS = 500;
@@ -20,6 +21,8 @@ export interface Report extends Omit<MemberStatus, 'isVoter' | 'isReachable' | '
   readonly releases: readonly number[];
   /** The digest of each release's definitions, in the order of `releases`. */
   readonly digests: readonly string[];
+  /** The member's `RULES`. Absent up to version 0.7. */
+  readonly rules?: number;
   /** The index of the entry that the member wants to reject, while it waits for the leader's verdict. */
   readonly rejecting?: number | undefined;
 }
@@ -34,6 +37,7 @@ export interface Acknowledgement {
   /** Why the leader refuses commands; absent when it is ready. */
   readonly notReady?: string;
   readonly activation?: ActivationStatus | undefined;
+  readonly rebuilds?: readonly NodeRebuild[];
   /** Absent in version 0.5. */
   readonly servesHistory?: true;
 }
@@ -71,7 +75,7 @@ export class Members {
     return this.list.map(({ id, isVoter }) => {
       const found = this.#reports.get(id);
       if (found === undefined) return { id, isVoter, isReachable: false };
-      const { kind: _, clock: _clock, digests: _digests, rejecting: _rejecting, ...told } = found.report;
+      const { kind: _, clock: _clock, digests: _digests, rejecting: _rejecting, rules: _rules, ...told } = found.report;
       const isReachable = this.#runtime.elapsed() - found.receivedAt < SILENCE_MS;
       const lag = Math.max(0, (isReachable ? found.index : this.#index) - told.appliedIndex);
       return { ...told, isVoter, isReachable, lag, clockSkewMs: Math.round(this.#skewOf(found)) };
@@ -122,6 +126,15 @@ export class Members {
       if (!releases.includes(release)) return `${id} lacks release ${release}`;
       const isSame = this.#reports.get(id)!.report.digests[releases.indexOf(release)] === digest;
       return isSame || digest === undefined ? [] : `${id} has other definitions for release ${release} than the leader`;
+    });
+  }
+
+  /** Says which members may not support `RULES`, and why. @param since older reports do not count */
+  lackingRules(since = -Infinity): readonly string[] {
+    return this.statuses().flatMap(({ id, isReachable }) => {
+      if (id === this.#id) return [];
+      if (!isReachable || !this.#hasReported(id, since)) return `${id} has not reported to the leader`;
+      return (this.#reports.get(id)!.report.rules ?? 1) >= RULES ? [] : `${id} runs an older version of memoir`;
     });
   }
 

@@ -16,6 +16,8 @@ export interface NodeRelease extends GivenRelease {
   readonly digests: Digests;
   /** One hash over `digests` and `skipBackfill`, by which members compare their definitions. */
   readonly digest: string;
+  /** True if it has an option that version 0.7 refuses, so that every node which runs it supports `RULES`. */
+  readonly needsRules: boolean;
   /** An empty machine, which encodes the commands of the release whether it is active or not. */
   readonly encoder: ReplicatedFsm;
 }
@@ -91,7 +93,8 @@ function checkRelease(
   // A member without the same `skipBackfill` would halt at the activation. Afterwards the option can be removed.
   const compared = [...Object.entries(digests).sort(([a], [b]) => (a < b ? -1 : 1)), ...skippedProjections(options)];
   const digest = toHex(sha256(toJson(compared))).slice(0, 16);
-  return { ...given, number, options, subscriptions: [...subscriptions], digests, digest, encoder };
+  const needsRules = options.rebuild !== undefined;
+  return { ...given, needsRules, number, options, subscriptions: [...subscriptions], digests, digest, encoder };
 }
 
 /** Checks the option `skipBackfill`, and sorts it. */

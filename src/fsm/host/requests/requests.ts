@@ -113,15 +113,8 @@ export class LeaderClient {
   }
 
   /** Sends a request once. Resolves with undefined if the leader changes, or the signal aborts, before the answer. */
-  async attempt<R extends Request>(request: R, signal: Abort): Promise<PromiseSettledResult<ResultOf<R>> | undefined> {
-    const { state } = this.#parts;
-    const { leader } = state;
-    const outcomes: PromiseSettledResult<ResultOf<R>>[] = [];
-    void Promise.allSettled([this.ask(request)])
-      .then((settled) => outcomes.push(...settled))
-      .finally(() => state.changed.notify());
-    await state.until(() => outcomes.length > 0 || state.leader !== leader, signal);
-    return outcomes[0];
+  attempt<R extends Request>(request: R, signal: Abort): Promise<PromiseSettledResult<ResultOf<R>> | undefined> {
+    return this.#parts.state.settle(this.ask(request), signal);
   }
 
   /**

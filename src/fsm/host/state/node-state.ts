@@ -1,7 +1,7 @@
 import { Cancellation, MemoirError, messageOf, type Abort } from '../../../core/facade.js';
 import type { BackupHistory } from '../../../store/facade.js';
 import { OutcomeDigests } from '../applying/outcome-digests.js';
-import type { MemberStatus } from '../node-types.js';
+import type { MemberStatus, NodeRebuild } from '../node-types.js';
 import { Wakeup, type Runtime } from '../runtime.js';
 import { ActivationProgress } from './activation-progress.js';
 import { Freshness } from './freshness.js';
@@ -32,6 +32,8 @@ export class NodeState {
   leaderNotReady: string | undefined;
   /** False if the leader runs memoir 0.5, which cannot send history; undefined until it has answered a report. */
   leaderServesHistory: boolean | undefined;
+  /** The builds of projections, from the leader's latest acknowledgement. */
+  leaderRebuilds: readonly NodeRebuild[] | undefined;
   /** Set while delivered entries are queued behind a wait for the cluster. A read barrier does not cover those. */
   waiting: { readonly what: string } | undefined;
   /** The index of the entry that this node wants to reject, while it waits for the leader's verdict. */
@@ -92,6 +94,7 @@ export class NodeState {
     this.isReplacing = true;
     const result = await this.freshness.pause(work);
     this.isReplacing = false;
+    this.leaderRebuilds = undefined;
     return result;
   }
 
@@ -119,6 +122,17 @@ export class NodeState {
   checkRunning(): void {
     if (this.isClosed) throw new MemoirError('StoreClosed', 'the node is closed');
     if (this.halted !== undefined) throw this.halted;
+  }
+
+  /** Waits for a promise. Resolves with undefined if the leader changes, or the signal aborts, before it settles. */
+  async settle<A>(promise: Promise<A>, signal: Abort): Promise<PromiseSettledResult<A> | undefined> {
+    const { leader } = this;
+    const outcomes: PromiseSettledResult<A>[] = [];
+    void Promise.allSettled([promise])
+      .then((settled) => outcomes.push(...settled))
+      .finally(() => this.changed.notify());
+    await this.until(() => outcomes.length > 0 || this.leader !== leader, signal);
+    return outcomes[0];
   }
 
   /** Waits until a condition holds for a settled state. Resolves with false if the signal aborts first. */

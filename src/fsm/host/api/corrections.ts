@@ -1,0 +1,56 @@
+// Implements `node.undo`, `node.merge` and `node.waitForRebuilds`. See ADR 099.
+
+import { isPlainObject, MemoirError, show, type Abort } from '../../../core/facade.js';
+import type { Hold } from '../../../store/facade.js';
+import type { Host } from '../host.js';
+import type { RequestOptions } from '../node-types.js';
+import { Deadline } from '../runtime.js';
+
+/** The default time limit, in ms. A merge reads its whole fork within it. */
+const TIMEOUT_MS = 60_000;
+
+interface Options extends RequestOptions {
+  readonly id?: unknown;
+  readonly dryRun?: unknown;
+}
+
+/** Runs the store's own `undo` or `merge` on the leader, and replicates the batch. */
+export async function correct(host: Host, method: 'undo' | 'merge', target: never, options: Options): Promise<unknown> {
+  checkOptions(method, options);
+  const { timeoutMs = TIMEOUT_MS, signal, ...rest } = options;
+  const { state, machines, runtime } = host;
+  using deadline = new Deadline(runtime, { timeoutMs, ...(signal && { signal }) });
+  await state.until(() => state.leader !== undefined, deadline);
+  if (options.dryRun !== true) host.leading(method);
+  // Another node may have answered a command that this one has yet to apply.
+  await host.reads.catchUp(deadline);
+  const { fsm } = machines.current;
+  const hold: Hold = (work) =>
+    host.leading(method).hold((turn) => {
+      if (machines.current.fsm === fsm) return work(turn);
+      throw new MemoirError('Conflict', `a release or a restore has replaced the state: ${method} again`);
+    }, deadline);
+  return await fsm.prepared![method](hold, target, method === 'merge' ? { ...rest, signal: deadline } : rest);
+}
+
+function checkOptions(method: string, options: unknown): void {
+  if (!isPlainObject(options))
+    throw new MemoirError('OptionInvalid', `the options of ${method} must be an object, got ${show(options)}`);
+  if (options['id'] === undefined) return;
+  const advice = method === 'undo' ? 'To repeat an undo safely, pass `expect`' : 'A fork is merged only once anyway';
+  const message = `${method} of a node has no option id, because the id of a batch is its index. ${advice}`;
+  throw new MemoirError('OptionInvalid', message, { path: 'id' });
+}
+
+export async function waitForRebuilds(host: Host, signal: Abort | undefined): Promise<void> {
+  const isOver = (): boolean => {
+    const { rebuilds } = host.status();
+    const failed = rebuilds?.find(({ problem }) => problem !== undefined);
+    if (failed === undefined) return rebuilds === undefined;
+    const { projection, problem } = failed;
+    const message = `rebuilding the projection ${projection} has failed: ${problem}`;
+    throw new MemoirError('ProjectionStale', message, { reason: 'RebuildFailed', projection });
+  };
+  if (await host.state.until(isOver, signal)) return;
+  throw new MemoirError('WaitAborted', 'waitForRebuilds was aborted by its signal');
+}

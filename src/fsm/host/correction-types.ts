@@ -1,0 +1,45 @@
+import type { Appended, EventSchemas, Position, Tables } from '../../core/facade.js';
+import type { MergeOptions, MergePreview, UndoOptions, UndoRange } from '../../store/facade.js';
+import type { WaitOptions } from '../types.js';
+
+/** The options of a store's method, without `id`: the id of a node's batch is its index. */
+type OnNode<O> = Omit<O, 'id' | 'signal'> &
+  WaitOptions & {
+    /** The time limit of the call, in ms. Default: 60,000. */
+    readonly timeoutMs?: number;
+  };
+
+/**
+ * The calls by which the leader corrects the state. Each pauses all writes briefly. All members need memoir 0.8 or
+ * later, and none can return to 0.7 afterwards.
+ */
+export interface CorrectionMethods<S extends Tables, E extends EventSchemas> {
+  /** Shows what an undo would do, on any node. */
+  undo<A = undefined>(
+    target: number | Position | UndoRange,
+    options: OnNode<UndoOptions<S, E, A>> & { readonly dryRun: true },
+  ): Promise<MergePreview<S, E>>;
+  /**
+   * Undoes a batch on all nodes, as `store.undo` does. Call it on the leader.
+   * @param target the `offset` of the batch, which is not the `index` of its entry; or a range, with `merge: true`
+   * @throws (rejects) the errors of `store.undo`; `LogRefused` on another node, naming the leader; `OutcomeUnknown`
+   */
+  undo<A = undefined>(
+    target: number | Position | UndoRange,
+    options?: OnNode<UndoOptions<S, E, A>>,
+  ): Promise<Appended<S, A, E>>;
+  /** Shows what a merge would do, on any node. */
+  merge(
+    fork: { readonly origin: Position },
+    options: OnNode<MergeOptions<S, E>> & { readonly dryRun: true },
+  ): Promise<MergePreview<S, E>>;
+  /**
+   * Commits the changes of a fork on all nodes, as `store.merge` does. Call it on the leader.
+   * @param fork made by `store.fork` of this node
+   * @throws (rejects) the errors of `store.merge`; `LogRefused` on another node, naming the leader; `OutcomeUnknown`
+   */
+  merge(
+    fork: { readonly origin: Position },
+    options?: OnNode<MergeOptions<S, E>> & { readonly dryRun?: false },
+  ): Promise<Appended<S, undefined, E>>;
+}

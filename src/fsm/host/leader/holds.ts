@@ -1,0 +1,102 @@
+import { MemoirError, type Abort } from '../../../core/facade.js';
+import type { Turn } from '../../../store/facade.js';
+import { encodePreparedCommand, PREPARED } from '../../prepared-command.js';
+import { noLeader, refused, type Send } from '../requests/proposals.js';
+import { Deadline } from '../runtime.js';
+import type { NodeMachine } from '../state/node-machines.js';
+import type { TaskParts } from './leader-parts.js';
+import { REPORT_MS } from './members.js';
+
+export const HOLDING = 'the leader holds all writes for an undo, a merge, a rebuild or an erasure';
+
+interface HoldParts extends TaskParts {
+  readonly ended: Abort;
+  /** Why the leader accepts no commands now; undefined if it does. */
+  readonly refusal: () => MemoirError | undefined;
+  /** Resolves when the leader has applied the entries that it has accepted. */
+  readonly drain: () => Promise<void>;
+  readonly append: Send;
+  readonly onChange: () => void;
+}
+
+/** Lets one task at a time work on the leader's state while no entry changes it. See ADR 099. */
+export class Holds {
+  /** While this is true, the leader must append no entry that makes a batch, except that of the task. */
+  isHolding = false;
+  readonly #parts: HoldParts;
+
+  constructor(parts: HoldParts) {
+    this.#parts = parts;
+  }
+
+  /** @throws (rejects) `LogRefused` if the work was not run */
+  async run<A>(work: (turn: Turn) => Promise<A>, deadline: Abort): Promise<A> {
+    const { state, machines, ended, refusal, drain, onChange } = this.#parts;
+    await this.#checkMembers();
+    // Another task may take its turn between the end of the wait and the next line.
+    while (refusal() !== undefined) {
+      if (ended.aborted || deadline.aborted) throw notRun(ended.aborted ? this.#leaderChanged() : refusal());
+      await state.until(() => ended.aborted || refusal() === undefined, deadline);
+    }
+    const machine = machines.current;
+    this.isHolding = true;
+    onChange();
+    try {
+      const drained = await state.settle(drain(), deadline);
+      this.#checkLeading(machine);
+      if (drained?.status !== 'fulfilled') throw notRun(drained?.reason ?? 'no majority has answered in time');
+      return await work(this.#turn(machine, deadline));
+    } finally {
+      this.isHolding = false;
+      onChange();
+      state.askAgain.notify();
+      state.changed.notify();
+    }
+  }
+
+  /** A member with version 0.7 would halt at a prepared batch. One that is down may come back with that version. */
+  async #checkMembers(): Promise<void> {
+    const { members, machines, consensus, runtime, state } = this.#parts;
+    if (machines.current.release.needsRules) return;
+    members.list = await consensus.members();
+    using deadline = new Deadline(runtime, { timeoutMs: 3 * REPORT_MS });
+    if (await state.until(() => members.lackingRules().length === 0, deadline)) return;
+    const reasons = members.lackingRules();
+    const message = `nothing was changed, because all members must run memoir 0.8 or later: ${reasons.join(', and ')}`;
+    throw new MemoirError('LogRefused', message, { reason: 'MemberOutdated', reasons });
+  }
+
+  #turn(machine: NodeMachine, deadline: Abort): Turn {
+    const { runtime, state, proposals, append } = this.#parts;
+    const { fsm, release } = machine;
+    const at = runtime.clock();
+    fsm.setup.adoptLimits();
+    const propose = async (prepared: Uint8Array): Promise<void> => {
+      const encode = () => {
+        this.#checkLeading(machine);
+        if (deadline.aborted) throw notRun('the call has timed out, or was aborted');
+        return { release: release.number, payload: encodePreparedCommand(prepared, at) };
+      };
+      // This also waits after a change of the leader, until the log shows whether the entry is committed.
+      const answer = (await proposals.propose({ encode, send: append }, deadline))!;
+      if ('message' in answer) throw refused(`nothing was changed: ${answer.message}`);
+    };
+    const meta = { command: PREPARED, index: fsm.appliedIndex + 1, outcome: 'accepted', term: state.term };
+    return { at, meta, propose };
+  }
+
+  #checkLeading({ retired }: NodeMachine): void {
+    const { state, ended } = this.#parts;
+    state.checkRunning();
+    if (ended.aborted) throw notRun(this.#leaderChanged());
+    if (retired.aborted || state.isRestoring) throw notRun('the state was replaced');
+  }
+
+  #leaderChanged(): string {
+    return `this node has lost the leadership, and the leader is ${this.#parts.state.leader ?? 'not elected yet'}`;
+  }
+}
+
+function notRun(cause: unknown): MemoirError {
+  return noLeader('nothing was changed', cause);
+}

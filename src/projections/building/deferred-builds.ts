@@ -1,0 +1,52 @@
+// With `rebuild: 'online'`, the activation of a release marks projections as stale, and the leader of the cluster
+// builds them afterwards. The marks depend only on the state, so all nodes set the same ones. See ADR 099.
+
+import { keptRowsCause } from '../../log/system-catalog/projection-dependencies.js';
+import { isCurrentIn, missedEntry, storedVersion } from '../../log/system-catalog/projection-versions.js';
+import type { Sequences } from '../../log/system-catalog/sequences.js';
+import { MemoirError } from '../../platform/errors.js';
+import type { ProjectionDefinition } from '../definition/projection.js';
+import { DependencyRecord, type DependencySources } from './dependency-record.js';
+import { readersToRebuild, withReaders } from './projection-versions.js';
+
+/**
+ * Marks the projections that need a build from the log as stale, with their readers, and returns them. A state that has
+ * these marks stays as it is.
+ *
+ * @param skipped the option `skipBackfill`
+ * @throws `ProjectionStale` if one of the readers has rows that a build would not reproduce
+ */
+export function deferBuilds(
+  state: { sequences: Sequences },
+  settings: DependencySources & { readonly projections: readonly ProjectionDefinition[] },
+  skipped: readonly string[],
+): readonly ProjectionDefinition[] {
+  const { projections: all } = settings;
+  const { sequences } = state;
+  const recordOf = (one: ProjectionDefinition) => new DependencyRecord(one, settings);
+  const isMarked = (one: ProjectionDefinition): boolean =>
+    storedVersion(sequences, one.name) === one.version && !isCurrentIn(sequences, one);
+  // Other changes of dependencies include the text of callbacks, which can differ between two builds of one release.
+  const hasChanged = (one: ProjectionDefinition): boolean =>
+    !isCurrentIn(sequences, one) || recordOf(one).changeSince(sequences)?.forbidsUse === true;
+  const keepsRows = (one: ProjectionDefinition): boolean =>
+    isCurrentIn(sequences, one)
+      ? keptRowsCause(sequences, one.name) !== undefined
+      : one.from === 'log' && skipped.includes(one.name) && !isMarked(one);
+  // The conversion itself rebuilds projections from rows, but that does not correct all of their readers.
+  const outdated = all
+    .filter(hasChanged)
+    .flatMap((one) => (one.from === 'log' || isMarked(one) ? one : readersToRebuild(all, one)));
+  const deferred = withReaders(all, (one) => outdated.includes(one) && !keepsRows(one));
+  const kept = deferred.find(keepsRows);
+  if (kept !== undefined) throw keptReaderError(kept.name);
+  state.sequences = new Map([...sequences, ...deferred.flatMap((one) => [...recordOf(one).entries, missedEntry(one)])]);
+  return deferred;
+}
+
+function keptReaderError(projection: string): MemoirError {
+  const message =
+    `the projection ${projection} has rows that \`skipBackfill\` or an erasure keeps, and they would miss batches ` +
+    'while its source is rebuilt. To rebuild it too, raise its `version`, and leave it out of `skipBackfill`';
+  return new MemoirError('ProjectionStale', message, { projection });
+}

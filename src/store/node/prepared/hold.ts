@@ -1,0 +1,14 @@
+import type { Meta } from '../../../log/batch.js';
+
+/** Runs work on the leader, after it has applied all entries, and while it accepts none that would make a batch. */
+export type Hold = <A>(work: (turn: Turn) => Promise<A>) => Promise<A>;
+
+/** What the work of a `Hold` gets to propose one batch. */
+export interface Turn {
+  /** The time of the entry, in ms since 1970. */
+  readonly at: number;
+  /** What the entry adds to the `meta` of its batch, with an estimate of its index. */
+  readonly meta: Meta;
+  /** Resolves when this node has applied the batch. @throws (rejects) `LogRefused`, `OutcomeUnknown` */
+  readonly propose: (prepared: Uint8Array) => Promise<void>;
+}

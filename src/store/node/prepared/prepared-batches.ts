@@ -1,0 +1,113 @@
+import type { StoreWriter } from '../../../core/store-writer.js';
+import { mergeFork } from '../../../features/merge/merge-fork.js';
+import { undo } from '../../../features/undo/undo.js';
+import type { AnyBatch, Meta } from '../../../log/batch.js';
+import { handOutBatch } from '../../../log/hand-out.js';
+import type { MemoirError } from '../../../platform/errors.js';
+import type { AnyBody, AnyTransactOptions } from '../../../txn/transaction-runner.js';
+import { PublicTransaction } from '../../../txn/transaction.js';
+import type { FullParts } from '../../full-parts.js';
+import { STORE_PARTS } from '../../store-reader.js';
+import { ClusterRebuilds } from './cluster-rebuilds.js';
+import type { Hold, Turn } from './hold.js';
+import { captureWrites, decodePrepared, encodePrepared, repeatWrites, type PreparedBatch } from './prepared-batch.js';
+
+/** The batches that the leader of a cluster computes, and that all nodes apply at the same offset. See ADR 099. */
+export class PreparedBatches {
+  readonly rebuilds: ClusterRebuilds;
+  readonly #parts: FullParts;
+  readonly #setTime: (at: number) => void;
+
+  /** @param store the store of a node's machine @param setTime sets its clock */
+  constructor(store: object, setTime: (at: number) => void) {
+    this.#parts = (store as { [STORE_PARTS](): { parts: FullParts } })[STORE_PARTS]().parts;
+    this.#setTime = setTime;
+    this.rebuilds = new ClusterRebuilds(this.#parts);
+  }
+
+  undo(hold: Hold, target: Parameters<typeof undo>[2], options: object): unknown {
+    return undo(this.#parts, this.#writer(hold), target, options);
+  }
+
+  merge(hold: Hold, fork: Parameters<typeof mergeFork>[2], options: object): unknown {
+    return mergeFork(this.#parts, this.#writer(hold), fork, options);
+  }
+
+  /** Returns undefined if the batch was prepared for another state. */
+  decode(bytes: Uint8Array): PreparedBatch | undefined {
+    return decodePrepared(this.#parts, bytes);
+  }
+
+  /** The body of the transaction by which each node applies an undo or a merge. */
+  write(tx: object, prepared: PreparedBatch): void {
+    repeatWrites(PublicTransaction.openOf(tx as PublicTransaction), prepared);
+  }
+
+  /** A writer for one call. It proposes each transaction instead of committing it. */
+  #writer(hold: Hold): StoreWriter {
+    let current: Turn;
+    const commit = <A>(append: () => A): Promise<A> =>
+      hold(async (turn) => {
+        current = turn;
+        return await append();
+      });
+    const transactInCommit: StoreWriter['transact'] = (body, options) => this.#propose(current, body, options);
+    const transact: StoreWriter['transact'] = (body, options) => commit(() => transactInCommit(body, options));
+    return {
+      isAsync: true,
+      checkWritable: () => this.#parts.streams.checkOpen(),
+      commit,
+      transact,
+      transactOnce: transact,
+      transactInCommit,
+      readOlder: () => undefined,
+      close: () => undefined,
+    };
+  }
+
+  async #propose(turn: Turn, body: AnyBody, { meta, expect }: AnyTransactOptions): Promise<unknown> {
+    const { transactions, feed, settings } = this.#parts;
+    const labels = transactions.prepare({ meta, expect });
+    const { prepared, result } = this.#dryRun(body, turn.at, { ...labels.meta, ...turn.meta });
+    let applied: AnyBatch | undefined;
+    // With a small `keep`, the batch may have left the memory when the proposal resolves.
+    const stopListening = feed.add({ deliver: (batch) => void (applied ??= batch), reset() {}, end() {} });
+    try {
+      await turn.propose(await encodePrepared(this.#parts, prepared));
+      return { ...handOutBatch(applied!, settings.development), result };
+    } finally {
+      stopListening();
+    }
+  }
+
+  /** Runs a transaction with its folds and checks, and rolls it back. Throws what a commit would throw. */
+  #dryRun(body: AnyBody, at: number, meta: Meta): { prepared: PreparedBatch; result: unknown } {
+    let prepared: PreparedBatch | undefined;
+    const capture: AnyBody = (facade) => {
+      const tx = PublicTransaction.openOf(facade);
+      const { savepoint } = tx.engine;
+      try {
+        const result = body(facade);
+        prepared = captureWrites(tx, savepoint);
+        return result;
+      } finally {
+        // A dry run would also report the errors that the body has caught, and swallow the one that it throws.
+        tx.violations.length = 0;
+      }
+    };
+    const { transactions, log } = this.#parts;
+    this.#setTime(at);
+    try {
+      const { result, violations } = transactions.dryRun(capture, { meta }) as DryRunResult;
+      if (violations[0] !== undefined) throw violations[0];
+      return { prepared: prepared!, result };
+    } finally {
+      this.#setTime(log.lastAt);
+    }
+  }
+}
+
+interface DryRunResult {
+  readonly result: unknown;
+  readonly violations: readonly MemoirError[];
+}

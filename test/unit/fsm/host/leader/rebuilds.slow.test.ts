@@ -1,0 +1,133 @@
+import { describe, expect, it } from 'vitest';
+
+import { rejectionOf } from '../../../../support/assertions/thrown-errors.js';
+import { ada, copies, ledgerCluster, peaks, totals } from '../../../../support/state-machines/ledger.js';
+
+const rebuild = 'online';
+
+/** A cluster whose account has had the totals 100 and 70. */
+async function paidCluster(first?: object) {
+  const test = await ledgerCluster(first);
+  for (const cents of [100, -30]) await test.leader().run('pay', ada(cents));
+  /** What all nodes have in a table, once nothing is left to build. */
+  async function built(table: 'totals' | 'peaks'): Promise<readonly unknown[]> {
+    await expect
+      .poll(() => test.all().flatMap((node) => node.status().rebuilds ?? []), { timeout: 20_000 })
+      .toEqual([]);
+    expect(await test.states()).toBe(1);
+    for (const { store } of test.all()) store.check({ report: true });
+    return [...test.follower().store.now()[table].scan()];
+  }
+  return { ...test, built };
+}
+
+/** A cluster whose leader cannot build version 2 of the totals until `cure` is called. */
+async function stuckCluster() {
+  const test = await paidCluster({ projections: [totals(), peaks()] });
+  let isBroken = true;
+  const failing = totals(2, () => {
+    if (isBroken) throw new Error('broken fold');
+  });
+  await test.deploy({ rebuild, projections: [failing, peaks()] });
+  return { ...test, cure: () => void (isBroken = false) };
+}
+
+describe("a release with rebuild: 'online'", () => {
+  it('adds a projection of old events, changes it with its reader, and rolls back', async () => {
+    const { deploy, follower, restart, built, errors } = await paidCluster({ projections: [] });
+    await deploy({ rebuild, projections: [totals(), peaks()] });
+    await follower().waitForRebuilds();
+    expect(follower().store.now().peaks.get('ada')).toEqual(ada(100));
+    await deploy({ rebuild, projections: [totals(2), peaks()] });
+    await follower().run('pay', ada(1));
+    expect([await built('totals'), await built('peaks')]).toEqual([[ada(142)], [ada(200)]]);
+    await restart('n1');
+    await restart('n4');
+    await deploy({ rebuild, projections: [totals(), peaks()] });
+    expect([await built('totals'), await built('peaks'), errors]).toEqual([[ada(71)], [ada(100)], []]);
+  });
+
+  it('rebuilds the reader of a changed projection of rows', async () => {
+    const { deploy, leader, built } = await paidCluster({ projections: [copies(), peaks('copies')] });
+    for (const cents of [9, 1]) await leader().run('set', ada(cents));
+    await deploy({ rebuild, projections: [copies(2), peaks('copies')] });
+    expect([await built('peaks'), leader().store.now().copies.get('ada')]).toEqual([[ada(18)], ada(2)]);
+  });
+
+  it('keeps the tables stale on all nodes through restarts and joins, until a new leader has built them', async () => {
+    const { all, leader, follower, restart, stop, built, cure, states } = await stuckCluster();
+    await expect(follower().waitForRebuilds()).rejects.toThrow('broken fold');
+    await follower().run('pay', ada(1));
+    await restart(follower().consensus.id);
+    await restart('n4');
+    await restart('n5', { log: undefined });
+    for (const node of all()) {
+      await node.waitForRelease();
+      await expect(node.read((db) => db.peaks.size)).rejects.toMatchObject({ code: 'ProjectionStale' });
+      await expect(node.run('total', 'ada')).rejects.toMatchObject({ code: 'ProjectionStale' });
+    }
+    await expect(leader().deleteHistory(1)).rejects.toThrow('totals is yet to be built');
+    expect(await states()).toBe(1);
+    await stop(leader().consensus.id);
+    cure();
+    expect(await built('totals')).toEqual([ada(142)]);
+    await follower().run('pay', ada(100));
+    expect(await built('peaks')).toEqual([ada(342)]);
+  });
+
+  it('says in the status of all nodes that a new leader lacks the history', async () => {
+    const { leader, follower, restart, built, cure, cluster } = await stuckCluster();
+    await (await restart('n4', { log: undefined })).waitForRelease();
+    cluster.elect('n4');
+    const problem = expect.stringContaining('the leader lacks the history to build the projection totals');
+    await expect.poll(() => follower().status().rebuilds?.[0]).toMatchObject({ state: 'failed', problem });
+    cure();
+    await leader().consensus.transferLeadership();
+    expect(await built('totals')).toEqual([ada(140)]);
+  });
+
+  it('is not activated after the history was deleted, so the old rows stay in use', async () => {
+    const { deploy, leader, follower } = await paidCluster();
+    await leader().deleteHistory(leader().appliedIndex);
+    await expect(deploy({ rebuild, projections: [totals(2)] })).rejects.toThrow('lacks the first batches');
+    await expect.poll(() => follower().status().activation?.problem).toMatch('the leader lacks the history');
+    expect(follower().store.now().totals.get('ada')).toEqual(ada(70));
+  });
+
+  it('can be followed by a release that corrects a failing fold', async () => {
+    const { deploy, built } = await stuckCluster();
+    await deploy({ rebuild, projections: [totals(3), peaks()] });
+    expect(await built('peaks')).toEqual([ada(300)]);
+  });
+
+  it('can be followed by a release that keeps the unfinished rows, with a warning', async () => {
+    const { deploy, built, errors } = await stuckCluster();
+    await deploy({ skipBackfill: ['totals', 'peaks'], projections: [totals(2), peaks()] });
+    expect(await built('totals')).toEqual([ada(70)]);
+    expect(errors.find(({ reason }) => reason === 'BackfillSkipped')?.message).toMatch('build has not finished');
+  });
+
+  it('warns if a leftover skipBackfill keeps the rows of another version', async () => {
+    const { deploy, built, errors } = await paidCluster();
+    await deploy({ rebuild, skipBackfill: ['totals'], projections: [totals(2)] });
+    expect(await built('totals')).toEqual([ada(70)]);
+    expect(errors[0]).toMatchObject({ reason: 'BackfillSkipped', projection: 'totals' });
+  });
+
+  it('is not activated if the kept rows of a reader would miss batches', async () => {
+    const { deploy } = await paidCluster();
+    await deploy({ skipBackfill: ['peaks'], projections: [totals(), peaks()] });
+    const error = await rejectionOf(deploy({ rebuild, projections: [totals(2), peaks()] }));
+    expect(error.message).toMatch('peaks has rows that `skipBackfill` or an erasure keeps');
+  });
+
+  it('gives forks from before the swap the new fold, and refuses to read the old rows', async () => {
+    const { deploy, leader, built } = await paidCluster();
+    const at = leader().store.head - 1;
+    await deploy({ rebuild, projections: [totals(2)] });
+    await built('totals');
+    using fork = await leader().store.fork({ at });
+    expect(fork.now().totals.get('ada')).toEqual(ada(200));
+    expect(() => leader().store.asOf(at).totals.size).toThrow('is not up to date');
+  });
+});
