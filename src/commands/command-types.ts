@@ -73,7 +73,17 @@ export interface CommandOptions<I, C = Codec> {
   readonly deterministic?: boolean;
 }
 
-/** What a server with the option `record` stores of a command's input. */
+/** The option `record` of `serve`, and of a cluster's release. */
+export interface RecordingOptions<U extends User = User> {
+  /** The fields of the user to record beside `id`. For a replay, name all that handlers read. Default: none. */
+  readonly user?: readonly (keyof U & string)[];
+  /** Declares which of those fields are personal, and whose they are, for `erase`. Default: none. */
+  readonly personal?: PersonalFields<U> | readonly PersonalFields<U>[];
+  /** A record whose estimated size is larger loses its input and the user's fields. Default: 256 KiB. */
+  readonly bytesMax?: number;
+}
+
+/** What a server or a node with the option `record` stores of a command's input. */
 export interface CommandRecordingOptions<I, U extends User = User> {
   /**
    * Declares which fields hold personal data, and whose, as for an event; `erase` then replaces exactly these fields.

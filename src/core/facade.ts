@@ -63,7 +63,15 @@ export type { StandardSchema } from '../codecs/standard-schema/standard-schema.j
 export type { Schema, WrittenOf } from '../codecs/standard-schema/standard-types.js';
 export { isCodec, tagged, type Codec, type TypeOf } from '../codecs/values/codec.js';
 export { equalPlain } from '../codecs/values/equality.js';
-export { cloneData, freezePlain, getOwn, isPlainObject, setOwn, sizeOf } from '../codecs/values/plain-data.js';
+export {
+  cloneData,
+  copyPlain,
+  freezePlain,
+  getOwn,
+  isPlainObject,
+  setOwn,
+  sizeOf,
+} from '../codecs/values/plain-data.js';
 export { plainToJson } from '../codecs/values/plain-json.js';
 export type { NameTrace } from '../codecs/schema-history/trace-name.js';
 export type { AnyBatch, AnyChange, Batch, Change, ChangeKind, Meta } from '../log/batch.js';

@@ -11,12 +11,14 @@ import {
   type Tables,
   type Transaction,
 } from '../core/facade.js';
-import type { InternalWrites, MachineSetup, PreparedBatches } from '../store/facade.js';
-import { internalsOf, STORED_LAST_BATCH, type Firing, type OutboxEntry, type Store } from '../store/facade.js';
+import type { InternalWrites, MachineSetup, PreparedBatches, StoredRecording } from '../store/facade.js';
+import type { Firing, OutboxEntry, Store } from '../store/facade.js';
 import { answerOf } from './call-answer.js';
 import { CommandCoder, type CommandCoderParts, type DecodedCommand } from './command-coder.js';
 import type { CommandGuard } from './command-guard.js';
-import { EntryIndexes } from './entry-indexes.js';
+import { idOf, lastBatchOf, sortedMeta } from './entry-batch.js';
+import { checkEntry, EntryIndexes } from './entry-indexes.js';
+import { withRecord, type EntryRecorder } from './entry-recorder.js';
 import { rejectionReason, type RejectionReason } from '../commands/rejection.js';
 import {
   infoOfCall,
@@ -41,6 +43,8 @@ export interface EntryApplierParts extends CommandCoderParts {
   readonly guard: CommandGuard;
   readonly setup: MachineSetup;
   readonly prepared: PreparedBatches | undefined;
+  /** Undefined unless the active release of a node has the option `record`. */
+  readonly recorder: EntryRecorder | undefined;
   readonly onInvalid: OnInvalid;
   /** True if all nodes have the same inputs, so that they all skip one that cannot be decoded. */
   readonly hasSameInputs: boolean;
@@ -67,6 +71,8 @@ interface Invalid {
   readonly isOfInput?: true;
 }
 
+type RunnableCommand = DecodedCommand & { readonly record?: StoredRecording };
+
 interface Committed {
   readonly offset: number;
   readonly result: unknown;
@@ -85,6 +91,7 @@ class NotRun extends Error {
 export class EntryApplier {
   readonly coder: CommandCoder;
   readonly indexes: EntryIndexes;
+  recorder: EntryRecorder | undefined;
   readonly #parts: EntryApplierParts;
   #foundSessions = false;
   #halted: MemoirError | undefined;
@@ -92,6 +99,7 @@ export class EntryApplier {
   constructor(parts: EntryApplierParts) {
     this.#parts = parts;
     this.indexes = new EntryIndexes(parts.store, parts.setup, () => this.index);
+    this.recorder = parts.recorder;
     this.coder = new CommandCoder(parts);
   }
 
@@ -142,7 +150,9 @@ export class EntryApplier {
     if (command.name === OUTBOX && this.#parts.setup.effects !== undefined) return this.#changeOutbox(command, info);
     if (command.name === PREPARED && !isRejected) return this.#applyPrepared(command, info);
     const call = command.decodedCall;
-    return call === undefined ? this.#run(command, info) : this.#runCall(command, call, info);
+    const record = this.recorder?.record(command, idOf(index));
+    const recorded = record === undefined ? command : { ...command, record };
+    return call === undefined ? this.#run(recorded, info) : this.#runCall(recorded, call, info);
   }
 
   /**
@@ -194,7 +204,7 @@ export class EntryApplier {
     return this.#foundSessions;
   }
 
-  #run(command: DecodedCommand, info: EntryInfo): Answer<unknown> {
+  #run(command: RunnableCommand, info: EntryInfo): Answer<unknown> {
     const { name } = command;
     const { index, term, at } = info;
     // The keys are sorted like those of a decoded `meta`, because commands can see their order in stream events.
@@ -208,7 +218,7 @@ export class EntryApplier {
     if ('offset' in done) return { status: 'accepted', index, offset: done.offset, value: done.result };
     const reason = rejectionReason(done.error);
     const { code, message } = reason;
-    const { offset } = this.#append({ index, term, outcome: 'rejected', command: name, code }, at);
+    const { offset } = this.#append({ index, term, outcome: 'rejected', command: name, code }, at, command.record);
     return { status: 'rejected', index, offset, code, message, ...optionalDetails(reason) };
   }
 
@@ -260,7 +270,7 @@ export class EntryApplier {
   }
 
   /** Runs a command from a server once, and records its outcome. @param cause why its handler failed */
-  #runCall(command: DecodedCommand, call: Call, info: EntryInfo, cause?: RejectionReason): Answer<unknown> {
+  #runCall(command: RunnableCommand, call: Call, info: EntryInfo, cause?: RejectionReason): Answer<unknown> {
     const { name } = command;
     const { index, term, at } = info;
     const handler = this.#handlerOf(command, index, () => infoOfCall(call, at, index, term));
@@ -281,7 +291,7 @@ export class EntryApplier {
   }
 
   /** Commits the batch of an entry, or returns the error that has undone it on every node. */
-  #transact(command: DecodedCommand, { index, at }: EntryInfo, meta: Meta, run: Run): Committed | { error: unknown } {
+  #transact(command: RunnableCommand, { index, at }: EntryInfo, meta: Meta, run: Run): Committed | { error: unknown } {
     const { store, setup, setTime, purityCheckEvery } = this.#parts;
     setTime(at);
     setup.adoptLimits();
@@ -290,7 +300,7 @@ export class EntryApplier {
       progress.hasStarted = true;
       return run(tx, command.value);
     };
-    const options = { id: idOf(index), meta, evenEmpty: true };
+    const options = { id: idOf(index), meta: withRecord(meta, command.record), evenEmpty: true };
     try {
       if (purityCheckEvery > 0 && index % purityCheckEvery === 0 && command.value !== undefined)
         this.#checkPurity(run, command, options);
@@ -349,10 +359,11 @@ export class EntryApplier {
   }
 
   /** Appends the batch of an entry that changes nothing. */
-  #append(meta: EntryMeta, at: number): Batch<Tables> {
+  #append(meta: EntryMeta, at: number, record?: StoredRecording): Batch<Tables> {
     const { store, setTime } = this.#parts;
     setTime(at);
-    return store.transact(() => {}, { id: idOf(meta.index), meta: { ...meta }, evenEmpty: true }) as Batch<Tables>;
+    const options = { id: idOf(meta.index), meta: withRecord({ ...meta }, record), evenEmpty: true };
+    return store.transact(() => {}, options) as Batch<Tables>;
   }
 
   #invalid(index: number, problem: string): MemoirError {
@@ -373,28 +384,6 @@ export class EntryApplier {
 /** What the batch of an entry says about it; undefined without a batch. */
 export function metaOf(batch: { readonly meta: unknown } | undefined): EntryMeta | undefined {
   return batch?.meta as EntryMeta | undefined;
-}
-
-/** Like `store.lastBatch()`, but without copying the batch's changes. */
-function lastBatchOf(store: Store<Tables>): Batch<Tables> | undefined {
-  return internalsOf(store)[STORED_LAST_BATCH]!() as Batch<Tables> | undefined;
-}
-
-/** Sorts the keys as decoding does, so that `meta` is the same on a node that has loaded it from bytes. */
-function sortedMeta(meta: Meta): Meta {
-  return Object.fromEntries(Object.entries(meta).sort(([a], [b]) => (a < b ? -1 : 1)));
-}
-
-function idOf(index: number): string {
-  return String(index);
-}
-
-function checkEntry(entry: Entry): Entry {
-  if (typeof entry !== 'object' || (entry as unknown) === null)
-    throw new MemoirError('OptionInvalid', `an entry must be an object of index, term and data, got ${typeof entry}`);
-  const { index, term } = entry;
-  if (Number.isSafeInteger(index) && index > 0 && Number.isSafeInteger(term) && term >= 0) return entry;
-  throw new MemoirError('OptionInvalid', `index and term must be whole numbers, got ${String([index, term])}`);
 }
 
 /** V8 throws this if there is no memory for an `ArrayBuffer`. When its heap is full, it ends the process. */

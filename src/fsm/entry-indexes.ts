@@ -1,5 +1,6 @@
 import { binarySearch, isCopiedLog, MemoirError, type Tables } from '../core/facade.js';
 import { storeHeadIn, type MachineSetup, type Store } from '../store/facade.js';
+import type { Entry } from './types.js';
 
 /** The command in the `meta` of the batch that a restore adds to a backup. */
 export const RESTORE = 'memoir.restore';
@@ -119,4 +120,12 @@ export function checkIndex(index: number): void {
 
 function indexIn({ meta }: { readonly meta: unknown }): number {
   return (meta as { readonly index: number }).index;
+}
+
+export function checkEntry(entry: Entry): Entry {
+  if (typeof entry !== 'object' || (entry as unknown) === null)
+    throw new MemoirError('OptionInvalid', `an entry must be an object of index, term and data, got ${typeof entry}`);
+  const { index, term } = entry;
+  if (Number.isSafeInteger(index) && index > 0 && Number.isSafeInteger(term) && term >= 0) return entry;
+  throw new MemoirError('OptionInvalid', `index and term must be whole numbers, got ${String([index, term])}`);
 }

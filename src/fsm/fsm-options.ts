@@ -1,4 +1,4 @@
-import type { Commands } from '../commands/command-types.js';
+import type { Commands, RecordingOptions } from '../commands/command-types.js';
 import type { EventSchemas, NoEvents, Tables } from '../core/facade.js';
 import type { Projection, Sampling, StoreOptions, TablesOf } from '../store/facade.js';
 import type { OnInvalid } from './entry-applier.js';
@@ -42,9 +42,10 @@ export interface FsmOptions<
   readonly stateHash?: boolean;
 }
 
-/** The options of any state machine. Only a node's machine accepts `effects`, `skipBackfill` and `rebuild`. */
+/** The options of any state machine. Only a node's machine accepts those that `FsmOptions` lacks. */
 export type AnyFsmOptions = FsmOptions<Tables, Commands<Tables, EventSchemas>, EventSchemas, readonly Projection[]> &
   Pick<StoreOptions<Tables, EventSchemas>, 'effects'> & {
     readonly skipBackfill?: readonly string[];
+    readonly record?: boolean | RecordingOptions;
     readonly rebuild?: 'online';
   };

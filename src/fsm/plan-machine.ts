@@ -11,6 +11,7 @@ import {
 import { CommandGuard } from './command-guard.js';
 import type { AnyFsmOptions } from './fsm-options.js';
 import { EntryApplier } from './entry-applier.js';
+import { EntryRecorder } from './entry-recorder.js';
 import { OUTBOX, outboxCommand } from './outbox-command.js';
 import { ReplicatedFsm } from './replicated-fsm.js';
 import { SETUP_COMMANDS, setupCommands } from './setup.js';
@@ -47,6 +48,7 @@ export function planMachine(
     effects,
     skipBackfill,
     rebuild,
+    record = false,
     onInvalid = 'halt',
     contiguous = false,
     stateHash = true,
@@ -85,13 +87,15 @@ export function planMachine(
     const setTime = (at: number): void => void (now = at);
     const prepared = hosting && new PreparedBatches(store, setTime);
     const ofNode = hosting && { [OUTBOX]: outboxCommand(), [PREPARED]: preparedCommand() };
-    const all = { ...commands, ...setupCommands(setup), ...ofNode };
+    const own = commands as Readonly<Record<string, AnyCommand>>;
+    const all = { ...own, ...setupCommands(setup), ...ofNode };
     const applier = new EntryApplier({
       store,
       guard,
       setup,
-      commands: new Map(Object.entries(all as Readonly<Record<string, AnyCommand>>)),
+      commands: new Map(Object.entries(all)),
       codec: options.codec ?? json,
+      recorder: isActive && record !== false ? new EntryRecorder(own, record, setup.hosted) : undefined,
       onInvalid,
       hasSameInputs: isActive,
       contiguous,
@@ -112,6 +116,7 @@ const REFUSED: Readonly<Record<string, string>> = {
   clockJumpMax: 'options for expiry: rows expire by the time of its entries',
   timers: 'option timers: its leader proposes timerEntries()',
   importing: 'option importing: pass `at` to encode()',
+  record: 'option record: pass its entries to replay(), or use openNode',
   snapshot: 'option snapshot: call restore() instead',
   effects: 'option effects, because every node would run them: use openNode, whose leader runs them',
   environment: 'option environment: leave it out',
@@ -122,7 +127,7 @@ const REFUSED: Readonly<Record<string, string>> = {
 };
 
 /** The options in `REFUSED` that a node does accept. */
-const OF_NODES = ['effects', 'environment', 'skipBackfill', 'rebuild'];
+const OF_NODES = ['effects', 'environment', 'record', 'skipBackfill', 'rebuild'];
 
 export function isRefusedOption(name: string, isHosted: boolean): boolean {
   return Object.hasOwn(REFUSED, name) && !(isHosted && OF_NODES.includes(name));

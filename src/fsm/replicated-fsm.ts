@@ -149,6 +149,7 @@ export class ReplicatedFsm {
   continueAs(empty: ReplicatedFsm, commands: Readonly<Record<string, AnyCommand>>): void {
     this.setup.hosted.continueAs(empty.setup.hosted);
     this.#applier.coder.replace(commands);
+    this.#applier.recorder = empty.#applier.recorder;
   }
 
   #apply(entry: Entry, isRejected: boolean): Answer<unknown> {

@@ -41,7 +41,8 @@ export type WarningReason =
   // writing
   | 'DefaultRestored' | 'IdNotRecorded' | 'ImpureCommand' | 'StoredValueModified'
   // serving
-  | 'HiddenFieldReturned' | 'ChildTableOpen' | 'CommandUnguarded' | 'SecretRecorded' | 'LogoutUnseen'
+  | 'HiddenFieldReturned' | 'ChildTableOpen' | 'CommandUnguarded' | 'SecretRecorded'
+  | 'RecordIgnored' | 'LogoutUnseen'
   | 'RuleMissing'
   // history
   | 'StreamsNotRetained' | 'RetentionUnstated' | 'HistoryIncomplete' | 'MomentNotReached'

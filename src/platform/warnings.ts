@@ -18,6 +18,7 @@ const CODES: Readonly<Record<WarningReason, ErrorCode>> = {
   RuleMissing: 'DefinitionInvalid',
   CommandUnguarded: 'DefinitionInvalid',
   SecretRecorded: 'DefinitionInvalid',
+  RecordIgnored: 'DefinitionInvalid',
   LogoutUnseen: 'DefinitionInvalid',
   StreamsNotRetained: 'OptionInvalid',
   RetentionUnstated: 'OptionInvalid',

@@ -71,7 +71,12 @@ export {
 export { isInHistory } from '../features/subscriptions/copy-validity.js';
 export type { StoreEffects } from '../features/effects/control-types.js';
 export type { Keep } from '../log/retention-options.js';
-export { releaseSequences, type ActiveRelease, type Digests } from '../log/system-catalog/active-release.js';
+export {
+  RECORD_DIGEST,
+  releaseSequences,
+  type ActiveRelease,
+  type Digests,
+} from '../log/system-catalog/active-release.js';
 export { deletionSequences } from '../log/system-catalog/deleted-history.js';
 export { recoverySequences } from '../log/system-catalog/recoveries.js';
 export { adoptedOffset, listedOffset, startEntries } from '../log/system-catalog/subscription-starts.js';

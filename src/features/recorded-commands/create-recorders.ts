@@ -9,7 +9,7 @@ interface RecordingServer {
 }
 
 /**
- * Checks the option `record` of a server, and returns the recorders by the names of their commands.
+ * Checks the option `record` of a server or a release, and returns the recorders by the names of their commands.
  *
  * @throws `DefinitionInvalid`
  */

@@ -11,7 +11,7 @@ export type RecordedOutcome =
   | { readonly status: 'accepted'; readonly value: unknown }
   | ({ readonly status: 'rejected' } & Refusal);
 
-/** A command that a server with the option `record` has accepted or rejected. */
+/** A command that a server or a node with the option `record` has accepted or rejected. */
 export interface RecordedCommand {
   readonly name: string;
   /** The version of `input`. It is the server's, also if the client sent an older one. */
@@ -20,7 +20,7 @@ export interface RecordedCommand {
   readonly input: unknown;
   /** The `id` that the handler got. */
   readonly id: string;
-  /** The id of the user, and a property for each chosen field. */
+  /** The id of the user, and a property for each chosen field. For `node.run`, the id is `memoir.node`. */
   readonly user: User & Readonly<Record<string, unknown>>;
   /** The transaction in which the handler ran, with its time. That of a rejected command is not the batch. */
   readonly run: CommandRun;

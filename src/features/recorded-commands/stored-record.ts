@@ -36,6 +36,8 @@ export interface StoredRecording {
   readonly unset?: readonly string[];
   /** Set if the user had fields that were not chosen. */
   readonly partialUser?: true;
+  /** Set for `node.run` without an id: the handler got no user, and its answer is not stored. */
+  readonly direct?: true;
   readonly input?: unknown;
   /** See `propertyOrder`. */
   readonly order?: readonly number[] | undefined;

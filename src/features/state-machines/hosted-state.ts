@@ -17,6 +17,8 @@ import { NO_LIMITS } from '../effects/outbox-change.js';
 import type { ExpiryParts } from '../expiry/expiry-feature.js';
 import type { EventParts } from '../events/events-feature.js';
 import { writeStall } from '../memory-budget/write-stall.js';
+import type { CommandRecorder, RecorderCommand } from '../recorded-commands/command-recorder.js';
+import { createRecorders } from '../recorded-commands/create-recorders.js';
 import { checkReferencesInSlices } from '../references/check-stored-references.js';
 import type { ReleaseWarning } from '../schema-changes/name-warnings.js';
 import { releaseWarnings } from '../schema-changes/release-warnings.js';
@@ -24,6 +26,7 @@ import type { LoadedTables } from '../snapshots/loaded-tables.js';
 import { digestsOf, type DigestedDefinitions, type DigestedSettings } from './active-release.js';
 import { droppedParts, type DroppedPart } from './dropped-data.js';
 import { MemoirError } from '../../platform/errors.js';
+import type { Warn } from '../../platform/warnings.js';
 
 export type HostedParts = EventParts & ExpiryParts & { readonly settings: DigestedSettings };
 
@@ -114,6 +117,16 @@ export class HostedState {
   /** As `writeStall`, for a snapshot that the consensus library is saving. */
   stallFor(saving: Promise<void>): Promise<unknown> | undefined {
     return writeStall(this.#parts, () => saving);
+  }
+
+  get warn(): Warn {
+    return this.#parts.settings.warn;
+  }
+
+  /** As `createRecorders`, for the tables of this store. */
+  createRecorders(commands: readonly RecorderCommand[], option: unknown): ReadonlyMap<string, CommandRecorder> {
+    const { definitions, onError } = this.#parts.settings;
+    return createRecorders(commands, option, { definitionOf: (table) => definitions.get(table), onError });
   }
 
   digests(definitions: DigestedDefinitions): Digests {

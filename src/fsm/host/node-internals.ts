@@ -12,6 +12,7 @@ export interface GivenRelease {
   readonly number: number;
   readonly tables: Tables;
   readonly commands: Readonly<Record<string, AnyCommand>>;
+  readonly options: { readonly record?: unknown };
   /** An empty machine with these definitions, against which `serve` checks its options. It stays open. */
   readonly encoder: ReplicatedFsm;
 }

@@ -1,5 +1,6 @@
-import type { AnswerOf, Commands, InputOf } from '../../commands/command-types.js';
+import type { AnswerOf, Commands, InputOf, RecordingOptions } from '../../commands/command-types.js';
 import type { EventSchemas, LogPlan, NoEvents, Tables } from '../../core/facade.js';
+import type { User } from '../../features/sessions/caller.js';
 import type {
   Keep,
   NamedConsumerMethods,
@@ -31,6 +32,11 @@ export interface Release<
     Pick<StoreOptions<S, E>, 'effects'> {
   /** The number of the release, from 1. Raise it when tables, commands or their handlers change. Default: 1. */
   readonly release?: number;
+  /**
+   * Records each command of `node.run` and of a server in its batch, so that it can be replayed. This option, and
+   * `omit` and `personal` of the commands, can then change only with a release. Default: false.
+   */
+  readonly record?: boolean | RecordingOptions<User & Readonly<Record<string, unknown>>>;
   /**
    * The names of the subscriptions that belong to the cluster. Call `node.store.changes({ name })` on every node: the
    * leader delivers, and the position is replicated. All nodes need `log`. Default: none, so names are local to a node.

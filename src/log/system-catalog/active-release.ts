@@ -15,12 +15,20 @@ const NUMBER = 'memoir.setting.release';
 const SINCE = 'memoir.setting.release-since';
 const DIGEST_PREFIX = 'memoir.setting.release.';
 
+/** The name of the digest that only a release with the option `record` has. */
+export const RECORD_DIGEST = 'option.record';
+
 /** The value for a definition that an earlier release had, since a sequence cannot be deleted. */
 const REMOVED = 0;
 
 export function activeReleaseIn(sequences: Sequences): ActiveRelease {
   const digests = entriesUnder(sequences, DIGEST_PREFIX).filter(([, digest]) => digest !== REMOVED);
   return { number: sequences.get(NUMBER) ?? 0, since: sequences.get(SINCE) ?? 0, digests: Object.fromEntries(digests) };
+}
+
+/** True if the active release records its commands, or an earlier one did. */
+export function hasRecorded(sequences: Sequences): boolean {
+  return entriesUnder(sequences, DIGEST_PREFIX).some(([name]) => name === RECORD_DIGEST);
 }
 
 /** The sequences that replace one active release by another. */

@@ -3,6 +3,7 @@ import type { Tables } from '../../codecs/definitions/table-types.js';
 import { FORK_LINK, type ForkLink } from '../../features/merge/fork-link.js';
 import { checkTypes } from '../../features/merge/run-merge.js';
 import { hasPath } from '../../features/recorded-commands/omitted-fields.js';
+import { hasRecorded } from '../../log/system-catalog/active-release.js';
 import type { FullParts } from '../../store/full-parts.js';
 import { internalsOf } from '../../store/internals.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
@@ -76,7 +77,7 @@ function linkOf(store: unknown, onto: unknown): ForkLink<FullParts> {
   return link;
 }
 
-function sourceOf({ settings }: FullParts, { commands, entries }: Options): CommandSource {
+function sourceOf({ settings, metadata }: FullParts, { commands, entries }: Options): CommandSource {
   const byName = new Map(Object.entries<AnyCommand>(Object(commands)));
   if (byName.size === 0) throw invalidOption('commands', 'must be an object with the commands of the program');
   for (const [name, command] of byName) {
@@ -87,8 +88,13 @@ function sourceOf({ settings }: FullParts, { commands, entries }: Options): Comm
     if (entries !== undefined) throw invalidOption('entries', 'is only for the store of a state machine');
     return new RecordSource(byName);
   }
+  if (entries === undefined && hasRecorded(metadata.sequences)) return new RecordSource(byName);
   if (typeof entries !== 'object' || !(Symbol.iterator in Object(entries) || Symbol.asyncIterator in Object(entries)))
-    throw invalidOption('entries', 'must be an iterable of the replicated log: a state machine records no commands');
+    throw invalidOption(
+      'entries',
+      'must be an iterable of the replicated log: a state machine records no commands, ' +
+        'unless the release of its node has the option record',
+    );
   return new EntrySource(byName, entries, settings.sharedCodec ?? settings.codec);
 }
 

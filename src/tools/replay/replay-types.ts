@@ -19,7 +19,7 @@ export interface ReplayOptions<S extends Tables, E extends EventSchemas = NoEven
   readonly commands: NoInfer<Commands<S, E>>;
   /** The last batch to replay: an offset or a time. By default, the newest when the replay begins. */
   readonly to?: number | Date;
-  /** For the store of a state machine: the entries of its replicated log, in order. Earlier ones are skipped. */
+  /** For a state machine without records: the entries of its replicated log, in order. Earlier ones are skipped. */
   readonly entries?: Iterable<Entry> | AsyncIterable<Entry>;
   /** Tables, event types or fields, such as `orders.total`, that are expected to differ and are not compared. */
   readonly ignore?: readonly string[];

@@ -36,7 +36,7 @@ export async function replay<S extends Tables, E extends EventSchemas = NoEvents
   const target = ReplayTarget.of(settings.link);
   if (target.isBusy) throw invalidOption('onto', 'is in use by another replay: await that one first');
   target.isBusy = true;
-  // State machines get no `replayLater`: their entries can be read only once, and their stores have no `merge`.
+  // Entries can be read only once, so a merge cannot replay later ones.
   if (options.entries === undefined) settings.link.replayLater = replayLaterWith(target, settings);
   try {
     return (await new ReplayRun(target, settings).run()) as unknown as ReplayReport<S, E>;

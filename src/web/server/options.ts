@@ -1,7 +1,6 @@
-import type { Commands } from '../../commands/command-types.js';
+import type { Commands, RecordingOptions } from '../../commands/command-types.js';
 import type { Answer } from '../../fsm/types.js';
 import type { EventSchemas, NoEvents, Tables } from '../../core/facade.js';
-import type { PersonalFields } from '../../store/facade.js';
 import type { TraceContext, User } from '../../features/sessions/caller.js';
 import type { AccessOptions } from './access/access-options.js';
 import type { RequestHead } from './http/exchange.js';
@@ -28,16 +27,6 @@ export type Propose = (data: Uint8Array) => Answer<unknown> | PromiseLike<Answer
  * @param address the `address` of the writer of a shared log, if that is known
  */
 export type Forward = (address: string | undefined) => string | URL | undefined;
-
-/** The option `record` of `serve`. */
-export interface RecordingOptions<U extends User = User> {
-  /** The fields of the user to record beside `id`. For a replay, name all that handlers read. Default: none. */
-  readonly user?: readonly (keyof U & string)[];
-  /** Declares which of those fields are personal, and whose they are, for `erase`. Default: none. */
-  readonly personal?: PersonalFields<U> | readonly PersonalFields<U>[];
-  /** A record whose estimated size is larger loses its input and the user's fields. Default: 256 KiB. */
-  readonly bytesMax?: number;
-}
 
 /**
  * If `authenticate` has a parameter without a type, TypeScript checks `record` twice: first with `User` for `U`, then
@@ -101,7 +90,7 @@ export interface ServeOptions<
   readonly trace?: boolean | ((request: RequestHead) => Partial<TraceContext> | undefined);
   /**
    * Records each command in its batch, with its input and user, so that it can be replayed. Clients never see the
-   * records. A state machine records nothing, because its entries are its commands. Default: false.
+   * records. For a node, give this option to its release instead. `createFsm` records nothing. Default: false.
    */
   readonly record?: boolean | RecordingOptions<NoInfer<U>> | BeforeInference<NoInfer<U>>;
   /**

@@ -40,7 +40,7 @@ const TABLES: Readonly<Record<string, readonly Declared[]>> = {
   serve: [
     ['web/server/access/access-options.ts', 'AccessOptions'],
     ['web/server/options.ts', 'ServeOptions'],
-    ['web/server/options.ts', 'RecordingOptions', 'record'],
+    ['commands/command-types.ts', 'RecordingOptions', 'record'],
     ['web/server/options.ts', 'CommandRetention', 'retention'],
   ],
   'Serving many stores or a node': [

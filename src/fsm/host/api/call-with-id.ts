@@ -2,11 +2,9 @@ import type { CommandRecordingOptions } from '../../../commands/command-types.js
 import { COMMAND_IDS, MemoirError, show } from '../../../core/facade.js';
 import { callCoder } from '../../call-encoding.js';
 import { decodeCommand, encodeCommand } from '../../command-encoding.js';
+import { NODE_USER } from '../../entry-recorder.js';
 import { hashOf } from '../applying/outcome-digests.js';
 import type { GivenRelease } from '../node-internals.js';
-
-/** Ids are stored by user, and all calls of `node.run` belong to this user. */
-const USER = { id: 'memoir.node' };
 
 /** How long an id is remembered, in ms. A server has the same default. */
 const RETENTION_MS = 24 * 3_600_000;
@@ -29,7 +27,7 @@ export function encodeWithId(
   // An input with `omit` is not hashed, because even a stored digest of 16 bits could reveal a short secret.
   const digest = hashOf([name, omit === undefined ? input : null]) >>> 16;
   calls ??= callCoder();
-  return encodeCommand({ ...command, call: calls.encode({ user: USER, retentionMs: RETENTION_MS, id, digest }) });
+  return encodeCommand({ ...command, call: calls.encode({ user: NODE_USER, retentionMs: RETENTION_MS, id, digest }) });
 }
 
 /** A command with an id would halt a machine that lacks the session tables. @throws `OptionInvalid` */

@@ -7,6 +7,7 @@ import type { ReplicatedFsm } from '../../replicated-fsm.js';
 import { toJson } from '../envelope.js';
 import type { GivenRelease } from '../node-internals.js';
 import { subscriptionDigests, subscriptionTables } from '../subscriptions/position-rows.js';
+import { recordDigests } from './record-digests.js';
 
 /** A release whose definitions have been validated. */
 export interface NodeRelease extends GivenRelease {
@@ -89,7 +90,11 @@ function checkRelease(
   const options = { ...rest, ...shared, [RELEASE]: number };
   const encoder = buildFsm(options, hosting);
   const given = { tables: rest.tables, commands: options.commands as GivenRelease['commands'] };
-  const digests = { ...encoder.setup.hosted.digests(given), ...subscriptionDigests(subscriptions) };
+  const digests = {
+    ...encoder.setup.hosted.digests(given),
+    ...subscriptionDigests(subscriptions),
+    ...recordDigests(options),
+  };
   // A member without the same `skipBackfill` would halt at the activation. Afterwards the option can be removed.
   const compared = [...Object.entries(digests).sort(([a], [b]) => (a < b ? -1 : 1)), ...skippedProjections(options)];
   const digest = toHex(sha256(toJson(compared))).slice(0, 16);

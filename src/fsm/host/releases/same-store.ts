@@ -1,11 +1,11 @@
 import { COMMAND_IDS, isPlainObject, OUTCOMES, SESSIONS } from '../../../core/facade.js';
-import type { Digests } from '../../../store/facade.js';
+import { RECORD_DIGEST, type Digests } from '../../../store/facade.js';
 import type { AnyFsmOptions } from '../../fsm-options.js';
 
 type Fields = Readonly<Record<string, unknown>>;
 
 /** Options that a release can change without a new store. The last two act only on changed definitions. */
-const WITHOUT_DATA = ['commands', 'drop', 'skipBackfill'];
+const WITHOUT_DATA = ['commands', 'record', 'drop', 'skipBackfill'];
 
 /** The members of these options are definitions, which are compared by identity. */
 const DEFINITIONS = ['tables', 'events', 'projections', 'effects'];
@@ -37,9 +37,9 @@ function hasMembers(value: unknown): value is Fields {
   return Array.isArray(value) || isPlainObject(value);
 }
 
-/** True if the recorded definitions of two releases differ only in commands and subscriptions. */
+/** True if the recorded definitions of two releases differ only in commands, their recording, and subscriptions. */
 export function hasSameStoreDigests(one: Digests, other: Digests): boolean {
   return Object.keys({ ...one, ...other }).every(
-    (name) => one[name] === other[name] || /^(?:command|subscription)\./.test(name),
+    (name) => one[name] === other[name] || name === RECORD_DIGEST || /^(?:command|recording|subscription)\./.test(name),
   );
 }

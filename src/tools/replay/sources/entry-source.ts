@@ -7,11 +7,11 @@ import { callCoder } from '../../../fsm/call-encoding.js';
 import { decodeCommand, type EncodedCommand } from '../../../fsm/command-encoding.js';
 import { CommandInputCoder } from '../../../fsm/command-input.js';
 import { metaOf } from '../../../fsm/entry-applier.js';
-import { SETUP_COMMANDS } from '../../../fsm/setup.js';
 import type { Entry } from '../../../fsm/types.js';
 import type { AnyBatch } from '../../../log/batch.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { CannotRerun, type CommandSource, type FoundCommand, type Rerun } from './command-source.js';
+import { commandOfEntry } from './entry-batches.js';
 
 /** Takes commands from the entries of a state machine. Each batch names the index and the term of its entry. */
 export class EntrySource implements CommandSource {
@@ -33,8 +33,10 @@ export class EntrySource implements CommandSource {
   }
 
   async commandOf(batch: AnyBatch): Promise<FoundCommand> {
-    const { index, term, outcome, command: name } = metaOf(batch)!;
-    if (name === undefined || outcome === 'skipped' || SETUP_COMMANDS.includes(name)) return undefined;
+    const meta = metaOf(batch)!;
+    const { index, term } = meta;
+    const name = commandOfEntry(meta, this.#commands);
+    if (name === undefined) return undefined;
     let entry: Entry | undefined;
     do entry = (await this.#entries.next()).value;
     while (entry !== undefined && entry.index < index);

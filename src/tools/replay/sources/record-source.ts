@@ -7,9 +7,10 @@ import { REDO, UNDO } from '../../../web/protocol/undo.js';
 import { COMMAND_IDS, SESSIONS } from '../../../codecs/schema/table-roles.js';
 import { CannotRerun, type CommandSource, type FoundCommand, type Rerun } from './command-source.js';
 import { CurrentCommand } from './current-command.js';
+import { commandOfEntry, entryOf } from './entry-batches.js';
 import { withRecordedUser } from './recorded-user.js';
 
-/** Takes commands from the records that a server has put into their batches. */
+/** Takes commands from the records that a server or a node has put into their batches. */
 export class RecordSource implements CommandSource {
   readonly #commands: ReadonlyMap<string, CurrentCommand>;
 
@@ -20,7 +21,7 @@ export class RecordSource implements CommandSource {
 
   commandOf(batch: AnyBatch): FoundCommand {
     const record = recordedCommand(batch);
-    if (record === undefined) return unrecordedCommand(batch);
+    if (record === undefined) return this.#unrecordedCommand(batch);
     const { name, version, input, user, incomplete, run, outcome } = record;
     if (name === UNDO || name === REDO) return { name, reason: 'builtIn' };
     const command = this.#commands.get(name);
@@ -28,22 +29,33 @@ export class RecordSource implements CommandSource {
     if (!command.reads(version)) return { name, reason: 'version' };
     if (incomplete !== undefined) return { name, reason: incomplete };
     const { validity, input: validated } = command.validate(version, input);
+    const { partialUser = false, direct = false } = storedRecordOf(batch.meta)!;
+    const { index = 0, term = 0 } = entryOf(batch) ?? {};
     const execute: Rerun['execute'] = (tx) =>
-      withRecordedUser(record, storedRecordOf(batch.meta)!.partialUser === true, (watched) => {
+      withRecordedUser(record, partialUser, (watched) => {
         if (validity === 'invalid') throw new CannotRerun({ name, reason: 'input' });
-        const info = withTrace(callInfo(watched, record.id, tx.at), batch.meta);
+        const info = direct
+          ? { index, term, at: tx.at }
+          : withTrace(callInfo(watched, record.id, tx.at, index, term), batch.meta);
         return command.handler(tx, command.read(version, validated) as never, info);
       });
     const isUnvalidated = validity === 'unknown';
-    return { name, run, outcome, hasAnswer: true, isUnvalidated, execute, describe: () => ({ name, input, user }) };
+    const describe = () => ({ name, input, user: direct ? undefined : user });
+    return { name, run, outcome, hasAnswer: !direct, isUnvalidated, execute, describe };
+  }
+
+  #unrecordedCommand(batch: AnyBatch): FoundCommand {
+    const entry = entryOf(batch);
+    const name = entry === undefined ? servedCommand(batch) : commandOfEntry(entry, this.#commands);
+    return name === undefined ? undefined : { name, reason: 'unrecorded' };
   }
 }
 
 /** A server without the option `record` leaves only the name of a command, and a row for its session or its id. */
-function unrecordedCommand({ meta, changes }: AnyBatch): FoundCommand {
+function servedCommand({ meta, changes }: AnyBatch): string | undefined {
   const name = meta['command'];
   const isServed = changes.some(({ table, after }) => after && (table === SESSIONS || table === COMMAND_IDS));
-  return isServed && typeof name === 'string' ? { name, reason: 'unrecorded' } : undefined;
+  return isServed && typeof name === 'string' ? name : undefined;
 }
 
 function withTrace<A extends object>(info: A, { traceparent, tracestate }: Meta): A {

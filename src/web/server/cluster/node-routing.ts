@@ -6,7 +6,7 @@
 // - A request uses one machine. It ends with 503 when that one is retired, and its client comes again.
 // - The options of both releases are checked on empty machines at the start, so that no activation fails on them.
 
-import { MemoirError, messageOf, onAbort } from '../../../core/facade.js';
+import { equalPlain, MemoirError, messageOf, onAbort, type Warn } from '../../../core/facade.js';
 import type { GivenRelease, NodeInternals, RunningMachine } from '../../../fsm/host/node-internals.js';
 import { Policy } from '../access/policy.js';
 import { Authenticator } from '../authenticator.js';
@@ -35,6 +35,7 @@ export function nodeRouting(node: NodeInternals, parts: ReadParts, options: AnyN
   };
   // It refuses all requests, and is used only until a running machine is found.
   let routing = check(newest, options);
+  warnOfIgnoredRecord(newest, options, parts.warn);
   let ofPrevious: AnyServeOptions | undefined;
   if (previous !== undefined) {
     ofPrevious = previousOptions(options, parts.policy, previous);
@@ -77,6 +78,15 @@ function withPreviousFilter(
 ): ReadParts {
   const filters = options.hideInResults && resultFilters(new Policy(store, options, parts.warn), options, parts.warn);
   return filters ? { ...parts, previousFilter: (command, user) => filters(command, user, store) } : parts;
+}
+
+/** All nodes must store the same records, so the release decides what is recorded. */
+function warnOfIgnoredRecord({ number, options }: GivenRelease, { record = false }: AnyNodeOptions, warn: Warn): void {
+  const { record: ofRelease = false } = options;
+  if (record === false || (record === true ? ofRelease !== false : equalPlain(record, ofRelease))) return;
+  const effect = ofRelease === false ? 'records no commands' : 'records with its own options';
+  const problem = `serve ignores the option record for a node, and release ${number} ${effect}`;
+  warn('RecordIgnored', { path: 'record' }, () => `${problem}. Move the option to openNode, in a new release`);
 }
 
 function checkCommands(release: GivenRelease, { commands = {} }: AnyServeOptions): void {

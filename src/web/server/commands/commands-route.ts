@@ -63,7 +63,7 @@ export function commandsRoute(served: object, parts: ReadParts, options: AnyServ
     commands: byName(all),
     nextCommands: parts.next && byName(servedCommands(parts.next.commands)),
     retention: withDefaults('retention', options.retention ?? {}, RETENTION, Number.isSafeInteger),
-    // The entries of a state machine are its commands.
+    // A node records a command when it applies the entry.
     recorders: ENCODE_CALL in served ? undefined : recordersOf(all, options, parts),
     filters: resultFilters(policy, options, warn),
     previousFilter: parts.previousFilter,

@@ -1,3 +1,4 @@
+import { warnOfSecrets } from '../../../commands/recorded-secrets.js';
 import { expiredRefusal, idOfCall, refusalOf, type Call } from '../../../commands/run-once.js';
 import { MemoirError, platform, type Steps, type Warn } from '../../../core/facade.js';
 import type { CommandRecorder } from '../../../store/facade.js';
@@ -13,7 +14,6 @@ import type { CommandRequest } from './command-request.js';
 import type { Job } from './executor.js';
 import type { Size } from './measure.js';
 import { commandPath, type CheckedRequest } from './read-request.js';
-import { warnOfSecrets } from './recorded-secrets.js';
 import type { ResultFilters } from './result-filter.js';
 import { findCommand, type CheckedInput, type ServedCommand } from './served-command.js';
 import { traceOf } from './trace-context.js';

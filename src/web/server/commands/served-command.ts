@@ -1,4 +1,5 @@
 import type { AnyCommand, AnyUndoOptions, CommandRecordingOptions } from '../../../commands/command-types.js';
+import { recordedPaths, type RecordedPaths } from '../../../commands/recorded-secrets.js';
 import { inputReader, type ReadInput } from '../../protocol/command-input.js';
 import type { WireCommand } from '../../protocol/commands.js';
 import { digestOfInput } from '../../protocol/definitions.js';
@@ -26,8 +27,7 @@ export class ServedCommand {
   readonly hasSecrets: boolean;
   /** True if it declares personal fields. No erasure can tell whom an invalid input is about. */
   readonly hasPersonalFields: boolean;
-  /** The option `recorded`, with each path as its names. */
-  readonly recorded: readonly (readonly string[])[];
+  readonly recorded: RecordedPaths;
   readonly #readers = new Map<number, ReadInput>();
   /** By older version, the conversion of a checked input to the current one. */
   readonly #upcasts = new Map<number, ReadInput>();
@@ -48,12 +48,10 @@ export class ServedCommand {
       throw invalidOption(`commands.${name}.version`, `must be a whole number from 1, got ${version}`);
     this.version = version;
     this.undo = undoOptionsOf(name, definition);
-    const { omit = [], personal = [], recorded = [] } = definition.options as CommandRecordingOptions<unknown>;
+    const { omit = [], personal = [] } = definition.options as CommandRecordingOptions<unknown>;
     this.hasSecrets = !Array.isArray(omit) || omit.length > 0;
     this.hasPersonalFields = !Array.isArray(personal) || personal.length > 0;
-    if (!Array.isArray(recorded) || !recorded.every((path) => typeof path === 'string'))
-      throw invalidOption(`commands.${name}.recorded`, "must be a list of fields, such as ['token']");
-    this.recorded = recorded.map((path) => path.split('.'));
+    this.recorded = recordedPaths(name, definition);
     this.digest = digestOfInput(definition);
     this.#readers.set(version, inputReader(definition));
     // An upcast returns what a handler gets, so the schema does not run on it.

@@ -1,5 +1,5 @@
-import { isPlainObject, type Warn } from '../../../core/facade.js';
-import type { ServedCommand } from './served-command.js';
+import { isPlainObject, MemoirError, type Warn } from '../core/facade.js';
+import type { AnyCommand, CommandRecordingOptions } from './command-types.js';
 
 /** The ends of the paths of secrets, such as `newPassword`, `api_key` and `card.number`. */
 const SECRET_ENDS = [
@@ -13,8 +13,24 @@ const SECRET_ENDS = [
 
 const SECRET = new RegExp(`(${SECRET_ENDS.map(({ source }) => source).join('|')})$`, 'i');
 
+/** The option `recorded` of a command, with each path as its names. */
+export type RecordedPaths = readonly (readonly string[])[];
+
+/** @throws `DefinitionInvalid` */
+export function recordedPaths(name: string, { options }: AnyCommand): RecordedPaths {
+  const { recorded = [] } = options as CommandRecordingOptions<unknown>;
+  if (Array.isArray(recorded) && recorded.every((one) => typeof one === 'string'))
+    return recorded.map((one) => one.split('.'));
+  const path = `commands.${name}.recorded`;
+  throw new MemoirError('DefinitionInvalid', `${path} must be a list of fields, such as ['token']`, { path });
+}
+
 /** @param input as it is recorded, without the fields of `omit` */
-export function warnOfSecrets({ name, recorded }: ServedCommand, input: unknown, warn: Warn): void {
+export function warnOfSecrets(
+  { name, recorded }: { readonly name: string; readonly recorded: RecordedPaths },
+  input: unknown,
+  warn: Warn,
+): void {
   const isMeant = (path: readonly string[]): boolean =>
     recorded.some((names) => names.every((one, i) => one === '*' || one === path[i]));
   const paths = secretPaths(input, []).filter((path) => !isMeant(path));
