@@ -4,39 +4,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 
-import * as t from 'io-ts';
-
-import { openStore, projection, table, type LogPlan } from 'memoir';
+import { openStore, type LogPlan } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { postgresLog } from 'memoir/log/postgres';
 
 import type { Order } from '../harness/launch.js';
 import { collect } from '../harness/measure.js';
+import { events, EVENTS_PER_BATCH, LATER_WRITES, payment, totals } from './workload.js';
 
 interface RebuildOrder extends Order {
   readonly rebuild: 'unchanged' | 'blocking' | 'online';
   readonly url: string;
 }
-
-const EVENTS_PER_BATCH = 1000;
-/** Writes after the table has become readable: the swap can leave work, such as a snapshot. */
-const LATER_WRITES = 100;
-
-const events = { Paid: t.strict({ user: t.string, cents: t.number }) };
-const Total = t.strict({ user: t.string, cents: t.number, payments: t.number, lastPaidAt: t.number });
-const totals = (version: number) =>
-  projection({
-    name: 'totals',
-    version,
-    events,
-    tables: { totals: table(Total, { primaryKey: 'user' }) },
-    on: {
-      Paid(tx, { data: { user, cents } }) {
-        const old = tx.totals.get(user) ?? { cents: 0, payments: 0 };
-        tx.totals.put({ user, cents: old.cents + cents * version, payments: old.payments + 1, lastPaidAt: tx.at });
-      },
-    },
-  });
 
 const order = JSON.parse(process.argv[2]!) as RebuildOrder;
 const dir = mkdtempSync(join(tmpdir(), 'memoir-rebuilds-'));
@@ -50,8 +29,7 @@ let paid = 0;
 
 async function pay(target: Awaited<ReturnType<typeof open>>, count: number): Promise<void> {
   await target.transact((tx) => {
-    for (let i = paid; i < paid + count; i++)
-      tx.emit('Paid', { user: String(i % order.rows).padStart(36, '0'), cents: 1 });
+    for (let i = paid; i < paid + count; i++) tx.emit('Paid', payment(i, order.rows));
   });
   paid += count;
 }

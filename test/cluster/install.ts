@@ -11,7 +11,7 @@ import { root } from '../support/repository/repository.js';
 
 declare module 'vitest' {
   export interface ProvidedContext {
-    /** A project that has installed the package, with program.ts and client.ts compiled. */
+    /** A project that has installed the package, with the programs and client.ts compiled. */
     readonly installed: string;
     readonly tarball: string;
   }
@@ -22,12 +22,12 @@ export function setup(project: TestProject): () => void {
   const folder = mkdtempSync(join(tmpdir(), 'memoir-installed-'));
   const npm = (args: readonly string[], cwd = folder) => execFileSync('npm', args, { cwd, encoding: 'utf8' }).trim();
   const pack = () => join(folder, npm(['pack', '--silent', '--pack-destination', folder], root));
-  const peers = (['fp-ts', 'io-ts', 'rxjs'] as const).map((name) => `${name}@${manifest.devDependencies[name]}`);
+  const peers = (['fp-ts', 'io-ts', 'rxjs', 'zod'] as const).map((name) => `${name}@${manifest.devDependencies[name]}`);
   writeFileSync(join(folder, 'package.json'), '{"private":true,"type":"module"}');
   const tarball = resolve(process.env['MEMOIR_TARBALL'] ?? pack());
   npm(['install', '--silent', '--prefer-offline', '--no-audit', '--no-fund', tarball, ...peers]);
   npm(['exec', '--offline', '--', 'memoir-raftd', 'build']);
-  const entryPoints = ['program.ts', 'client.ts'].map((name) => join(import.meta.dirname, name));
+  const entryPoints = ['program.ts', 'shop-program.ts', 'client.ts'].map((name) => join(import.meta.dirname, name));
   // Without the paths of tsconfig.json, which lead to the sources.
   const options = { bundle: true, format: 'esm', packages: 'external', tsconfigRaw: {} } as const;
   buildSync({ ...options, entryPoints, outdir: folder });

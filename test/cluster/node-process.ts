@@ -1,88 +1,21 @@
-import { fork, type ChildProcess } from 'node:child_process';
-import { once } from 'node:events';
 import { join } from 'node:path';
 
 import { inject } from 'vitest';
 
 import type { Calls, Order } from './program.js';
+import { RemoteNode, type Report } from './remote-node.js';
 
-/** What a node has passed to `onError`. */
-export interface Report {
-  readonly id: string;
-  readonly code: string;
-  readonly reason?: string;
-  readonly message: string;
-}
-
-/** A signal for the node alone, whose raftd then hands over the leadership; or SIGKILL for both. */
-export type Ending = 'SIGTERM' | 'SIGKILL' | 'a crash';
+export type { Ending, Report } from './remote-node.js';
 
 export type Version = Readonly<Record<'memoir' | 'raftd', 'current' | '0.5' | '0.6'>>;
 
-interface Message {
-  readonly call: number;
-  readonly value?: unknown;
-  readonly error?: object;
-  readonly report?: Report;
-}
-
 /** Runs program.ts. */
-export class NodeProcess {
-  /** Resolves when the node is open. */
-  readonly opened: Promise<unknown>;
-  /** What the node and its raftd have written to stderr. */
-  output = '';
-  readonly #child: ChildProcess;
-  readonly #closed: Promise<unknown>;
-  readonly #waiting = new Map<number, (message: Omit<Message, 'call'>) => void>();
-  #calls = 0;
-
+export class NodeProcess extends RemoteNode<Calls> {
   constructor(order: Order, onReport: (report: Report) => void, version?: Version) {
     const installed = inject('installed');
     const { memoir = 'current', raftd = 'current' } = version ?? {};
     const program = join(installed, memoir === 'current' ? '.' : memoir, 'program.js');
     const raft = { ...order.raft, ...(raftd !== 'current' && { binary: join(installed, raftd, 'raftd/bin/raftd') }) };
-    // In a process group of its own, with its raftd.
-    this.#child = fork(program, [JSON.stringify({ ...order, raft })], { execArgv: [], silent: true, detached: true });
-    this.#child.stderr!.on('data', (chunk: Buffer) => (this.output += chunk.toString()));
-    this.#child.on('message', ({ call, report, ...answer }: Message) =>
-      report ? onReport(report) : this.#waiting.get(call)!(answer),
-    );
-    this.#closed = once(this.#child, 'close').finally(() => {
-      for (const settle of this.#waiting.values()) settle({ error: this.#ended() });
-    });
-    this.opened = this.#answerTo(0);
-  }
-
-  /** @throws (rejects) the error of the call, or one with the code `Ended` */
-  call<N extends keyof Calls>(name: N, ...args: Parameters<Calls[N]>): Promise<Awaited<ReturnType<Calls[N]>>> {
-    const call = ++this.#calls;
-    this.#child.send({ call, name, args }, (error) => error && this.#waiting.get(call)!({ error: this.#ended() }));
-    return this.#answerTo(call) as never;
-  }
-
-  /** Resolves with the exit code. */
-  async stop(ending: Ending): Promise<number | null> {
-    const { exitCode, signalCode } = this.#child;
-    if (ending !== 'a crash') this.#child.kill(ending);
-    else if (exitCode === null && signalCode === null) this.signalWithRaftd('SIGKILL');
-    await this.#closed;
-    return this.#child.exitCode;
-  }
-
-  signalWithRaftd(signal: NodeJS.Signals): void {
-    process.kill(-this.#child.pid!, signal);
-  }
-
-  #answerTo(call: number): Promise<unknown> {
-    return new Promise((resolve, reject) => {
-      this.#waiting.set(call, ({ value, error }) =>
-        error ? reject(Object.assign(new Error(), error)) : resolve(value),
-      );
-    });
-  }
-
-  #ended(): object {
-    return { code: 'Ended', message: `the process has ended:\n${this.output}` };
+    super(program, { ...order, raft }, onReport);
   }
 }

@@ -3,7 +3,7 @@ import { appendFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 
-import { effects, type MemoirError } from 'memoir';
+import { effects } from 'memoir';
 import { openControlSocket } from 'memoir/control';
 import { openNode } from 'memoir/fsm';
 import { fileLog } from 'memoir/log/file';
@@ -11,6 +11,7 @@ import { hashicorpRaft, type RaftOptions } from 'memoir/raft';
 import { serve } from 'memoir/server';
 import { nodeHandler } from 'memoir/server/node';
 
+import { answerCalls, reporter } from './answer-calls.js';
 import { events, noteCommands, v1, v2, v3 } from './releases.js';
 
 /** The argument of the process, as JSON. */
@@ -33,11 +34,7 @@ const [newest, previous] = releases.map((number) => ({
   effects: [effects({ name: 'inbox', events, on })],
 }));
 
-function onError(error: unknown): void {
-  const { code, reason, message } = error as MemoirError;
-  process.send!({ report: { id: raft.id, code, reason, message } });
-}
-
+const onError = reporter(raft.id);
 const log = fileLog({ dir: join(dir, 'store') });
 const consensus = hashicorpRaft({ ...raft, dir: join(dir, 'raft') });
 const node = await openNode({ ...newest!, ...(previous && { previous }), activation, consensus, log, onError });
@@ -73,25 +70,8 @@ const calls = {
 };
 export type Calls = typeof calls;
 
-interface Request {
-  readonly call: number;
-  readonly name: keyof Calls;
-  readonly args: readonly unknown[];
-}
-
-async function answer({ call, name, args }: Request): Promise<void> {
-  try {
-    process.send!({ call, value: await Reflect.apply(calls[name], undefined, args) });
-  } catch (error) {
-    const { code, reason, message } = error as MemoirError;
-    process.send!({ call, error: { code, reason, message } });
-  }
-}
-
-process.on('message', (request: Request) => void answer(request));
-process.on('disconnect', () => process.exit(1));
 process.on('SIGTERM', () => {
   handler.close();
   void node.close().then(() => process.exit(0));
 });
-process.send!({ call: 0 });
+answerCalls(calls);

@@ -10,6 +10,8 @@ import { localCluster } from '../../../src/tools/testing/local-cluster.js';
 import golden from '../../golden/cluster-entries.json' with { type: 'json' };
 import { shared } from '../../golden/cluster.js';
 import { second } from '../../golden/node.js';
+import prepared from '../../golden/prepared-entries.json' with { type: 'json' };
+import { rebuilt } from '../../golden/prepared.js';
 import { testCluster } from '../../support/state-machines/nodes.js';
 
 const GOLDEN = join(import.meta.dirname, '../../golden');
@@ -39,6 +41,12 @@ it('the entries of a node give the same state and the same digests', async () =>
   await listener.apply(entries.map((entry) => ({ ...entry, data: Buffer.from(entry.data, 'base64') })));
   expect(node.status()).toMatchObject({ release: 2 });
   expect([node.stateHash(), node.status().divergedAt, errors]).toEqual([hash, undefined, []]);
+});
+
+it('the prepared batches of an undo and a rebuild give the same state', async () => {
+  const { node, listener, errors } = await follower({}, rebuilt);
+  await listener.apply(prepared.entries.map((entry) => ({ ...entry, data: Buffer.from(entry.data, 'base64') })));
+  expect([node.stateHash(), node.status().rebuilds, errors]).toEqual([prepared.hash, undefined, []]);
 });
 
 it('the folder of a node opens with its history', async () => {

@@ -76,7 +76,11 @@ export async function deploy(world: World, name: string, releases: readonly numb
   await world.pass(random.below(800));
 }
 
-async function upgrade(world: World, release: number, { hasDuplicates }: { hasDuplicates: boolean }): Promise<void> {
+export async function upgrade(
+  world: World,
+  release: number,
+  { hasDuplicates }: { hasDuplicates: boolean },
+): Promise<void> {
   const { cluster, random } = world;
   if (hasDuplicates) {
     for (const id of ['ada', 'bob']) await world.insist('a user', (node) => node.run('register', { id, email: 'a@b' }));
@@ -112,7 +116,7 @@ async function untilActive(world: World, release: number): Promise<void> {
 }
 
 /** Keeps a node down while the others compact their logs. */
-async function reboot(world: World): Promise<void> {
+export async function reboot(world: World): Promise<void> {
   const { cluster, random } = world;
   const name = random.pick(cluster.names);
   cluster.crash(name);
@@ -123,14 +127,14 @@ async function reboot(world: World): Promise<void> {
   await cluster.restart(name);
 }
 
-async function loseFolder({ cluster, random, servers }: World): Promise<void> {
+export async function loseFolder({ cluster, random, servers }: World): Promise<void> {
   const name = random.pick(cluster.names);
   cluster.crash(name);
   servers.get(name)!.loseFolder();
   await cluster.restart(name);
 }
 
-async function replaceNode(world: World): Promise<void> {
+export async function replaceNode(world: World): Promise<void> {
   const { cluster, random, servers } = world;
   const name = random.pick(cluster.names);
   const server = servers.get(name)!;

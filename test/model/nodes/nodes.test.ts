@@ -1,6 +1,7 @@
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { randomSeed } from '../../support/random/random-seed.js';
+import { liveWithCorrections } from './corrections.js';
 import { deploy, live, type Life } from './life.js';
 import { World } from './world.js';
 
@@ -27,6 +28,12 @@ describe('a simulated cluster of nodes', () => {
       if (seed === randomSeed) firstLife = life;
       expect(life.answered).toBeGreaterThan(20);
     },
+  );
+
+  // Every third seed has nodes without a folder.
+  it.each(Array.from({ length: SEEDS / 2 }, (_, i) => randomSeed + i).filter((seed) => seed % 3 !== 0))(
+    'keeps its guarantees through undos, merges and a rebuild (MEMOIR_SEED=%i)',
+    async (seed) => expect(await liveWithCorrections(seed)).toBeGreaterThan(0),
   );
 
   it('runs alike for equal seeds, however fast the real time passes', async () => {

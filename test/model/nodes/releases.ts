@@ -1,4 +1,4 @@
-// Four releases of a program. Each command that the model knows adds a row to `journal`, which gives their order.
+// Five releases of a program. Each command that the model knows adds a row to `journal`, which gives their order.
 import { z } from 'zod';
 
 import { avro } from '../../../src/entries/avro.js';
@@ -46,20 +46,22 @@ const sums = projection({
   },
 });
 
-/** Counts the lines of the journal since its release was activated. */
-const recent = pipeline({
-  name: 'recent',
-  sources: { journal: tables1.journal },
-  tables: { recent: table(Counter.extend({ first: z.number() }), { primaryKey: 'key' }) },
-  pipe: ({ changes, saved }) =>
-    changes.pipe(
-      scanBy(
-        saved.recent,
-        () => 'all',
-        (row, { key }) => ({ key: 'all', first: row?.first ?? key, n: (row?.n ?? 0) + 1 }),
+/** Counts the lines of the journal since its release was activated, or all of them after a rebuild. */
+const recent = (version: number) =>
+  pipeline({
+    name: 'recent',
+    version,
+    sources: { journal: tables1.journal },
+    tables: { recent: table(Counter.extend({ first: z.number() }), { primaryKey: 'key' }) },
+    pipe: ({ changes, saved }) =>
+      changes.pipe(
+        scanBy(
+          saved.recent,
+          () => 'all',
+          (row, { key }) => ({ key: 'all', first: row?.first ?? key, n: (row?.n ?? 0) + 1 }),
+        ),
       ),
-    ),
-});
+  });
 
 export const AMOUNTS = { few: 1, some: 10, many: 100 };
 export type Amount = keyof typeof AMOUNTS;
@@ -74,7 +76,7 @@ export interface Program {
 }
 
 function commandsOf(release: number, { wrongId }: Program) {
-  const command = commandOn([tables1, tables2, tables3, tables3][release - 1]!, events);
+  const command = commandOn([tables1, tables2, tables3][Math.min(release, 3) - 1]!, events);
   // Avro writes the position of a value, so the old release would take `many` for `few`.
   const amount = z.enum(release < 3 ? ['few', 'some'] : ['many', 'few', 'some']);
   const Timed = z.object({ id: z.string(), ms: z.number() });
@@ -99,7 +101,7 @@ function commandsOf(release: number, { wrongId }: Program) {
   };
 }
 
-type Tables = typeof tables2 & typeof sums.tables & typeof recent.tables;
+type Tables = typeof tables2 & typeof sums.tables & ReturnType<typeof recent>['tables'];
 type Untyped = Omit<ClusterNode<Tables, Record<never, never>, typeof events>, 'run' | 'previous'> & {
   run(name: string, input: unknown, options?: RequestOptions): Promise<Committed<unknown>>;
 };
@@ -109,7 +111,7 @@ export type View = ReturnType<AppNode['store']['now']>;
 
 /**
  * The second migrates rows, drops a field and has a new unique index. The third has a changed input and projections,
- * and uses the name of that field again. The fourth adds a command.
+ * and uses the name of that field again. The fourth adds a command. The fifth rebuilds a projection.
  */
 function definitionsOf(release: number, program: Program): object {
   const effect = effects({
@@ -126,7 +128,8 @@ function definitionsOf(release: number, program: Program): object {
     subscriptions: program.subscriptions,
     ...(release === 1 ? { tables: tables1 } : { tables: release === 2 ? tables2 : tables3, migrate }),
     ...(release === 2 && { drop: ['leases.holder'] }),
-    ...(release >= 3 && { projections: [sums, recent], skipBackfill: ['recent'] }),
+    ...(release >= 3 && { projections: [sums, recent(1)], skipBackfill: ['recent'] }),
+    ...(release === 5 && { projections: [sums, recent(2)], skipBackfill: [], rebuild: 'online' }),
     ...((release >= 3 || program.hasAvro) && { codec: avro }),
   };
 }
@@ -134,6 +137,6 @@ function definitionsOf(release: number, program: Program): object {
 /** @param sharesStore whether release 4 has the objects of release 3, so that it is activated in place */
 export function optionsOf(releases: readonly number[], program: Program, sharesStore: boolean): object {
   const [newest, previous] = releases.toReversed().map((release) => definitionsOf(release, program));
-  const shared = sharesStore && releases.includes(4) && { ...previous, release: 4, commands: commandsOf(4, program) };
+  const shared = sharesStore && releases.at(-1) === 4 && { ...previous, release: 4, commands: commandsOf(4, program) };
   return { ...newest, ...shared, previous };
 }

@@ -1,0 +1,157 @@
+import { describe, expect, it } from 'vitest';
+
+import type { Consensus, ConsensusPlan } from '../../../../../src/entries/fsm.js';
+import { effects, schedule } from '../../../../../src/entries/index.js';
+import { fromJson, isJson, toJson } from '../../../../../src/fsm/host/envelope.js';
+import { rejectionOf } from '../../../../support/assertions/thrown-errors.js';
+import { ada, ledger, ledgerCluster, totals } from '../../../../support/state-machines/ledger.js';
+
+/** Replaces a method of a node's consensus library. */
+function intercept<K extends 'propose' | 'requestLeader'>(
+  consensus: Consensus,
+  method: K,
+  wrap: (original: Consensus[K]) => Consensus[K],
+) {
+  consensus[method] = wrap(consensus[method].bind(consensus) as Consensus[K]);
+}
+
+const isPrepared = (entry: Uint8Array) => Buffer.from(entry).includes('memoir.prepared');
+
+describe('undo and merge in a cluster', () => {
+  it('succeed while other nodes write, and lose none of their commands', async () => {
+    const { leader, follower, states, errors } = await ledgerCluster();
+    const paying = (async () => {
+      for (let i = 0; i < 60; i++) await follower().run('pay', ada(1));
+    })();
+    for (let cents = 1; cents <= 10; cents++) {
+      const { offset } = await follower().run('set', ada(cents));
+      const undone = await leader().undo(offset, { meta: { actor: 'root' } });
+      expect(undone).toMatchObject({ meta: { undoes: offset, actor: 'root' }, changes: [{ before: ada(cents) }] });
+    }
+    await paying;
+    expect(await follower().read((db) => [db.accounts.size, db.totals.get('ada')])).toEqual([0, ada(60)]);
+    expect([await states(), errors]).toEqual([1, []]);
+  });
+
+  it('run folds, effects, timers, expiry and streams for what `compensate` writes', async () => {
+    const mailed: number[] = [];
+    const mail = effects({
+      name: 'mail',
+      events: ledger.events,
+      on: { Paid: ({ data }) => void mailed.push(data.cents) },
+    });
+    const { leader, follower, restart, states, errors } = await ledgerCluster({ effects: [mail] });
+    const { offset } = await leader().run('pay', ada(100));
+    const { result } = await leader().undo(offset, {
+      compensate(tx) {
+        tx.emit('Paid', ada(-100), { stream: 'account-ada' });
+        tx.stream('account-ada').truncate(2);
+        schedule(tx, 'Paid', ada(7), { at: tx.at + 1 });
+        tx.holds.put({ id: 'brief', until: tx.at + 1 });
+        expect(() => tx.holds.insert({ id: 'brief', until: tx.at + 1 })).toThrow('brief');
+        return tx.nextId('refund');
+      },
+    });
+    expect(result).toBe(1);
+    await expect.poll(() => mailed.toSorted((a, b) => a - b)).toEqual([-100, 7, 100]);
+    await expect.poll(() => follower().read((db) => [db.holds.size, db.totals.get('ada')])).toEqual([0, ada(7)]);
+    const joined = await restart('n4');
+    await joined.read(() => undefined);
+    expect([...joined.store.stream('account-ada').read()]).toMatchObject([{ position: 2, data: ada(-100) }]);
+    await expect.poll(states).toBe(1);
+    expect(errors).toEqual([]);
+  });
+
+  it('propose nothing if a row conflicts, a fold fails, a limit is passed or an expectation is wrong', async () => {
+    const projections = [totals(1, (cents) => expect(cents).not.toBe(13))];
+    const { leader } = await ledgerCluster({ projections, limits: { rows: 1 } });
+    const first = await leader().run('set', ada(1));
+    const { offset } = await leader().run('set', ada(2));
+    const refusals = await Promise.all(
+      [
+        leader().undo(first.offset),
+        leader().undo(offset, { compensate: (tx) => tx.emit('Paid', ada(13)) }),
+        leader().undo(offset, { compensate: (tx) => tx.accounts.put({ id: 'bob', cents: 1 }) }),
+        leader().undo(offset, { expect: first.offset }),
+        leader().undo(offset, { id: 'a' } as never),
+      ].map(async (call) => (await rejectionOf(call)).code),
+    );
+    expect(refusals).toEqual(['Conflict', 'ProjectionFailed', 'BatchTooLarge', 'Conflict', 'OptionInvalid']);
+    expect((await leader().run('set', ada(3))).offset).toBe(offset + 1);
+  });
+
+  it('name the leader on another node, which can still show a preview', async () => {
+    const { leader, follower } = await ledgerCluster();
+    const { offset } = await leader().run('set', ada(1));
+    await expect(follower().undo(offset)).rejects.toThrow('undo works only on the leader, which is n1');
+    expect(await follower().undo(offset, { dryRun: true })).toMatchObject({ changes: [{ kind: 'delete' }] });
+  });
+
+  it('are refused while a member runs version 0.7, or has not told the leader', async () => {
+    const { cluster, leader, restart, stop } = await ledgerCluster();
+    const { offset } = await leader().run('set', ada(1));
+    const older: ConsensusPlan = {
+      async start(listener) {
+        const consensus = await cluster.member('n3').start(listener);
+        const withoutRules = (bytes: Uint8Array) => toJson({ ...(fromJson(bytes) as object), rules: undefined });
+        intercept(consensus, 'requestLeader', (ask) => (bytes) => ask(isJson(bytes) ? withoutRules(bytes) : bytes));
+        return consensus;
+      },
+    };
+    await (await restart('n3', {}, older)).waitForRelease();
+    await expect(leader().undo(offset)).rejects.toThrow('n3 runs an older version of memoir');
+    await stop('n3');
+    await (await restart('n1')).waitForRelease();
+    await expect(leader().undo(offset)).rejects.toThrow('n3 has not reported');
+  });
+
+  it('are skipped by all nodes if another batch has come first', async () => {
+    const { leader, states } = await ledgerCluster();
+    let command!: Uint8Array;
+    intercept(leader().consensus, 'propose', (propose) => async (entry, isOrdered) => {
+      if (isPrepared(entry)) await propose(command, true);
+      else if (Buffer.from(entry).includes('ada')) command = entry;
+      return propose(entry, isOrdered);
+    });
+    const { offset } = await leader().run('set', ada(1));
+    await expect(leader().undo(offset)).rejects.toThrow('nothing was changed: another batch has come first');
+    expect([leader().store.now().accounts.size, await states()]).toEqual([1, 1]);
+  });
+
+  it('say that nothing was changed if the leader changes before the entry is in the log', async () => {
+    const { leader } = await ledgerCluster();
+    const node = leader();
+    const { offset } = await node.run('set', ada(1));
+    intercept(node.consensus, 'propose', (propose) => async (entry, isOrdered) => {
+      if (isPrepared(entry)) await node.consensus.transferLeadership();
+      return propose(entry, isOrdered);
+    });
+    await expect(node.undo(offset)).rejects.toThrow('nothing was changed: this node has lost the leadership');
+    expect((await leader().undo(offset)).changes).toHaveLength(1);
+  });
+
+  it('merge a fork once, also after an unknown outcome', async () => {
+    const { leader, states } = await ledgerCluster();
+    using fork = await leader().store.fork();
+    fork.transact((tx) => tx.emit('Paid', ada(5)));
+    const giveUp = new AbortController();
+    intercept(leader().consensus, 'propose', (propose) => (entry, isOrdered) => {
+      if (isPrepared(entry)) giveUp.abort();
+      return propose(entry, isOrdered);
+    });
+    const first = await rejectionOf(leader().merge(fork, { events: true, signal: giveUp.signal }));
+    const second = await rejectionOf(leader().merge(fork, { events: true }));
+    expect([first.code, second.reason]).toEqual(['OutcomeUnknown', 'AlreadyMerged']);
+    expect([leader().store.now().totals.get('ada'), await states()]).toEqual([ada(5), 1]);
+  });
+
+  it('refuse a batch above 32 MiB, and accept commands afterwards', async () => {
+    const { leader } = await ledgerCluster({ projections: [] });
+    const { offset } = await leader().run('set', ada(1));
+    // JSON has six bytes for each of these characters.
+    const large = { id: '\0'.repeat(6e6), cents: 1 };
+    const error = await rejectionOf(leader().undo(offset, { compensate: (tx) => tx.emit('Paid', large) }));
+    expect(error).toMatchObject({ code: 'BatchTooLarge', limit: 2 ** 25 });
+    expect((await leader().run('set', ada(2))).offset).toBe(offset + 1);
+  });
+});
