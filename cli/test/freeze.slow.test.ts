@@ -37,15 +37,24 @@ async function frozenProject(files: Readonly<Record<string, string>> = {}) {
 
 it('shares the schema until one of its files changes, and follows the release that --after names', async () => {
   const { write, freeze, load } = await frozenProject();
-  const previous = { release: 1, tables: ['old'], commands: 'old' };
+  const checksum: unknown = expect.stringMatching(/^[0-9a-f]{16}$/);
+  const previous = { release: 1, tables: ['old'], commands: 'old', checksum };
   write('definitions/commands.ts', "import all from './tables/all.js'; export const commands = all && 'new';");
   expect(load).toThrow('changes that are in no release');
   freeze();
-  expect(load()).toEqual({ newest: { release: 2, tables: ['old'], commands: 'new' }, previous, isShared: true });
+  expect(load()).toEqual({
+    newest: { release: 2, tables: ['old'], commands: 'new', checksum },
+    previous,
+    isShared: true,
+  });
   write('definitions/tables/all.ts', "export default ['new'];");
   freeze();
   freeze('--after', '1');
-  expect(load()).toEqual({ newest: { release: 4, tables: ['new'], commands: 'new' }, previous, isShared: false });
+  expect(load()).toEqual({
+    newest: { release: 4, tables: ['new'], commands: 'new', checksum },
+    previous,
+    isShared: false,
+  });
   expect(() => freeze('--after', '9')).toThrow('no release 9');
 });
 
@@ -88,4 +97,10 @@ it('ignores tests and line endings, and refuses a release that was edited', asyn
   for (const folder of ['definitions', 'releases/1']) write(`${folder}/commands.ts`, "export const commands = 'new';");
   expect(load).toThrow('was edited');
   expect(freeze).toThrow('was edited');
+});
+
+it('gives different checksums to the releases that two branches freeze under one number', async () => {
+  const branches = [await frozenProject(), await frozenProject({ 'commands.ts': "export const commands = 'fix';" })];
+  const checksums = branches.map(({ load }) => (load() as { newest: { checksum: string } }).newest.checksum);
+  expect(new Set(checksums).size).toBe(2);
 });

@@ -7,6 +7,7 @@ import { expect, it } from 'vitest';
 import { testCluster } from '../../test/support/state-machines/nodes.js';
 import { memoir, valuesIn } from './support/memoir.js';
 import { migrate, modulePath, projections, tables } from './support/migrated-store.js';
+import * as skipping from './support/skipping-release.js';
 
 it('reads the table of a projection that an activation has added, from that batch on', async () => {
   const order = commandOn(tables)(t.number, (tx, id) => void tx.orders.insert({ id, customer: 'ada', price: 5 }));
@@ -25,4 +26,15 @@ it('reads the table of a projection that an activation has added, from that batc
   const ended = await rowsAt(after);
   expect([ended.err, valuesIn(ended)]).toMatchObject(['', [{ price: 10 }]]);
   expect((await rowsAt(before)).err).toContain(`read it at offset ${after.offset - 1} or later`);
+});
+
+it('plans the release of a cluster with its skipBackfill', async () => {
+  const { open, root } = testCluster({ hasFolders: true });
+  const { events } = skipping;
+  const see = commandOn({}, events)(t.string, (tx, id) => void tx.emit('Seen', { id }));
+  const node = await open('n1', { tables: {}, events, commands: { see } });
+  await node.run('see', 'a');
+  await node.close();
+  const { code, out } = await memoir('plan', join(root, 'n1'), '--definitions', skipping.modulePath);
+  expect([code, out]).toEqual([0, expect.not.stringContaining('builds the projection')]);
 });

@@ -6,6 +6,7 @@ import { callCoder } from './call-encoding.js';
 import { decodeCommand, encodeCommand, type EncodedCommand } from './command-encoding.js';
 import { CommandInputCoder } from './command-input.js';
 import { OUTBOX } from './outbox-command.js';
+import { RETRY_TIMER } from './retry-timer-command.js';
 import { SETUP_COMMANDS } from './setup.js';
 import { PREPARED } from './prepared-command.js';
 
@@ -87,7 +88,7 @@ export class CommandCoder {
 }
 
 function isBuiltIn(name: string): boolean {
-  return SETUP_COMMANDS.includes(name) || name === OUTBOX || name === PREPARED;
+  return SETUP_COMMANDS.includes(name) || name === OUTBOX || name === PREPARED || name === RETRY_TIMER;
 }
 
 function reject(): never {

@@ -14,6 +14,7 @@ import { EntryApplier } from './entry-applier.js';
 import { EntryRecorder } from './entry-recorder.js';
 import { OUTBOX, outboxCommand } from './outbox-command.js';
 import { ReplicatedFsm } from './replicated-fsm.js';
+import { RETRY_TIMER, retryTimerCommand } from './retry-timer-command.js';
 import { SETUP_COMMANDS, setupCommands } from './setup.js';
 import { PREPARED, preparedCommand } from './prepared-command.js';
 
@@ -86,7 +87,11 @@ export function planMachine(
     const setup = attached!;
     const setTime = (at: number): void => void (now = at);
     const prepared = hosting && new PreparedBatches(store, setTime);
-    const ofNode = hosting && { [OUTBOX]: outboxCommand(), [PREPARED]: preparedCommand() };
+    const ofNode = hosting && {
+      [OUTBOX]: outboxCommand(),
+      [PREPARED]: preparedCommand(),
+      [RETRY_TIMER]: retryTimerCommand(setup),
+    };
     const own = commands as Readonly<Record<string, AnyCommand>>;
     const all = { ...own, ...setupCommands(setup), ...ofNode };
     const applier = new EntryApplier({
@@ -145,7 +150,7 @@ function checkOptions(options: AnyFsmOptions, isHosted: boolean): void {
     throw invalid(`rebuild must be 'online' or left out in a cluster, got ${show(options.rebuild)}`);
   if (typeof idWindow === 'number' && idWindow < 1)
     throw invalid(`idWindow must be 1 or more, got ${idWindow}: a snapshot stores its index as the last id`);
-  const builtIn = isHosted ? [...SETUP_COMMANDS, OUTBOX, PREPARED] : SETUP_COMMANDS;
+  const builtIn = isHosted ? [...SETUP_COMMANDS, OUTBOX, PREPARED, RETRY_TIMER] : SETUP_COMMANDS;
   const reserved = builtIn.find((name) => Object.hasOwn(commands, name));
   if (reserved !== undefined) throw invalid(`every state machine has a command ${reserved}: choose another name`);
 }

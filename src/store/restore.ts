@@ -29,6 +29,9 @@ import { approximateBytes } from '../features/encoding/stored-batches.js';
 import { skipBackfill } from '../projections/building/skip-backfill.js';
 import { deferBuilds } from '../projections/building/deferred-builds.js';
 
+/** A state that was read under the current definitions, from a snapshot or from a log. */
+type ConvertedState = Pick<LoadedState, 'engine' | 'head' | 'at' | 'rows' | 'sequences' | 'tables' | 'releases'>;
+
 /** By log, the position that its last restored snapshot had in the original log. */
 const origins = new WeakMap<FullParts['log'], Position & { readonly stamp: HistoryStamp }>();
 
@@ -168,7 +171,7 @@ function createLoadTarget(
 }
 
 /** The schema of a store with the tables and the history of a loaded state. */
-export function schemaOfLoaded({ engine, releases }: LoadedState, { settings }: FullParts): CurrentSchema {
+export function schemaOfLoaded({ engine, releases }: ConvertedState, { settings }: FullParts): CurrentSchema {
   return currentSchema({ ...settings, definitions: definitionsOf(engine), releases });
 }
 
@@ -185,9 +188,9 @@ function checkState(loaded: LoadedState, image: VerifiedSnapshotFile, { settings
  * Rebuilds the projections of a state whose dependencies have changed. Those that were made by other versions are
  * refused, or rebuilt if the options say so.
  */
-async function updateProjections(
-  loaded: LoadedState,
-  image: VerifiedSnapshotFile,
+export async function updateProjections(
+  loaded: ConvertedState,
+  image: Pick<VerifiedSnapshotFile, 'schema'>,
   parts: FullParts,
   options: RestoreOptions,
 ): Promise<void> {
@@ -211,12 +214,12 @@ async function updateProjections(
 }
 
 /** A node records the dependencies of projections by the history of the state, as its folder does when it opens. */
-function settingsFor({ releases }: LoadedState, { settings }: FullParts): FullParts['settings'] {
+function settingsFor({ releases }: ConvertedState, { settings }: FullParts): FullParts['settings'] {
   return releases?.own.nodeRelease === undefined ? settings : { ...settings, releases };
 }
 
 /** Compares with the projections at the head of the log, because a restore discards pending batches. */
-function checkProjectionVersions({ head, sequences }: LoadedState, { projector, log, settings }: FullParts): void {
+function checkProjectionVersions({ head, sequences }: ConvertedState, { projector, log, settings }: FullParts): void {
   // `deferBuilds` has marked the outdated projections of such a node.
   if (head === 0 || settings.machine?.rebuild === 'online') return;
   refuseOutdated(projector?.definitionsAt(log.head) ?? [], sequences);

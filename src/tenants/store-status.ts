@@ -4,7 +4,7 @@ import { outboxTables, type DeliveryRow } from '../features/effects/outbox-table
 import { loadHistory } from '../features/encoding/log-history.js';
 import type { ListedRelease } from '../features/release-order/listed-release.js';
 import { releaseOfStore } from '../features/release-order/release-of-store.js';
-import { LEFT_PREFIX } from '../features/timers/left-timers.js';
+import { LEFT_PREFIX } from '../features/events/stored-event.js';
 import type { TimerRow } from '../features/timers/timer-row.js';
 import { timersTable } from '../features/timers/timer-table.js';
 import type { FollowedLog, LogPlan } from '../log/byte-log.js';

@@ -69,6 +69,8 @@ export interface Program {
   readonly definitions: Definitions;
   readonly toWrite: WriteDefinitions;
   readonly toPlan: WriteDefinitions;
+  /** How a cluster builds the release's projections. A plan takes these options from version 0.8 on. */
+  readonly builds: { readonly skipBackfill?: readonly string[]; readonly rebuild?: 'online' };
   /** What the program passes to `postgresLog` or `postgresLogs`. */
   readonly rebuildBytesMax?: number;
   readonly commands?: Commands<Tables, Events>;
@@ -107,6 +109,7 @@ export async function loadDefinitions(path: string): Promise<Program> {
     definitions,
     toWrite,
     toPlan: { ...toWrite, ...pick(NAMES_TO_PLAN) },
+    builds: pick(exported['rebuild'] === 'online' ? ['skipBackfill', 'rebuild'] : ['skipBackfill']),
     ...pick(['commands', 'rebuildBytesMax']),
   };
 }

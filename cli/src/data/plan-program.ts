@@ -3,10 +3,18 @@ import type { LogPlan, MemoirError, ReleasePlan } from 'memoir';
 import type { Program } from './definitions.js';
 
 /** Plans the release of a program on a log that the command line has opened, without the program's options for it. */
-export async function planProgram({ library, toPlan, rebuildBytesMax }: Program, given: LogPlan): Promise<ReleasePlan> {
+export async function planProgram(program: Program, given: LogPlan): Promise<ReleasePlan> {
+  const { library, toPlan, builds, rebuildBytesMax } = program;
   const log = rebuildBytesMax === undefined ? given : withRebuildLimit(given, rebuildBytesMax);
-  const planWith = (codec: LogPlan['codec']): Promise<ReleasePlan> =>
-    library.memoir.planRelease({ ...toPlan, log: { ...log, codec }, mode: 'production' });
+  const planWith = (codec: LogPlan['codec']): Promise<ReleasePlan> => {
+    const options = { ...toPlan, log: { ...log, codec }, mode: 'production' } as const;
+    return library.memoir.planRelease({ ...options, ...builds }).catch((error: unknown) => {
+      // The program's memoir may be too old for these options.
+      const { code, path = '' } = error as Partial<MemoirError>;
+      if (code !== 'DefinitionInvalid' || !Object.hasOwn(builds, path)) throw error;
+      return library.memoir.planRelease(options);
+    });
+  };
   if (!('join' in log)) return planWith(library.avro);
   // The size of a batch depends on the codec. A program that has written Avro to a shared log must still use it.
   return planWith(library.memoir.json).catch((error: unknown) => {

@@ -19,7 +19,7 @@ export interface FrozenRelease {
   readonly after?: number;
   /** The release whose folder holds the schema: this one, or an earlier one. */
   readonly schemaFrom: number;
-  /** The checksum of `definitions` at the freeze. */
+  /** The checksum of `definitions` at the freeze, by which a cluster refuses another branch's release. */
   readonly source: string;
   readonly checksum: string;
 }
@@ -36,17 +36,17 @@ export async function loadFrozen(): Promise<Releases> {
   const [newest] = frozenReleases();
   if (!newest || verified(newest.number).source !== checksumOf(DEFINITIONS))
     throw new Error('The definitions have changes that are in no release. Run "npm run freeze".');
-  const { number, after } = newest;
-  return [await load(number), after ? await load(verified(after).number) : undefined];
+  const loadOne = ({ number, source }: FrozenRelease) => load(number, folderOf(number), source);
+  return [await loadOne(newest), newest.after ? await loadOne(verified(newest.after)) : undefined];
 }
 
-export async function load(release: number, folder = folderOf(release)) {
+export async function load(release: number, folder = folderOf(release), checksum?: string) {
   const schema = (await importFile(folder, 'schema.ts')) as typeof Schema;
   const { commands } = (await importFile(folder, 'commands.ts')) as typeof Commands;
   const { access } = (await importFile(folder, 'access.ts')) as typeof Access;
   const { createEffects } = (await importFile(folder, 'effects.ts')) as typeof Effects;
   if ('effects' in schema) throw new Error('Move the effects from schema.ts to effects.ts.');
-  return { definitions: { ...schema, commands, release }, createEffects, served: { commands, access } };
+  return { definitions: { ...schema, commands, release, checksum }, createEffects, served: { commands, access } };
 }
 
 /** Lists the releases, newest first. */

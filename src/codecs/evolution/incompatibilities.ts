@@ -102,9 +102,14 @@ function rowFaults(mapping: SchemaMapping, written: RowSchema, now: CurrentRowSc
   return isAccepted || isInherited(mapping, written, now) ? [] : faults;
 }
 
-/** Undefined for a state machine: its nodes must refuse the same releases, whatever their version of memoir. */
-function releasesOf({ current: { releases } }: SchemaMapping): Releases | undefined {
-  return releases?.own.nodeRelease === undefined ? releases : undefined;
+/**
+ * Undefined for the state that a node converts: all nodes must refuse the same releases, whatever their version of
+ * memoir. A node reads the data of earlier releases as a store does.
+ */
+function releasesOf({ written, current: { releases } }: SchemaMapping): Releases | undefined {
+  if (releases?.own.nodeRelease === undefined) return releases;
+  const isPast = (written.record?.history.releases.length ?? Infinity) < releases.storedCount;
+  return isPast ? releases : undefined;
 }
 
 /** True if a definition is a compatible patch of one that the stored one does not fit either, as after a rollback. */

@@ -97,6 +97,12 @@ export interface SchemaRecord {
   readonly release: number;
 }
 
+/** The number of the cluster's release that has written a schema; undefined if no node has. */
+export function nodeReleaseOf(schema: { readonly record?: SchemaRecord | undefined } | undefined): number | undefined {
+  const record = schema?.record;
+  return record?.history.releases[record.release]?.number;
+}
+
 export function emptyHistory(): SchemaHistory {
   return { releases: [], tables: [], events: [], merges: 0, needsIds: false };
 }

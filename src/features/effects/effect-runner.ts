@@ -7,13 +7,15 @@ import { refusePromise } from '../../platform/async/promises.js';
 import { backoffMs } from '../../platform/scheduling/backoff.js';
 import type { AnyEvent } from '../../log/batch.js';
 import type { EffectDefinition } from './effect.js';
-import { storedEvent } from '../events/stored-event.js';
+import { LEFT_PREFIX, storedEvent } from '../events/stored-event.js';
 import type { Erasures, ErasuresSince } from '../../log/erasures.js';
 import type { DeliveryQueue, QueuedDelivery } from './delivery-queue.js';
 import type { DeliveryRecorder } from './delivery-recorder.js';
 import type { EffectHealth } from './effect-health.js';
 import type { HandlerTransactions } from './handler-transactions.js';
 import type { OutboxReader } from './outbox-reader.js';
+import type { DeliveryRow } from './outbox-tables.js';
+import type { Outbox } from './outbox.js';
 import { RetrySchedule } from './retry-schedule.js';
 
 export interface EffectRunnerParts {
@@ -46,7 +48,7 @@ interface Run {
 /** Why an attempt failed. */
 interface Failure {
   readonly error: unknown;
-  /** True if it would fail again, whatever the receiver does. */
+  /** True if it would fail again, because the release lacks the event's definition or its handler. */
   readonly isFinal: boolean;
 }
 
@@ -182,9 +184,7 @@ export class EffectRunner {
     if (row === undefined) return undefined;
     let event: AnyEvent;
     try {
-      event = storedEvent(reader.outbox.events, row);
-      if (!definition.handlers.has(event.type))
-        throw new MemoirError('EventUnknown', `the effect ${definition.name} no longer handles ${event.type}`);
+      event = eventToDeliver(definition, reader.outbox, row);
     } catch (error) {
       return { error, isFinal: true };
     }
@@ -222,10 +222,12 @@ export class EffectRunner {
     return backoffMs({ ...this.#parts.definition.retry, jitter: 'equal' }, attempt - 1);
   }
 
-  async #park(key: string, { error }: Failure, attempts: number, erased: ErasuresSince): Promise<void> {
+  async #park(key: string, { error, isFinal }: Failure, attempts: number, erased: ErasuresSince): Promise<void> {
     const { definition, recorder, owner, onError } = this.#parts;
     const { name } = definition;
-    const text = (): string => storedMessage(error, erased);
+    // A rollback of a cluster is a newer release, so it cannot leave deliveries pending as that of a store does.
+    const prefix = isFinal && owner === 'node' ? LEFT_PREFIX : '';
+    const text = (): string => prefix + storedMessage(error, erased);
     // Otherwise, it is due again when the store is next open.
     if (!(await recorder.record({ key, parked: { attempts, error: text } }))) return;
     const times = attempts === 1 ? 'its only attempt' : `${attempts} attempts`;
@@ -234,6 +236,13 @@ export class EffectRunner {
     const advice = `Call ${owner}.effects.retry or skip with its key, ${key}`;
     onError(new MemoirError('ProjectionFailed', `${what}. ${advice}`, fields));
   }
+}
+
+/** @throws if the release cannot read the event of a delivery, or if the effect has no handler for it */
+export function eventToDeliver({ name, handlers }: EffectDefinition, { events }: Outbox, row: DeliveryRow): AnyEvent {
+  const event = storedEvent(events, row);
+  if (handlers.has(event.type)) return event;
+  throw new MemoirError('EventUnknown', `the effect ${name} no longer handles ${event.type}`);
 }
 
 /** The message of an error, without the values that were erased since its attempt began. */

@@ -7,6 +7,9 @@ import { MemoirError, show } from '../../platform/errors.js';
 import { refusal, type EventDefinitions } from './emitted-events.js';
 import type { EventOrigin } from '../../codecs/evolution/migration-steps.js';
 
+/** Begins the stored error of a timer or a delivery that a release has parked because it lacks a definition. */
+export const LEFT_PREFIX = 'left to another release: ';
+
 /** An event as a row has it. */
 interface StoredEvent extends Pick<AnyEvent, 'stream' | 'position'>, EventOrigin {
   readonly type: string;

@@ -39,13 +39,17 @@ export function partsLostFromStore(settings: EncodingParts['settings'], written:
   const kept = mapping.history.tables.filter(
     (one) => isNewDrop(one) && !defined.has(one) && !one.name.startsWith('memoir.'),
   );
-  // A migration step has removed the fields of earlier versions.
-  const parts = droppedParts(settings, written, (field, version) => isNewDrop(field) && field.version === version);
-  return [...parts, ...kept.map(({ name }) => ({ table: name }))];
+  return [...newlyDroppedParts(settings, written), ...kept.map(({ name }) => ({ table: name }))];
+}
+
+/** What a machine drops of a stored schema, without the fields that earlier drops or migration steps have removed. */
+export function newlyDroppedParts(settings: EncodingParts['settings'], written: StoreSchema): readonly DroppedPart[] {
+  const since = written.record?.history.releases.length ?? 0;
+  return droppedParts(settings, written, ({ dropped = -1, version }, stored) => dropped >= since && version === stored);
 }
 
 /** @param counts selects among the dropped fields of a table with this version */
-export function droppedParts(
+function droppedParts(
   settings: EncodingParts['settings'],
   written: StoreSchema,
   counts: (field: Identity, version: number) => boolean = () => true,

@@ -1,6 +1,5 @@
-import { currentSchema } from '../../codecs/evolution/current-schema.js';
-import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { releaseDigests } from '../../codecs/schema-history/add-release.js';
+import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import { Engine } from '../../engine/tables/engine.js';
 import type { AnyBatch, Meta } from '../../log/batch.js';
 import type { LogEntry } from '../../log/byte-log.js';
@@ -20,11 +19,9 @@ import { writeStall } from '../memory-budget/write-stall.js';
 import type { CommandRecorder, RecorderCommand } from '../recorded-commands/command-recorder.js';
 import { createRecorders } from '../recorded-commands/create-recorders.js';
 import { checkReferencesInSlices } from '../references/check-stored-references.js';
-import type { ReleaseWarning } from '../schema-changes/name-warnings.js';
-import { releaseWarnings } from '../schema-changes/release-warnings.js';
 import type { LoadedTables } from '../snapshots/loaded-tables.js';
 import { digestsOf, type DigestedDefinitions, type DigestedSettings } from './active-release.js';
-import { droppedParts, type DroppedPart } from './dropped-data.js';
+import { ConversionChecks } from './conversion-checks.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Warn } from '../../platform/warnings.js';
 
@@ -80,8 +77,7 @@ export class HostedState {
 
   /** Adds a release with the same tables to the history of the schema, as a conversion would. */
   continueAs(next: HostedState): void {
-    const { settings, written } = this.#parts;
-    settings.releases!.continueAs(next.#parts.settings.releases!.own, schemaInNotes(written().schema.notes));
+    this.#parts.settings.releases!.continueAs(next.#parts.settings.releases!.own, this.schema);
   }
 
   get hasEnvironment(): boolean {
@@ -133,25 +129,21 @@ export class HostedState {
     return digestsOf(definitions, this.#parts.settings);
   }
 
-  /** What the machine of another release would drop of this one, and what it may have renamed without an alias. */
-  compareWith(next: HostedState): { dropped: readonly DroppedPart[]; likelyRenames: readonly ReleaseWarning[] } {
-    const { settings } = next.#parts;
-    const written = currentSchema(this.#parts.settings);
-    const mapping = SchemaMapping.of(written, currentSchema(settings));
-    const warnings = releaseWarnings(mapping, { stored: settings.releases!.found.history, upgraded: [] });
-    return {
-      dropped: droppedParts(settings, written),
-      likelyRenames: warnings.filter(({ reason, level }) => reason === 'LikelyRename' && level !== 'hint'),
-    };
+  /** The schema that this machine writes, with its history. */
+  get schema(): StoreSchema {
+    return schemaInNotes(this.#parts.written().schema.notes);
+  }
+
+  conversionFrom(written: StoreSchema): ConversionChecks {
+    return new ConversionChecks(written, this.#parts.settings);
   }
 
   /**
    * A cluster cannot rebuild a projection with `from: 'log'`, so the next release must name its removed tables in
    * `drop`. For folds this only warns, since version 0.6 allows it. @throws `SchemaIncompatible`
    */
-  checkRemovedProjections(next: HostedState, drop: readonly string[]): void {
+  checkRemovedProjections({ mapping, named: drop }: ConversionChecks): void {
     const { settings } = this.#parts;
-    const mapping = SchemaMapping.of(currentSchema(settings), currentSchema(next.#parts.settings));
     for (const { name: projection, from, tables, pipeline } of settings.projections) {
       const lost = [...tables.keys()].filter((table) => mapping.tableOf(table) === undefined && !drop.includes(table));
       if (from === 'rows' || lost.length === 0) continue;

@@ -4,10 +4,13 @@ import type { Platform } from '../../platform/platform.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import { changeOf } from '../../txn/writes/row-change.js';
 import type { StoreEffects } from '../effects/control-types.js';
+import { eventToDeliver } from '../effects/effect-runner.js';
+import type { EffectDefinition } from '../effects/effect.js';
 import type { EffectParts } from '../effects/effects-feature.js';
 import { applyOutboxChange, type OutboxChange } from '../effects/outbox-change.js';
 import { OutboxProcessor } from '../effects/outbox-processor.js';
 import type { OutboxReader } from '../effects/outbox-reader.js';
+import { LEFT_PREFIX } from '../events/stored-event.js';
 
 /** The input of an entry that changes the outbox. */
 export interface OutboxEntry {
@@ -73,6 +76,25 @@ export class MachineEffects {
       return tx.engine.changes(changeOf);
     };
     return this.#parts.transactions.append(work, meta, id).offset;
+  }
+
+  /** The entries that retry the parked deliveries which are left to this release. */
+  leftRetries(): OutboxEntry[] {
+    return this.#reader.outbox.effects.flatMap((definition) =>
+      this.control
+        .parked(definition.name)
+        .filter(({ key, parked }) => parked!.error.startsWith(LEFT_PREFIX) && this.#canDeliver(definition, key))
+        .map(({ key, effect }): OutboxEntry => ({ effect, change: { kind: 'retry', key } })),
+    );
+  }
+
+  #canDeliver(definition: EffectDefinition, key: string): boolean {
+    try {
+      eventToDeliver(definition, this.#reader.outbox, this.#reader.delivery(key)!);
+      return true;
+    } catch {
+      return false;
+    }
   }
 
   /**

@@ -49,9 +49,9 @@ export class MachineSetup {
 
   constructor(parts: MachineParts) {
     this.#parts = parts;
-    this.timers = new MachineTimers(parts);
-    this.hosted = new HostedState(parts);
     const node = parts.settings.machine?.node;
+    this.timers = new MachineTimers(parts, node !== undefined);
+    this.hosted = new HostedState(parts);
     this.effects = parts.outbox && node && new MachineEffects(parts, parts.outbox, node);
     this.#limits = new LoggedLimits(parts);
   }

@@ -1,8 +1,11 @@
 import type { Meta } from '../../log/batch.js';
 import { PublicTransaction } from '../../txn/transaction.js';
+import { LEFT_PREFIX } from '../events/stored-event.js';
 import { eventOfTimer, fireTimer, firingMeta, parkedError, parkTimer, storedMessage } from '../timers/fire-timer.js';
+import { hasDefinitionsFor } from '../timers/left-timers.js';
 import { nextTimeOf } from '../timers/next-time.js';
 import type { TimerRow } from '../timers/timer-row.js';
+import { TIMER_STATEMENTS, type HasTimerStatements } from '../timers/timer-statements.js';
 import type { TimerParts } from '../timers/timers-feature.js';
 
 /** What the leader has decided about a due timer. Only the leader calls the functions of `repeats`. */
@@ -30,9 +33,12 @@ const FIRINGS_MAX = 256;
 /** What the entries that fire timers read and write in the store of a state machine. */
 export class MachineTimers {
   readonly #parts: TimerParts;
+  readonly #isHosted: boolean;
 
-  constructor(parts: TimerParts) {
+  /** @param isHosted true if a node runs the machine, whose leader retries the timers that are left to its release */
+  constructor(parts: TimerParts, isHosted: boolean) {
     this.#parts = parts;
+    this.#isHosted = isHosted;
   }
 
   /** When the first timer is due, in ms since 1970; Infinity if none waits. */
@@ -44,12 +50,30 @@ export class MachineTimers {
   firings(time: number): readonly Firing[] {
     const { timerQueue, settings } = this.#parts;
     return timerQueue.due(time, FIRINGS_MAX).map((row) => {
-      try {
-        return { serial: row.serial, next: nextTimeOf(row, time, settings.repeats), error: this.#eventError(row) };
-      } catch (error) {
-        return { serial: row.serial, next: undefined, error: storedMessage(error) };
-      }
+      const firing = this.#firingOf(row, time);
+      if (firing.error === undefined || !this.#isHosted || hasDefinitionsFor(row, settings)) return firing;
+      return { ...firing, error: LEFT_PREFIX + firing.error };
     });
+  }
+
+  #firingOf(row: TimerRow, time: number): Firing {
+    const { repeats } = this.#parts.settings;
+    try {
+      return { serial: row.serial, next: nextTimeOf(row, time, repeats), error: this.#eventError(row) };
+    } catch (error) {
+      return { serial: row.serial, next: undefined, error: storedMessage(error) };
+    }
+  }
+
+  /** The keys of the parked timers that are left to this release. */
+  leftKeys(): readonly string[] {
+    const { leftTimers } = this.#parts;
+    leftTimers.reset();
+    return leftTimers.take(Infinity);
+  }
+
+  retry(tx: object, key: string): void {
+    (tx as HasTimerStatements)[TIMER_STATEMENTS].retry(key);
   }
 
   /** Undefined if the timer has fired, was moved or cancelled, or is no longer the first one. */

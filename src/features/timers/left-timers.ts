@@ -6,13 +6,11 @@ import type { StoreParts } from '../../core/store-parts.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { Listener } from '../../log/memory/feed.js';
 import type { EventDefinitions } from '../events/emitted-events.js';
+import { LEFT_PREFIX } from '../events/stored-event.js';
 import { ExpiringTable } from '../expiry/expiring-table.js';
 import { eventOfTimer } from './fire-timer.js';
 import { PARKED_INDEX, type TimerRow } from './timer-row.js';
 import { timerTableIn } from './timer-table.js';
-
-/** The stored error of such a timer begins with this. */
-export const LEFT_PREFIX = 'left to another release: ';
 
 export interface TimerDefinitions {
   readonly events: EventDefinitions;

@@ -51,11 +51,10 @@ export async function newestSnapshot(log: LogPlan): Promise<Uint8Array | undefin
   return await nodeFolderOf(log).newestSnapshot();
 }
 
-/** The release that has written the newest segment; 0 if none has. */
-export async function newestWriter(log: LogPlan): Promise<number> {
+/** The schema of the newest segment, if there is one. */
+export async function newestSchema(log: LogPlan): Promise<ReturnType<typeof schemaInNotes> | undefined> {
   const schema = await nodeFolderOf(log).newestSchema();
-  const record = schema && schemaInNotes(schema.notes).record;
-  return record?.history.releases[record.release]?.number ?? 0;
+  return schema && schemaInNotes(schema.notes);
 }
 
 /** Saves the state at the head of a closed folder under the next definitions. The folder takes over its lineage. */

@@ -32,6 +32,10 @@ export interface Activate {
   readonly lineage: string;
   /** The offsets of the local subscriptions whose names the release gives to the cluster. */
   readonly positions?: Readonly<Record<string, number>>;
+  /** The `RULES` that a node needs to apply this entry. Absent if those of version 0.7 are enough. */
+  readonly rules?: number;
+  /** A digest of the release's `checksum`, for the state. It needs rules 2. */
+  readonly checksum?: number;
 }
 
 /** Says that a survivor has become a new cluster. It takes effect under any release and term. */

@@ -97,7 +97,7 @@ export class Host {
   async #start(): Promise<void> {
     const { state, runtime, releases } = this;
     const { folder, plan, rejected } = this.settings;
-    await checkConversion(releases, this.hosting(true));
+    await checkConversion(releases, this.hosting(true), folder?.log);
     const machines = await NodeMachines.open({ releases, folder, hosting: this.hosting });
     this.machines = machines;
     this.subscriptions = new ClusterSubscriptions(this);

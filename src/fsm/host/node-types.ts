@@ -33,6 +33,11 @@ export interface Release<
   /** The number of the release, from 1. Raise it when tables, commands or their handlers change. Default: 1. */
   readonly release?: number;
   /**
+   * Identifies the code of the release, for example by a hash of its files. Nodes with different checksums for one
+   * number do not run together. It is compared only if both sides have one. Default: none.
+   */
+  readonly checksum?: string | undefined;
+  /**
    * Records each command of `node.run` and of a server in its batch, so that it can be replayed. This option, and
    * `omit` and `personal` of the commands, can then change only with a release. Default: false.
    */
@@ -175,6 +180,8 @@ export interface MemberStatus extends Member {
   readonly release?: number;
   /** The releases that the member's program defines. */
   readonly releases?: readonly number[];
+  /** The `checksum` of each of those releases that has one, by its number. */
+  readonly checksums?: Readonly<Record<number, string>>;
   /** Why the member has halted. */
   readonly halted?: string;
   /** The index of the first entry whose outcome differed from the leader's. */

@@ -69,7 +69,7 @@ const NODE_OPTIONS: readonly string[] = [
   'rejectEntries',
 ];
 
-const RELEASE_OPTIONS = ['release', 'commands', 'record', 'subscriptions', 'skipBackfill', 'rebuild'];
+const RELEASE_OPTIONS = ['release', 'checksum', 'commands', 'record', 'subscriptions', 'skipBackfill', 'rebuild'];
 
 /** Options of `createFsm` that cannot be set, because a node relies on their defaults. */
 const FIXED_OPTIONS = ['onInvalid', 'contiguous', 'stateHash'];

@@ -9,11 +9,16 @@ export interface ActiveRelease {
   /** The index of the entry that has activated it; 0 if no command came before that. */
   readonly since: number;
   readonly digests: Digests;
+  /** A digest of the option `checksum`, if the activation has recorded one. */
+  readonly checksum?: number | undefined;
 }
 
 const NUMBER = 'memoir.setting.release';
 const SINCE = 'memoir.setting.release-since';
 const DIGEST_PREFIX = 'memoir.setting.release.';
+
+/** The release's number follows, because an activation without a checksum leaves these sequences as they are. */
+const CHECKSUM_PREFIX = 'memoir.setting.release-checksum.';
 
 /** The name of the digest that only a release with the option `record` has. */
 export const RECORD_DIGEST = 'option.record';
@@ -23,7 +28,9 @@ const REMOVED = 0;
 
 export function activeReleaseIn(sequences: Sequences): ActiveRelease {
   const digests = entriesUnder(sequences, DIGEST_PREFIX).filter(([, digest]) => digest !== REMOVED);
-  return { number: sequences.get(NUMBER) ?? 0, since: sequences.get(SINCE) ?? 0, digests: Object.fromEntries(digests) };
+  const number = sequences.get(NUMBER) ?? 0;
+  const checksum = sequences.get(`${CHECKSUM_PREFIX}${number}`);
+  return { number, since: sequences.get(SINCE) ?? 0, digests: Object.fromEntries(digests), checksum };
 }
 
 /** True if the active release records its commands, or an earlier one did. */
@@ -35,5 +42,6 @@ export function hasRecorded(sequences: Sequences): boolean {
 export function releaseSequences(before: ActiveRelease, after: ActiveRelease): BatchSequences {
   const names = Object.keys({ ...before.digests, ...after.digests }).sort();
   const digests = names.map((name) => [DIGEST_PREFIX + name, after.digests[name] ?? REMOVED] as const);
-  return { [NUMBER]: after.number, [SINCE]: after.since, ...Object.fromEntries(digests) };
+  const checksum = after.checksum !== undefined && { [`${CHECKSUM_PREFIX}${after.number}`]: after.checksum };
+  return { [NUMBER]: after.number, [SINCE]: after.since, ...Object.fromEntries(digests), ...checksum };
 }

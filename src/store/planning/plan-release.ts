@@ -2,6 +2,7 @@ import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { isRowMisfit, type RowMisfit } from '../../codecs/evolution/row-converter.js';
+import { nodeReleaseOf } from '../../codecs/schema-history/schema-history.js';
 import { loadHistory, newestStoredSchema } from '../../features/encoding/log-history.js';
 import { entryDecoder, logReadOptions } from '../../features/encoding/stored-batches.js';
 import { forEachInSlices } from '../../features/erasure/storage/history.js';
@@ -17,17 +18,20 @@ import {
   type Safety,
 } from '../../features/schema-changes/release-changes.js';
 import { releaseWarnings } from '../../features/schema-changes/release-warnings.js';
+import { MACHINE } from '../../features/state-machines/machine-settings.js';
 import type { FollowedLog, LogPlan } from '../../log/byte-log.js';
 import { skippedBefore, skippedField, type Skipped } from '../../log/skipped.js';
 import { messageOf } from '../../platform/error-message.js';
 import { invalidDefinition as invalid, MemoirError, show, showOutline } from '../../platform/errors.js';
 import { isWarning } from '../../platform/warnings.js';
+import type { FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
 import { checkPlan, settingsWith } from '../opening/open-log.js';
 import { recoverAndUpgrade } from '../opening/open-exclusive-store.js';
 import type { NoTables, OpenOptions, OptionalTables } from '../types/options.js';
 import { comparisonOf } from './check-release.js';
 import { RehearsalLog } from './rehearsal-log.js';
+import { plannedMachine, rehearseActivation } from './rehearse-activation.js';
 import { timerProblems } from './timer-problems.js';
 import { isExpired } from '../../features/merge/expired-changes.js';
 
@@ -57,7 +61,9 @@ const PROBLEMS_MAX = 20;
  * run, with the release's migration steps, upgrades, indexes, references and projections, and reads all batches.
  * Effects do not run. Another process can write to the log at the same time.
  *
- * @param options what the release passes to `openStore`
+ * For the folder of a cluster's node, it rehearses the activation of the next release instead.
+ *
+ * @param options what the release passes to `openStore`; for a cluster, also its `skipBackfill`
  * @throws (rejects) `DefinitionInvalid`; `Damaged`, `FormatUnknown`
  *
  * @example
@@ -80,28 +86,44 @@ const PROBLEMS_MAX = 20;
  * ```
  */
 export async function planRelease<const S extends Tables = NoTables, E extends Events = NoEvents>(
-  options: OptionalTables<OpenOptions<S, E>, S> & { readonly projections?: readonly Projection[] },
+  options: OptionalTables<OpenOptions<S, E>, S> & {
+    readonly projections?: readonly Projection[];
+    readonly skipBackfill?: readonly string[];
+  },
 ): Promise<ReleasePlan> {
   if (typeof options !== 'object' || (options as unknown) === null)
     throw invalid('options', `must be an object such as { tables, log }, got ${show(options)}`);
-  const { log: plan, pendingBytesMax: _, waitForLock: __, ...given } = options as unknown as OpenOptions<Tables>;
+  const { skipBackfill, ...ofStore } = options;
+  const { log: plan, pendingBytesMax: _, waitForLock: __, ...given } = ofStore as unknown as OpenOptions<Tables>;
   checkPlan(plan);
   if (plan.follow === undefined) throw invalid('log', 'cannot be read without opening it for writing');
   if (given.snapshot !== undefined) throw invalid('snapshot', 'is not an option of planRelease: leave it out');
   const warnings = new Set<string>();
   const onError = (error: unknown): unknown =>
     isWarning(error) ? warnings.add(error.message) : given.onError?.(error);
-  // The plan must find what a build would fail on, also if the release builds after it has opened.
-  const settings = { ...settingsWith(plan, { ...given, onError }), rebuild: 'blocking' as const };
+  const settings = settingsWith(plan, { ...given, onError });
   const source = await plan.follow(settings.onError);
   try {
-    return await new Rehearsal({ ...settings, retain: 'all', keep: { batches: 1 } }, plan, source, warnings).run();
+    const ofOpening = new Rehearsal(settings, plan, source, warnings);
+    // The rehearsal reports a schema that cannot be read.
+    const active = await newestStoredSchema(source).then(nodeReleaseOf, () => undefined);
+    if (active === undefined) return await ofOpening.run();
+    const rebuild = given.rebuild === 'online' ? 'online' : undefined;
+    const ofNode = { ...given, onError, [MACHINE]: plannedMachine({ release: active + 1, skipBackfill, rebuild }) };
+    const ofActivation = new Rehearsal(settingsWith(plan, ofNode), plan, source, warnings);
+    const planned = await ofActivation.run();
+    if (planned.problems.length > 0 || !ofActivation.hasOnlineBuilds) return planned;
+    // The leader builds projections as a store does.
+    const { problems } = await ofOpening.run();
+    return problems.length === 0 ? planned : { ...planned, problems, goingBack: 'unsafe', overlapping: 'unsafe' };
   } finally {
     await source.close();
   }
 }
 
 class Rehearsal {
+  /** True if the activation of a cluster leaves builds to its leader. */
+  hasOnlineBuilds = false;
   readonly #settings: FullSettings;
   readonly #plan: LogPlan;
   readonly #log: RehearsalLog;
@@ -116,7 +138,8 @@ class Rehearsal {
   #hasOpened = false;
 
   constructor(settings: FullSettings, plan: LogPlan, source: FollowedLog, warnings: Set<string>) {
-    this.#settings = settings;
+    // The plan must find what a build would fail on, also if the release builds after it has opened.
+    this.#settings = { ...settings, rebuild: 'blocking', retain: 'all', keep: { batches: 1 } };
     this.#warnings = warnings;
     this.#plan = plan;
     this.#log = new RehearsalLog(source);
@@ -124,7 +147,8 @@ class Rehearsal {
   }
 
   async run(): Promise<ReleasePlan> {
-    for (const step of [() => this.#compare(), () => this.#open(), () => this.#readBatches()])
+    const start = () => (this.#settings.machine === undefined ? this.#open() : this.#activate());
+    for (const step of [() => this.#compare(), start, () => this.#readBatches()])
       await step().catch((error: unknown) => this.#note(error));
     const changes = this.#changes;
     const verdict = (kind: 'goingBack' | 'overlapping'): Safety =>
@@ -163,6 +187,20 @@ class Rehearsal {
       plan: this.#plan,
       pendingBytesMax: Infinity,
     });
+    await this.#checkState(parts);
+    await writer.close();
+  }
+
+  async #activate(): Promise<void> {
+    const { parts, built, hasOnlineBuilds } = await rehearseActivation(this.#settings, this.#log);
+    this.hasOnlineBuilds = hasOnlineBuilds;
+    for (const projection of built) this.#addWork({ projection });
+    await this.#checkState(parts);
+    parts.streams.close();
+    parts.log.close();
+  }
+
+  async #checkState(parts: FullParts): Promise<void> {
     this.#hasOpened = true;
     this.#changes.push(...this.#ofEmptyTables);
     const now = this.#settings.clock();
@@ -175,7 +213,6 @@ class Rehearsal {
     }
     for (const problem of await timerProblems(parts, PROBLEMS_MAX)) this.#problems.add(problem);
     await this.#settings.codecCheck.checkAllRows(parts);
-    await writer.close();
   }
 
   /** Also reads those that the rehearsal has appended, which tell what opening has done. */

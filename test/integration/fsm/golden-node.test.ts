@@ -5,13 +5,15 @@ import { expect, it } from 'vitest';
 
 import type { ConsensusListener } from '../../../src/entries/fsm.js';
 import { fileLog } from '../../../src/entries/log-file.js';
-import { controlIn, decodeEnvelope } from '../../../src/fsm/host/envelope.js';
+import { controlIn, decodeEnvelope, encodeEnvelope, toJson } from '../../../src/fsm/host/envelope.js';
 import { localCluster } from '../../../src/tools/testing/local-cluster.js';
 import golden from '../../golden/cluster-entries.json' with { type: 'json' };
 import { shared } from '../../golden/cluster.js';
 import { second } from '../../golden/node.js';
 import prepared from '../../golden/prepared-entries.json' with { type: 'json' };
 import { rebuilt } from '../../golden/prepared.js';
+import recorded from '../../golden/recording-entries.json' with { type: 'json' };
+import { recording } from '../../golden/recording.js';
 import { testCluster } from '../../support/state-machines/nodes.js';
 
 const GOLDEN = join(import.meta.dirname, '../../golden');
@@ -47,6 +49,23 @@ it('the prepared batches of an undo and a rebuild give the same state', async ()
   const { node, listener, errors } = await follower({}, rebuilt);
   await listener.apply(prepared.entries.map((entry) => ({ ...entry, data: Buffer.from(entry.data, 'base64') })));
   expect([node.stateHash(), node.status().rebuilds, errors]).toEqual([prepared.hash, undefined, []]);
+});
+
+it('a checksum, a retried timer and a recorded command give the same state', async () => {
+  const { node, listener } = await follower({}, recording);
+  const all = recorded.entries.map((entry) => ({ ...entry, data: Buffer.from(entry.data, 'base64') }));
+  for (const text of ['"rules":2,"checksum"', 'memoir.retry-timer'])
+    expect(all.some(({ data }) => data.includes(text))).toBe(true);
+  await listener.apply(all);
+  expect([node.stateHash(), node.store.lastBatch()!.meta]).toEqual([recorded.hash, recorded.meta]);
+});
+
+it('an activation that names newer rules halts the node', async () => {
+  const { node, listener } = await follower();
+  const envelope = decodeEnvelope(Buffer.from(entries[0]!.data, 'base64'))!;
+  const payload = toJson({ ...controlIn(envelope), rules: 1000 });
+  await listener.apply([{ ...entries[0]!, data: encodeEnvelope({ ...envelope, term: entries[0]!.term, payload }) }]);
+  expect(node.status().halted).toContain('needs a newer version of memoir');
 });
 
 it('the folder of a node opens with its history', async () => {

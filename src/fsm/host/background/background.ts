@@ -76,6 +76,7 @@ export class Background {
       clock: runtime.clock(),
       releases: releases.all.map(({ number }) => number),
       digests: releases.all.map(({ digest }) => digest),
+      ...(releases.checksums && { checksums: releases.checksums }),
       deletedBefore: state.deletedBefore,
       consumers: localOffsets(),
       rejecting: state.rejecting,

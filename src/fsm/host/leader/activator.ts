@@ -1,8 +1,11 @@
 import { MemoirError, messageOf } from '../../../core/facade.js';
+import type { Activate } from '../envelope.js';
 import { convertState } from '../releases/activation.js';
+import { checksumConflicts, checksumDigest } from '../releases/checksums.js';
 import type { NodeRelease } from '../releases/releases.js';
 import { Trial } from '../releases/trial.js';
 import { refused } from '../requests/proposals.js';
+import { RULES } from '../rules.js';
 import { Deadline } from '../runtime.js';
 import { activating, type ActivationStatus } from '../state/activation-progress.js';
 import type { TaskParts } from './leader-parts.js';
@@ -59,7 +62,7 @@ export class Activator {
   #delaysOf(number: number): readonly string[] {
     const { releases, machines, members, settings, state } = this.#parts;
     const release = releases.all.find((one) => one.number === number);
-    const delays = [...members.blockers(release ?? { number })];
+    const delays = [...this.#knownBlockers(release ?? { number })];
     const loss = release !== undefined && state.isSettled ? this.#lostDeliveries(release) : undefined;
     if (loss !== undefined) delays.push(loss);
     if (state.waiting !== undefined) delays.push(`the leader waits for ${state.waiting.what}`);
@@ -83,13 +86,15 @@ export class Activator {
     if (this.#failure !== undefined) return false;
     if (isActive && (release === running || settings.activation === 'manual')) return false;
     if (!isEmpty) {
-      const known = members.blockers(release);
+      const known = this.#knownBlockers(release);
       if (known.length === 0 && this.#waitsForDeliveries(release)) return false;
       const blockers = known.length > 0 ? known : await this.#blockersOf(release);
       this.blockers = isActive ? [] : blockers;
       if (blockers.length > 0) return false;
     }
     if (members.compareClocks(settings.clockSkewMax) !== 'agreed') return false;
+    // A majority can found a cluster, but the checksum is recorded only if all members are known to support it.
+    if (isEmpty && release.checksum !== undefined) await this.#awaitReports(-Infinity);
     await this.#run(release);
     return true;
   }
@@ -128,12 +133,28 @@ export class Activator {
 
   /** Waits for fresh reports, because a member may have joined or been stopped for a rollback. */
   async #blockersOf(release: NodeRelease): Promise<readonly string[]> {
-    const { members, consensus, runtime, state } = this.#parts;
+    const { members, consensus, runtime } = this.#parts;
     const since = runtime.elapsed();
     members.list = await consensus.members();
+    await this.#awaitReports(since);
+    return this.#knownBlockers(release, since);
+  }
+
+  async #awaitReports(since: number): Promise<void> {
+    const { members, runtime, state } = this.#parts;
     using deadline = new Deadline(runtime, { timeoutMs: 3 * REPORT_MS });
     await state.until(() => members.haveReported(since), deadline);
-    return members.blockers(release, since);
+  }
+
+  #knownBlockers(release: { readonly number: number; readonly digest?: string }, since?: number): readonly string[] {
+    const { members } = this.#parts;
+    return [...members.blockers(release, since), ...checksumConflicts(release.number, members.statuses())];
+  }
+
+  /** A member of version 0.7 would ignore the checksum, and so get another state hash. */
+  #checksumFields({ checksum }: NodeRelease): Pick<Activate, 'rules' | 'checksum'> {
+    if (checksum === undefined || this.#parts.members.lackingRules().length > 0) return {};
+    return { rules: RULES, checksum: checksumDigest(checksum) };
   }
 
   async #run(release: NodeRelease): Promise<void> {
@@ -149,12 +170,12 @@ export class Activator {
       if (offset > 0) this.#refuseIfAny(release, []);
       using trial = offset > 0 && !machines.canContinueAs(release) ? await this.#convertOnTrial(release) : undefined;
       state.activation.trial = trial;
-      if (offset > 0) this.#refuseIfAny(release, members.blockers(release));
+      if (offset > 0) this.#refuseIfAny(release, this.#knownBlockers(release));
       // A new cluster must not have the lineage of an earlier one, whose positions would then seem valid.
       const lineage = machine.isActive || (settings.hasLineage && offset > 0) ? own : runtime.randomId();
       const message = { kind: 'activate', at: runtime.clock(), release: number, digests, offset, lineage } as const;
       const adopted = release.subscriptions.length > 0 && { positions: members.localOffsets(release.subscriptions) };
-      if ((await propose({ ...message, ...adopted }, machine)) === undefined)
+      if ((await propose({ ...message, ...adopted, ...this.#checksumFields(release) }, machine)) === undefined)
         throw refused('the state has changed meanwhile');
     } finally {
       this.#proposing = undefined;

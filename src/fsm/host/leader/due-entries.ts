@@ -1,14 +1,16 @@
 import type { NodeMachine } from '../state/node-machines.js';
 import type { TaskParts } from './leader-parts.js';
+import { LeftWork } from './left-work.js';
 
 /** Time between two entries for an expired row that cannot be deleted, in ms. */
 const STUCK_MS = 10_000;
 
-/** Proposes the entries that become due with time: those that fire timers, and those that delete expired rows. */
+/** Proposes the entries that are due: those that retry left work, fire timers, and delete expired rows. */
 export class DueEntries {
   readonly #parts: TaskParts;
   /** The time of the last entry for expired rows. */
   #expiredAt = -Infinity;
+  #leftWork: LeftWork | undefined;
 
   constructor(parts: TaskParts) {
     this.#parts = parts;
@@ -16,6 +18,8 @@ export class DueEntries {
 
   /** Returns the time until the next one is due, in ms. */
   async propose(machine: NodeMachine): Promise<number> {
+    if (this.#leftWork?.machine !== machine) this.#leftWork = new LeftWork(this.#parts, machine);
+    if (await this.#leftWork.retry()) return 0;
     return Math.min(await this.#fireTimers(machine), await this.#expireRows(machine));
   }
 

@@ -1,6 +1,8 @@
+import { MemoirError } from '../../../core/facade.js';
 import { releaseSequences } from '../../../store/facade.js';
 import type { Answer, Entry } from '../../types.js';
 import type { Activate } from '../envelope.js';
+import { RULES } from '../rules.js';
 import type { LoadedMachine, NodeMachines } from '../state/node-machines.js';
 import type { NodeState } from '../state/node-state.js';
 import { startSequences } from '../subscriptions/position-rows.js';
@@ -23,9 +25,11 @@ const COMMAND = 'memoir.activate';
 export async function applyActivation(
   { machines, releases, state }: ActivationParts,
   { index, term }: Entry,
-  { at, release: number, digests, lineage, positions = {} }: Activate,
+  { at, release: number, digests, lineage, positions = {}, rules = 1, checksum }: Activate,
 ): Promise<Answer<unknown>> {
-  const release = releases.find({ number, digests }, `entry ${index}`);
+  if (rules > RULES)
+    throw new MemoirError('EntryInvalid', `entry ${index} needs a newer version of memoir`, { offset: index });
+  const release = releases.find({ number, digests, checksum }, `entry ${index}`);
   const { head, lineage: own } = machines.current.fsm.store;
   if (head === 0 || own !== lineage)
     await machines.replace(await machines.convert(release, { isActive: false, lineage }), 'drop history');
@@ -33,7 +37,7 @@ export async function applyActivation(
   const tried = state.activation.trial?.take(machines.current, release);
   const next = tried ?? (machines.canContinueAs(release) ? undefined : await convertState(machines, release));
   const sequences = {
-    ...releaseSequences(fsm.setup.hosted.release, { number, since: head === 0 ? 0 : index, digests }),
+    ...releaseSequences(fsm.setup.hosted.release, { number, since: head === 0 ? 0 : index, digests, checksum }),
     // New projections count as built in this batch. A folder gets their rows afterwards, with the converted state.
     ...(next?.fsm ?? fsm).setup.hosted.builtSequences(),
     ...startSequences(fsm, release.subscriptions, positions),

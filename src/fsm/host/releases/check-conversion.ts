@@ -1,8 +1,9 @@
-import { json, MemoirError } from '../../../core/facade.js';
+import { json, MemoirError, type LogPlan } from '../../../core/facade.js';
+import { nodeReleaseOf } from '../../../store/facade.js';
 import { buildFsm } from '../../create-fsm.js';
-import type { AnyFsmOptions } from '../../fsm-options.js';
+import { newestSchema } from '../../folder/machine-folder.js';
 import type { Hosting } from '../../plan-machine.js';
-import type { Releases } from './releases.js';
+import type { NodeRelease, Releases } from './releases.js';
 
 /**
  * Checks at startup that the previous release can be converted to the newest one without losing data by accident.
@@ -10,28 +11,38 @@ import type { Releases } from './releases.js';
  *
  * @throws (rejects) `SchemaIncompatible`
  */
-export async function checkConversion({ newest, previous }: Releases, hosting: Hosting): Promise<void> {
+export async function checkConversion(
+  { newest, previous }: Releases,
+  hosting: Hosting,
+  folder: LogPlan | undefined,
+): Promise<void> {
   if (previous === undefined) return;
-  const { encoder, tables, options } = previous;
-  const named = typeof newest.options.drop === 'object' ? newest.options.drop : [];
-  const compare = async (drop: NonNullable<AnyFsmOptions['drop']>) => {
-    using next = buildFsm({ ...newest.options, drop }, hosting);
+  const { encoder, options, digests } = previous;
+  try {
+    using next = buildFsm(newest.options, hosting);
     await next.restoreAs(encoder.snapshot().persist(), { codec: options.codec ?? json });
-    encoder.setup.hosted.checkRemovedProjections(next.setup.hosted, named);
-    const { dropped, likelyRenames } = encoder.setup.hosted.compareWith(next.setup.hosted);
-    const own = dropped.filter(({ table }) => table in tables);
-    return {
-      dropped: own.map(({ table, path }) => (path === undefined ? table : `${table}.${path}`)),
-      likelyRenames,
-    };
-  };
-  const { dropped, likelyRenames } = await compare(named);
-  const names = (await compare('all')).dropped.filter((name) => !dropped.includes(name));
-  const ofEvents = likelyRenames.filter(({ fields }) => fields.event !== undefined).map(({ path }) => path);
-  const lost = [...names, ...ofEvents];
-  if (lost.length === 0) return;
-  const message =
-    `release ${newest.number} would lose the data of ${lost.join(', ')} on all nodes. If that is a rename, give the ` +
-    `former name in \`aliases\`. Otherwise, pass drop: ${JSON.stringify([...named, ...lost])}`;
-  throw new MemoirError('SchemaIncompatible', message, { reasons: lost.map((name) => `drops ${name}`) });
+  } catch (error) {
+    if (!isMisfit(error) || !(await mayRollBack(newest, previous, folder))) throw error;
+  }
+  const { hosted } = encoder.setup;
+  const checks = newest.encoder.setup.hosted.conversionFrom(hosted.schema);
+  hosted.checkRemovedProjections(checks);
+  const loss = checks.lossError(digests);
+  if (loss !== undefined) throw loss;
+}
+
+/** False for a missing `migrate` step, which no rollback can leave out. */
+function isMisfit(error: unknown): boolean {
+  return error instanceof MemoirError && error.code === 'SchemaIncompatible' && error.reason !== 'ReleaseTooOld';
+}
+
+/**
+ * A definition that the cluster has had before is judged by the rows, not by its types. Only the cluster's history
+ * tells which those are. A node whose folder lacks that history leaves the decision to the leader's trial.
+ */
+async function mayRollBack(newest: NodeRelease, previous: NodeRelease, folder: LogPlan | undefined): Promise<boolean> {
+  if (previous.number === 1) return false;
+  const stored = folder && (await newestSchema(folder));
+  if (stored === undefined || nodeReleaseOf(stored) !== previous.number) return true;
+  return newest.encoder.setup.hosted.conversionFrom(stored).isReadable;
 }

@@ -7,6 +7,7 @@ import type { ReplicatedFsm } from '../../replicated-fsm.js';
 import { toJson } from '../envelope.js';
 import type { GivenRelease } from '../node-internals.js';
 import { subscriptionDigests, subscriptionTables } from '../subscriptions/position-rows.js';
+import { checksumDigest, validateChecksum } from './checksums.js';
 import { recordDigests } from './record-digests.js';
 
 /** A release whose definitions have been validated. */
@@ -17,6 +18,7 @@ export interface NodeRelease extends GivenRelease {
   readonly digests: Digests;
   /** One hash over `digests` and `skipBackfill`, by which members compare their definitions. */
   readonly digest: string;
+  readonly checksum: string | undefined;
   /** True if it has an option that version 0.7 refuses, so that every node which runs it supports `RULES`. */
   readonly needsRules: boolean;
   /** An empty machine, which encodes the commands of the release whether it is active or not. */
@@ -46,6 +48,14 @@ export class Releases {
     return (this.newest.options as { readonly environment?: string }).environment;
   }
 
+  /** By release number; undefined if no release has one. */
+  get checksums(): Readonly<Record<number, string>> | undefined {
+    const given = this.all.flatMap(({ number, checksum }) =>
+      checksum === undefined ? [] : [[number, checksum] as const],
+    );
+    return given.length === 0 ? undefined : Object.fromEntries(given);
+  }
+
   /** The codecs with which snapshots may have been written. */
   get codecs(): readonly ByteCodec[] {
     return [json, ...this.all.flatMap(({ options }) => options.codec ?? [])];
@@ -57,7 +67,7 @@ export class Releases {
    * @param source where the release was found, such as "the folder"; it starts the error message
    * @throws `SchemaIncompatible` if the program lacks the release, or has other definitions under its number
    */
-  find({ number, digests }: Pick<ActiveRelease, 'number' | 'digests'>, source: string): NodeRelease {
+  find({ number, digests, checksum }: Omit<ActiveRelease, 'since'>, source: string): NodeRelease {
     const [oldest] = this.all as [NodeRelease];
     if (number === 0) return oldest;
     const release = this.all.find((one) => one.number === number);
@@ -67,6 +77,8 @@ export class Releases {
       throw differs(`${source} has release ${number}, and this program has only ${own}. ${advice}`, []);
     }
     const reasons = differences(digests, release.digests);
+    if (checksum !== undefined && release.checksum !== undefined && checksum !== checksumDigest(release.checksum))
+      reasons.push('the checksum has changed');
     if (reasons.length === 0) return release;
     const advice = `Pass the unchanged definitions as \`previous\`, and the changed ones as release ${number + 1}`;
     throw differs(
@@ -76,16 +88,21 @@ export class Releases {
   }
 }
 
-export type ReleaseOptions = AnyFsmOptions & { readonly release?: number; readonly subscriptions?: readonly string[] };
+export type ReleaseOptions = AnyFsmOptions & {
+  readonly release?: number;
+  readonly checksum?: string;
+  readonly subscriptions?: readonly string[];
+};
 
 function checkRelease(
-  { release: number = 1, subscriptions = [], ...rest }: ReleaseOptions,
+  { release: number = 1, checksum, subscriptions = [], ...rest }: ReleaseOptions,
   hosting: Hosting,
 ): NodeRelease {
   if (!Number.isInteger(number) || number < 1 || number > NUMBER_MAX) {
     const message = `release must be a whole number from 1 to ${NUMBER_MAX}, got ${show(number)}`;
     throw new MemoirError('DefinitionInvalid', message, { path: 'release' });
   }
+  validateChecksum(checksum);
   const shared = subscriptions.length > 0 && { tables: { ...rest.tables, ...subscriptionTables() } };
   const options = { ...rest, ...shared, [RELEASE]: number };
   const encoder = buildFsm(options, hosting);
@@ -99,7 +116,17 @@ function checkRelease(
   const compared = [...Object.entries(digests).sort(([a], [b]) => (a < b ? -1 : 1)), ...skippedProjections(options)];
   const digest = toHex(sha256(toJson(compared))).slice(0, 16);
   const needsRules = options.rebuild !== undefined;
-  return { ...given, needsRules, number, options, subscriptions: [...subscriptions], digests, digest, encoder };
+  return {
+    ...given,
+    needsRules,
+    number,
+    options,
+    subscriptions: [...subscriptions],
+    digests,
+    digest,
+    checksum,
+    encoder,
+  };
 }
 
 /** Checks the option `skipBackfill`, and sorts it. */

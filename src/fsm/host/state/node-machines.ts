@@ -5,6 +5,7 @@ import {
   COMPACT,
   internalsOf,
   nodeFolderOf,
+  nodeReleaseOf,
   summarizeSnapshot,
   type Keep,
   type NodeStoreOptions,
@@ -13,7 +14,7 @@ import {
 } from '../../../store/facade.js';
 import { buildFsm } from '../../create-fsm.js';
 import type { FolderMachine, SnapshotBytes } from '../../folder/folder-types.js';
-import { newestSnapshot, newestWriter, openMachine, resetFolder, saveConverted } from '../../folder/machine-folder.js';
+import { newestSchema, newestSnapshot, openMachine, resetFolder, saveConverted } from '../../folder/machine-folder.js';
 import type { Hosting } from '../../plan-machine.js';
 import { readAll, type ReplicatedFsm } from '../../replicated-fsm.js';
 import type { Machines, RunningMachine } from '../node-internals.js';
@@ -75,7 +76,7 @@ export class NodeMachines implements Machines {
     await nodeFolderOf(folder.log).finishHistory();
     const { release: saved = NO_RELEASE, sequences } = (await this.#newestSummary(folder.log)) ?? {};
     // The process may have ended after an activation in place, and before the next snapshot.
-    const writer = await newestWriter(folder.log);
+    const writer = nodeReleaseOf(await newestSchema(folder.log));
     const later = releases.all.find(
       ({ number, digests }) =>
         number === writer && writer > saved.number && hasSameStoreDigests(saved.digests, digests),

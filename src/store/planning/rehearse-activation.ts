@@ -1,0 +1,73 @@
+// A cluster does not open its log with a new release: it converts its state when it activates the release. So the plan
+// for a node's folder runs the checks of a node's start, and the conversion of the leader's trial.
+
+import { canReadTable } from '../../codecs/evolution/incompatibilities.js';
+import { systemTable } from '../../codecs/schema/table-roles.js';
+import { Engine } from '../../engine/tables/engine.js';
+import { newestStoredSchema } from '../../features/encoding/log-history.js';
+import { checkReferencesInSlices } from '../../features/references/check-stored-references.js';
+import { readState } from '../../features/snapshots/read-state.js';
+import { ConversionChecks } from '../../features/state-machines/conversion-checks.js';
+import type { MachineSettings } from '../../features/state-machines/machine-settings.js';
+import type { ReadableLog } from '../../log/byte-log.js';
+import { activeReleaseIn, type Digests } from '../../log/system-catalog/active-release.js';
+import { isCurrentIn } from '../../log/system-catalog/projection-versions.js';
+import { MemoirError } from '../../platform/errors.js';
+import type { FullParts } from '../full-parts.js';
+import type { FullSettings } from '../full-settings.js';
+import { memoryPartsWith } from '../memory-parts.js';
+import { updateProjections } from '../restore.js';
+
+interface RehearsedActivation {
+  readonly parts: FullParts;
+  /** The projections that the conversion builds, or the leader afterwards. */
+  readonly built: readonly string[];
+  /** True if the leader has to build some of them from the log. */
+  readonly hasOnlineBuilds: boolean;
+}
+
+/** The settings of a node's machine that runs no commands. */
+export function plannedMachine(given: Pick<MachineSettings, 'release' | 'skipBackfill' | 'rebuild'>): MachineSettings {
+  const halt: MachineSettings['halt'] = (problem) => new MemoirError('EntryInvalid', problem);
+  return { ...given, isHosted: true, lineage: undefined, halt, attach: () => undefined };
+}
+
+/** @param settings with a `plannedMachine` @throws (rejects) why the cluster would refuse the release */
+export async function rehearseActivation(settings: FullSettings, log: ReadableLog): Promise<RehearsedActivation> {
+  const { definitions, filterRows, projections, upgrades, releases } = settings;
+  if (upgrades.length > 0)
+    throw new MemoirError('DefinitionInvalid', 'a cluster has no data upgrades: move the rows with a command');
+  const schema = (await newestStoredSchema(log))!;
+  const empty = memoryPartsWith(settings, log.lineage, new Engine(definitions, filterRows), undefined);
+  const stored = await readState(empty, log);
+  const checks = new ConversionChecks(schema, settings);
+  checkDrops(checks, activeReleaseIn(stored.sequences).digests, settings);
+
+  const tables = new Set([...definitions.keys()].filter((name) => canReadTable(checks.mapping, name)));
+  const state = { ...stored, rows: stored.rows, tables, releases };
+  await updateProjections(state, { schema }, empty, { projections: 'build' });
+  await checkReferencesInSlices(state.engine, settings);
+  const parts = memoryPartsWith(settings, log.lineage, state.engine, state);
+  parts.streamState.checkOption();
+
+  const deferred = projections.filter((one) => !isCurrentIn(state.sequences, one));
+  const built = projections.filter(
+    (one) => deferred.includes(one) || (one.from === 'rows' && !isCurrentIn(stored.sequences, one)),
+  );
+  return { parts, built: built.map(({ name }) => name), hasOnlineBuilds: deferred.length > 0 };
+}
+
+function checkDrops(checks: ConversionChecks, digests: Digests, { warn }: FullSettings): void {
+  const { mapping, named } = checks;
+  for (const stored of mapping.written.tables) {
+    const { name: table } = stored;
+    const isDerived = !(`table.${table}` in digests) && systemTable(stored) === undefined;
+    if (!isDerived || mapping.tableOf(table) !== undefined || named.includes(table)) continue;
+    // The folder does not say which kind of projection has written the table.
+    const advice = 'If that is intended, name it in `drop`, without which nodes refuse to remove a pipeline of events';
+    warn('SnapshotPartDropped', { table }, () => `the release removes the table ${table} of a projection. ${advice}`);
+  }
+  const loss = checks.lossError(digests);
+  // A plan would list only the `reasons` of that error, which lack the advice.
+  if (loss !== undefined) throw new MemoirError(loss.code, loss.message);
+}

@@ -1,0 +1,71 @@
+import { expect, it } from 'vitest';
+import { z } from 'zod';
+
+import { commandOn } from '../../../../../src/entries/commands.js';
+import { effects, listTimers, schedule } from '../../../../../src/entries/index.js';
+import { deployingCluster } from '../../../../support/state-machines/deploys.js';
+import { hashesOf, v1, type TestNode } from '../../../../support/state-machines/nodes.js';
+
+const HOUR_MS = 3_600_000;
+const Id = z.object({ id: z.string() });
+const oldEvents = { Added: Id };
+const events = { ...oldEvents, Reminded: Id };
+const command = commandOn(v1.tables, events);
+const commands = {
+  remind: command(z.string(), (tx, id) => void tx.emit('Reminded', { id })),
+  remindLater: command(z.string(), (tx, id) => schedule(tx, 'Reminded', { id }, { at: tx.at + HOUR_MS })),
+};
+
+const rollback = {
+  ...v1,
+  events: oldEvents,
+  effects: [effects({ name: 'mail', events: oldEvents, on: { Added() {} } })],
+};
+
+function reminding(send: (id: string) => void) {
+  const mail = effects({
+    name: 'mail',
+    events,
+    on: { Added() {}, Reminded: ({ data }) => send(data.id) },
+    retry: { firstMs: HOUR_MS, maxMs: HOUR_MS, when: (error) => !String(error).includes('bounces') },
+  });
+  return { ...v1, events, commands, effects: [mail] };
+}
+
+const parkedTimers = (node: TestNode) => node.read((db) => listTimers(db, { parked: true }).length);
+
+it('fires a timer that a rollback has parked once its release returns, and all members have the rules', async () => {
+  const { deploy, nodes, skews, older } = deployingCluster(['n1', 'n2']);
+  const sent: string[] = [];
+  const release = reminding((id) => sent.push(id));
+  await (await deploy(release)).run('remindLater', 'a');
+  const rolledBack = await deploy(rollback);
+  for (const id of ['n1', 'n2']) skews.set(id, HOUR_MS);
+  await expect.poll(() => parkedTimers(rolledBack)).toBe(1);
+
+  older.add('n1').add('n2');
+  const node = await deploy(release);
+  await node.run('remind', 'b');
+  await node.effects.idle();
+  expect([await parkedTimers(node), sent]).toEqual([1, ['b']]);
+  older.clear();
+  await expect.poll(() => sent).toEqual(['b', 'a']);
+  await node.read(() => undefined);
+  await node.effects.idle();
+  expect((await hashesOf(...nodes)).size).toBe(1);
+});
+
+it('delivers what a rollback has parked once its release returns, but not what a handler has failed on', async () => {
+  const { deploy } = deployingCluster();
+  const failing = await deploy(reminding((id) => expect.unreachable(id)));
+  await failing.run('remind', 'bounces');
+  await expect.poll(() => failing.effects.parked()).toHaveLength(1);
+  await failing.run('remind', 'waits');
+  const rolledBack = await deploy(rollback);
+  await expect.poll(() => rolledBack.effects.parked()).toHaveLength(2);
+
+  const sent: string[] = [];
+  const node = await deploy(reminding((id) => sent.push(id)));
+  await expect.poll(() => sent).toEqual(['waits']);
+  expect(node.effects.parked()).toMatchObject([{ event: { data: { id: 'bounces' } } }]);
+});
