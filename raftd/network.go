@@ -116,8 +116,8 @@ func (w *network) newLink(conn net.Conn) *link {
 // reportHandshake logs at most once a minute. In TLS 1.3, the client may not learn why it was refused.
 func (w *network) reportHandshake(conn net.Conn, err error) {
 	var ofSocket *net.OpError
-	if errors.As(err, &ofSocket) && ofSocket.Op == "read" {
-		return // a health check, or a timeout
+	if errors.As(err, &ofSocket) && (ofSocket.Op == "read" || ofSocket.Op == "write") {
+		return // a health check, a timeout, or a node that has stopped
 	}
 	if minute := time.Now().Unix() / 60; w.reportedIn.Swap(minute) != minute {
 		w.logger.Error("a connection was refused", "from", conn.RemoteAddr(), "error", err)

@@ -68,7 +68,7 @@ func startNode(text []byte, m *machine) (n *node, err error) {
 		return nil, err
 	}
 	o := n.options
-	n.logger = hclog.New(&hclog.LoggerOptions{Name: "raftd " + o.ID, Level: hclog.Error, Output: os.Stderr})
+	n.logger = newLogger(o.ID)
 	if n.storage, err = openStorage(o, n.logger); err != nil {
 		return nil, err
 	}
@@ -116,7 +116,7 @@ func (n *node) startRaft() (err error) {
 	o := n.options
 	config := raft.DefaultConfig()
 	config.LocalID = raft.ServerID(o.ID)
-	config.Logger = n.logger
+	config.Logger = raftLogger{n.logger}
 	config.HeartbeatTimeout, config.ElectionTimeout, config.LeaderLeaseTimeout = o.election(), o.election(), o.election()
 	if admitted, _ := n.storage.GetUint64(keyAdmitted); admitted > 0 {
 		config.HeartbeatTimeout, config.ElectionTimeout = never, never

@@ -54,7 +54,7 @@ func openStorage(o options, logger hclog.Logger) (s *storage, err error) {
 			os.RemoveAll(filepath.Join(s.snapshotsDir, file.Name()))
 		}
 	}
-	s.FileSnapshotStore, err = raft.NewFileSnapshotStoreWithLogger(o.Dir, snapshotsKept, logger)
+	s.FileSnapshotStore, err = raft.NewFileSnapshotStoreWithLogger(o.Dir, snapshotsKept, raftLogger{logger})
 	if err != nil {
 		return nil, err
 	}

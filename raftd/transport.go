@@ -33,7 +33,7 @@ func newTransport(w *network, s *storage) *transport {
 	// Without a pipeline, entries gather while a follower writes, and all of them pass through AppendEntries below.
 	// Without a timeout, Raft leaves the deadlines to the connections (deadlines.go).
 	t.NetworkTransport = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Stream: w, Logger: w.logger, MaxPool: poolSize, MaxRPCsInFlight: 1,
+		Stream: w, Logger: raftLogger{w.logger}, MaxPool: poolSize, MaxRPCsInFlight: 1,
 	})
 	t.followers = newFollowers(t.memberTransport, s)
 	go t.receive()
@@ -114,7 +114,8 @@ func (t *transport) deliver(
 			t.stuck.Store(id, true)
 		}
 		if !time.Now().Before(reportAt) {
-			t.logger.Error("cannot reach a follower, and keeps trying", "id", id, "address", address, "error", err)
+			level := levelAfter(time.Since(begin))
+			t.logger.Log(level, "cannot reach a follower, and keeps trying", "id", id, "address", address, "error", err)
 			reportAt = time.Now().Add(time.Minute)
 		}
 	}

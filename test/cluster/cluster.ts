@@ -45,7 +45,7 @@ export class Cluster {
 
   private constructor(ports: readonly number[]) {
     this.#ports = ports;
-    onTestFailed(() => console.error(this.reports, ...this.#started.map(({ output }) => output.slice(-2000))));
+    onTestFailed(() => console.error(this.reports, ...this.outputs.map((output) => output.slice(-2000))));
     onTestFinished(async () => {
       await Promise.all(this.#started.map((node) => node.stop('a crash')));
       rmSync(this.folder, { recursive: true });
@@ -59,6 +59,11 @@ export class Cluster {
     await Promise.all(FOUNDERS.map((id) => cluster.start(id, [1], version)));
     await cluster.untilActive(1);
     return cluster;
+  }
+
+  /** What each process has logged so far. */
+  get outputs(): readonly string[] {
+    return this.#started.map(({ output }) => output);
   }
 
   node(id: string): NodeProcess {

@@ -24,6 +24,7 @@ async function restart(cluster: Cluster, id: string, ending: Ending, releases: O
 async function rollOut(cluster: Cluster, writers: Writers, release: number): Promise<number> {
   const leader = await cluster.leader();
   const [follower, last] = [...cluster.nodes.keys()].filter((id) => id !== leader) as [string, string];
+  const logged = cluster.outputs;
   const deploy = (id: string) => restart(cluster, id, 'SIGTERM', [release, release - 1]);
   for (const id of [leader, follower]) await writers.during(() => deploy(id));
   const status = await cluster.node(leader).call('status');
@@ -32,6 +33,8 @@ async function rollOut(cluster: Cluster, writers: Writers, release: number): Pro
     await deploy(last);
     await timed(`from the last start to release ${release}`, () => cluster.untilActive(release));
   });
+  const lines = cluster.outputs.flatMap((output, i) => output.slice(logged[i]?.length).split('\n'));
+  expect(lines.filter((line) => line.includes('[ERROR]'))).toEqual([]);
   return status.appliedIndex;
 }
 
