@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 
 import * as t from 'io-ts';
-import { openStore, table } from 'memoir';
+import { effects, openStore, table } from 'memoir';
 import { commandOn } from 'memoir/commands';
 import { openControlSocket } from 'memoir/control';
 import { openNode, type MemberStatus } from 'memoir/fsm';
@@ -18,12 +18,12 @@ const v1 = { tables, commands: { add: commandOn(tables)(t.string, (tx, id) => vo
 const failure = (code: number, text: string) => ({ code, err: expect.stringContaining(text) });
 
 /** The leader `a` has a state folder, and `b` has none. */
-async function twoNodes() {
+async function twoNodes(release = v1) {
   const cluster = localCluster();
   const start = async (id: string) => {
     const dir = scratch();
     const folder = id === 'a' && { log: fileLog({ dir }) };
-    const node = await openNode({ ...v1, ...folder, consensus: cluster.member(id), onError: () => undefined });
+    const node = await openNode({ ...release, ...folder, consensus: cluster.member(id), onError: () => undefined });
     const control = await openControlSocket(node, { dir });
     onTestFinished(() => control.close().then(() => node.close()));
     await node.run('add', id);
@@ -91,7 +91,7 @@ it('restores a snapshot file only on the leader, and only when confirmed', async
   expect((await a.run()).out).toContain('leader   a');
 });
 
-it('manages consumers through a node, and refuses import and undo', async () => {
+it('manages consumers through a node, and refuses import', async () => {
   const { node, dir } = (await twoNodes()).a;
   node.store.changes({ name: 'search' }).subscribe().unsubscribe();
   const { offset } = await node.run('add', 'c');
@@ -102,7 +102,56 @@ it('manages consumers through a node, and refuses import and undo', async () => 
   expect(await memoir('import', dir, 'pairs', file, '--definitions', modulePath)).toMatchObject(
     failure(1, 'takes no import'),
   );
-  expect(await memoir('undo', dir, String(offset))).toMatchObject(failure(1, 'takes no import or undo'));
+});
+
+it('undoes a batch through the leader, and names the leader on another node', async () => {
+  const { cluster, a, b } = await twoNodes();
+  const offset = String((await a.node.run('add', 'wrong')).offset);
+  expect(await memoir('undo', a.dir, offset, '--dry-run')).toMatchObject({
+    code: 0,
+    out: expect.stringContaining('wrong'),
+  });
+  cluster.elect('b');
+  expect(await memoir('undo', a.dir, offset)).toMatchObject(failure(1, 'the leader, which is b'));
+  cluster.elect('a');
+  expect(await memoir('undo', a.dir, offset)).toMatchObject({
+    code: 0,
+    out: expect.stringContaining('1 row restored'),
+  });
+  expect(await b.node.read((db) => db.jobs.has('wrong'))).toBe(false);
+  expect(b.node.store.lastBatch()!.meta).toMatchObject({ actor: 'memoir undo' });
+  expect((await memoir('undo', a.dir, offset)).err).toContain('--merge');
+});
+
+it('deletes history when confirmed, and waits for subscribers unless it is forced', async () => {
+  const { a, b } = await twoNodes();
+  a.node.store.changes({ name: 'search' }).subscribe().unsubscribe();
+  const { offset } = await a.node.run('add', 'c');
+  const run = (...flags: string[]) => a.run('delete-history', String(offset), ...flags);
+  expect(await run('--force')).toMatchObject(failure(2, 'add --yes'));
+  expect((await run('--yes', '--timeout', '0.5')).err).toContain('"search" on a');
+  expect((await a.run('delete-history', '999', '--yes')).err).toContain('999');
+  expect(a.node.store.retainedFrom).toBe(1);
+  expect(await run('--yes', '--force')).toMatchObject({ code: 0, err: '' });
+  for (const { node } of [a, b]) expect(node.store.retainedFrom).toBe(offset + 1);
+});
+
+it('resumes an effect after a restore, from a time', async () => {
+  const events = { Added: t.strict({ id: t.string }) };
+  const sent: string[] = [];
+  const emails = effects({ name: 'emails', events, on: { Added: ({ data }) => void sent.push(data.id) } });
+  const add = commandOn(tables, events)(t.string, (tx, id) => void tx.emit('Added', { id }));
+  const { a, b } = await twoNodes({ tables, events, commands: { add }, effects: [emails] } as never);
+  await a.node.effects.idle();
+  await a.node.restore(await a.node.store.snapshot().toBytes());
+  await a.node.run('add', 'skipped');
+  const from = a.node.store.lastBatch()!.at + 1;
+  await expect.poll(() => Date.now()).toBeGreaterThan(from);
+  await a.node.run('add', 'sent');
+  expect(await b.run('resume', 'other', '--from', 'latest')).toMatchObject(failure(2, 'other'));
+  expect(await b.run('resume', 'emails', '--from', new Date(from).toISOString())).toMatchObject({ code: 0, err: '' });
+  await a.node.effects.idle();
+  expect(sent).toEqual(['a', 'b', 'sent']);
 });
 
 it('refuses the socket of a store', async () => {
@@ -117,6 +166,9 @@ it.each([
   ['remove', 2, 'needs the id'],
   ['activate 2', 2, 'takes no argument'],
   ['status --binary raftd', 2, 'only for recover'],
+  ['resume emails', 2, 'needs --from'],
+  ['status --from latest', 2, 'only for resume'],
+  ['delete-history yesterday', 2, 'needs the offset'],
   ['recover', 2, 'add --yes'],
 ])('reports a mistake in "%s"', async (line, code, text) => {
   expect(await memoir('cluster', scratch(), ...line.split(' '))).toMatchObject(failure(code, text));

@@ -5,6 +5,7 @@ import { askProgram, type ClusterAction, type ClusterStatus } from 'memoir/contr
 import { recoverRaft, recoveryEntry } from 'memoir/internal';
 
 import { inspectFolder } from '../data/folder.js';
+import { parseTime } from '../data/source.js';
 import { EXIT, Failure } from '../failure.js';
 import { printStatus } from '../output/cluster-status.js';
 import { changeLines, recoveredLines, recoveryPreview } from '../output/cluster-text.js';
@@ -16,6 +17,7 @@ interface Options {
   readonly yes?: boolean;
   readonly force?: boolean;
   readonly keepHistory?: boolean;
+  readonly from?: string;
   readonly timeout?: number;
   readonly advertise?: string;
   readonly binary?: string;
@@ -25,6 +27,13 @@ interface Options {
 type Action = ClusterAction['action'] | 'recover';
 type Arguments = [dir: string, action: Action, target: string | undefined, options: Options];
 
+const TARGETS = {
+  remove: 'the id of a member',
+  restore: 'a backup',
+  resume: 'the name of an effect',
+  'delete-history': 'the offset of the last batch to delete',
+};
+
 /** Extra time for the node to report its own timeout, which names the cause. */
 const GRACE_MS = 1000;
 
@@ -33,7 +42,7 @@ export async function runCluster(terminal: Terminal, ...[dir, action, target, op
   checkArguments(action, target, options);
   if (action === 'restore' && target !== undefined && isS3Url(target))
     return withBackupFolder(terminal, target, (folder) => runCluster(terminal, dir, action, folder, options));
-  const dryRun = !yes && ['remove', 'restore', 'recover'].includes(action);
+  const dryRun = !yes && ['remove', 'restore', 'delete-history', 'recover'].includes(action);
   const print = (facts: object, lines: readonly string[]): Promise<void> =>
     terminal.write(`${json ? JSON.stringify({ action, ...facts, dryRun }) : lines.map(printable).join('\n')}\n`);
   if (action !== 'recover') {
@@ -46,13 +55,15 @@ export async function runCluster(terminal: Terminal, ...[dir, action, target, op
     const recovery = await recoverRaft({ dir: resolve(dir), advertise, binary, entry: recoveryEntry() });
     await print(recovery, recoveredLines(recovery));
   }
-  if (dryRun) throw new Failure(EXIT.usage, `nothing was changed: add --yes to ${action}`);
+  if (dryRun) throw new Failure(EXIT.usage, `nothing was changed: add --yes to ${action.replace('-', ' ')}`);
 }
 
 function checkArguments(action: Action, target: string | undefined, options: Options): void {
-  const { advertise, binary, timeout, force, keepHistory } = options;
+  const { advertise, binary, timeout, force, keepHistory, from } = options;
+  if (action !== 'resume' && from !== undefined) throw new Failure(EXIT.usage, '--from is only for resume');
   if (action !== 'restore' && keepHistory === true) throw new Failure(EXIT.usage, '--keep-history is only for restore');
-  if (action !== 'remove' && force === true) throw new Failure(EXIT.usage, '--force is only for remove');
+  if (action !== 'remove' && action !== 'delete-history' && force === true)
+    throw new Failure(EXIT.usage, '--force is only for remove and delete-history');
   if (target !== undefined && ['status', 'activate', 'recover'].includes(action))
     throw new Failure(EXIT.usage, `${action} takes no argument`);
   if (action !== 'recover' && (advertise ?? binary) !== undefined)
@@ -64,21 +75,31 @@ async function requestOf(
   action: ClusterAction['action'],
   target: string | undefined,
   dryRun: boolean,
-  { force = false, keepHistory = false }: Options,
+  { force = false, keepHistory = false, from }: Options,
 ): Promise<ClusterAction> {
   if (action === 'status' || action === 'activate') return { action };
   if (action === 'transfer') return { action, id: target };
-  if (target === undefined)
-    throw new Failure(EXIT.usage, `${action} needs ${action === 'remove' ? 'the id of a member' : 'a backup'}`);
+  if (target === undefined) throw new Failure(EXIT.usage, `${action} needs ${TARGETS[action]}`);
+  if (action === 'resume') return { action, effect: target, from: startOf(from) };
+  if (action === 'delete-history') {
+    if (!/^[1-9]\d*$/.test(target)) throw new Failure(EXIT.usage, `${action} needs ${TARGETS[action]}, got ${target}`);
+    return { action, offset: Number(target), dryRun, ...(force && { force }) };
+  }
   if (action === 'remove') return { action, id: target, dryRun, ...(force && { force }) };
   if ((await stat(target).catch(() => undefined))?.isFile() !== true) await inspectFolder(target);
   // The node has its own working directory.
   return { action, backup: resolve(target), dryRun, ...(keepHistory && { keepHistory }) };
 }
 
+function startOf(from: string | undefined): 'earliest' | 'latest' | Date {
+  if (from === 'earliest' || from === 'latest') return from;
+  if (from !== undefined && /^\d{4}-/.test(from)) return new Date(parseTime(from));
+  throw new Failure(EXIT.usage, 'resume needs --from earliest, latest, or a time such as 2026-03-01T10:30');
+}
+
 async function askNode(dir: string, request: ClusterAction, seconds: number | undefined): Promise<ClusterStatus> {
   const timeoutMs = seconds === undefined ? undefined : Math.ceil(seconds * 1000);
-  const waitMs = timeoutMs ?? (['activate', 'restore'].includes(request.action) ? 60_000 : 10_000);
+  const waitMs = timeoutMs ?? (['activate', 'restore', 'delete-history'].includes(request.action) ? 60_000 : 10_000);
   const signal = AbortSignal.timeout(waitMs + GRACE_MS);
   const answer = await askProgram(dir, { kind: 'cluster', ...request, timeoutMs }, { signal }).catch(
     (error: unknown) => {

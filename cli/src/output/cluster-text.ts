@@ -10,10 +10,21 @@ export function changeLines(request: ClusterAction, status: ClusterStatus): read
     const majority = Math.floor(voters.length / 2) + 1;
     return [`This would remove ${request.id}. The cluster would then need ${majority} of ${voters.join(', ')}.`];
   }
+  if (request.action === 'resume') return [`resumed ${request.effect}`];
+  if (request.action === 'delete-history') {
+    const what = `the batches up to ${request.offset} on every member`;
+    if (request.dryRun !== true) return [`deleted ${what}`];
+    return [
+      `This would delete ${what}, and from each backup at its next update.`,
+      request.force === true
+        ? 'A subscriber that has not read them would lose their events.'
+        : 'It would first wait until all named subscribers have read them.',
+    ];
+  }
   if (request.action !== 'restore') return [`release ${status.release} is active`];
   if (request.dryRun !== true)
     return [
-      `restored ${request.backup}: effects wait until the program resumes them`,
+      `restored ${request.backup}: effects wait for "memoir cluster DIR resume"`,
       'Check "memoir consumers" for subscriptions that need a seek, and back up to a new folder.',
     ];
   return [

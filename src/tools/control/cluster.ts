@@ -4,7 +4,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { MemoirError, settlesWithin, show, type LogPlan } from '../../core/facade.js';
 import type { Consensus } from '../../fsm/host/consensus.js';
 import { NODE } from '../../fsm/host/node-internals.js';
-import type { NodeRestoreOptions, NodeStatus, RequestOptions } from '../../fsm/host/node-types.js';
+import type {
+  DeleteHistoryOptions,
+  NodeRestoreOptions,
+  NodeStatus,
+  RequestOptions,
+} from '../../fsm/host/node-types.js';
+import type { StoreEffects } from '../../store/facade.js';
 import { hasCurrentMembers } from '../metrics/node-definitions.js';
 import type { ClusterStatus, ControlRequest } from './messages.js';
 
@@ -15,6 +21,15 @@ export interface ControlledNode {
   status(): NodeStatus;
   activate(options?: RequestOptions): Promise<void>;
   restore(backup: Uint8Array | LogPlan, options?: NodeRestoreOptions): Promise<void>;
+}
+
+/** The other methods that requests use. Every node has them. */
+export interface WholeNode extends ControlledNode {
+  readonly effects: StoreEffects;
+  read<A>(query: () => A, options?: RequestOptions): Promise<A>;
+  indexOf(offset: number): number;
+  deleteHistory(before: number, options?: DeleteHistoryOptions): Promise<void>;
+  undo(offset: number, options?: never): Promise<unknown>;
 }
 
 /** The methods that `RaftConsensus` adds. */
@@ -34,7 +49,7 @@ export function isNode(given: unknown): given is ControlledNode {
 
 /** Returns the status after the action. */
 export async function actOnCluster(
-  node: ControlledNode,
+  node: WholeNode,
   request: Extract<ControlRequest, { kind: 'cluster' }>,
 ): Promise<ClusterStatus> {
   const { timeoutMs = TIMEOUT_MS } = request;
@@ -60,6 +75,15 @@ export async function actOnCluster(
           ...(request.keepHistory && { keepHistory: true }),
         });
       break;
+    case 'resume':
+      await node.effects.resume(request.effect, { from: request.from });
+      break;
+    case 'delete-history': {
+      const index = await node.read(() => node.indexOf(request.offset), options);
+      if (request.dryRun !== true)
+        await node.deleteHistory(index, { ...options, waitForSubscribers: request.force !== true });
+      break;
+    }
     default:
       throw invalid('the program does not know this action: it has another version of memoir');
   }

@@ -4,7 +4,7 @@ import { deserialize, serialize } from 'node:v8';
 
 import { DEFER_CONSTRAINTS, equalPlain, MemoirError, messageOf, type DefersConstraints } from '../../core/facade.js';
 import { internalsOf, SETUP, type MergePreview } from '../../store/facade.js';
-import { actOnCluster, isNode, type ControlledNode } from './cluster.js';
+import { actOnCluster, isNode, type ControlledNode, type WholeNode } from './cluster.js';
 import { adminOf } from './consumers.js';
 import type { AnyTables, ControlAnswer, ControlRequest, KeyedRow, Reply } from './messages.js';
 import { systemEndpoint } from './system-endpoint.js';
@@ -33,6 +33,8 @@ export interface ControlSocket extends AsyncDisposable {
   close(): Promise<void>;
 }
 
+type Undoing = ControlledStore | ControlledSyncStore | WholeNode;
+
 type Transact = (body: (tx: unknown) => void, options: object) => unknown;
 
 interface TableWriter extends DefersConstraints {
@@ -47,7 +49,7 @@ const REQUEST_BYTES_MAX = 2 ** 28;
 /**
  * Lets `memoir import`, `undo` and `consumers` act through this program while it has the folder open. They reach it by
  * the socket `control.sock` in that folder, or on Windows by a named pipe. Only the same user can send requests.
- * A node takes `memoir cluster` and `consumers`, and refuses `import` and `undo`.
+ * A node takes `memoir cluster` and `consumers`, and `undo` if it is the leader. It refuses `import`.
  *
  * @param store a store with a log in files, or a node from `openNode`
  * @param options `dir`: its data folder; without one, any existing folder that no other socket uses
@@ -194,7 +196,7 @@ export async function performRequest(
     }
     case 'cluster':
       if (!isNode(store)) throw new MemoirError('OptionInvalid', 'the program runs a store, not a node of a cluster');
-      return { cluster: await actOnCluster(store, request), ...unchanged() };
+      return { cluster: await actOnCluster(store as WholeNode, request), ...unchanged() };
     case 'getCodec':
       return { codec: internalsOf(state)[SETUP]?.().codec, ...unchanged() };
     case 'listConsumers':
@@ -202,9 +204,9 @@ export async function performRequest(
     case 'changeConsumer':
       return { report: await adminOf(state).change(request.change), ...unchanged() };
     case 'undo':
-      return answerOf(await writable(store).undo(request.offset, { meta: request.meta } as never));
+      return answerOf(await (store as Undoing).undo(request.offset, { meta: request.meta } as never));
     case 'undoWith':
-      return undoWith(writable(store), request);
+      return undoWith(store as Undoing, state, request);
     case 'write': {
       const body = (tx: unknown): void => {
         const table = (tx as Readonly<Record<string, Partial<TableWriter> | undefined>>)[request.table];
@@ -230,12 +232,13 @@ function writable(
   store: ControlledStore | ControlledSyncStore | ControlledNode,
 ): ControlledStore | ControlledSyncStore {
   if (!isNode(store)) return store;
-  const message = 'a node of a cluster takes no import or undo: change its rows with a command of the program';
+  const message = 'a node of a cluster takes no import: change its rows with a command of the program';
   throw new MemoirError('LogRefused', message, { reason: 'NodeFolder' });
 }
 
 async function undoWith(
-  store: ControlledStore | ControlledSyncStore,
+  store: Undoing,
+  state: { readonly head: number },
   { target, merge, resolve: side, keepEvents, dryRun, meta }: Extract<ControlRequest, { kind: 'undoWith' }>,
 ): Promise<ControlAnswer> {
   const compensate = keepEvents === true ? () => undefined : undefined;
@@ -244,7 +247,7 @@ async function undoWith(
   if (dryRun !== true) return answerOf(result);
   const { changes, conflicts, resolved, violations } = result as MergePreview<AnyTables>;
   const preview = { changes, conflicts, resolved, violations: violations.map(messageOf) };
-  return { offset: store.head, changes: 0, preview };
+  return { offset: state.head, changes: 0, preview };
 }
 
 function answerOf(batch: unknown): ControlAnswer {

@@ -21,6 +21,9 @@ export type ClusterAction =
   | { readonly action: 'status' | 'activate' }
   | { readonly action: 'transfer'; readonly id?: string | undefined }
   | { readonly action: 'remove'; readonly id: string; readonly dryRun?: boolean; readonly force?: boolean }
+  | { readonly action: 'resume'; readonly effect: string; readonly from: 'earliest' | 'latest' | Date }
+  /** Deletes the batches up to `offset`. Without `force`, it first waits for the named subscribers. */
+  | { readonly action: 'delete-history'; readonly offset: number; readonly dryRun?: boolean; readonly force?: boolean }
   /** `backup` is the absolute path of a backup folder or a snapshot file. A dry run does not read it. */
   | { readonly action: 'restore'; readonly backup: string; readonly dryRun?: boolean; readonly keepHistory?: boolean };
 
