@@ -24,13 +24,15 @@ func levelAfter(failing time.Duration) hclog.Level {
 }
 
 // Raft's errors about one attempt that is repeated (raft.go, replication.go, net_transport.go and snapshot.go). It gives
-// them no codes. If they last, deliver and snapshotRegularly log an error, and a node without a leader reports that.
+// them no codes. If they last, deliver and snapshotRegularly log an error, and the node reports NodeStale.
 var retried = []string{
 	"failed to appendEntries to",
 	"failed to decode incoming command",
 	"failed to flush response",
 	"failed to heartbeat to",
+	"failed to install snapshot",
 	"failed to make requestVote RPC",
+	"failed to send snapshot to",
 	"failed to take snapshot",
 	"peer has newer term, stopping replication",
 }

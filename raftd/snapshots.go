@@ -17,9 +17,12 @@ func (n *node) snapshotRegularly() {
 		var err error
 		n.snapshotting.Lock()
 		if n.isSnapshotDue() {
-			err = n.takeSnapshot() // Raft logs a failure
+			err = n.takeSnapshot() // Raft logs a warning
 		}
 		n.snapshotting.Unlock()
+		if err != nil && pause >= transientFor {
+			n.logger.Error("cannot take a snapshot, and keeps trying", "error", err)
+		}
 		if err == nil {
 			pause = n.options.election()
 		} else if pause < snapshotPauseMax {
@@ -83,6 +86,7 @@ func (n *node) compact(upTo uint64) error {
 // replaceState makes all members restore a snapshot. Raft gives it an index above its log and above the given one, and
 // leaves a gap in the log there, so that followers need the snapshot (restoreUserSnapshot in raft.go).
 func (n *node) replaceState(source io.Reader, index uint64, size int64) error {
+	term := n.raft.CurrentTerm()
 	n.snapshotting.Lock()
 	defer n.snapshotting.Unlock()
 	if err := n.barrier(); err != nil {
@@ -90,5 +94,11 @@ func (n *node) replaceState(source io.Reader, index uint64, size int64) error {
 	}
 	meta := &raft.SnapshotMeta{Version: raft.SnapshotVersionMax, Index: index, Size: size}
 	// Not classified: ErrNotLeader can also be about the entry that follows the snapshot (Restore in api.go).
-	return n.whenStable(func() error { return n.raft.Restore(meta, source, 0) })
+	return n.whenStable(func() error {
+		// An erasure must not discard what another leader has committed while this call waited.
+		if n.raft.CurrentTerm() != term {
+			return fail(refused, "the leader has changed")
+		}
+		return n.raft.Restore(meta, source, 0)
+	})
 }

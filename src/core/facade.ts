@@ -80,6 +80,7 @@ export { skippedField, type Skipped } from '../log/skipped.js';
 export type { ByteLog, LogEntry, LogPlan, WrittenSchema } from '../log/byte-log.js';
 export { RECORDING, withoutRecording } from '../log/command-record.js';
 export { isCopiedLog, isSameLog, lineageAfterCrash, lineageOfCopy } from '../log/lineage.js';
+export { copyGraph } from '../codecs/values/copy-graph.js';
 export { erasesOf } from '../log/erasure-batch.js';
 export { isLogPool } from '../log/log-pools.js';
 export type { Position } from '../log/position.js';

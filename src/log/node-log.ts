@@ -31,6 +31,28 @@ export interface NodeFolder {
   stageHistory(lineage: string, floor: number | undefined): Promise<StagedHistory>;
   /** Moves a committed copy into place, if there is one. The log must be closed. */
   finishHistory(): Promise<void>;
+  readonly erasure: ErasureFiles;
+}
+
+/** The subfolders that a node has while its cluster erases. The log must be open. */
+export interface ErasureFiles {
+  /** Copies the log under another lineage, and opens the copy. @param onRead can throw to stop the work */
+  openCopy(lineage: string, onRead: () => void): Promise<FolderCopy>;
+  removeCopy(): Promise<void>;
+  /** Stages an erased history. Its `commit` only keeps it for `findPrepared`, also across restarts. */
+  readonly prepare: NodeFolder['stageHistory'];
+  findPrepared(lineage: string): Promise<Pick<StagedHistory, 'commit'> | undefined>;
+  /** Whether there is a copy or a prepared history, complete or not. */
+  exist(): Promise<boolean>;
+  removeAll(): Promise<void>;
+  /** Call before the log is replaced, so that backups replace their files. @param index that of the erasure */
+  markStarted(index: number): Promise<void>;
+  /** Call afterwards. It also removes the files that were set aside. Idempotent. */
+  markFinished(index: number): Promise<void>;
+}
+
+export interface FolderCopy extends Pick<NodeFolder, 'readSnapshot'> {
+  readonly log: NodeLog;
 }
 
 /** Entries and snapshots that are not part of the log yet. */

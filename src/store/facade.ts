@@ -87,6 +87,10 @@ export { asChunks } from '../codecs/bytes/byte-arrays.js';
 export type { NodeLog, StagedHistory } from '../log/node-log.js';
 export { nodeFolderOf, openNodeStore, snapshotOfNodeFolder, type NodeStoreOptions } from './opening/open-node-store.js';
 export { storeHeadIn, storeHeadSequences } from '../log/system-catalog/store-head.js';
+export { openErasableCopy, type ErasableCopy } from './opening/open-erasable-copy.js';
+export { erasedBeforeIn, erasedBeforeSequences, erasureOffset } from '../log/system-catalog/erasures.js';
+export { ERASE_OPTIONS } from '../features/erasure/targets/plan-erasure.js';
+export type { ErasedRow, EraseOptions, ErasureReceipt } from '../features/erasure/erasure-types.js';
 export { BackupHistory } from './node/backup-history.js';
 export { copyHistory, readWhole } from './node/copy-history.js';
 export type { HistoryListing, HistoryPart, HistorySource } from './node/history-source.js';
@@ -103,5 +107,5 @@ export type {
   HoldLimit,
   PositionEdit,
 } from '../features/consumers/consumer-registry.js';
-export { readCheckpoint, writeCheckpoint } from '../features/subscriptions/checkpoint.js';
+export { continuedCheckpoint, readCheckpoint, writeCheckpoint } from '../features/subscriptions/checkpoint.js';
 export { REGISTRY } from '../features/subscriptions/subscription.js';

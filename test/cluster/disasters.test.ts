@@ -3,8 +3,10 @@ import { join } from 'node:path';
 
 import { expect, it } from 'vitest';
 
-import { allNotes, Cluster, FOUNDERS, until } from './cluster.js';
+import { allNotes, Cluster, FOUNDERS, timed, until } from './cluster.js';
 import { filesWith } from './files.js';
+
+const ADDRESS = 'ada@example.org';
 
 async function notesOf(cluster: Cluster): Promise<string[]> {
   return (await cluster.all('rows')).map(({ notes }) => notes.map(({ id }) => id).join());
@@ -29,13 +31,37 @@ async function restore(cluster: Cluster, backup: string): Promise<void> {
   await until(async () => cluster.node(await cluster.leader()).call('restore', backup));
 }
 
-it('deletes the history from the folders of all nodes, and from those of Raft', async () => {
+/** Erases while every node increments a note, and checks that no increment is lost. */
+async function eraseUnderLoad(cluster: Cluster): Promise<void> {
+  const done = new AbortController();
+  let count = await cluster.node('a').call('count', 'kept', 60_000);
+  const writers = FOUNDERS.map(async (id) => {
+    for (; !done.signal.aborted; count++) await cluster.node(id).call('increment', 'kept');
+  });
+  const erasure = cluster.node(await cluster.leader()).call('erase', ADDRESS);
+  await timed('an erasure', () => Promise.all([erasure.finally(() => done.abort()), ...writers]));
+  expect(await erasure).toMatchObject({ isComplete: true });
+  expect(await cluster.node('c').call('count', 'kept', 60_000)).toBe(count);
+}
+
+it('erases a row, and deletes the history, from the folders of all nodes, and from those of Raft', async () => {
   const cluster = await Cluster.found();
   const node = cluster.node('b');
-  await node.call('run', 'note', 'a secret');
+  const first = await node.call('add', 'first', 60_000);
+  for (const note of [ADDRESS, 'a secret']) await node.call('run', 'note', note);
   await Promise.all(Array.from({ length: 120 }, () => node.call('run', 'note', 'kept')));
   for (const id of FOUNDERS)
     await until(() => expect(filesWith('a secret', join(cluster.folder, id, 'raft/snapshots'))).not.toEqual([]));
+
+  expect(filesWith(ADDRESS, cluster.folder)).toEqual(
+    expect.arrayContaining(FOUNDERS.map((id) => `${id}/raft/raft.db`)),
+  );
+  await eraseUnderLoad(cluster);
+  expect(filesWith(ADDRESS, cluster.folder)).toEqual([]);
+  expect(await cluster.hashes()).toHaveLength(1);
+  for (const id of FOUNDERS)
+    expect(await cluster.node(id).call('jobsAt', first.index)).toEqual([{ id: 'first', runs: 1 }]);
+
   const { index } = await node.call('run', 'forget', 'a secret');
   await node.call('deleteHistory', index);
   expect(filesWith('a secret', cluster.folder)).toEqual([]);

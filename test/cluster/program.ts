@@ -64,6 +64,7 @@ const calls = {
   hash: () => ({ index: node.appliedIndex, hash: node.stateHash() }),
   jobsAt: (index: number) => [...node.store.asOf(node.offsetOf(index)).jobs.scan()],
   deleteHistory: (before: number) => node.deleteHistory(before),
+  erase: (key: string) => node.erase({ table: 'notes', key }),
   resumeEffect: () => node.effects.resume('inbox', { from: 'latest' }),
   backUp: async (to: string) => void (await log.updateBackup(to)),
   restore: (from: string) => node.restore(fileLog({ dir: from })),

@@ -8,7 +8,8 @@ export function undoCommand(terminal: Terminal): Command {
   return new Command('undo')
     .description(
       'Restore the rows that a batch has changed, in a new batch. Without --merge, it is refused if one of them has ' +
-        'changed since. While the program runs, it must have opened a control socket. In a cluster, run it on the leader.',
+        'changed since. While the program runs, it must have opened a control socket. In a cluster, run it on ' +
+        'the leader.',
     )
     .argument('<data>', 'the data folder, or a PostgreSQL URL')
     .argument('<offset>', 'the batch, as "memoir log" shows it', parseOffset)

@@ -21,7 +21,7 @@ export type ErasureParts = PastStateParts &
   ReferenceParts &
   QuotaParts &
   ExpiryParts & {
-    readonly settings: ErasureSettings;
+    readonly settings: ErasureSettings & { readonly machine: unknown };
     readonly erasures: Erasures<StoreErasure>;
   };
 

@@ -17,6 +17,7 @@ import {
   type LocalConsensus,
   type PlanWithNote,
 } from './consensus.js';
+import { toJson } from './envelope.js';
 import { Leader } from './leader/leader.js';
 import type { LeaderSettings } from './leader/leader-parts.js';
 import type { GivenRelease } from './node-internals.js';
@@ -137,6 +138,9 @@ export class Host {
       localOffsets: () => this.subscriptions.localOffsets(),
       clocks: new ClockWarnings(state, runtime, this.settings.leader.clockSkewMax),
       health: this.#health,
+      reads: this.reads,
+      retainsAll: (folder?.retain ?? 'all') === 'all',
+      proposeEmpty: (deadline) => this.proposeEmpty(deadline),
     });
     this.#announcements = consensus[ANNOUNCEMENTS]?.subscribe(() => state.askAgain.notify());
     this.#onLeader(state.leader);
@@ -233,6 +237,11 @@ export class Host {
     return this.proposeEncoded(() => ({ release: suited(), payload }), deadline);
   }
 
+  /** Proposes an entry whose batch changes nothing. */
+  proposeEmpty(deadline: Abort): Promise<Answer<unknown>> {
+    return this.propose(toJson({ kind: 'expire', at: 0 }), deadline, () => this.machines.current.release);
+  }
+
   /** As `propose`, for a payload that depends on the active release. @param encoded called before each attempt */
   async proposeEncoded(
     encoded: () => { readonly release: GivenRelease; readonly payload: Uint8Array },
@@ -326,6 +335,7 @@ export class Host {
   async #closeMachine(): Promise<void> {
     try {
       await this.#applier.whenIdle();
+      await this.state.erasures.whenIdle();
       await this.machines.close();
     } finally {
       this.#ended.abort();

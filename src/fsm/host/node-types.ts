@@ -14,6 +14,7 @@ import type { FsmOptions } from '../fsm-options.js';
 import type { Fsm, WaitOptions } from '../types.js';
 import type { Consensus, ConsensusPlan, Member } from './consensus.js';
 import type { CorrectionMethods } from './correction-types.js';
+import type { MemberErasureStatus, NodeEraseMethod } from './erasure-types.js';
 
 /** The options of a state machine that each node chooses for itself, for all releases. */
 export const LOCAL_OPTIONS = ['keep', 'history', 'mode', 'onError', 'checkPurity', 'lineage', 'environment'] as const;
@@ -162,7 +163,7 @@ export interface Committed<A> {
 }
 
 /** A member's status, from its latest report to the leader. */
-export interface MemberStatus extends Member {
+export interface MemberStatus extends Member, MemberErasureStatus {
   /** False if the leader has not heard from it for some seconds. The other fields are then missing, or out of date. */
   readonly isReachable: boolean;
   readonly state?: NodeStatus['state'];
@@ -282,6 +283,7 @@ export interface ClusterNode<
   extends
     ReleaseMethods<S, C, E>,
     CorrectionMethods<S, E>,
+    NodeEraseMethod<S>,
     Pick<Fsm<S, C, E>, 'appliedIndex' | 'offsetOf' | 'indexOf' | 'waitFor' | 'watch' | 'stateHash'>,
     AsyncDisposable {
   /** The node of the consensus library, for example to remove a member. */

@@ -1,6 +1,7 @@
 import { valueIn, type AnySequences, type BatchSequences, type CatalogWriter } from './sequences.js';
 
 const ERASURE = 'memoir.erasure';
+const ERASED_BEFORE = 'memoir.setting.erased-before';
 const CORRECTION = 'memoir.dependency.corrected';
 
 /** The offset of the newest batch that has erased a row. */
@@ -19,4 +20,13 @@ export function correctionOffset(sequences: AnySequences): number | undefined {
 
 export function correctionSequences(offset: number): BatchSequences {
   return { [CORRECTION]: offset };
+}
+
+/** The index with which the newest erasure of a cluster ends; 0 if there was none. */
+export function erasedBeforeIn(sequences: AnySequences): number {
+  return valueIn(sequences, ERASED_BEFORE) ?? 0;
+}
+
+export function erasedBeforeSequences(index: number): BatchSequences {
+  return { [ERASED_BEFORE]: index };
 }

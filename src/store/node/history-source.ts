@@ -30,7 +30,11 @@ export interface HistorySource {
 }
 
 /** @param flush resolves when the log has all applied batches */
-export function historySource(folder: NodeFolder, log: ReadableLog, flush: () => Promise<void>): HistorySource {
+export function historySource(
+  folder: Pick<NodeFolder, 'readSnapshot'>,
+  log: ReadableLog,
+  flush: () => Promise<void>,
+): HistorySource {
   return {
     list: async () => ({ snapshots: await log.shelf.list(), floor: log.floor }),
     async read(part, at) {

@@ -1,5 +1,6 @@
 import type { EditablePositions } from '../../features/consumers/consumer-registry.js';
 import type { NamedConsumers } from '../../features/consumers/named-consumers.js';
+import { checkErasure } from '../../features/erasure/targets/plan-erasure.js';
 import { storeConsumerAdmin, type ConsumerAdmin } from '../../features/subscriptions/consumer-admin.js';
 import type { DurableSubscribers } from '../../features/subscriptions/durable-subscribers.js';
 import type { NodeFolder, NodeLog } from '../../log/node-log.js';
@@ -23,6 +24,9 @@ export interface OpenFolder extends Pick<FolderParts, 'consumers' | 'subscribers
   readonly history: HistorySource;
   readonly stageHistory: NodeFolder['stageHistory'];
   readonly queue: Pick<WriteBehind, 'appending'>;
+  readonly erasure: NodeFolder['erasure'];
+  /** @throws if `erase` would refuse these arguments */
+  checkErasure(row: unknown, options: unknown): { readonly isDryRun: boolean };
   saveSnapshot(): Promise<unknown>;
   adminOf(positions: EditablePositions): ConsumerAdmin;
 }
@@ -34,6 +38,8 @@ export function openFolder({ parts, folder, log, queue, writer, consumers, subsc
     queue,
     history: historySource(folder, log, () => queue.flush()),
     stageHistory: (lineage, floor) => writer.alone(() => queue.flush().then(() => folder.stageHistory(lineage, floor))),
+    erasure: folder.erasure,
+    checkErasure: (row, options) => checkErasure(parts, row, options),
     saveSnapshot: () => writer.saveSnapshot(),
     adminOf: (positions) => storeConsumerAdmin(parts, positions),
   };

@@ -2,6 +2,9 @@ import type { Events } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import { json } from '../../codecs/json/json-codec.js';
 import { NamedConsumers } from '../../features/consumers/named-consumers.js';
+import { continuedCheckpoint } from '../../features/subscriptions/checkpoint.js';
+import { isSameLog } from '../../log/lineage.js';
+import { erasureOffset } from '../../log/system-catalog/erasures.js';
 import { endOfLineage } from '../../log/system-catalog/recoveries.js';
 import { ProjectionRebuilder } from '../../projections/projection-rebuilder.js';
 import { loadHistory, recordRelease, snapshotSchema } from '../../features/encoding/log-history.js';
@@ -99,9 +102,7 @@ async function recover(settings: FullSettings, log: NodeLog, own: NodeStoreOptio
   };
   const consumers = await NamedConsumers.load(positions, log);
   const schedule = new SnapshotSchedule(plan.snapshotEvery);
-  // All nodes share the schema history of the newest snapshot. The segments can be a release behind, or ahead.
-  const snapshot = await snapshotSchema(log);
-  settings.releases?.start(snapshot === undefined ? [] : [snapshot.schema]);
+  await loadSharedHistory(settings, log);
   const recovery = await recoverStore(settings, log, {
     history: consumersWindow(settings, { log, plan }, consumers),
     createCommitter: (parts) => new WriteBehind(parts, log),
@@ -110,6 +111,12 @@ async function recover(settings: FullSettings, log: NodeLog, own: NodeStoreOptio
   });
   recovery.committer.onFailure = settings.onError;
   return { ...recovery, consumers, schedule };
+}
+
+/** All nodes share the schema history of the newest snapshot. The segments can be a release behind, or ahead. */
+export async function loadSharedHistory(settings: FullSettings, log: NodeLog): Promise<void> {
+  const snapshot = await snapshotSchema(log);
+  settings.releases?.start(snapshot === undefined ? [] : [snapshot.schema]);
 }
 
 function start(opened: Omit<FolderParts, 'subscribers'>): NodeStore {
@@ -132,14 +139,23 @@ function start(opened: Omit<FolderParts, 'subscribers'>): NodeStore {
   };
 }
 
-/** A position stays valid if it precedes the first activation, or if a recovery has kept its batch. */
+/** A position stays valid if it precedes the first activation, or if a recovery or an erasure has kept its batch. */
 function inLineage(position: ConsumerPosition, lineage: string, sequences: ReadonlyMap<string, number>) {
-  const end = endOfLineage(position.lineage, lineage, sequences) ?? 0;
-  return position.offset <= end ? { ...position, lineage } : position;
+  const { lineage: own, offset, checkpoint } = position;
+  const end = endOfLineage(own, lineage, sequences);
+  // Only a recovery and an erasure keep the first half of a lineage, and a recovery records its end.
+  const isErased = own !== lineage && end === undefined && isSameLog(own, lineage);
+  if (!isErased || offset >= (erasureOffset(sequences) ?? 0))
+    return offset <= (end ?? 0) ? { ...position, lineage } : position;
+  return {
+    ...position,
+    lineage,
+    ...(checkpoint !== undefined && { checkpoint: continuedCheckpoint(checkpoint, own, lineage) }),
+  };
 }
 
 /** A rebuild would append a batch that other nodes lack. */
-function refuseStaleProjections(parts: FullParts, writer: DurableWriter): void {
+export function refuseStaleProjections(parts: FullParts, writer: DurableWriter): void {
   const { settings, metadata, projector } = parts;
   const stale = new ProjectionRebuilder(parts, writer).suspendStale().map(({ name }) => name);
   const isDeferred = (name: string): boolean =>
@@ -172,7 +188,7 @@ export async function snapshotOfNodeFolder(options: Options, plan: LogPlan): Pro
 }
 
 /** Every codec can read JSON, so a release that changes its codec still reads the history. */
-function nodeSettings(options: Options, plan: LogPlan, retain: Keep): FullSettings {
+export function nodeSettings(options: Options, plan: LogPlan, retain: Keep): FullSettings {
   const { codec: sharedCodec = json } = options;
   const codec = sharedCodec.name === json.name ? plan.codec : sharedCodec;
   return { ...settingsWith(plan, { ...options, codec, retain }), sharedCodec };

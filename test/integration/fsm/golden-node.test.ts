@@ -9,6 +9,7 @@ import { controlIn, decodeEnvelope, encodeEnvelope, toJson } from '../../../src/
 import { localCluster } from '../../../src/tools/testing/local-cluster.js';
 import golden from '../../golden/cluster-entries.json' with { type: 'json' };
 import { shared } from '../../golden/cluster.js';
+import { erasing } from '../../golden/erased-node.js';
 import { second } from '../../golden/node.js';
 import prepared from '../../golden/prepared-entries.json' with { type: 'json' };
 import { rebuilt } from '../../golden/prepared.js';
@@ -75,6 +76,16 @@ it('the folder of a node opens with its history', async () => {
   expect([node.stateHash(), errors]).toEqual([hash, []]);
   const past = node.store.asOf(node.offsetOf(oldest)) as unknown as { tasks: { scan(): Iterable<object> } };
   expect([...past.tasks.scan()]).toMatchObject([{ id: 'a', name: 'job a' }]);
+});
+
+it('the folder of a node opens with its erased history', async () => {
+  const dir = join(testCluster().root, 'node');
+  cpSync(join(GOLDEN, 'erased-node'), dir, { recursive: true });
+  const { store } = (await follower({ log: fileLog({ dir }) }, erasing)).node;
+  const offset = store.lastErasure;
+  const { meta, sequences } = store.batch(offset + 1);
+  expect(store.asOf(offset - 1).jobs.get('a')).toEqual({ id: 'a', name: 'erased' });
+  expect(sequences).toEqual({ 'memoir.setting.erased-before': meta['index'] });
 });
 
 it.each([golden.rejectEntries, ''])(

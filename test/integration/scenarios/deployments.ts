@@ -188,7 +188,7 @@ export function onCluster(onError: OnError, consensusOf: ConsensusOf): Deploymen
 const OF_CLUSTERS = { rebuild: 'online' } as const;
 
 /** A cluster has these methods on its node. A single store has them itself, and scenarios call them there. */
-const NODE_METHODS = ['undo', 'merge', 'waitForRebuilds'];
+const NODE_METHODS = ['undo', 'merge', 'erase', 'waitForRebuilds'];
 
 function withMethodsOfNode(node: { readonly store: object }): ShopStore {
   const methods = NODE_METHODS.map((name) => [name, (Reflect.get(node, name) as () => unknown).bind(node)]);

@@ -66,7 +66,6 @@ const REFUSALS: Partial<Record<Column, Partial<Record<Task, Refusal>>>> = {
   cluster: {
     'move data with an upgrade': { says: /keep the old tables until a command has moved their rows/ },
     'rebuild a projection without a restart': { lacks: 'rebuild' },
-    'erase a person': { lacks: 'erase' },
   },
 };
 

@@ -47,10 +47,10 @@ export class ResultCheck {
   checkBatch({ offset, meta, events, changes }: AnyBatch, scrubbed: AnyBatch): void {
     for (const [i, event] of events.entries()) this.#checkEvent(event, scrubbed.events[i]!.data, offset);
     const record = storedRecordOf(meta);
-    const owners = [dataOf(meta), record?.inputRules?.map(({ key }) => key)];
+    const owners = [this.#dataOf(meta), record?.inputRules?.map(({ key }) => key)];
     const outcomes = scrubbed.changes.map(({ table, after }) => this.#copiesOf(table) === 'outcomes' && after);
     const results = outcomes.map((row) => row && resultOf(row));
-    this.#check(owners, [dataOf(scrubbed.meta), results], { offset, place: 'meta' });
+    this.#check(owners, [this.#dataOf(scrubbed.meta), results], { offset, place: 'meta' });
     for (const { table, key, before, after } of changes) {
       if (before !== undefined) this.checkRow(table, key, before, offset - 1, offset);
       if (after !== undefined) this.checkRow(table, key, after, offset);
@@ -86,7 +86,7 @@ export class ResultCheck {
 
   #checkEventCopy(row: EventRow, left: EventRow): void {
     this.#checkEvent(row, left.data, row.offset);
-    this.#check(dataOf(row.meta), dataOf(left.meta), { offset: row.offset, place: 'meta' });
+    this.#check(this.#dataOf(row.meta), this.#dataOf(left.meta), { offset: row.offset, place: 'meta' });
   }
 
   /** The name of a stream often has the key as a word, as `customer-7` does. */
@@ -127,12 +127,12 @@ export class ResultCheck {
   #copiesOf(table: string) {
     return systemTableOf(this.#parts.engine.tables.get(table))?.copies;
   }
-}
 
-/** What the program has put into `meta`, also through a recorded command. */
-function dataOf(meta: Meta): unknown {
-  const record = storedRecordOf(meta);
-  return [givenMeta(meta).map(([, value]) => value), record?.user, record?.input];
+  /** What the program has put into `meta`, also through a recorded command. */
+  #dataOf(meta: Meta): unknown {
+    const record = storedRecordOf(meta);
+    return [givenMeta(meta, this.#parts.settings).map(([, value]) => value), record?.user, record?.input];
+  }
 }
 
 function resultOf({ value, refusal }: Row): unknown {

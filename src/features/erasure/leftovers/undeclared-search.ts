@@ -18,11 +18,13 @@ import { TextReplacer } from '../texts/text-replacer.js';
 const OF_COMMANDS = ['command', 'outcome', 'code', 'traceparent', 'tracestate', RECORDING];
 /** The properties of `meta` that memoir writes itself, other than `actor`. */
 const OWN_META = new Set([...OF_COMMANDS, 'erases', 'merges', 'timer', 'undoes', 'undoesRange', 'upgrade']);
+/** Those that a state machine adds. */
+const OF_ENTRIES = ['index', 'term'];
 
 /** Finds the undeclared events, `meta` and commands about an erased row that keep values which no search can judge. */
 export class UndeclaredSearch {
   readonly #events: ReadonlyMap<string, EventDefinition>;
-  readonly #metaRules: ErasureParts['settings']['personalMeta'];
+  readonly #settings: ErasureParts['settings'];
   readonly #tables: ErasureParts['engine']['tables'];
   readonly #erased: RowPatch;
   /** The erased row, and those that go with it. */
@@ -46,7 +48,7 @@ export class UndeclaredSearch {
     unchosen: readonly OldText[],
   ) {
     this.#events = settings.events;
-    this.#metaRules = settings.personalMeta;
+    this.#settings = settings;
     this.#tables = engine.tables;
     this.#erased = erased;
     this.#rows = new RowPatches([erased, ...cascaded]);
@@ -88,7 +90,7 @@ export class UndeclaredSearch {
 
   /** `meta` must name the row to be about it: that of a batch which changes the row may describe a clerk. */
   searchMeta(meta: Meta, offset: number): void {
-    const given = givenMeta(meta);
+    const given = givenMeta(meta, this.#settings);
     if (!this.#isAbout(given.map(([, value]) => value)) || this.#isDeclared(meta)) return;
     for (const [name, value] of given)
       if (this.#keepsValues(value, WITHOUT_CODEC)) this.#add({ kind: 'meta', name, offset });
@@ -116,7 +118,7 @@ export class UndeclaredSearch {
 
   /** True if `personalMeta` says which row of these tables the `meta` belongs to, or that none is personal. */
   #isDeclared(meta: Meta): boolean {
-    const rules = this.#metaRules;
+    const rules = this.#settings.personalMeta;
     const hasOwner = rules?.some(
       ({ table, keyOf }) => this.#rows.hasTable(table) && keyOf(meta, undefined) !== undefined,
     );
@@ -142,6 +144,11 @@ export class UndeclaredSearch {
 }
 
 /** The properties of `meta` that come from the program. */
-export function givenMeta(meta: Meta): readonly (readonly [name: string, value: unknown])[] {
-  return Object.entries(meta).filter(([name]) => !OWN_META.has(name));
+export function givenMeta(
+  meta: Meta,
+  { machine }: ErasureParts['settings'],
+): readonly (readonly [name: string, value: unknown])[] {
+  return Object.entries(meta).filter(
+    ([name]) => !OWN_META.has(name) && (machine === undefined || !OF_ENTRIES.includes(name)),
+  );
 }

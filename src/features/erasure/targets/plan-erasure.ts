@@ -17,10 +17,12 @@ export interface ErasureRequest extends ErasedValues {
   readonly allowsIncomplete: boolean;
 }
 
+export const ERASE_OPTIONS = ['fields', 'texts', 'keep', 'meta', 'dryRun', 'allowIncomplete'];
+
 /** @throws `OptionInvalid`, `KeyInvalid`, `MetaInvalid`, `DefinitionInvalid` */
 export function checkErasure(parts: ErasureParts, target: unknown, options: unknown): ErasureRequest {
   checkOptions('the row to erase', target, ['table', 'key']);
-  checkOptions('erase', options, ['fields', 'texts', 'keep', 'meta', 'dryRun', 'allowIncomplete']);
+  checkOptions('erase', options, ERASE_OPTIONS);
   const { table: name, key } = target as { readonly table?: unknown; readonly key?: unknown };
   const { fields, texts, keep = [], meta, dryRun, allowIncomplete } = options as Readonly<Record<string, unknown>>;
   const table = parts.engine.tables.get(name as string);

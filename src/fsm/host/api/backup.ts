@@ -8,7 +8,6 @@ import {
 } from '../../../store/facade.js';
 import { snapshotOfFolder } from '../../folder/machine-folder.js';
 import { readAll } from '../../replicated-fsm.js';
-import { toJson } from '../envelope.js';
 import { recordRestore, UNKNOWN_LINEAGE } from '../history/restore-batch.js';
 import { restoredLineage } from '../history/restored-lineage.js';
 import type { Host } from '../host.js';
@@ -81,15 +80,10 @@ async function consumersOf(plan: LogPlan, found: BackupState, lineage: string) {
 
 /** Waits for the working members to copy the history. Until then, it could be lost with this node. */
 async function whenInstalled(host: Host, deadline: Abort): Promise<void> {
-  const { machines, state } = host;
-  // This entry changes nothing. Its index is higher than any that a member can report for the replaced state.
-  const { index } = await host.propose(toJson({ kind: 'expire', at: 0 }), deadline, () => machines.current.release);
-  const left = () =>
-    state.members
-      .filter(
-        ({ isReachable, halted, appliedIndex = 0 }) => isReachable && halted === undefined && appliedIndex < index,
-      )
-      .map(({ id }) => id);
+  const { state } = host;
+  // Its index is higher than any that a member can report for the replaced state.
+  const { index } = await host.proposeEmpty(deadline);
+  const left = () => state.membersBehind(index);
   if (await state.until(() => left().length === 0, deadline)) return;
   throw new MemoirError('WaitAborted', `the history is still being copied to ${left().join(', ')}`);
 }

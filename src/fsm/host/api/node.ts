@@ -22,6 +22,7 @@ import { commandEncodings } from '../releases/translate-command.js';
 import { Deadline, Deadlines } from '../runtime.js';
 import { restoreBackup } from './backup.js';
 import { checkSessionTables, encodeWithId } from './call-with-id.js';
+import { eraseInCluster } from './erase.js';
 import { nodeEffects } from './node-effects.js';
 import { correct, waitForRebuilds } from './corrections.js';
 
@@ -194,6 +195,10 @@ export class Node {
       if (await state.until(() => state.isSettled && this.#fsm.setup.hosted.release.number >= number, deadline)) return;
       throw new MemoirError('WaitAborted', `release ${number} is active, but this node has yet to convert its state`);
     });
+  }
+
+  erase(row: unknown, options: RequestOptions = {}): Promise<unknown> {
+    return eraseInCluster(this.#host, row, options);
   }
 
   async deleteHistory(before: number, options: DeleteHistoryOptions = {}): Promise<void> {

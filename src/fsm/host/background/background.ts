@@ -1,24 +1,17 @@
 import { SerialQueue } from '../../../core/facade.js';
-import type { Consensus } from '../consensus.js';
 import { REPORT_MS, type Report } from '../leader/members.js';
 import type { NodeStatus } from '../node-types.js';
 import type { Releases } from '../releases/releases.js';
 import { isRefusal } from '../requests/proposals.js';
-import type { LeaderClient } from '../requests/requests.js';
-import { sleep, type Runtime } from '../runtime.js';
-import { deleteRecordedHistory, type NodeMachines } from '../state/node-machines.js';
-import type { NodeState } from '../state/node-state.js';
+import { sleep } from '../runtime.js';
+import { deleteRecordedHistory } from '../state/node-machines.js';
 import type { ClockWarnings } from './clock-warnings.js';
 import type { Health } from './health.js';
 import { RULES } from '../rules.js';
+import { MemberErasure, type MemberErasureParts } from './member-erasure.js';
 
-export interface BackgroundParts {
-  readonly consensus: Consensus;
-  readonly client: LeaderClient;
-  readonly machines: NodeMachines;
+export interface BackgroundParts extends MemberErasureParts {
   readonly releases: Releases;
-  readonly state: NodeState;
-  readonly runtime: Runtime;
   readonly status: () => NodeStatus;
   readonly localOffsets: () => Readonly<Record<string, number>>;
   readonly clocks: ClockWarnings;
@@ -31,6 +24,7 @@ const RETRY_MS = 5000;
 /** What every node does in the background: it reports to the leader, and compacts its log and history. */
 export class Background {
   readonly #parts: BackgroundParts;
+  readonly #erasure: MemberErasure;
   readonly #compactions = new SerialQueue();
   readonly #compacting: Promise<void>;
   /** The index up to which the consensus library has deleted its entries. */
@@ -38,6 +32,7 @@ export class Background {
 
   constructor(parts: BackgroundParts) {
     this.#parts = parts;
+    this.#erasure = new MemberErasure(parts);
     void parts.health.watch(parts.consensus, () => parts.machines.current.folder?.queue.appending);
     void this.#keepReporting();
     this.#compacting = this.#keepCompacting();
@@ -71,6 +66,7 @@ export class Background {
     const { leader, members: _, activation: _activation, rebuilds: _rebuilds, ...own } = status();
     const report: Report = {
       ...own,
+      ...this.#erasure.report,
       kind: 'report',
       rules: RULES,
       clock: runtime.clock(),
@@ -110,6 +106,7 @@ export class Background {
     while (!state.closed.aborted) {
       const machine = this.#parts.machines.current;
       try {
+        if (state.isSettled) await this.#erasure.step();
         if (state.isSettled) await this.#compactions.run(() => this.#compact());
         await sleep(runtime, REPORT_MS / 2, state.closed);
       } catch (error) {
@@ -134,7 +131,7 @@ export class Background {
     await consensus.compact(upTo);
     this.#compacted = upTo;
     if (wantsSnapshot) state.wantsSnapshot = false;
-    if (!isDeleting || machine !== machines.current) return;
+    if (!isDeleting || machine !== machines.current || this.#erasure.mayHaveCopies) return;
     state.deletedBefore = deletedBefore;
     state.askAgain.notify();
   }

@@ -1,5 +1,11 @@
-import { MemoirError, messageOf } from '../../../core/facade.js';
-import { copyHistory, type SnapshotSummary, type StagedHistory } from '../../../store/facade.js';
+import { isSameLog, MemoirError, messageOf } from '../../../core/facade.js';
+import {
+  copyHistory,
+  erasedBeforeIn,
+  erasureOffset,
+  type SnapshotSummary,
+  type StagedHistory,
+} from '../../../store/facade.js';
 import type { ReplicatedFsm } from '../../replicated-fsm.js';
 import type { Releases } from '../releases/releases.js';
 import type { Proposals } from '../requests/proposals.js';
@@ -17,9 +23,12 @@ export interface InstallParts extends LeaderHistoryParts {
 type Snapshot = SnapshotSummary & { readonly bytes: Uint8Array };
 
 interface Copy {
-  readonly history?: StagedHistory | undefined;
+  readonly history?: Pick<StagedHistory, 'commit'> | undefined;
   readonly failure?: unknown;
 }
+
+/** An erasure adds its own batch, and one that moves the subscriptions. */
+export const ERASURE_BATCHES = 2;
 
 export const WAITING_FOR = 'the history from the leader';
 
@@ -42,20 +51,36 @@ export async function installSnapshot(parts: InstallParts, snapshot: Snapshot): 
   const canCopy =
     folder !== undefined && wanted.isActive && !retired.aborted && !isRestoredBackup(snapshot) && !state.isReplacing;
   if (canCopy) state.resume();
-  const copy = canCopy ? await copyUpTo(parts, snapshot) : {};
+  const erasedBefore = erasedBeforeIn(snapshot.sequences);
+  const isErased = erasedBefore > 0 && snapshot.lineage !== lineage && isSameLog(snapshot.lineage, lineage);
+  const prepared = canCopy && isErased ? await folder.erasure.findPrepared(snapshot.lineage) : undefined;
+  const copy = canCopy && prepared === undefined ? await copyUpTo(parts, snapshot) : { history: prepared };
+  if (isErased) await folder?.erasure.markStarted(erasedBefore);
   await state.replacing(async () => {
     if (copy.history !== undefined) await machines.adopt(copy.history);
     else if (wanted.release === current.release && wanted.isActive === current.isActive && !retired.aborted)
       await fsm.restore(bytes);
     else await machines.replace(await machines.load(wanted, bytes), 'drop history');
   });
-  finishInstall(parts, copy, { floor, head });
+  const hasAllEntries =
+    isErased && erasureOffset(snapshot.sequences) === head + 1 && snapshot.offset === head + ERASURE_BATCHES;
+  // The node has accepted the floor of a prepared history.
+  finishInstall(parts, copy, { floor: prepared ? Infinity : floor, head, hasAllEntries });
+  // The snapshot may be newer than the erasure.
+  if (prepared !== undefined) await installSnapshot(parts, snapshot);
 }
 
-/** @param before the batches that the node had, or should have had */
-export function finishInstall(parts: InstallParts, copy: Copy, before: { floor: number; head: number }): void {
+/** The batches that a node had before a snapshot, or should have had. */
+interface Before {
+  readonly floor: number;
+  readonly head: number;
+  /** True if the snapshot adds only an erasure, so that pending proposals will still be answered. */
+  readonly hasAllEntries?: boolean;
+}
+
+export function finishInstall(parts: InstallParts, copy: Copy, before: Before): void {
   const { machines, proposals, state } = parts;
-  proposals.giveUp('this node has got a snapshot in place of entries');
+  if (before.hasAllEntries !== true) proposals.giveUp('this node has got a snapshot in place of entries');
   state.digests.reset();
   state.deletedBefore = 0;
   state.resume();

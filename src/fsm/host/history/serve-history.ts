@@ -34,6 +34,10 @@ export type HistoryRequest = ListHistory | ReadHistory | FindHead | SaveSnapshot
 
 /** Answers a member from the leader's folder. @throws (rejects) `LogRefused` if the member should ask again */
 export async function serveHistory(parts: LeaderParts, request: HistoryRequest): Promise<unknown> {
+  const { erasedCopy } = parts.state;
+  const isOffered =
+    erasedCopy?.end.lineage === request.lineage && parts.machines.current.fsm.store.lineage !== request.lineage;
+  if (isOffered && !parts.state.isRestoring) return await answer(parts, erasedCopy.history, request);
   // A new leader may have yet to get the newest entries, or the entry or snapshot that gives it this lineage.
   if (request.kind === 'find-head' || parts.machines.current.fsm.store.lineage !== request.lineage)
     await parts.consensus.readBarrier();

@@ -1,4 +1,12 @@
-import { Cancellation, equalPlain, MemoirError, messageOf, SerialQueue, type Abort } from '../../../core/facade.js';
+import {
+  Cancellation,
+  equalPlain,
+  MemoirError,
+  messageOf,
+  SerialQueue,
+  type Abort,
+  type Position,
+} from '../../../core/facade.js';
 import { divergedError } from '../applying/outcome-digests.js';
 import { ANNOUNCEMENTS } from '../consensus.js';
 import { decodeEnvelope, encodeUnbound, stamp, toJson, type Control } from '../envelope.js';
@@ -97,13 +105,18 @@ export class Leader {
     return this.#holds.run(work, deadline);
   }
 
-  /** Replaces the state of the cluster. No entry that was made for the old state may follow the new one. */
-  async restore(snapshot: Uint8Array, index: number): Promise<void> {
+  /**
+   * Replaces the state of the cluster. No entry that was made for the old state may follow the new one.
+   *
+   * @param replaces the only state that may be replaced. Default: any
+   */
+  async restore(snapshot: Uint8Array, index: number, replaces?: Position): Promise<void> {
     const { consensus, state } = this.#parts;
     if (state.isRestoring) throw refused('another restore is running');
     state.isRestoring = true;
     try {
       await this.#stopCommands();
+      if (replaces !== undefined) await this.#checkStateIs(replaces);
       await consensus.restore(snapshot, index).catch((error: unknown) => {
         throw isRefusal(error) ? error : restoreUnknown(error);
       });
@@ -112,6 +125,15 @@ export class Leader {
       state.isRestoring = false;
       state.changed.notify();
     }
+  }
+
+  async #checkStateIs({ lineage, offset }: Position): Promise<void> {
+    const { consensus, machines, state } = this.#parts;
+    await consensus.readBarrier().catch((error: unknown) => Promise.reject(refused(messageOf(error))));
+    if (this.#ended.aborted) throw refused('the leader has changed');
+    const { store } = machines.current.fsm;
+    if (!state.isSettled || store.lineage !== lineage || store.head !== offset)
+      throw refused('the state has changed meanwhile');
   }
 
   async #stopCommands(): Promise<void> {

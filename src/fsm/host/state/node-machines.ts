@@ -106,7 +106,7 @@ export class NodeMachines implements Machines {
   }
 
   /** Commits the history of another node, and continues with the state that it ends with. */
-  async adopt(history: StagedHistory): Promise<void> {
+  async adopt(history: Pick<StagedHistory, 'commit'>): Promise<void> {
     await history.commit();
     await this.#retire();
     await this.#open();

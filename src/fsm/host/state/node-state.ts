@@ -1,5 +1,5 @@
-import { Cancellation, MemoirError, messageOf, type Abort } from '../../../core/facade.js';
-import type { BackupHistory } from '../../../store/facade.js';
+import { Cancellation, MemoirError, messageOf, SerialQueue, type Abort, type Position } from '../../../core/facade.js';
+import type { BackupHistory, HistorySource } from '../../../store/facade.js';
 import { OutcomeDigests } from '../applying/outcome-digests.js';
 import type { MemberStatus, NodeRebuild } from '../node-types.js';
 import { Wakeup, type Runtime } from '../runtime.js';
@@ -46,6 +46,10 @@ export class NodeState {
   isRestoring = false;
   /** The history for the snapshot of this node's last restore, which may be committed after the call has failed. */
   backup: { readonly lineage: string; readonly offset: number; readonly history: BackupHistory } | undefined;
+  /** The work on the subfolders of erasures. */
+  readonly erasures = new SerialQueue();
+  /** The erased history that this node, as the leader, offers to the members. */
+  erasedCopy: { readonly end: Position; readonly history: HistorySource } | undefined;
   /** The index up to which the log is to be compacted, because a later program may be unable to apply it. */
   obsolete = 0;
   /** The index before which this node has deleted its history. */
@@ -79,6 +83,15 @@ export class NodeState {
   /** True if the node has caught up once, and does not wait for the cluster now. */
   get isFollowing(): boolean {
     return this.freshness.hasStarted && this.waiting === undefined;
+  }
+
+  /** The ids of the working members that have not reported an index as applied. */
+  membersBehind(index: number): readonly string[] {
+    return this.members
+      .filter(
+        ({ isReachable, halted, appliedIndex = 0 }) => isReachable && halted === undefined && appliedIndex < index,
+      )
+      .map(({ id }) => id);
   }
 
   report(error: unknown): void {

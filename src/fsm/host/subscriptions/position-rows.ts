@@ -5,6 +5,7 @@ import * as t from 'io-ts';
 import { getOwn, table, type Tables } from '../../../core/facade.js';
 import {
   adoptedOffset,
+  continuedCheckpoint,
   listedOffset,
   readCheckpoint,
   startEntries,
@@ -113,6 +114,18 @@ export function changedRows(
     row.offset === head && row.lineage === lineage ? { ...row, offset: head + 1 } : row,
   );
   return { rows: { [SUBSCRIPTIONS_TABLE]: moved } };
+}
+
+/** The rows with which the valid positions continue after an erasure. The leader then claims the names again. */
+export function rowsInLineage(fsm: ReplicatedFsm, names: readonly string[], lineage: string): InternalWrites {
+  const rows = names
+    .map((name) => rowOf(fsm, name))
+    .filter((row) => positionOf(fsm, row).status !== 'invalid')
+    .map((row) => {
+      const checkpoint = row.checkpoint && continuedCheckpoint(row.checkpoint, fsm.store.lineage, lineage);
+      return { ...row, lineage, checkpoint, owner: null, token: '' };
+    });
+  return { rows: { [SUBSCRIPTIONS_TABLE]: rows } };
 }
 
 /** A position continues after a recovery of the cluster, but not after a restore. */

@@ -1,5 +1,5 @@
 import { ValueError } from '../../../codecs/bytes/value-error.js';
-import { NEXT_BACKUP, segmentsIn } from '../files/file-names.js';
+import { NEXT_BACKUP, NEXT_HISTORY, REPLACING_HISTORY, segmentsIn } from '../files/file-names.js';
 import type { Disk } from '../host/disk.js';
 import { isReplacing } from '../recovery/replacement-files.js';
 import { readSegmentHeader, type SegmentHeader } from '../segments/segment-header.js';
@@ -10,7 +10,8 @@ import { readSegmentHeader, type SegmentHeader } from '../segments/segment-heade
  */
 export async function contentsId(disk: Disk, dir: string): Promise<string | undefined> {
   const names = await disk.list(dir);
-  if (isReplacing(names) || names.includes(NEXT_BACKUP)) return undefined;
+  if (isReplacing(names) || [NEXT_BACKUP, NEXT_HISTORY, REPLACING_HISTORY].some((name) => names.includes(name)))
+    return undefined;
   const header = await newestHeader(disk, dir, names);
   return header === undefined ? '' : `${header.lineage} ${header.erasure}`;
 }

@@ -5,7 +5,7 @@ const DIGITS = 16;
 /** The names that files get by a rename. Other programs may use the same suffixes as memoir, so these are checked. */
 const FINAL_NAME = [
   /(?:log|snapshot|cut)-\d{16}\.avro|index-\d{16}(?:\.migrated)?|begin-[0-9a-f]{32}\.avro/.source,
-  'clean|consumers|memoir-node|backup-of|restored-from',
+  'clean|consumers|memoir-node|memoir-erased|backup-of|restored-from',
 ].join('|');
 const TEMPORARY_NAME = new RegExp(String.raw`^(?:(?:${FINAL_NAME})(?:\.[0-9a-f]{8})?|lock-[0-9a-f]{32})\.tmp$`);
 const REPLACED_NAME = new RegExp(String.raw`^(${FINAL_NAME})\.replaced$`);
@@ -22,6 +22,11 @@ export const SHUTDOWN_MARKER = 'clean';
 export const CONSUMERS = 'consumers';
 /** A file that marks the folder of a node. */
 export const NODE_MARK = 'memoir-node';
+/** In the folder of a node, a file with a number that grows with each erasure. */
+export const ERASURE_MARK = 'memoir-erased';
+/** A folder with the history of another node, while the old files are removed, and while its own are moved. */
+export const REPLACING_HISTORY = 'history-replacing';
+export const NEXT_HISTORY = 'history-next';
 /** The file that says of which log a folder is a backup. */
 export const BACKUP_RECORD = 'backup-of';
 /** The file that says from which backup in S3 a folder was restored. */

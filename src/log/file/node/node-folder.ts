@@ -2,10 +2,12 @@ import type { NodeFolder } from '../../node-log.js';
 import { readCompletedBackup } from '../backup/backup-record.js';
 import { newestHeader } from '../backup/contents-id.js';
 import type { FileLogSettings } from '../file-log-settings.js';
+import { NODE_MARK } from '../files/file-names.js';
 import { filePositionStore } from '../files/file-position-store.js';
 import { listIfExists } from '../host/disk.js';
 import { openFileLog } from '../open-file-log.js';
-import { recordDeletions } from './node-mark.js';
+import { erasureFiles } from './erasure-files.js';
+import { raiseMark } from './node-mark.js';
 import { newestIntactSnapshot, readSnapshotRange } from './node-snapshots.js';
 import { hasCommittedHistory, stageHistory } from './staged-history.js';
 
@@ -16,7 +18,8 @@ export function nodeFolder(settings: FileLogSettings): NodeFolder {
     openFileLog({ ...settings, policy: 'always', blockingWrites: false, node: { lineage } });
   return {
     open,
-    recordDeletions: (number) => recordDeletions(disk, dir, number),
+    recordDeletions: (number) => raiseMark(disk, dir, NODE_MARK, number),
+    erasure: erasureFiles(settings),
     newestSnapshot: async () => (await newestIntactSnapshot(settings))?.bytes,
     newestSchema: async () => (await newestHeader(disk, dir, await listIfExists(disk, dir)))?.schema,
     async readPositions(lineage) {

@@ -1,6 +1,6 @@
 import { MemoirError } from '../../../platform/errors.js';
 import { readIfExists, writeAtomically } from '../files/atomic-write.js';
-import { BACKUP_RECORD, NODE_MARK, segmentsIn, snapshotsIn } from '../files/file-names.js';
+import { BACKUP_RECORD, ERASURE_MARK, NODE_MARK, segmentsIn, snapshotsIn } from '../files/file-names.js';
 import { listIfExists, type Disk } from '../host/disk.js';
 
 /** Marks an empty folder as that of a node. @throws `LogNotEmpty` if it has other data */
@@ -24,12 +24,16 @@ export async function refuseNodeFolder(disk: Disk, dir: string): Promise<void> {
   throw new MemoirError('LogRefused', message, { reason: 'NodeFolder', file: dir });
 }
 
-/** The number in the mark, which grows with each deletion of history; 0 for other folders. */
+/** A number that grows with each deletion of history and each erasure of a cluster; 0 for other folders. */
 export async function readDeletions(disk: Disk, dir: string): Promise<number> {
-  return Number(new TextDecoder().decode(await readIfExists(disk, `${dir}/${NODE_MARK}`)));
+  return (await readMark(disk, dir, NODE_MARK)) + (await readMark(disk, dir, ERASURE_MARK));
 }
 
-export async function recordDeletions(disk: Disk, dir: string, number: number): Promise<void> {
-  if (number <= (await readDeletions(disk, dir))) return;
-  await writeAtomically(disk, dir, NODE_MARK, [new TextEncoder().encode(String(number))]);
+export async function readMark(disk: Disk, dir: string, name: string): Promise<number> {
+  return Number(new TextDecoder().decode(await readIfExists(disk, `${dir}/${name}`)));
+}
+
+export async function raiseMark(disk: Disk, dir: string, name: string, number: number): Promise<void> {
+  if (number <= (await readMark(disk, dir, name))) return;
+  await writeAtomically(disk, dir, name, [new TextEncoder().encode(String(number))]);
 }

@@ -1,0 +1,207 @@
+// Implements `node.erase`: the leader erases in a copy of its folder, every member stores the result, and a restore
+// switches to it. ADR 101 has the reasons, and background/member-erasure.ts the part of the members.
+
+import {
+  checkOptions,
+  copyGraph,
+  lineageAfterCrash,
+  MemoirError,
+  messageOf,
+  unlessAborted,
+  type Abort,
+} from '../../../core/facade.js';
+import {
+  ERASE_OPTIONS,
+  erasedBeforeSequences,
+  openErasableCopy,
+  type ErasableCopy,
+  type ErasureReceipt,
+} from '../../../store/facade.js';
+import { planMachine } from '../../plan-machine.js';
+import { ERASURE_BATCHES } from '../history/install-snapshot.js';
+import type { Host } from '../host.js';
+import type { Leader } from '../leader/leader.js';
+import { REPORT_MS } from '../leader/members.js';
+import type { MemberStatus, RequestOptions } from '../node-types.js';
+import { isRefusal } from '../requests/proposals.js';
+import { Deadline } from '../runtime.js';
+import { rowsInLineage } from '../subscriptions/position-rows.js';
+
+interface Erasure {
+  readonly host: Host;
+  readonly leader: Leader;
+  readonly row: unknown;
+  readonly options: { readonly meta?: object };
+  readonly deadline: Abort;
+  /** The lineage of the erased history. */
+  readonly lineage: string;
+  /** Those of the copy's store. They are true of the cluster only after the switch. */
+  readonly warnings: MemoirError[];
+}
+
+const NOT_REACHED = [
+  'backups until their next update, and other snapshots and copies of a folder that were made earlier',
+  'the folders of nodes that are no longer members',
+  'open views, forks and background projections of any node, until they are closed or rebuilt',
+  'what subscribers have stored. The lineage is new, so open streams fail with LineageChanged: named ones continue ' +
+    'when they subscribe again, but a position that the program has saved itself is refused',
+  'free space of the disks, which keeps removed data until it is written again',
+];
+
+/** The default time limit, in ms. */
+const TIMEOUT_MS = 60_000;
+
+export async function eraseInCluster(host: Host, target: unknown, given: RequestOptions): Promise<ErasureReceipt> {
+  checkOptions('erase', given, [...ERASE_OPTIONS, 'timeoutMs', 'signal']);
+  const { machines, runtime } = host;
+  const { timeoutMs = TIMEOUT_MS, signal, ...rest } = given;
+  const row = copyGraph(target);
+  const options = copyGraph(rest);
+  using deadline = new Deadline(runtime, { timeoutMs, ...(signal && { signal }) });
+  await host.reads.catchUp(deadline, 'nothing was erased');
+  const leader = host.leading('erase');
+  const { folder, fsm } = machines.current;
+  if (folder === undefined)
+    throw new MemoirError('OptionInvalid', 'erase needs a leader with a `log`: use deleteHistory', { path: 'log' });
+  const { isDryRun } = folder.checkErasure(row, options);
+  const lineage = lineageAfterCrash(fsm.store.lineage, runtime.randomId());
+  const erasure: Erasure = { host, leader, row, options, deadline, lineage, warnings: [] };
+  const receipt = await (isDryRun ? withCopy(erasure, (copy) => copy.erase(row, options)) : erase(erasure));
+  const tables = receipt.undefinedTables.map((table) => `the table ${table}, which is not defined here`);
+  // Every member has replaced all its files, and the names of the copy's would say nothing.
+  return { ...receipt, files: { rewritten: [], removed: [] }, notReached: [...NOT_REACHED, ...tables] };
+}
+
+async function erase(erasure: Erasure): Promise<ErasureReceipt> {
+  const { host, leader, deadline, warnings } = erasure;
+  const { state, machines } = host;
+  await checkMembers(erasure);
+  const { receipt, index } = await leader.hold(async () => {
+    const { lineage, head: offset } = machines.current.fsm.store;
+    try {
+      const prepared = await withCopy(erasure, (copy) => prepare(erasure, copy));
+      await leader.restore(prepared.snapshot, prepared.index, { lineage, offset }).catch(explainFailedSwitch);
+      return prepared;
+    } finally {
+      state.erasedCopy = undefined;
+      state.askAgain.notify();
+    }
+  }, deadline);
+  for (const warning of warnings) state.report(warning);
+  await whenPurged(host, index, deadline);
+  return receipt;
+}
+
+/** Refuses before the pause if a member is down. A new leader first needs a report from each. */
+async function checkMembers({ host: { state, runtime } }: Erasure): Promise<void> {
+  using patience = new Deadline(runtime, { timeoutMs: 4 * REPORT_MS });
+  if (await state.until(() => absentIn(state.members).length === 0, patience)) return;
+  throw membersAbsent(absentIn(state.members));
+}
+
+function absentIn(members: readonly MemberStatus[]): readonly string[] {
+  return members.filter(({ isReachable, halted }) => !isReachable || halted !== undefined).map(({ id }) => id);
+}
+
+/** Rejects as soon as the time is up, which ends the pause. The copy is removed when its current step has ended. */
+function withCopy<A>(erasure: Erasure, work: (copy: ErasableCopy) => Promise<A>): Promise<A> {
+  const { state, machines } = erasure.host;
+  const done = state.erasures.run(async () => {
+    checkCanContinue(erasure);
+    try {
+      await using copy = await openCopy(erasure);
+      checkCanContinue(erasure);
+      return await work(copy);
+    } finally {
+      await machines.current.folder!.erasure.removeCopy();
+    }
+  });
+  return unlessAborted(done, erasure.deadline, timeIsUp);
+}
+
+async function openCopy(erasure: Erasure): Promise<ErasableCopy> {
+  const { host, lineage, warnings } = erasure;
+  const { fsm, folder, release } = host.machines.current;
+  // The time of a cluster never goes back.
+  const at = Math.max(host.runtime.clock(), fsm.store.lastBatch()?.at ?? 0);
+  const onError = (error: unknown): void => {
+    if (error instanceof MemoirError && error.reason === 'ErasureIncomplete') warnings.push(error);
+  };
+  const options = { ...planMachine(release.options, host.hosting(true)).storeOptions, clock: () => at, onError };
+  // After an activation in place, only a new snapshot has the active release.
+  await folder!.saveSnapshot();
+  const files = await folder!.erasure.openCopy(lineage, () => checkCanContinue(erasure));
+  return await openErasableCopy(options, host.settings.folder!.log, files);
+}
+
+/** Erases in the copy, and gives its history to all members. */
+async function prepare(erasure: Erasure, copy: ErasableCopy) {
+  const { host, row, options, lineage } = erasure;
+  const { fsm, release } = host.machines.current;
+  const metaAt = (index: number) => ({ command: 'memoir.erase', index, outcome: 'accepted', term: 0 });
+  const index = fsm.appliedIndex + ERASURE_BATCHES;
+  const writes = { ...rowsInLineage(fsm, release.subscriptions, lineage), sequences: erasedBeforeSequences(index) };
+  const receipt = await copy.erase(row, { ...options, meta: { ...options.meta, ...metaAt(index - 1) } });
+  const snapshot = await copy.finish(writes, metaAt(index), String(index));
+  checkCanContinue(erasure);
+  host.state.erasedCopy = { end: { lineage, offset: receipt.offset + 1 }, history: copy.history };
+  host.state.askAgain.notify();
+  await host.state.until(() => areAllPrepared(erasure), erasure.deadline);
+  return { receipt, snapshot, index };
+}
+
+/** @throws if they never will be */
+function areAllPrepared(erasure: Erasure): boolean {
+  const { members } = erasure.host.state;
+  checkCanContinue(erasure);
+  // Until the list has the offer, it may be older than the call.
+  if (!members.some((member) => member.erasure?.offered?.lineage === erasure.lineage)) return false;
+  const absent = absentIn(members);
+  if (absent.length > 0) throw membersAbsent(absent);
+  for (const { id, erasure: answer } of members)
+    if (answer?.answered === erasure.lineage && answer.problem !== undefined)
+      throw notErased(`${id} cannot take the erased history: ${answer.problem}`);
+  return members.every((member) => member.erasure?.answered === erasure.lineage);
+}
+
+async function whenPurged({ state, consensus }: Host, index: number, deadline: Abort): Promise<void> {
+  const unfinished = (where: string): string =>
+    `the row is erased, but ${where} may still have files with its values. A member has deleted those when its ` +
+    `\`erasedBefore\` in node.status().members reaches ${index}`;
+  let left: readonly string[];
+  try {
+    // The leader's list may lack a member that has just joined.
+    left = (await consensus.members()).map(({ id }) => id);
+    const hasPurged = (id: string) => (state.members.find((one) => one.id === id)?.erasedBefore ?? 0) >= index;
+    if (await state.until(() => left.every(hasPurged), deadline)) return;
+    left = left.filter((id) => !hasPurged(id));
+  } catch (cause) {
+    throw new MemoirError('OutcomeUnknown', `${messageOf(cause)}: ${unfinished('any member')}`, { cause });
+  }
+  throw new MemoirError('OutcomeUnknown', unfinished(left.join(', ')));
+}
+
+function checkCanContinue({ host, leader, deadline }: Erasure): void {
+  host.state.checkRunning();
+  if (deadline.aborted) throw timeIsUp();
+  if (host.leader !== leader) throw notErased('the leader has changed');
+}
+
+function explainFailedSwitch(error: unknown): never {
+  if (isRefusal(error)) throw notErased(messageOf(error));
+  const { cause = error } = error as Error;
+  const message = `the row may have been erased: ${messageOf(cause)}. Repeat the call on the next leader`;
+  throw new MemoirError('OutcomeUnknown', message, { cause });
+}
+
+function membersAbsent(ids: readonly string[]): MemoirError {
+  return notErased(`every member must be running: start or remove ${ids.join(', ')}`);
+}
+
+function timeIsUp(): MemoirError {
+  return new MemoirError('WaitAborted', 'nothing was erased: the call was aborted, or needs a larger timeoutMs');
+}
+
+function notErased(why: string): MemoirError {
+  return new MemoirError('LogRefused', `nothing was erased, because ${why}`);
+}

@@ -1,0 +1,37 @@
+import type { Position, Tables } from '../../core/facade.js';
+import type { ErasedRow, EraseOptions, ErasureReceipt } from '../../store/facade.js';
+import type { WaitOptions } from '../types.js';
+
+/** Options of `node.erase`. */
+export interface NodeEraseOptions<S extends Tables, N extends keyof S & string>
+  extends EraseOptions<S, N>, WaitOptions {
+  /** The time limit of the call, and so of the pause, in ms. Default: 60,000. */
+  readonly timeoutMs?: number;
+}
+
+/** What a member reports about erasures. */
+export interface MemberErasureStatus {
+  /** The index of the last erasure whose values the member has removed from all its files. */
+  readonly erasedBefore?: number;
+  /** Present while an erasure is prepared. */
+  readonly erasure?: {
+    /** Only on the leader: the end of the erased history. */
+    readonly offered?: Position;
+    /** The lineage of the history that the member has stored, unless it has a `problem`. */
+    readonly answered?: string;
+    readonly problem?: string;
+  };
+}
+
+export interface NodeEraseMethod<S extends Tables> {
+  /**
+   * Erases a row, or some of its fields, from the state and the history of all members, as `store.erase` does. Call it
+   * on the leader, which needs a `log`. All members must be running, with memoir 0.8 or later. Writes pause while the
+   * history is rewritten and copied, except in a dry run. The cluster then has a new lineage.
+   *
+   * @returns the receipt, once every member has replaced its files, and those of its consensus library
+   * @throws (rejects) the errors of `store.erase`, `LogRefused` or `WaitAborted` if nothing was erased;
+   *   `OutcomeUnknown` if the leader has changed during the switch, or a member has yet to delete its old files
+   */
+  erase<N extends keyof S & string>(row: ErasedRow<S, N>, options?: NodeEraseOptions<S, N>): Promise<ErasureReceipt>;
+}

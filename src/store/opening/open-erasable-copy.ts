@@ -1,0 +1,57 @@
+import type { Events } from '../../codecs/definitions/event-types.js';
+import type { Tables } from '../../codecs/definitions/table-types.js';
+import { eraseRow } from '../../features/erasure/erase-row.js';
+import type { ErasureReceipt } from '../../features/erasure/erasure-types.js';
+import { AppendedLog } from '../../features/erasure/storage/erasure-log.js';
+import { HostedState } from '../../features/state-machines/hosted-state.js';
+import { prepareForWrites } from '../../core/store-parts.js';
+import type { LogPlan } from '../../log/byte-log.js';
+import type { FolderCopy } from '../../log/node-log.js';
+import { historySource, type HistorySource } from '../node/history-source.js';
+import { defaultWindow } from '../recovery/history-window.js';
+import { recoverStore } from '../recovery/recover-store.js';
+import type { StoreOptions } from '../types/options.js';
+import { DurableWriter } from '../writers/durable-writer.js';
+import { SnapshotSchedule } from '../writers/snapshot-schedule.js';
+import { loadSharedHistory, nodeSettings, refuseStaleProjections } from './open-node-store.js';
+import { closeOnError, commitToQueue } from './phases.js';
+
+/** A copy of a node's folder, with the node's definitions. It runs no timers, expiry, effects or retention. */
+export interface ErasableCopy extends AsyncDisposable {
+  readonly history: HistorySource;
+  erase(row: unknown, options: unknown): Promise<ErasureReceipt>;
+  /** Appends the last batch, and returns a snapshot of the state after it. */
+  finish(...batch: Parameters<HostedState['append']>): Promise<Uint8Array>;
+}
+
+/** @param plan that of the node's own folder */
+export function openErasableCopy(
+  options: StoreOptions<Tables, Events>,
+  plan: LogPlan,
+  copy: FolderCopy,
+): Promise<ErasableCopy> {
+  const { log } = copy;
+  return closeOnError(log, async () => {
+    const settings = nodeSettings(options, plan, 'all');
+    await loadSharedHistory(settings, log);
+    const appendedLog = new AppendedLog(log, false);
+    const schedule = new SnapshotSchedule({ batches: Number.MAX_SAFE_INTEGER });
+    const commits = commitToQueue(settings, { durableLog: appendedLog, pendingBytesMax: undefined });
+    const recovery = await recoverStore(settings, log, { ...commits, history: defaultWindow(settings, log), schedule });
+    const { parts, committer: queue } = recovery;
+    const writer = new DurableWriter({ ...recovery, queue, durableLog: log, appendedLog, schedule, plan });
+    refuseStaleProjections(parts, writer);
+    // Otherwise the erasure would record a projection that awaits its rebuild as current.
+    if (settings.rebuild === 'online') parts.projectionGuard.activate();
+    prepareForWrites(parts);
+    return {
+      history: historySource(copy, log, () => Promise.resolve()),
+      erase: (row, given) => eraseRow(parts, writer.erasureLog!, row, given),
+      async finish(...batch) {
+        await writer.commit(() => new HostedState(parts).append(...batch));
+        return await log.shelf.open(await writer.saveSnapshot());
+      },
+      [Symbol.asyncDispose]: () => writer.close(),
+    };
+  });
+}

@@ -1,0 +1,251 @@
+import { readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import { retry } from 'rxjs';
+import { expect, it, onTestFinished } from 'vitest';
+import { z } from 'zod';
+
+import { commandOn } from '../../../../../src/entries/commands.js';
+import { createFsm } from '../../../../../src/entries/fsm.js';
+import { effects, projection, readAt, schedule, table } from '../../../../../src/entries/index.js';
+import { fileLog } from '../../../../../src/entries/log-file.js';
+import { fromJson, isJson, toJson } from '../../../../../src/fsm/host/envelope.js';
+import { filesWith } from '../../../../cluster/files.js';
+import { hashesOf, idsOf, Job, testCluster, v1, v2, type TestNode } from '../../../../support/state-machines/nodes.js';
+
+const PATIENT = { timeout: 20_000 };
+const ADA = { table: 'jobs', key: 'ada' } as const;
+const NAME = { fields: { name: 'erased' } };
+const job = (id: string) => ({ id, name: `${id}@example.org` });
+const namesAt = (node: TestNode, index: number) =>
+  readAt(node.store, node.offsetOf(index), (db) => Array.from(db.jobs.scan(), ({ name }) => name));
+const failure = (code: string, text: string) => ({ code, message: expect.stringContaining(text) });
+
+const events = { Added: Job };
+const add = commandOn(v1.tables, events)(Job, (tx, one) => void tx.emit('Added', tx.jobs.put(one)));
+const emitting = { ...v1, events, commands: { add } };
+const seen = (version: number, check = (): void => undefined) =>
+  projection({
+    name: 'seen',
+    version,
+    events,
+    tables: { seen: table(Job, { primaryKey: 'id' }) },
+    on: { Added: (tx, { data }) => void (check(), tx.seen.put(data)) },
+  });
+
+/** Three nodes with the jobs of ada and bob. */
+async function started(release: object = v1) {
+  const test = testCluster({ hasFolders: true });
+  const nodes = await test.openThree(release);
+  const [n1, n2, n3] = nodes;
+  await n1.run('add', job('ada'));
+  const { index } = await n2.run('add', job('bob'));
+  const copies = () =>
+    ['n1', 'n2', 'n3'].flatMap((id) => readdirSync(join(test.root, id)).filter((name) => name.startsWith('erasure-')));
+  async function expectErased(...all: readonly TestNode[]): Promise<void> {
+    expect([filesWith('ada@', test.root), copies()]).toEqual([[], []]);
+    await expect.poll(async () => (await hashesOf(...all)).size, PATIENT).toBe(1);
+    for (const node of all) expect(await namesAt(node, index)).toEqual(['erased', 'bob@example.org']);
+  }
+  return { ...test, nodes, n1, n2, n3, index, copies, expectErased };
+}
+
+/** Replaces the step at which the leader passes the erased snapshot to its consensus library. */
+function atSwitch({ consensus }: TestNode, step: (restore: () => Promise<void>) => Promise<unknown>): void {
+  const restore = consensus.restore.bind(consensus);
+  consensus.restore = async (bytes, index) => {
+    consensus.restore = restore;
+    await step(() => restore(bytes, index));
+  };
+}
+
+/** Lets a test see and change the requests of a follower. */
+function onRequest({ consensus }: TestNode, act: (request: Record<string, unknown>) => unknown): void {
+  const send = consensus.requestLeader.bind(consensus);
+  consensus.requestLeader = async (bytes) => {
+    if (!isJson(bytes)) return send(bytes);
+    const request = fromJson(bytes) as Record<string, unknown>;
+    await act(request);
+    return send(toJson(request));
+  };
+}
+
+const whenPurged = (node: TestNode) =>
+  expect.poll(() => node.status().members.filter(({ erasedBefore }) => erasedBefore).length, PATIENT).toBe(3);
+
+it('erases from rows, events, records and projections of all nodes, and loses no concurrent command', async () => {
+  const release = { ...emitting, projections: [seen(1)], record: true };
+  const { n1, n2, n3, open, root, errors, expectErased } = await started(release);
+  const inMemory = await open('memory', { ...release, log: undefined });
+  await n1.run('add', { id: 'ada', name: 'ada@new.example' });
+  writeFileSync(join(root, 'n2/snapshot-0000000000000002.avro.aside'), 'ada@example.org');
+  const done = new AbortController();
+  let count = 2;
+  const writers = [n1, n2, inMemory].map(async (node) => {
+    for (; !done.signal.aborted; await sleep(5)) await node.run('add', job(`user${count++}`), { timeoutMs: 60_000 });
+  });
+  const receipt = await n1.erase(ADA, { ...NAME, meta: { actor: 'clerk' } }).finally(() => done.abort());
+  await Promise.all(writers);
+  expect(receipt).toMatchObject({ isComplete: true, refolded: ['seen'], offset: n2.store.lastErasure });
+  expect(receipt.notReached.join()).toMatch(/backups.*LineageChanged/);
+  expect(n2.store.batch(receipt.offset).meta).toMatchObject({ actor: 'clerk', erases: ADA });
+  await n3.close();
+  await expectErased(n1, n2, await open('n3', release), await open('n4', release));
+  expect([(await idsOf(inMemory)).length, (await hashesOf(n1, inMemory)).size, errors]).toEqual([count, 1, []]);
+  expect(n1.store).not.toHaveProperty('erase');
+});
+
+it('continues effects, timers and named subscriptions', async () => {
+  const sent = new Set<string>();
+  const mail = effects({ name: 'mail', events, on: { Added: ({ data }) => void sent.add(data.name) } });
+  const remind = commandOn(v1.tables, events)(Job, (tx, one) => schedule(tx, 'Added', one, { at: tx.at + 600_000 }));
+  const release = { ...emitting, commands: { add, remind }, effects: [mail], subscriptions: ['broker', 'search'] };
+  const { n1, n2, skews, errors } = await started({ ...release, clockSkewMax: 1e9 });
+  function subscribe(node: TestNode, options: object, onMessage: (text: string) => unknown) {
+    const messages = node.store.changes(options as { name: string }).pipe(retry({ delay: 10 }));
+    const subscription = messages.subscribe(({ changes, events: all, marker, ack }) => {
+      onMessage(JSON.stringify([marker, changes, all]));
+      ack();
+    });
+    onTestFinished(() => subscription.unsubscribe());
+    return subscription;
+  }
+  const got = { broker: '', local: '', search: '' };
+  const listen = (node: TestNode, name: keyof typeof got) =>
+    subscribe(node, { name, events: ['Added'], from: 1 }, (text) => (got[name] += text));
+  listen(n1, 'broker');
+  const local = listen(n2, 'local');
+  subscribe(n1, { name: 'search', tables: ['jobs'], initial: true }, (text) => (got.search += text));
+  await expect.poll(() => Object.values(got).every((text) => text.includes('bob@')), PATIENT).toBe(true);
+  local.unsubscribe();
+  await n1.run('add', job('pending'));
+  await n1.run('remind', job('ada'));
+
+  await n1.erase(ADA, NAME);
+  got.local = '';
+  listen(n2, 'local');
+  await n2.run('add', job('zoe'));
+  await expect.poll(() => Object.values(got).every((text) => /pending@.*zoe@/.test(text)), PATIENT).toBe(true);
+  expect([got.local.includes('bob@'), got.search.includes('erased')]).toEqual([false, true]);
+  for (const id of ['n1', 'n2', 'n3']) skews.set(id, 600_000);
+  await expect.poll(() => [...sent].slice(-2), PATIENT).toEqual(['zoe@example.org', 'erased']);
+  expect(errors).toEqual([]);
+});
+
+it('erases what an earlier release wrote, and makes a backup replace its files each time', async () => {
+  const { open, root, errors } = testCluster({ hasFolders: true });
+  const old = await open('n1');
+  const { index } = await old.run('add', job('eve'));
+  for (const id of ['ada', 'bob']) await old.run('add', job(id));
+  await old.close();
+  const node = await open('n1', { ...v2, previous: v1 });
+  await node.waitForRelease();
+  const backUp = () => fileLog({ dir: join(root, 'n1') }).updateBackup(join(root, 'backup'));
+  await backUp();
+  const steps = [() => node.erase(ADA), () => node.deleteHistory(index), () => node.erase({ ...ADA, key: 'bob' })];
+  for (const step of steps) {
+    await step();
+    expect(await backUp()).toMatchObject({ isReplaced: true });
+  }
+  await node.restore(fileLog({ dir: join(root, 'backup') }), { keepHistory: true });
+  expect([filesWith('ada@', root), filesWith('bob@', root), await idsOf(node), errors]).toEqual([[], [], ['eve'], []]);
+});
+
+it('erases from a projection that is yet to be rebuilt', async () => {
+  const { open, root } = testCluster({ hasFolders: true });
+  const previous = { ...emitting, projections: [seen(1)] };
+  const old = await open('n1', previous);
+  await old.run('add', job('ada'));
+  await old.close();
+  let isBroken = true;
+  const projections = [seen(2, () => expect(isBroken).toBe(false))];
+  const release = { ...emitting, release: 2, projections, rebuild: 'online', previous };
+  const node = await open('n1', release);
+  await expect(node.waitForRebuilds()).rejects.toMatchObject({ code: 'ProjectionStale' });
+  await node.erase(ADA, NAME);
+  expect([filesWith('ada@', root), node.status().rebuilds?.length]).toEqual([[], 1]);
+  await node.close();
+  isBroken = false;
+  await (await open('n1', release)).waitForRebuilds();
+});
+
+it('does not take an index or a term for personal data, and warns of an incomplete erasure', async () => {
+  const { open, errors } = testCluster({ hasFolders: true });
+  const tables = { jobs: table(z.object({ id: z.int() }), { primaryKey: 'id' }) };
+  const node = await open('n1', {
+    tables,
+    commands: { add: commandOn(tables)(z.int(), (tx, id) => void tx.jobs.put({ id })) },
+  });
+  await node.run('add', 1);
+  const erase = () => node.erase({ table: 'jobs', key: 1 as never });
+  expect([await erase(), await erase()]).toMatchObject([{ isComplete: true }, { isFound: false }]);
+  expect(errors).toMatchObject([{ reason: 'ErasureIncomplete' }]);
+});
+
+it('changes nothing in a dry run, on a follower, for wrong arguments, or with a member on 0.7', async () => {
+  const { n1, n2, index, copies } = await started();
+  const { lineage } = n1.store;
+  expect((await n1.erase(ADA, { dryRun: true })).preview).toHaveLength(1);
+  await expect(n2.erase(ADA)).rejects.toMatchObject(failure('LogRefused', 'which is n1'));
+  await expect(n1.erase(ADA, { feilds: {} } as never)).rejects.toMatchObject({ code: 'OptionInvalid' });
+  await expect(n1.erase({ ...ADA, key: 'nobody' }, NAME)).rejects.toMatchObject({ code: 'RowNotFound' });
+  expect(copies()).toEqual([]);
+  onRequest(n2, (request) => Object.assign(request, { rules: undefined, problem: 'old' }));
+  await expect.poll(() => n1.status().members[1]?.problem, PATIENT).toBe('old');
+  await expect(n1.erase(ADA)).rejects.toMatchObject({ reason: 'MemberOutdated' });
+  await n2.run('add', job('zoe'));
+  expect([n1.store.lineage, (await namesAt(n1, index))[0]]).toEqual([lineage, 'ada@example.org']);
+});
+
+it('refuses a leader that has no folder, or less history than a member, and a member that is down', async () => {
+  const { cluster, n1, open } = await started();
+  const inMemory = await open('memory', { ...v1, log: undefined });
+  cluster.elect('memory');
+  await expect(inMemory.erase(ADA)).rejects.toMatchObject(failure('OptionInvalid', 'a leader with a `log`'));
+  await inMemory.consensus.compact(inMemory.appliedIndex);
+  const late = await open('late');
+  await idsOf(late);
+  cluster.elect('late');
+  await expect(late.erase(ADA)).rejects.toMatchObject(failure('LogRefused', 'which the leader lacks'));
+  await late.close();
+  await expect.poll(() => n1.status().members.at(-1)?.isReachable, PATIENT).toBe(false);
+  await expect(n1.erase(ADA)).rejects.toMatchObject(failure('LogRefused', 'start or remove late'));
+});
+
+it.each([
+  ['the call is aborted', 'WaitAborted'],
+  ['the leader changes', 'LogRefused'],
+  ['an entry bypasses the leader', 'LogRefused'],
+])('changes nothing, and removes its copies, if %s before the switch', async (what, code) => {
+  const { cluster, n1, n2, copies } = await started();
+  const aborting = new AbortController();
+  using fsm = createFsm(v1);
+  let isDue = true;
+  onRequest(n2, ({ kind }) => {
+    if (kind !== 'read-history' || !isDue) return;
+    isDue = false;
+    if (what === 'the call is aborted') aborting.abort();
+    else if (what === 'the leader changes') cluster.elect('n3');
+    else cluster.append(fsm.encode('count', null));
+  });
+  await expect(n1.erase(ADA, { signal: aborting.signal })).rejects.toMatchObject(failure(code, 'nothing was erased'));
+  await n2.run('add', job('zoe'));
+  expect(await idsOf(n1)).toEqual(['ada', 'bob', 'zoe']);
+  await expect.poll(copies, PATIENT).toEqual([]);
+});
+
+it('claims no success without a member, which then finishes from its own files', async () => {
+  const { n1, n2, n3, open, root, errors, expectErased } = await started();
+  const aborting = new AbortController();
+  atSwitch(n1, (restore) => n3.close().then(restore));
+  const outcome = n1.erase(ADA, { ...NAME, signal: aborting.signal }).catch((error: unknown) => error);
+  await expect.poll(() => n1.status().members.filter(({ erasedBefore }) => erasedBefore).length, PATIENT).toBe(2);
+  aborting.abort();
+  expect(await outcome).toMatchObject(failure('OutcomeUnknown', 'but n3 may still have'));
+  expect(filesWith('ada@', join(root, 'n3'))).not.toEqual([]);
+  const returned = await open('n3');
+  await whenPurged(n1);
+  await expectErased(n1, n2, returned);
+  expect(errors).toEqual([]);
+});
