@@ -21,6 +21,8 @@ import { PREPARED, preparedCommand } from './prepared-command.js';
 /** The hidden option that passes the release number to a node's machine. */
 export const RELEASE = Symbol('memoir.release');
 
+type MachineOptions = AnyFsmOptions & { readonly [RELEASE]?: number };
+
 /** The services that a node provides to its machine. */
 export interface Hosting {
   /** Whether a release is active. Until then, the machine must answer like one from `createFsm`. */
@@ -39,34 +41,16 @@ export interface MachinePlan {
 }
 
 /** @throws `DefinitionInvalid` */
-export function planMachine(
-  options: AnyFsmOptions & { readonly [RELEASE]?: number },
-  hosting: Hosting | undefined,
-): MachinePlan {
+export function planMachine(options: MachineOptions, hosting: Hosting | undefined): MachinePlan {
   checkOptions(options, hosting !== undefined);
-  const {
-    commands,
-    effects,
-    skipBackfill,
-    rebuild,
-    record = false,
-    onInvalid = 'halt',
-    contiguous = false,
-    stateHash = true,
-    ...rest
-  } = options;
+  const { commands, effects, skipBackfill, rebuild, record = false, onInvalid, contiguous, ...rest } = options;
   const isActive = hosting?.isActive === true;
   let now = 0;
   let attached: MachineSetup | undefined;
   const guard = new CommandGuard();
   const machine: MachineSettings = {
+    ...hostingSettings(options, hosting),
     halt: guard.halt.bind(guard),
-    // Until a release is active, each node has a random lineage by default, which a command must not see in a token.
-    lineage: options.lineage === undefined && !isActive ? 'commands' : undefined,
-    node: hosting && { propose: async (entry) => hosting.propose(OUTBOX, entry), wait: hosting.wait },
-    warnsOfDrops: hosting === undefined && options.drop === undefined,
-    isHosted: hosting !== undefined,
-    release: isActive ? options[RELEASE] : undefined,
     skipBackfill,
     rebuild: isActive ? rebuild : undefined,
     attach: (given) => void (attached = given),
@@ -77,7 +61,7 @@ export function planMachine(
     drop: 'all',
     ...rest,
     ...(isActive && effects !== undefined && { effects }),
-    stateHash,
+    stateHash: options.stateHash ?? true,
     clock: () => now,
     expiry: 'transactions',
     timers: 'manual',
@@ -101,9 +85,9 @@ export function planMachine(
       commands: new Map(Object.entries(all)),
       codec: options.codec ?? json,
       recorder: isActive && record !== false ? new EntryRecorder(own, record, setup.hosted) : undefined,
-      onInvalid,
+      onInvalid: onInvalid ?? 'halt',
       hasSameInputs: isActive,
-      contiguous,
+      contiguous: contiguous ?? false,
       development: options.mode !== 'production',
       purityCheckEvery: options.checkPurity?.every ?? 0,
       setTime,
@@ -112,6 +96,22 @@ export function planMachine(
     return new ReplicatedFsm({ store, applier, guard, setup, prepared, commandNames: Object.keys(commands) });
   };
   return { storeOptions, complete };
+}
+
+/** The settings in which the machine of a node differs from that of `createFsm`. */
+function hostingSettings(
+  options: MachineOptions,
+  hosting: Hosting | undefined,
+): Omit<MachineSettings, 'halt' | 'attach'> {
+  const isActive = hosting?.isActive === true;
+  return {
+    // Until a release is active, each node has a random lineage by default, which a command must not see in a token.
+    lineage: options.lineage === undefined && !isActive ? 'commands' : undefined,
+    node: hosting && { propose: async (entry) => hosting.propose(OUTBOX, entry), wait: hosting.wait },
+    warnsOfDrops: hosting === undefined && options.drop === undefined,
+    isHosted: hosting !== undefined,
+    release: isActive ? options[RELEASE] : undefined,
+  };
 }
 
 /** The options of a store that a state machine lacks, and what to do instead. */

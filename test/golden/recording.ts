@@ -16,7 +16,7 @@ const first = {
   tables: {},
   events,
   commands: {
-    start: command(t.null, (tx) => schedule(tx, 'Due', {}, { at: tx.at, key: 'due', repeat: 'once' })),
+    start: command(t.null, (tx) => schedule(tx, 'Due', {}, { at: tx.at, key: 'due', repeat: 'rarely' })),
     login: command(t.strict({ name: t.string, pin: t.string }), () => undefined, { omit: ['pin'] }),
   },
 };
@@ -28,7 +28,7 @@ export const recording = {
   previous: first,
   checksum: 'golden',
   record: true,
-  repeats: { once: () => undefined },
+  repeats: { rarely: () => 1e14 },
 };
 
 async function write(dir: string): Promise<void> {
