@@ -242,6 +242,10 @@ function checkBundle() {
     const program = "import('./machine.mjs').then(({ main }) => main())";
     expectOutput(run(process.execPath, ['--enable-source-maps', '--eval', program]), 'true MemoirError true');
   });
+  check('memoir/s3 loads with the AWS client', () => {
+    const program = "import('memoir/s3').then((s3) => console.log(s3.claimedLog({ dir: 'd', url: 's3://b/p/' }).url))";
+    expectOutput(run(process.execPath, ['--eval', program]), 's3://b/p');
+  });
   check('its command prints help without loading the library', () => {
     const alone = join(elsewhere, 'alone');
     cpSync(join(folder, 'node_modules/memoir/dist/cli'), alone, { recursive: true });

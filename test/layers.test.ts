@@ -17,7 +17,9 @@ const LAYERS = [
   'fsm',
   'tenants',
   ...['protocol', 'server', 'client', 'react'].map((name) => `web/${name}`),
-  ...['inspector', 'metrics', 'control', 'mirror', 'formats', 'replay', 'testing', 'fp'].map((name) => `tools/${name}`),
+  ...['inspector', 'metrics', 'control', 'mirror', 'formats', 'replay', 's3', 'testing', 'fp'].map(
+    (name) => `tools/${name}`,
+  ),
   'entries',
 ];
 
@@ -32,7 +34,15 @@ const FACADES = [
 ];
 
 /** These extend the codecs, or work on the parts of a store. */
-const WITHOUT_FACADES = [...INNER, 'tenants', 'web/protocol', 'tools/replay', 'tools/inspector/page', 'entries'];
+const WITHOUT_FACADES = [
+  ...INNER,
+  'tenants',
+  'web/protocol',
+  'tools/replay',
+  'tools/s3',
+  'tools/inspector/page',
+  'entries',
+];
 
 /** Code for browsers, and what it must not bring along. */
 const EXCLUDED: Record<string, string[]> = {
@@ -52,10 +62,11 @@ const RESTRICTED: Record<string, string[]> = {
   pg: ['log/postgres', 'tenants/postgres'],
   react: ['web/react'],
   'codecs/avro': ['log/file', 'log/postgres/maintenance', 'log/s3', 'tenants'],
-  'log/file': ['log/postgres/maintenance', 'log/s3', 'tenants', 'tools/control'],
+  'log/file': ['log/postgres/maintenance', 'log/s3', 'tenants', 'tools/control', 'tools/s3'],
   'log/postgres': ['tenants/postgres'],
   'fsm/raft': [],
-  'log/s3': [],
+  'log/s3': ['tools/s3'],
+  'tools/s3': [],
   'log/etcd': [],
   'log/jetstream': [],
 };

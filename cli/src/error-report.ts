@@ -39,6 +39,7 @@ export function failureOf(error: unknown): Failure {
 }
 
 function withAdvice({ message, summary, reason, path }: MemoirError): string {
+  if (reason === 'ReleasesMissed') return message;
   if (reason === 'UpgradeMissed') return `${message}. The module of --definitions must export them`;
   if (path !== 'readOnly' || summary === undefined) return `${message}. Pass them with --definitions`;
   return `${summary}: let the program open it, or leave out --definitions to see it as it is stored`;

@@ -22,7 +22,7 @@ const SHARED_FILES = new Set([
 
 /** The packages that every starter needs in addition to memoir. */
 const STARTER_PACKAGES = {
-  dependencies: ['tsx', 'zod'],
+  dependencies: ['@aws-sdk/client-s3', 'tsx', 'zod'],
   devDependencies: ['@types/node', 'typescript', 'vitest'],
 } as const;
 
@@ -44,8 +44,8 @@ export interface Starter {
 export function serverStarter(folder: string): Starter {
   return {
     files: readTemplates(TEMPLATES, folder).filter(({ path }) => !path.startsWith(CLUSTER + sep)),
-    packages: { ...STARTER_PACKAGES, dependencies: ['@aws-sdk/client-s3', ...STARTER_PACKAGES.dependencies] },
-    scripts: { dev: `tsx watch ${folder}/main.ts --dev`, ...scriptsOf(folder, ['seed', 'reset', 'plan']) },
+    packages: STARTER_PACKAGES,
+    scripts: { dev: `tsx watch ${folder}/main.ts --dev`, ...scriptsOf(folder, ['seed', 'reset', 'plan', 'resume']) },
     nextSteps: ['npm install', 'npm run test', 'npm run seed', 'npm run dev'],
   };
 }

@@ -1,4 +1,4 @@
-import { MemoirError, openStore } from 'memoir';
+import { MemoirError, openStore, type LogPlan } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { serve } from 'memoir/server';
 
@@ -26,10 +26,10 @@ export function onError(error: unknown): void {
   console.error(error);
 }
 
-export async function openApp({ dir, mode, environment, secret, tokens }: Config) {
+export async function openApp({ dir, mode, environment, secret, tokens }: Config, log: LogPlan = fileLog({ dir })) {
   const store = await openStore({
     ...schema,
-    log: fileLog({ dir }),
+    log,
     mode,
     environment, // if you add effects, such as emails, a staging copy of this log does not send them
     retain: 'all', // the whole history stays on disk

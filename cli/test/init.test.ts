@@ -1,6 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
+import awsClient from '@aws-sdk/client-s3/package.json' with { type: 'json' };
 import { describe, expect, it } from 'vitest';
 
 import { nodeConfig } from '../starter/cluster/node-config.js';
@@ -30,8 +31,14 @@ describe('memoir init', () => {
     const manifest: unknown = JSON.parse(read('package.json'));
     expect(manifest).toMatchObject({ dependencies, scripts: { test: 'vitest run --root api' } });
     expect(manifest).toHaveProperty('devDependencies.vitest');
-    expect(manifest).toHaveProperty(['dependencies', '@aws-sdk/client-s3']);
     expect(manifest).not.toHaveProperty('type');
+  });
+
+  it.each([[[]], [['--cluster']]])('pins an AWS client that runs on Node 20, with the flags %j', async (flags) => {
+    const { dir, read } = projectWith(installed());
+    await memoir('init', dir, ...flags);
+    expect(JSON.parse(read('package.json'))).toHaveProperty(['dependencies', awsClient.name], awsClient.version);
+    expect(awsClient.engines.node).toBe('>=20.0.0');
   });
 
   it('keeps scripts, dependencies and formatting, and refers to its own scripts by their new names', async () => {

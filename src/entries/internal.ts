@@ -66,3 +66,4 @@ export { storedConsumers } from '../features/subscriptions/stored-consumers.js';
 export { decodePositions } from '../log/format/consumer-positions.js';
 export { recoveryEntry } from '../fsm/host/applying/recovery.js';
 export { recoverRaft } from '../fsm/raft/recover.js';
+export { adoptReleases } from '../tenants/restored-releases.js';

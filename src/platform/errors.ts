@@ -70,7 +70,9 @@ export type WarningReason =
   // imports
   | 'ClockBehind'
   // many stores
-  | 'UpgradeMissed' | 'AddressShared'
+  | 'UpgradeMissed' | 'AddressShared' | 'ReleasesMissed'
+  // backups in S3
+  | 'BackupClaimed' | 'BackupIncomplete' | 'BucketVersioned'
   // memory
   | 'HeapNearlyFull' | 'WindowReduced' | 'QuotaNearlyReached' | 'QuotaReached'
   // merges
@@ -108,6 +110,9 @@ export interface ErrorFields {
     | 'EventsLost'
     | 'StoreFailed'
     | 'LeaseLost'
+    | 'ClaimLost'
+    | 'BucketUnusable'
+    | 'SourceBehind'
     | 'ServerUnsupported'
     | 'NodeLocal'
     | 'QueryInvalid'

@@ -5,6 +5,7 @@ import type { Events, NoEvents } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import type { SharedLogPlan } from '../log/blocks/shared-log.js';
 import type { LogPlan } from '../log/byte-log.js';
+import { OPEN_CLAIMED, type ClaimedPlan } from '../log/claimed-plan.js';
 import { limitOrDefault } from '../core/store-settings.js';
 import type { ReadableStore } from './types/readable-store.js';
 import { checkPlan, openLog, settingsWith } from './opening/open-log.js';
@@ -15,6 +16,7 @@ import type { NoTables, OpenOptions, OptionalTables, SyncOptions } from './types
 import type { SharedStore } from './types/shared-store.js';
 import { openSharedStore } from './opening/open-shared-store.js';
 import type { FollowingOptions, FollowingStore } from './types/following-store.js';
+import { openClaimedStore } from './opening/open-claimed-store.js';
 import { openExclusiveStore } from './opening/open-exclusive-store.js';
 import { openReader } from './opening/open-reader.js';
 import { closeOnError } from './opening/phases.js';
@@ -157,11 +159,14 @@ async function openToWrite(options: OpenOptions<Tables> | SyncOptions<Tables>): 
   limitOrDefault('pendingBytesMax', pendingBytesMax, 0);
   if (sync && 'join' in plan) throw notSyncError();
   if ('join' in plan) return openSharedStore(settings, plan as LogPlan as SharedLogPlan, pendingBytesMax);
-  const log = await openLog(plan, limitOrDefault('waitForLock', waitForLock, 0));
-  return closeOnError(log, () => {
-    if (sync && log.appendSync === undefined) throw notSyncError();
-    return openExclusiveStore(settings, log, { plan, pendingBytesMax, sync });
-  });
+  const openOn = async (source: Pick<LogPlan, 'open'>) => {
+    const log = await openLog(source, limitOrDefault('waitForLock', waitForLock, 0));
+    return closeOnError(log, () => {
+      if (sync && log.appendSync === undefined) throw notSyncError();
+      return openExclusiveStore(settings, log, { plan, pendingBytesMax, sync });
+    });
+  };
+  return OPEN_CLAIMED in plan ? openClaimedStore(settings, plan as ClaimedPlan, openOn) : openOn(plan);
 }
 
 function notSyncError(): MemoirError {

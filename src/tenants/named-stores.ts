@@ -9,6 +9,7 @@ import { checkFolderPath, checkImport } from './fleet/copy-checks.js';
 import type { ForEachOptions, ForEachResult, ImportedStore, ImportStoreOptions } from './fleet/fleet-types.js';
 import { ForEachRun, type Visitor } from './fleet/for-each.js';
 import { HOSTING, type HasHosting, type Hold, type HostedStore, type Hosting, type ReachOptions } from './hosting.js';
+import { warningOfReleases } from './restored-releases.js';
 import { StoreCache } from './store-cache.js';
 import { beingDeletedError, beingReplacedError, checkStoreName, notFoundError } from './store-names.js';
 import type { StoresSettings } from './stores-settings.js';
@@ -97,7 +98,7 @@ export class NamedStores implements Stores<HostedStore>, HasHosting {
     const { copies } = this.#catalog;
     return this.#call(name, async () => {
       checkFolderPath(dir);
-      // The copy leaves the list of releases behind, so the store catches up. One that is refused is copied as it is.
+      // Another set has other releases, so the store catches up. One that is refused is copied as it is.
       const { readOnly, releases } = this.#settings;
       if (!readOnly && !releases.order.mayBeScript) (await this.#visit(name).catch(() => undefined))?.release();
       const report = await copies.export(name, dir);
@@ -111,6 +112,8 @@ export class NamedStores implements Stores<HostedStore>, HasHosting {
     return this.#call(name, async () => {
       await checkImport(dir, options, this.#settings.ofStore.codec ?? copies.codec);
       const { onWarning = (warning) => this.#settings.report(warning, name) } = options;
+      const warning = await warningOfReleases(this.#catalog.releases, dir, options);
+      if (warning !== undefined) onWarning(warning);
       const imported = await copies.import(name, dir, { ...options, onWarning });
       if (options.replace === true && !(await this.#purge(name))) throw beingReplacedError(name);
       return imported;

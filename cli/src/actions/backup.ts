@@ -1,4 +1,4 @@
-import { skippedBefore, skippedField, timeOfHead } from 'memoir/internal';
+import { adoptReleases, skippedBefore, skippedField, timeOfHead } from 'memoir/internal';
 import { fileLog, type LogReport, type RestoreBackupOptions, type RestoredLog } from 'memoir/log/file';
 
 import { OWN_LIBRARY } from '../data/definitions.js';
@@ -124,6 +124,7 @@ async function restoreStore(
   if (!(await isBeingReplaced(from))) await folderAt(from).inspect();
   const catalog = await openCatalog(await locateTargetStores(to, options));
   await using _closing = { [Symbol.asyncDispose]: () => catalog.close() };
+  await adoptReleases(catalog.releases, from, moment);
   const { staleProjections } = await catalog.copies.import(store, from, { ...moment, replace: options.replace });
   if (options.replace === true) await finishReplacing(terminal, catalog, store);
   const target = await locate(to, options);

@@ -76,11 +76,11 @@ async function* repeat(
   }
 }
 
-/** True for a database that is down, a full disk, and another update. */
-function mayPass({ code }: MemoirError, previous: MemoirError | undefined): boolean {
+/** True for a database that is down, a full disk, another update, and a node that is being replaced. */
+function mayPass({ code, reason }: MemoirError, previous: MemoirError | undefined): boolean {
   // The first append of a program that has just started can look like damage to a closed log.
   if (code === 'Damaged') return previous?.code !== code;
-  return code === 'LogRefused' || code === 'LogLocked';
+  return code === 'LogRefused' || code === 'LogLocked' || reason === 'SourceBehind';
 }
 
 function updateOnce(

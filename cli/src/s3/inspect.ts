@@ -1,7 +1,7 @@
 import { rangeText } from '../output/log-facts.js';
 import { printable, type Terminal } from '../output/terminal.js';
 import { noBackup, type Bucket } from './bucket.js';
-import { readBucket, temporaryFolder } from './download.js';
+import { readBucket } from './download.js';
 
 interface GenerationSummary {
   readonly generation: number;
@@ -11,16 +11,19 @@ interface GenerationSummary {
   readonly environment: string | undefined;
 }
 
+const CLAIM_TEXTS = { held: 'claimed by', clean: 'closed cleanly by', unclean: 'released after a failure by' };
+
 /** Reads only the head and the catalog, so a monitor can call it often. */
 export function printS3Info(terminal: Terminal, url: string, json: boolean): Promise<void> {
   return readBucket(terminal, url, async (bucket) => {
-    const { chains, ...age } = await summarize(bucket);
+    const { chains, ...facts } = await summarize(bucket);
     const generations = chains.flat();
     const lines = [
-      `${url}: up to date ${age.ageSeconds} s ago, at ${age.checkedAt}`,
+      `${url}: up to date ${facts.ageSeconds} s ago, at ${facts.checkedAt}`,
       ...generations.map(generationText),
+      ...(facts.claim === undefined ? [] : [`${CLAIM_TEXTS[facts.claim.end ?? 'held']} ${facts.claim.holder}`]),
     ];
-    await print(terminal, json, { url, ...age, ...generations.at(-1), generations }, lines);
+    await print(terminal, json, { url, ...facts, ...generations.at(-1), generations }, lines);
   });
 }
 
@@ -28,13 +31,12 @@ export function printS3Info(terminal: Terminal, url: string, json: boolean): Pro
 export function verifyS3(terminal: Terminal, url: string, json: boolean): Promise<void> {
   return readBucket(terminal, url, async (bucket) => {
     const { s3, store } = bucket;
-    const { chains, ...age } = await summarize(bucket);
+    const { chains, ...facts } = await summarize(bucket);
     for (const chain of chains.toReversed()) {
-      await using temporary = await temporaryFolder();
       // An erasure can replace the current generation meanwhile.
       const generation = chain === chains.at(-1) ? undefined : chain.at(-1)!.generation;
-      if ((await s3.downloadBackup(s3.nodeHost(), store, temporary.dir, { generation })) === undefined)
-        throw noBackup(url);
+      const download = (dir: string) => s3.downloadBackup(s3.nodeHost(), store, dir, { generation });
+      if ((await s3.withTemporaryFolder(download)) === undefined) throw noBackup(url);
       if (generation === undefined && chains.length > 1)
         terminal.warn('memoir: the current generation is intact. Verifying the earlier ones');
     }
@@ -42,14 +44,14 @@ export function verifyS3(terminal: Terminal, url: string, json: boolean): Promis
     const current = generations.at(-1)!;
     const lines = [
       ...generations.map(generationText),
-      `all intact: ${rangeText(current)}, up to date at ${age.checkedAt}`,
+      `all intact: ${rangeText(current)}, up to date at ${facts.checkedAt}`,
     ];
-    await print(terminal, json, { url, isWhole: true, ...age, ...current, generations }, lines);
+    await print(terminal, json, { url, isWhole: true, ...facts, ...current, generations }, lines);
   });
 }
 
 async function summarize({ s3, store }: Bucket) {
-  const state = (await s3.readBackup(store))?.state;
+  const { state, claim } = (await s3.readBackup(store)) ?? {};
   if (state === undefined) throw noBackup(store.url);
   const chains = s3.chainsOf(state).map(({ floor, generations }) =>
     generations.map(({ number, head, last, environment }): GenerationSummary => {
@@ -57,7 +59,12 @@ async function summarize({ s3, store }: Bucket) {
     }),
   );
   const ageSeconds = Math.round((Date.now() - state.checkedAt) / 1000);
-  return { checkedAt: new Date(state.checkedAt).toJSON(), ageSeconds, chains };
+  return {
+    checkedAt: new Date(state.checkedAt).toJSON(),
+    ageSeconds,
+    claim: claim && { holder: claim.holder, end: claim.end },
+    chains,
+  };
 }
 
 function generationText(summary: GenerationSummary): string {

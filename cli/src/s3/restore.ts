@@ -6,7 +6,7 @@ import { EXIT, Failure } from '../failure.js';
 import type { Terminal } from '../output/terminal.js';
 import { isPostgresUrl } from '../postgres/connection-url.js';
 import { noBackup, type Bucket } from './bucket.js';
-import { readBucket, temporaryFolder } from './download.js';
+import { readBucket } from './download.js';
 
 interface Options extends DataOptions {
   readonly json?: boolean;
@@ -66,15 +66,10 @@ async function restore({ s3, store }: Bucket, to: string, options: Options, step
     if (download !== undefined) await steps.print(download.report);
     return download !== undefined;
   }
-  await using temporary = await temporaryFolder();
-  const download = await s3.downloadBackup(host, store, temporary.dir, choice);
-  if (download === undefined) return false;
-  await steps.restoreFrom(temporary.dir);
-  const target = await locate(to, options);
-  if (target instanceof Folder) {
-    // A kill before this leaves a complete folder, whose backup needs --new-generation.
-    const { head, lineage } = await target.inspect();
-    await s3.markRestored(host.disk, target.dir, { ...download.record, head, lineage });
-  }
-  return true;
+  const restored = await s3.restoreThroughFolder(store, choice, async (copy) => {
+    await steps.restoreFrom(copy);
+    const target = await locate(to, options);
+    return { dir: target instanceof Folder ? target.dir : undefined };
+  });
+  return restored !== undefined;
 }

@@ -9,6 +9,7 @@ import { nodeHandler } from 'memoir/server/node';
 import '../stop-early.mjs';
 import { adminHandler } from './admin.js';
 import { openApp } from './app.js';
+import { backUpNode } from './backup.js';
 import { nodeConfig } from './node-config.js';
 import { raftOf, watchCertificates } from './raft.js';
 import { loadDraft, loadFrozen } from './releases.js';
@@ -21,10 +22,14 @@ const { node, handler } = await openApp(config, releases, raftOf(config));
 const stopRequested = new Promise((resolve) => process.on('SIGINT', resolve).on('SIGTERM', resolve));
 const control = await openControlSocket(node, { dir: join(config.dir, 'state') }); // for `memoir cluster`
 if (config.tlsDir) watchCertificates(node.consensus, config.tlsDir);
+const backup = await backUpNode(config);
 
 const servers = [
   createServer(nodeHandler(handler)).listen(config.port, config.host),
-  createServer(adminHandler(node, metrics({ tasks: node }))).listen(config.adminPort, config.host),
+  createServer(adminHandler(node, metrics({ tasks: node, ...(backup && { backup }) }))).listen(
+    config.adminPort,
+    config.host,
+  ),
 ];
 await Promise.all(servers.map((server) => once(server, 'listening')));
 console.log(`${config.id} listens on http://${config.host}:${config.port} (process ${process.pid})`);
@@ -33,6 +38,7 @@ await stopRequested;
 handler.close(); // ends HTTP streams, so that their clients move to another node
 await Promise.all([...servers.map(drain), control.close()]);
 await node.close(); // a leader hands over first
+await backup?.stop();
 
 async function drain(server: Server): Promise<void> {
   setTimeout(() => server.closeAllConnections(), 5000).unref(); // for stalled clients

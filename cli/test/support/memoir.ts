@@ -21,6 +21,7 @@ interface Session {
   readonly input?: AsyncIterable<Uint8Array>;
   /** Called with each text that is written. */
   readonly onWrite?: (text: string) => void;
+  readonly onWarn?: (line: string) => void;
   /** Receives binary output, which is not part of `out`. */
   readonly onBytes?: (bytes: Uint8Array) => unknown;
   readonly onProgress?: (line: string) => unknown;
@@ -38,7 +39,10 @@ export async function memoirIn(session: Session, ...args: readonly string[]): Pr
     signal: session.signal ?? new AbortController().signal,
     input: session.input ?? nothing(),
     progress: (line) => void session.onProgress?.(line),
-    warn: (line) => (err += `${line}\n`),
+    warn(line) {
+      err += `${line}\n`;
+      session.onWarn?.(line);
+    },
     async write(output) {
       if (typeof output === 'string') {
         out += output;

@@ -145,7 +145,7 @@ export interface FileLogPlan extends LogPlan {
   restore(from: string, options?: RestoreBackupOptions): Promise<RestoredLog>;
 }
 
-const OPTIONS = [
+export const FILE_LOG_OPTIONS = [
   'dir',
   'fsync',
   'blockingWrites',
@@ -175,10 +175,10 @@ const SEGMENT_BYTES = 2 ** 26;
  * ```
  */
 export function fileLog(options: FileLogOptions): FileLogPlan {
-  checkOptions('fileLog', options, OPTIONS);
+  checkOptions('fileLog', options, FILE_LOG_OPTIONS);
   const { dir, codec = avro, keep, snapshotEvery } = options;
-  const codecs = [codec, avro, json];
-  const settings = settingsOf(options, codecs);
+  const settings = fileLogSettings(options);
+  const { codecs } = settings;
   const plan: FileLogPlan & NodePlan = {
     [NODE_FOLDER]: nodeFolder(settings),
     dir,
@@ -201,7 +201,8 @@ export function fileLog(options: FileLogOptions): FileLogPlan {
   return plan;
 }
 
-function settingsOf(options: FileLogOptions, codecs: readonly ByteCodec[]): FileLogSettings {
+/** @throws `OptionInvalid` */
+export function fileLogSettings(options: FileLogOptions): FileLogSettings {
   const { dir, fsync = 'always', segmentBytes = SEGMENT_BYTES, codec, keep, snapshotEvery, host } = options;
   const { isCopy, takeOver = false, blockingWrites = true } = options;
   if (typeof dir !== 'string' || dir === '') throw invalid('dir', dir, 'must be the path of a folder');
@@ -226,7 +227,7 @@ function settingsOf(options: FileLogOptions, codecs: readonly ByteCodec[]): File
     everyMs: Number(everyMs),
     blockingWrites,
     segmentBytes,
-    codecs,
+    codecs: [codec ?? avro, avro, json],
     isCopy,
     takeOver,
     host: hostWith(host, options.onRead),

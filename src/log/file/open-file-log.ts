@@ -2,13 +2,22 @@ import { toMemoirError } from './files/file-errors.js';
 import type { FileLogSettings } from './file-log-settings.js';
 import { FileLog } from './file-log-writer.js';
 import { fencedDisk } from './lock/fenced-disk.js';
-import { acquireWriterLock } from './lock/writer-lock.js';
+import { acquireWriterLock, type WriterLock } from './lock/writer-lock.js';
 import { refuseNodeFolder } from './node/node-mark.js';
 import { recoverNodeFolder } from './node/recover-node-folder.js';
+import type { RecoveredLog } from './recovery/crash-recovery.js';
 import { recoverFolder } from './recovery/recover-folder.js';
 
-/** Opens a log for writing, and removes what an interrupted append left. @throws `LogLocked`, `Damaged` */
-export async function openFileLog(settings: FileLogSettings): Promise<FileLog> {
+/**
+ * Opens a log for writing, and removes what an interrupted append left.
+ *
+ * @param admit runs before the log accepts appends. It can delay or refuse that, and change the lineage
+ * @throws `LogLocked`, `Damaged`
+ */
+export async function openFileLog(
+  settings: FileLogSettings,
+  admit?: (log: RecoveredLog, lock: WriterLock) => Promise<RecoveredLog>,
+): Promise<FileLog> {
   const { host, isCopy, takeOver, node } = settings;
   let { dir } = settings;
   try {
@@ -24,7 +33,7 @@ export async function openFileLog(settings: FileLogSettings): Promise<FileLog> {
         ? recoverFolder(fenced.host, dir, settings.codecs, found)
         : recoverNodeFolder(fenced, found));
       await lock.settle();
-      return new FileLog(fenced, log, lock, warning);
+      return new FileLog(fenced, admit === undefined ? log : await admit(log, lock), lock, warning);
     } catch (error) {
       // the first error is the one to report
       await lock.release().catch(() => undefined);

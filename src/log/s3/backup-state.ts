@@ -1,4 +1,5 @@
 // What a backup consists of. These types are stored as JSON: see "Backups in S3" in docs/internals/format.md.
+import type { SetReleases } from '../file/backup/set-releases.js';
 import type { BlobRef } from './blobs.js';
 
 /** Consecutive batches with one schema. Both offsets are inclusive. */
@@ -47,6 +48,8 @@ export interface Chain {
   readonly schemas: Readonly<Record<string, BlobRef>>;
   /** Each has the chain up to its own head. */
   readonly generations: readonly Generation[];
+  /** Of one of many stores. They are no blob, because version 0.7 would collect that as garbage. */
+  readonly releases?: SetReleases;
 }
 
 /** The part of a backup that most rounds leave unchanged. */
@@ -64,6 +67,18 @@ export interface BackupState extends Catalog {
   readonly recent: readonly BatchRange[];
   /** When the source had nothing that the backup lacks, in ms since 1970. */
   readonly checkedAt: number;
+}
+
+/** The state of a prefix that was claimed before its first batch. It has the generation 0, and counts as no backup. */
+export function emptyState(id: string): BackupState {
+  const unset = { last: undefined, environment: undefined, schema: undefined, retention: undefined };
+  const current = { number: 0, lineage: '', erasure: 0, head: 0, consumers: '', ...unset };
+  const chain = { id: '', floor: 1, ranges: [], snapshots: [], schemas: {}, generations: [] };
+  return { id, earlier: [], chain, current, recent: [], checkedAt: 0 };
+}
+
+export function hasBatches({ current }: BackupState): boolean {
+  return current.number > 0;
 }
 
 /** All chains, oldest first, each with all its ranges and generations. */

@@ -2,28 +2,27 @@
 // new, and commits. Maintenance follows in a commit of its own. After any failure, the writer forgets the head, so a
 // retry and a new process take the same path. ADR 090 has the reasons.
 import { MemoirError } from '../../platform/errors.js';
+import { createWarning } from '../../platform/warnings.js';
+import { isCatchingUp } from '../file/backup/check-source.js';
 import type { FrozenLog } from '../file/backup/copy-contents.js';
 import { toMemoirError } from '../file/files/file-errors.js';
-import type { Host } from '../file/host/host.js';
-import { chainsOf, type BackupState } from './backup-state.js';
+import { chainsOf, hasBatches, type BackupState } from './backup-state.js';
 import { isMergeDue, mergeRecent } from './batch-ranges.js';
 import { continuityOf, hasChanged, type Continuity } from './continuity.js';
 import { collectGarbage, droppedKeys } from './garbage.js';
-import { checkConditionalWrites, readBackup, uploadAfter, writeCommit, type Commit } from './head.js';
+import { unclaimedHead, type HeadAccess, type HeadSettings } from './head-access.js';
+import { readBackup, uploadAfter, type Commit } from './head.js';
 import { requestEach, type ObjectStore } from './object-store.js';
 import { readRestoreRecord } from './restore-record.js';
 import { dropBefore, renewSnapshot } from './retention.js';
 import { SourceFolder } from './source-folder.js';
 import { SourceSnapshots } from './source-snapshots.js';
-import { generationOf, uploadLog, type Transfer } from './upload-log.js';
+import { generationOf, uploadLog, withSetReleases, type Transfer } from './upload-log.js';
 import { lostBatches, lostText, uploadChain, verifyUpload, type LostBatches } from './whole-copy.js';
 
-export interface BackupSettings {
-  readonly host: Host;
+export interface BackupSettings extends HeadSettings {
   readonly dir: string;
-  readonly store: ObjectStore;
   readonly now: () => number;
-  readonly onWarning: (message: string) => void;
   /** Once a backup has a name, it refuses writers with another one or none. */
   readonly environment?: string | undefined;
   /** Begins with a whole copy, even if the log does not continue the backup. */
@@ -41,13 +40,16 @@ interface Copied {
   readonly copied: number;
   /** True if all objects were replaced, because of an erasure. */
   readonly isReplaced: boolean;
+  /** The batches that only the backup had, and that are gone since it was replaced. */
   readonly lost?: readonly LostBatches[];
 }
 
 /** What a round has done. */
-export interface Round extends Copied {
+export interface BackupRound extends Copied {
   readonly generation: number;
+  /** The oldest batch of that generation. */
   readonly floor: number;
+  /** The newest batch in the backup. */
   readonly head: number;
 }
 
@@ -68,6 +70,8 @@ const ATTEMPTS = 3;
 /** Keeps the backup of a folder in an object store up to date. */
 export class BackupWriter {
   readonly #settings: BackupSettings;
+  readonly #head: HeadAccess;
+  readonly #warn: (message: string) => void;
   readonly #folder: SourceFolder;
   readonly #snapshots: SourceSnapshots;
   /** The chains that it has tried to commit. A commit that has failed may have taken effect. */
@@ -78,10 +82,12 @@ export class BackupWriter {
   #hasCommitted = false;
   #collectedAt = -Infinity;
 
-  constructor(settings: BackupSettings) {
+  constructor(settings: BackupSettings, head = unclaimedHead(settings)) {
     this.#settings = settings;
+    this.#head = head;
+    this.#warn = (message) => settings.onWarning(createWarning('BackupIncomplete', {}, message));
     this.#folder = new SourceFolder(settings.host, settings.dir);
-    this.#snapshots = new SourceSnapshots(settings.host.disk, settings.onWarning);
+    this.#snapshots = new SourceSnapshots(settings.host.disk, this.#warn);
   }
 
   /**
@@ -89,14 +95,15 @@ export class BackupWriter {
    *
    * @throws (rejects) `LogRefused` and `LogLocked`, which may pass; `LineageChanged`, `OffsetCompacted`, `Damaged`
    */
-  async update(): Promise<Round | undefined> {
+  async update(): Promise<BackupRound | undefined> {
     for (let attempt = 1; ; attempt++) {
       try {
         return await this.#round();
       } catch (error) {
         this.#base = undefined;
         this.#collectedAt = -Infinity;
-        if (error instanceof MemoirError && error.code === 'LogRefused') throw error;
+        if (error instanceof MemoirError && (error.code === 'LogRefused' || error.reason === 'BackupClaimed'))
+          throw error;
         await this.#folder.close();
         if (attempt === ATTEMPTS) throw toMemoirError(error, `cannot back up ${this.#settings.dir}`);
       }
@@ -116,15 +123,19 @@ export class BackupWriter {
     return this.#base!.state;
   }
 
-  async #round(): Promise<Round | undefined> {
+  get #hasBackup(): boolean {
+    return this.#base !== undefined && hasBatches(this.#state);
+  }
+
+  async #round(): Promise<BackupRound | undefined> {
     const { store, now } = this.#settings;
-    this.#base ??= await readBackup(store);
+    this.#base ??= await this.#head.read();
     const checkedAt = now();
     const source = await this.#folder.look();
     if (source === undefined) return undefined;
     const continuity = await this.#check(source);
     if (source.log.head === 0) return undefined;
-    if (!this.#hasCommitted) await checkConditionalWrites(store);
+    await this.#head.prepare();
     const done =
       continuity === undefined || continuity.hasErased || continuity.hasGap || this.#isForced
         ? await this.#folder.withAllFiles((whole) => this.#copyAll(whole, checkedAt))
@@ -142,31 +153,37 @@ export class BackupWriter {
 
   /** With an object missing, no later batch could be restored. */
   async #copyAfterLoss(key: string, source: FrozenLog, checkedAt: number): Promise<void> {
-    const { store, onWarning } = this.#settings;
+    const { store } = this.#settings;
     // Another writer may have merged it. A restored log that is only read takes nothing over.
-    if ((await readBackup(store))?.etag !== this.#base!.etag || (await this.#check(source))!.isRestored) return;
-    onWarning(`${store.url}/${key} is missing, so a new generation begins. Check that no rule expires objects`);
+    const isCurrent = (await readBackup(store))?.sequence === this.#base!.sequence;
+    if (!isCurrent || (await this.#check(source))!.isRestored) return;
+    this.#warn(`${store.url}/${key} is missing, so a new generation begins. Check that no rule expires objects`);
     await this.#folder.withAllFiles((whole) => this.#copyAll(whole, checkedAt));
   }
 
   /** Undefined if there is no backup yet. @throws (rejects) `LineageChanged` */
   async #check(source: FrozenLog): Promise<Continuity | undefined> {
-    if (this.#base === undefined) return undefined;
+    if (!this.#hasBackup) return undefined;
     const { host, dir, store, environment } = this.#settings;
     const restored = await readRestoreRecord(host.disk, dir);
     const continuity = await continuityOf({ source, restored, environment }, this.#state);
     if (continuity.refusal === undefined || this.#isForced) return continuity;
+    if (isCatchingUp(source, this.#state.current)) {
+      const message = `${store.url} was not updated: the node has not reached batch ${this.#state.current.head} yet`;
+      throw new MemoirError('LineageChanged', message, { reason: 'SourceBehind' });
+    }
     const advice = 'Restore the backup, use another prefix, or pass --new-generation once if this log is to take over';
     throw new MemoirError('LineageChanged', `${store.url} was not updated: ${continuity.refusal}. ${advice}`);
   }
 
   async #copyNew(source: FrozenLog, { isRestored }: Continuity, checkedAt: number): Promise<Copied> {
-    const before = this.#state;
+    const before = withSetReleases(this.#state, source);
     const previous = before.current;
     const number = isRestored ? previous.number + 1 : previous.number;
     const current = await generationOf(source, number, this.#settings.environment);
     const copied = current.head - previous.head;
-    const isDue = !this.#hasCommitted || Math.abs(checkedAt - before.checkedAt) >= HEARTBEAT_MS;
+    const isOld = Math.abs(checkedAt - before.checkedAt) >= HEARTBEAT_MS;
+    const isDue = !this.#hasCommitted || isOld || before !== this.#state;
     // A restored log that is only read takes nothing over.
     if (isRestored && !(await hasChanged(source.log, previous))) {
       if (isDue && current.environment === previous.environment) await this.#commit({ ...before, checkedAt });
@@ -194,16 +211,16 @@ export class BackupWriter {
   }
 
   async #copyAll(source: FrozenLog, checkedAt: number): Promise<Copied> {
-    const { host, store, environment, keepHistory, onWarning } = this.#settings;
+    const { host, store, environment, keepHistory } = this.#settings;
     const { floor, head } = source.log;
-    const before = this.#base?.state;
+    const before = this.#hasBackup ? this.#state : undefined;
     // The folder may have changed since the first check.
     const { hasErased = false, hasGap = false, refusal } = (await this.#check(source)) ?? {};
     const lost = hasErased ? lostBatches(this.#state, refusal === undefined ? floor : Infinity) : [];
     if (lost.length > 0 && keepHistory === true) throw historyLossError(store, lost);
     await this.#folder.sync();
     // These files may be older than those that have their names now, so nothing is remembered of them.
-    const transfer = { ...this.#transfer(source), snapshots: new SourceSnapshots(host.disk, onWarning) };
+    const transfer = { ...this.#transfer(source), snapshots: new SourceSnapshots(host.disk, this.#warn) };
     const state = await uploadChain(transfer, host.token(), {
       id: before?.id ?? host.token(),
       earlier: before === undefined || hasErased ? [] : chainsOf(before),
@@ -213,10 +230,10 @@ export class BackupWriter {
     if (hasErased) await verifyUpload(store, state);
     // Before the commit, since no later process could tell.
     if (lost.length > 0)
-      onWarning(`after an erasure, ${store.url} loses ${lostText(lost)}. --keep-history refuses that`);
-    else if (hasGap) onWarning(`the source has removed batches too soon: a new generation begins with batch ${floor}`);
+      this.#warn(`after an erasure, ${store.url} loses ${lostText(lost)}. --keep-history refuses that`);
+    else if (hasGap) this.#warn(`the source has removed batches too soon: a new generation begins with batch ${floor}`);
     this.#ownChains.add(state.chain.id);
-    await this.#commit(state);
+    await this.#commit(withSetReleases(state, source));
     return { copied: head + 1 - floor, isReplaced: hasErased, ...(lost.length > 0 && { lost }) };
   }
 
@@ -226,9 +243,8 @@ export class BackupWriter {
   }
 
   async #commit(state: BackupState): Promise<void> {
-    const { store } = this.#settings;
     const before = this.#base;
-    this.#base = await writeCommit(store, before, state);
+    this.#base = await this.#head.commit(before, state);
     this.#hasCommitted = true;
     if (before !== undefined) this.#dropped = this.#dropped.concat(droppedKeys(before, this.#base));
   }

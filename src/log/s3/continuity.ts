@@ -16,6 +16,8 @@ export interface Candidate {
   readonly source: FrozenLog;
   readonly restored: RestoreRecord | undefined;
   readonly environment: string | undefined;
+  /** True if it takes over even without a write. */
+  readonly isClaiming?: boolean;
 }
 
 /** How a log relates to the current generation of a backup. */
@@ -34,7 +36,7 @@ const UNRELATED = 'the source is another log, or was repaired, emptied, or resto
 
 export async function continuityOf(candidate: Candidate, state: BackupState): Promise<Continuity> {
   const { id, current } = state;
-  const { source, environment } = candidate;
+  const { source, environment, isClaiming = false } = candidate;
   const { log } = source;
   const { head } = current;
   const origin = originOf(source);
@@ -60,7 +62,7 @@ export async function continuityOf(candidate: Candidate, state: BackupState): Pr
     return refuse(`it is written with --environment ${show(current.environment)}`);
   if (await hasOtherEnvironment(log, head, isRestored)) return refuse('the source has recorded another environment');
   // A program in another environment writes without recording its name, so the caller has to state it.
-  if (isRestored && current.environment === undefined && (await hasChanged(log, current))) {
+  if (isRestored && current.environment === undefined && (isClaiming || (await hasChanged(log, current)))) {
     const recorded = await recordedEnvironment(log);
     if (recorded !== undefined && recorded !== environment)
       return refuse(`a restored log continues it only with --environment ${show(recorded)}`);

@@ -1,12 +1,20 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
 import { avro } from '../../codecs/avro/avro-codec.js';
 import { json } from '../../codecs/json/json-codec.js';
+import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import { completeBackup } from '../file/backup/backup-record.js';
+import { refuseRoot } from '../file/backup/set-releases.js';
 import { stageCopy } from '../file/backup/staged-copy.js';
 import { fillFolder, type CopyKind } from '../file/backup/write-folder.js';
 import { toMemoirError } from '../file/files/file-errors.js';
 import { isUnfinishedCopy, segmentsIn, snapshotsIn } from '../file/files/file-names.js';
 import { listIfExists, type Disk } from '../file/host/disk.js';
 import type { Host } from '../file/host/host.js';
+import { nodeHost } from '../file/host/node-host.js';
+import { summarizeLog } from '../file/log-summary.js';
 import { isDamage } from '../file/node/node-snapshots.js';
 import type { LogReport } from '../file/repair/verify.js';
 import { decodePositions } from '../format/consumer-positions.js';
@@ -40,7 +48,8 @@ export async function downloadBackup(
   if (commit === undefined) return undefined;
   for (;;) {
     try {
-      return await writeGeneration(host, commit.state, new StoredGeneration(store, commit.state, choice), dir, kind);
+      const log = new StoredGeneration(store, commit.state, choice);
+      return await writeGeneration(host, commit.state, log, { dir, kind, codecs: [avro, json] });
     } catch (error) {
       const key = (isDamage(error) ? error.file?.replace(`${store.url}/`, '') : undefined) ?? '';
       if (sequenceOf(key) === undefined) throw toMemoirError(error, `cannot copy ${store.url} to ${dir}`);
@@ -52,28 +61,72 @@ export async function downloadBackup(
   }
 }
 
-async function writeGeneration(
+interface Target {
+  readonly dir: string;
+  /** After a `handover`, the folder is the same log, not a copy. */
+  readonly kind: CopyKind | 'handover';
+  readonly codecs: readonly ByteCodec[];
+  /** Gets the verified copy. If it rejects, the folder stays empty. */
+  readonly beforePublishing?: (staged: string) => Promise<void>;
+}
+
+export async function writeGeneration(
   host: Host,
   { id }: BackupState,
   log: StoredGeneration,
-  dir: string,
-  kind: CopyKind,
+  { dir, kind, codecs, beforePublishing }: Target,
 ): Promise<Download> {
   const { number, consumers } = log.generation;
   const positions = decodePositions(new TextEncoder().encode(consumers))!;
   // A copy into an existing folder is staged within it, where the next attempt removes what a kill has left.
   await host.disk.makeDir(dir);
   return stageCopy(host, dir, async (staged) => {
-    const report = await fillFolder({ host, codecs: [avro, json] }, { log, positions }, staged);
+    const settings = { host, codecs, isSuccessor: kind === 'handover' };
+    const report = await fillFolder(settings, { log, positions, releases: log.releases }, staged);
     const record = { backup: id, generation: number, head: report.head, lineage: report.lineage };
     if (kind === 'backup') await completeBackup(host.disk, staged, log);
-    else await markRestored(host.disk, staged, record);
+    if (kind === 'restore') await markRestored(host.disk, staged, record);
+    await beforePublishing?.(staged);
     return { report: { ...report, dir }, record };
   });
 }
 
-/** False for what an interrupted restore has left. Rejects if the folder exists and cannot be read. */
+/**
+ * Downloads a backup into a temporary folder, for a restore that reads one. Undefined if the prefix has no backup.
+ *
+ * @param restore returns the folder that it has created, unless it restores to a database
+ */
+export async function restoreThroughFolder<A extends { readonly dir: string | undefined }>(
+  store: ObjectStore,
+  choice: GenerationChoice,
+  restore: (copy: string) => Promise<A>,
+): Promise<A | undefined> {
+  const host = nodeHost();
+  return withTemporaryFolder(async (copy) => {
+    const download = await downloadBackup(host, store, copy, choice);
+    if (download === undefined) return undefined;
+    const restored = await restore(copy);
+    if (restored.dir === undefined) return restored;
+    // A kill before this leaves a complete folder, whose backup needs a new generation.
+    const { head, lineage } = await summarizeLog(host, restored.dir);
+    await markRestored(host.disk, restored.dir, { ...download.record, head, lineage });
+    return restored;
+  });
+}
+
+/** Only this user can read the folder. It is removed afterwards. */
+export async function withTemporaryFolder<A>(use: (dir: string) => Promise<A>): Promise<A> {
+  const dir = await mkdtemp(join(tmpdir(), 'memoir-download-'));
+  try {
+    return await use(dir);
+  } finally {
+    await rm(dir, { recursive: true, force: true });
+  }
+}
+
+/** False for what an interrupted restore has left. Rejects if the folder cannot be read, or has many stores. */
 export async function hasData(disk: Disk, dir: string): Promise<boolean> {
   const names = await listIfExists(disk, dir);
+  refuseRoot(dir, names);
   return !isUnfinishedCopy(names) && segmentsIn(names).length + snapshotsIn(names).length > 0;
 }

@@ -2,11 +2,10 @@
 import { equalBytes } from '../../codecs/bytes/byte-arrays.js';
 import { MemoirError } from '../../platform/errors.js';
 import { isDamage } from '../file/node/node-snapshots.js';
-import { blobsOf, type BackupState, type Catalog } from './backup-state.js';
+import { blobsOf, hasBatches, type BackupState, type Catalog } from './backup-state.js';
 import {
   compress,
   DATA_PREFIX,
-  dataKey,
   decodeJson,
   decompress,
   encodeJson,
@@ -22,22 +21,47 @@ import type { ObjectStore, StoredObject } from './object-store.js';
 const HEAD = 'head.json.gz';
 const FORMAT = 1;
 
+/** Names the only program that may acknowledge writes. */
+export interface StoredClaim {
+  /** The ids of its data folder, and of this opening of it. */
+  readonly folder: string;
+  readonly process: string;
+  /** For messages. */
+  readonly holder: string;
+  /** It lapses if the head stays the same for this time. */
+  readonly takeoverMs: number;
+  /** Counts the writes of the process, so that each renewal changes the ETag. */
+  readonly beat: number;
+  /** Set once it is released. `clean` if the backup has exactly the log that the program has closed. */
+  readonly end?: 'clean' | 'unclean';
+}
+
 interface Head extends Omit<BackupState, keyof Catalog> {
   readonly format: number;
-  /** Counts commits, so no two heads have the same ETag. */
+  /** Counts commits. Heads with the same number differ only in their claims. */
   readonly sequence: number;
   readonly catalog: BlobRef;
+  /** It counts only with the head's own number, since version 0.7 copies it into its commits. */
+  readonly claim?: StoredClaim & { readonly sequence: number };
 }
 
 /** A state that is, or was, that of the backup. */
 export interface Commit extends Pick<Head, 'sequence' | 'catalog'> {
   readonly state: BackupState;
   readonly etag: string;
+  readonly claim: StoredClaim | undefined;
 }
 
 /** Undefined only if the prefix certainly has no backup. @throws (rejects) `Damaged`, `FormatUnknown`, `LogRefused` */
 export async function readBackup(store: ObjectStore): Promise<Commit | undefined> {
+  const head = await readHead(store);
+  return head !== undefined && hasBatches(head.state) ? head : undefined;
+}
+
+/** As `readBackup`, but also returns a head that only has a claim. @param known is returned if it is still the head */
+export async function readHead(store: ObjectStore, known?: Commit): Promise<Commit | undefined> {
   let object = await store.get(HEAD);
+  if (known !== undefined && object?.etag === known.etag) return known;
   for (;;) {
     try {
       if (object !== undefined) return await decodeHead(store, object);
@@ -56,13 +80,14 @@ export async function readBackup(store: ObjectStore): Promise<Commit | undefined
 async function decodeHead(store: ObjectStore, { bytes, etag }: StoredObject): Promise<Commit> {
   const content = await decompress(bytes);
   if (content === undefined) throw objectError(store, HEAD, 'is damaged');
-  const { format, sequence, catalog, ...rest } = decodeJson<Head>(content);
+  const { format, sequence, catalog, claim, ...rest } = decodeJson<Head>(content);
   if (format !== FORMAT)
     throw new MemoirError(
       'FormatUnknown',
       `${store.url} has format ${format}: use the version of memoir that wrote it`,
     );
-  return { sequence, catalog, etag, state: { ...rest, ...decodeJson<Catalog>(await readBlob(store, catalog)) } };
+  const state = { ...rest, ...decodeJson<Catalog>(await readBlob(store, catalog)) };
+  return { sequence, catalog, etag, state, claim: claim?.sequence === sequence ? claim : undefined };
 }
 
 async function checkNeverCommitted(store: ObjectStore): Promise<void> {
@@ -78,36 +103,44 @@ export function uploadAfter(store: ObjectStore, base: Commit | undefined): Uploa
  * @param state names only objects of `base`, and those written with `uploadAfter(base)`
  * @throws (rejects) `LogLocked` if the head is no longer that of `base`; `LogRefused` if the outcome is unknown
  */
-export async function writeCommit(store: ObjectStore, base: Commit | undefined, state: BackupState): Promise<Commit> {
+export async function writeCommit(
+  store: ObjectStore,
+  base: Commit | undefined,
+  state: BackupState,
+  claim?: StoredClaim,
+): Promise<Commit> {
   const upload = uploadAfter(store, base);
   const { sequence } = upload;
-  const { earlier, chain, ...rest } = state;
+  const { earlier, chain } = state;
   const isSameCatalog = base?.state.chain === chain && base.state.earlier === earlier;
   const catalog = isSameCatalog ? base.catalog : await writeBlob(upload, encodeJson({ earlier, chain }));
-  const head: Head = { format: FORMAT, sequence, catalog, ...rest };
+  return replaceHead(store, base?.etag, { sequence, catalog, state, claim });
+}
+
+/** Changes only the claim. The sequence number stays, so the objects of a running upload keep their keys. */
+export function writeClaim(store: ObjectStore, base: Commit, claim: StoredClaim): Promise<Commit> {
+  return replaceHead(store, base.etag, { ...base, claim });
+}
+
+async function replaceHead(store: ObjectStore, etag: string | undefined, next: Omit<Commit, 'etag'>): Promise<Commit> {
+  const { sequence, catalog, state, claim } = next;
+  const { earlier: _, chain: __, ...rest } = state;
+  const head: Head = { format: FORMAT, sequence, catalog, ...rest, ...(claim && { claim: { ...claim, sequence } }) };
   const bytes = await compress(encodeJson(head));
-  const etag = (await store.putIf(HEAD, bytes, base?.etag)) ?? (await etagIfWritten(store, bytes));
-  return { sequence, catalog, state, etag };
+  return { ...next, etag: (await store.putIf(HEAD, bytes, etag)) ?? (await etagIfWritten(store, bytes)) };
 }
 
 /** If an answer is lost, the client repeats the request, whose condition then fails because of its own success. */
 async function etagIfWritten(store: ObjectStore, bytes: Uint8Array): Promise<string> {
   const found = await store.get(HEAD);
   if (found !== undefined && equalBytes(found.bytes, bytes)) return found.etag;
-  throw new MemoirError('LogLocked', `another process is writing to ${store.url}`);
+  throw conflictError(store);
+}
+
+export function conflictError({ url }: ObjectStore): MemoirError {
+  return new MemoirError('LogLocked', `another process is writing to ${url}`);
 }
 
 export function keysOf({ state, catalog }: Commit): ReadonlySet<string> {
   return new Set([catalog, ...blobsOf(state)].flatMap(({ keys }) => keys));
-}
-
-/** Some servers accept conditions and ignore them. The object of this test is collected as garbage. */
-export async function checkConditionalWrites(store: ObjectStore): Promise<void> {
-  const content = encodeJson('test');
-  const key = dataKey(0, content);
-  const bytes = await compress(content);
-  await store.put(key, bytes);
-  if ((await store.putIf(key, bytes, `"${'0'.repeat(32)}"`)) === undefined) return;
-  const message = `the server of ${store.url} ignores If-Match, so two writers could destroy a backup: use another one`;
-  throw new MemoirError('OptionInvalid', message);
 }

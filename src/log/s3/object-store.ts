@@ -2,6 +2,8 @@ export interface StoredObject {
   readonly bytes: Uint8Array;
   /** Changes with the bytes. */
   readonly etag: string;
+  /** True if the bucket keeps it when it is replaced or deleted. */
+  readonly isVersioned?: boolean;
 }
 
 /**

@@ -4,20 +4,27 @@ import {
   ListObjectsV2Command,
   PutObjectCommand,
   S3Client,
-  S3ServiceException,
 } from '@aws-sdk/client-s3';
 
 import { concatBytes } from '../../codecs/bytes/byte-arrays.js';
-import { unlessAborted } from '../../platform/async/abort.js';
-import { messageOf } from '../../platform/error-message.js';
+import { onAbort, unlessAborted } from '../../platform/async/abort.js';
 import { MemoirError } from '../../platform/errors.js';
+import { platform } from '../../platform/platform.js';
+import { unsupportedServerError } from './check-server.js';
 import type { ObjectStore, StoredObject } from './object-store.js';
+import { describeFailure, isDenied, isFailedCondition, isMissingKey, isPermanent, statusOf } from './s3-errors.js';
 
-/** How requests are watched and stopped. */
+/** An `S3Client` of the AWS SDK. */
+export interface BucketClient {
+  send(command: never, options?: never): unknown;
+}
+
+/** How requests are sent, watched and stopped. */
 export interface S3Settings {
+  readonly client?: BucketClient | undefined;
   readonly signal?: AbortSignal | undefined;
   /** Called with the size of each piece that was sent or received. */
-  readonly onTransfer?: (bytes: number) => void;
+  readonly onTransfer?: ((bytes: number) => void) | undefined;
   /** How long a request may make no progress, in ms. The client has no such limit by default. */
   readonly stallMs?: number;
 }
@@ -27,38 +34,38 @@ const STALL_MS = 10_000;
 /** An upload reports no progress, so it gets the time that it needs at this speed. */
 const SLOWEST_BYTES_PER_MS = 32;
 
-/** For stalled requests and broken downloads. The client itself retries other failures, such as a 503. */
+/** For stalled, broken and throttled requests. The client itself retries other failures, such as a 503. */
 const ATTEMPTS = 3;
+
+/** R2 allows one write a second to a key: https://developers.cloudflare.com/r2/platform/limits/ */
+const THROTTLED_MS = 1000;
 
 type Send<A> = (options: { readonly abortSignal: AbortSignal }, onProgress: () => void) => Promise<A>;
 
-/** A prefix in S3. The client finds its credentials, region and endpoint as in any other program. */
+/** A prefix in S3. */
 export class S3Store implements ObjectStore {
   readonly url: string;
   readonly #bucket: string;
   readonly #prefix: string;
   readonly #settings: S3Settings;
-  readonly #client: S3Client;
+  readonly #closing = new AbortController();
+  #client: S3Client;
+  /** Undefined until a write with If-Match has succeeded. */
+  #stripsQuotes: boolean | undefined;
 
   /** @throws `OptionInvalid` */
   constructor(url: string, settings: S3Settings = {}) {
-    const [, bucket, path = ''] = /^s3:\/\/([\w.-]+)(\/[^?#]*)?$/i.exec(url) ?? [];
-    const steps = path.split('/').filter((step) => step !== '');
-    if (bucket === undefined || steps.includes('.') || steps.includes('..'))
-      throw new MemoirError('OptionInvalid', 'write s3://bucket/prefix, with keys and endpoint in the environment');
-    this.url = `s3://${[bucket, ...steps].join('/')}`;
-    this.#bucket = bucket;
-    this.#prefix = steps.map((step) => `${step}/`).join('');
+    ({ url: this.url, bucket: this.#bucket, prefix: this.#prefix } = parseS3Url(url));
     this.#settings = settings;
-    // Other servers rarely have a host name for each bucket, and the client reads no variable for this option.
-    const forcePathStyle = ['AWS_ENDPOINT_URL_S3', 'AWS_ENDPOINT_URL'].some((name) => Boolean(process.env[name]));
-    this.#client = new S3Client({ forcePathStyle });
+    this.#client = (settings.client as S3Client | undefined) ?? createClient();
+    if (settings.signal?.aborted === true) this.close();
+    onAbort(settings.signal, () => this.close());
   }
 
   get(key: string): Promise<StoredObject | undefined> {
     return this.#request(`read ${key}`, 0, async (options, onProgress) => {
       try {
-        const { Body, ETag } = await this.#client.send(new GetObjectCommand(this.#address(key)), options);
+        const { Body, ETag, VersionId } = await this.#client.send(new GetObjectCommand(this.#address(key)), options);
         onProgress();
         const chunks: Uint8Array[] = [];
         for await (const chunk of Body as AsyncIterable<Uint8Array>) {
@@ -66,10 +73,9 @@ export class S3Store implements ObjectStore {
           onProgress();
           this.#settings.onTransfer?.(chunk.length);
         }
-        return { bytes: concatBytes(chunks), etag: ETag! };
+        return { bytes: concatBytes(chunks), etag: ETag!, isVersioned: Boolean(VersionId) && VersionId !== 'null' };
       } catch (error) {
-        // A missing bucket is a 404, too. Without the permission to list, a missing key is a 403.
-        if (error instanceof S3ServiceException && error.name === 'NoSuchKey') return undefined;
+        if (isMissingKey(error)) return undefined;
         throw error;
       }
     });
@@ -83,7 +89,19 @@ export class S3Store implements ObjectStore {
     this.#settings.onTransfer?.(bytes.length);
   }
 
-  putIf(key: string, bytes: Uint8Array, etag: string | undefined): Promise<string | undefined> {
+  /** Ceph is reported to refuse an ETag in quotes: https://github.com/block/buzz/issues/3002 */
+  async putIf(key: string, bytes: Uint8Array, etag: string | undefined): Promise<string | undefined> {
+    if (etag === undefined) return this.#putIf(key, bytes, undefined);
+    for (const stripsQuotes of this.#stripsQuotes === undefined ? [false, true] : [this.#stripsQuotes]) {
+      const written = await this.#putIf(key, bytes, stripsQuotes ? etag.replaceAll('"', '') : etag);
+      if (written === undefined) continue;
+      this.#stripsQuotes = stripsQuotes;
+      return written;
+    }
+    return undefined;
+  }
+
+  #putIf(key: string, bytes: Uint8Array, etag: string | undefined): Promise<string | undefined> {
     const condition = etag === undefined ? { IfNoneMatch: '*' } : { IfMatch: etag };
     const input = { ...this.#address(key), ...condition, Body: bytes };
     return this.#request(`write ${key}`, bytes.length, async (options) => {
@@ -91,7 +109,7 @@ export class S3Store implements ObjectStore {
         return (await this.#client.send(new PutObjectCommand(input), options)).ETag;
       } catch (error) {
         if (isFailedCondition(error)) return undefined;
-        throw error;
+        throw statusOf(error) === 501 ? unsupportedServerError(this, 'has no conditional writes') : error;
       }
     });
   }
@@ -114,8 +132,10 @@ export class S3Store implements ObjectStore {
     } while (token !== undefined);
   }
 
+  /** Fails the running requests, and all later ones. */
   close(): void {
-    this.#client.destroy();
+    this.#closing.abort();
+    if (this.#settings.client === undefined) this.#client.destroy();
   }
 
   #address(key: string): { readonly Bucket: string; readonly Key: string } {
@@ -123,40 +143,73 @@ export class S3Store implements ObjectStore {
   }
 
   async #request<A>(what: string, sentBytes: number, send: Send<A>): Promise<A> {
-    const { signal, stallMs = STALL_MS } = this.#settings;
+    const { stallMs = STALL_MS } = this.#settings;
+    const closing = this.#closing.signal;
     for (let attempt = 1; ; attempt++) {
-      const stall = new AbortController();
+      const client = this.#client;
+      const request = new AbortController();
+      const abortSignal = request.signal;
       const limitMs = stallMs + sentBytes / SLOWEST_BYTES_PER_MS;
-      const timer = setTimeout(() => stall.abort(new Error('the server does not answer')), limitMs);
-      const abortSignal = signal === undefined ? stall.signal : AbortSignal.any([signal, stall.signal]);
+      const timer = setTimeout(() => request.abort(new Error('the server does not answer')), limitMs);
+      const stopListening = onAbort(closing, () => request.abort());
       const download = { hasBegun: false };
       const onProgress = (): void => {
         download.hasBegun = true;
         timer.refresh();
       };
       try {
+        closing.throwIfAborted();
         // The client's search for credentials takes no signal.
         return await unlessAborted(send({ abortSignal }, onProgress), abortSignal, () => abortSignal.reason as Error);
       } catch (error) {
-        const isStalled = stall.signal.aborted;
-        if ((isStalled || download.hasBegun) && attempt < ATTEMPTS) continue;
-        const cause: unknown = isStalled ? stall.signal.reason : error;
-        throw new MemoirError('LogRefused', `cannot ${what} in ${this.url}: ${describe(cause)}`, { cause });
+        if (error instanceof MemoirError) throw error;
+        const isThrottled = statusOf(error) === 429;
+        if (!(abortSignal.aborted || download.hasBegun || isThrottled) || attempt === ATTEMPTS)
+          throw await this.#onFailure(client, what, abortSignal.aborted ? abortSignal.reason : error);
+        if (isThrottled) await platform.wait(THROTTLED_MS, closing);
       } finally {
         clearTimeout(timer);
+        stopListening();
       }
     }
   }
+
+  async #onFailure(client: S3Client, what: string, cause: unknown): Promise<MemoirError> {
+    const isOwn = this.#settings.client === undefined;
+    // A client never reloads credentials that have no expiry, such as those in a file that is rewritten.
+    if (isOwn && isDenied(cause) && client === this.#client) {
+      client.destroy();
+      this.#client = createClient();
+    }
+    const hasFixedKeys = isOwn && Boolean(process.env['AWS_ACCESS_KEY_ID']) && !process.env['AWS_PROFILE'];
+    const lacksRegion = isOwn && (await client.config.region().catch(() => undefined)) === undefined;
+    const isUnusable = lacksRegion || isPermanent(cause, hasFixedKeys);
+    const message = `cannot ${what} in ${this.url}: ${describeFailure(cause)}`;
+    return new MemoirError('LogRefused', message, {
+      cause,
+      ...(isUnusable && { reason: 'BucketUnusable' }),
+    });
+  }
 }
 
-/** See https://docs.aws.amazon.com/AmazonS3/latest/userguide/conditional-writes.html */
-function isFailedCondition(error: unknown): boolean {
-  if (!(error instanceof S3ServiceException)) return false;
-  const status = error.$metadata.httpStatusCode;
-  return status === 412 || status === 409 || error.name === 'NoSuchKey';
+/** Splits and normalizes `s3://bucket/prefix`. @throws `OptionInvalid` */
+export function parseS3Url(url: string): { readonly url: string; readonly bucket: string; readonly prefix: string } {
+  const [, bucket, path = ''] = /^s3:\/\/([\w.-]+)(\/[^?#]*)?$/i.exec(url) ?? [];
+  const steps = path.split('/').filter((step) => step !== '');
+  if (bucket === undefined || steps.includes('.') || steps.includes('..'))
+    throw new MemoirError('OptionInvalid', 'write s3://bucket/prefix, with keys and endpoint in the environment');
+  return { url: `s3://${[bucket, ...steps].join('/')}`, bucket, prefix: steps.map((step) => `${step}/`).join('') };
 }
 
-function describe(error: unknown): string {
-  const message = messageOf(error).replace(/\.$/, '');
-  return error instanceof S3ServiceException ? `${message} (${error.$metadata.httpStatusCode} ${error.name})` : message;
+/** It finds its credentials, region and endpoint as in any other program. @throws `OptionInvalid` */
+function createClient(): S3Client {
+  // Other servers rarely have a host name for each bucket, and the client reads no variable for this option.
+  const hasEndpoint = ['AWS_ENDPOINT_URL_S3', 'AWS_ENDPOINT_URL'].some((name) => Boolean(process.env[name]));
+  const pathStyle = process.env['MEMOIR_S3_PATH_STYLE'] ?? String(hasEndpoint);
+  if (pathStyle !== 'true' && pathStyle !== 'false')
+    throw new MemoirError('OptionInvalid', 'MEMOIR_S3_PATH_STYLE must be true or false');
+  // The client passes its settings to its credential providers (`resolveAwsSdkSigV4Config` in @aws-sdk/core). Without
+  // `ignoreCache`, these read each file only once in a process.
+  const settings = { forcePathStyle: pathStyle === 'true', ignoreCache: true };
+  return new S3Client(settings);
 }

@@ -4,8 +4,9 @@ import { contentsId } from '../file/backup/contents-id.js';
 import type { FrozenLog } from '../file/backup/copy-contents.js';
 import { withFrozenFolder } from '../file/backup/frozen-folder.js';
 import { retryReading } from '../file/backup/retry-reading.js';
+import { readSetReleases, refuseRoot, type SetReleases } from '../file/backup/set-releases.js';
 import { followFileLog, syncIfAllowed } from '../file/file-log-follower.js';
-import { isUnfinishedCopy, segmentsIn } from '../file/files/file-names.js';
+import { isUnfinishedCopy, NODE_MARK, segmentsIn } from '../file/files/file-names.js';
 import { filePositionStore } from '../file/files/file-position-store.js';
 import { listIfExists } from '../file/host/disk.js';
 import type { Host } from '../file/host/host.js';
@@ -20,6 +21,7 @@ export class SourceFolder {
   #follower: Follower | undefined;
   /** What `#readVersion` returned before the follower was opened. */
   #version: string | undefined;
+  #releases: SetReleases | undefined;
 
   constructor(host: Host, dir: string) {
     this.#host = host;
@@ -31,6 +33,7 @@ export class SourceFolder {
     const { disk } = this.#host;
     const dir = this.#dir;
     const names = await listIfExists(disk, dir);
+    refuseRoot(dir, names);
     if (names.length === 0 || isUnfinishedCopy(names)) return undefined;
     // Before the entries, so that no consumer is ahead of them.
     const positions = await filePositionStore(disk, dir).load();
@@ -40,7 +43,11 @@ export class SourceFolder {
       return value && { value };
     });
     if (log.lineage === '') return undefined;
-    return { log, positions, deletions: await readDeletions(disk, dir), record: await readCompletedBackup(disk, dir) };
+    const deletions = await readDeletions(disk, dir);
+    const record = await readCompletedBackup(disk, dir);
+    const isOfNode = (await disk.list(dir)).includes(NODE_MARK);
+    this.#releases = await readSetReleases(disk, dir, this.#releases);
+    return { log, positions, deletions, record, isOfNode, releases: this.#releases };
   }
 
   /** @throws (rejects) `LogLocked` if files were replaced since `look`: what was read may be a mix of old and new */
@@ -72,6 +79,7 @@ export class SourceFolder {
   async close(): Promise<void> {
     await this.#follower?.close();
     this.#follower = undefined;
+    this.#releases = undefined;
   }
 
   /** Undefined while the files are being replaced. */

@@ -29,6 +29,7 @@ export class StoredGeneration implements ReadableLog {
   readonly erasure: number;
   readonly floor: number;
   readonly head: number;
+  readonly releases: Chain['releases'];
   readonly shelf: ReadableSnapshotStore;
   readonly retention = new RetentionRecord(() => this.generation.retention);
   readonly #store: ObjectStore;
@@ -49,6 +50,7 @@ export class StoredGeneration implements ReadableLog {
     this.generation = chain.generations.find(isChosen)!;
     this.lineage = this.generation.lineage;
     this.erasure = this.generation.erasure;
+    this.releases = chain.releases;
     this.floor = chain.floor;
     this.head = this.generation.head;
     const known = chain.snapshots.filter(({ generation }) => generation <= number);

@@ -1,6 +1,7 @@
 // Uploads batches, schemas and snapshots, and returns the state that names them. The caller commits it.
 import type { ReadableLog, WrittenSchema } from '../byte-log.js';
 import { originOf, type FrozenLog } from '../file/backup/copy-contents.js';
+import { isSameList } from '../file/backup/set-releases.js';
 import { encodePositions } from '../format/consumer-positions.js';
 import type { BackupState, Chain, Generation } from './backup-state.js';
 import { encodeRanges, writeRange } from './batch-ranges.js';
@@ -31,6 +32,12 @@ export async function generationOf(
     retention: log.retention?.text,
     consumers: new TextDecoder().decode(encodePositions(positions)),
   };
+}
+
+/** Returns the same state unless the source is one of many stores, and the releases of its set have changed. */
+export function withSetReleases(state: BackupState, { releases }: FrozenLog): BackupState {
+  if (releases === undefined || isSameList(releases, state.chain.releases)) return state;
+  return { ...state, chain: { ...state.chain, releases } };
 }
 
 /** Adds the batches from an offset to the head of the current generation, and all that they need to be restored. */

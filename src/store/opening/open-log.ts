@@ -12,7 +12,7 @@ import type { LogOptions, StoreOptions } from '../types/options.js';
 const RETRY_MS = 100;
 
 /** Opens a log. If another process has it open, tries again until `waitMs` have passed. @throws `LogLocked` */
-export async function openLog(plan: LogPlan, waitMs: number): Promise<ByteLog> {
+export async function openLog(plan: Pick<LogPlan, 'open'>, waitMs: number): Promise<ByteLog> {
   const deadline = platform.elapsed() + waitMs;
   for (;;) {
     try {

@@ -6,6 +6,7 @@ import { DEFER_CONSTRAINTS, equalPlain, MemoirError, messageOf, type DefersConst
 import { internalsOf, SETUP, type MergePreview } from '../../store/facade.js';
 import { actOnCluster, isNode, type ControlledNode, type WholeNode } from './cluster.js';
 import { adminOf } from './consumers.js';
+import { resumeEffects } from './effects.js';
 import type { AnyTables, ControlAnswer, ControlRequest, KeyedRow, Reply } from './messages.js';
 import { systemEndpoint } from './system-endpoint.js';
 
@@ -199,6 +200,8 @@ export async function performRequest(
       return { cluster: await actOnCluster(store as WholeNode, request), ...unchanged() };
     case 'getCodec':
       return { codec: internalsOf(state)[SETUP]?.().codec, ...unchanged() };
+    case 'resumeEffects':
+      return { resumed: await resumeEffects(state, request.from), ...unchanged() };
     case 'listConsumers':
       return { consumers: await adminOf(state).list(), ...unchanged() };
     case 'changeConsumer':

@@ -50,6 +50,8 @@ export type ControlRequest =
   | ({ readonly kind: 'cluster'; readonly timeoutMs?: number | undefined } & ClusterAction)
   | { readonly kind: 'getCodec' }
   | { readonly kind: 'listConsumers' }
+  /** Resumes all effects of a store that wait after a restore. */
+  | { readonly kind: 'resumeEffects'; readonly from: 'earliest' | 'latest' | Date }
   | { readonly kind: 'changeConsumer'; readonly change: ConsumerChange }
   | {
       readonly kind: 'write';
@@ -89,6 +91,8 @@ export interface ControlAnswer {
   readonly codec?: string | undefined;
   /** Only in the answer to `listConsumers`. */
   readonly consumers?: readonly ConsumerStats[];
+  /** For `resumeEffects`: the names of the effects. */
+  readonly resumed?: readonly string[];
   /** Only in the answer to `changeConsumer`. */
   readonly report?: ConsumerChangeReport;
   /** Only in the answer to the dry run of an undo: its `MergePreview`, with the messages of the violations. */

@@ -1,7 +1,8 @@
-import { HISTOGRAMS, NUMBERS, type NumberMetric } from './definitions.js';
-import type { MeasuredStats } from './measured-stats.js';
-import type { NamedStore } from './named-store.js';
-import type { Labels } from './sample.js';
+import { OF_BACKUPS } from './backup-definitions.js';
+import { HISTOGRAMS, NUMBERS } from './definitions.js';
+import type { MetricSources, NamedStore } from './named-store.js';
+import { readSources, type DescribedNumber } from './readings.js';
+import type { Labels, Sample } from './sample.js';
 
 /** The part of OpenTelemetry's `BatchObservableResult` that memoir uses to report values. */
 export interface BatchObserver {
@@ -29,21 +30,22 @@ export interface Meter {
 }
 
 /** Creates the instruments of all metrics, and returns a function that ends the measurements. */
-export function addInstruments(meter: Meter, stores: readonly NamedStore[]): () => void {
-  const all = NUMBERS.map((metric) => new ObservedMetric(metric, createInstrument(meter, metric) as never));
+export function addInstruments(meter: Meter, sources: MetricSources): () => void {
+  const described = [...NUMBERS, ...(sources.backups.length > 0 ? OF_BACKUPS : [])];
+  const all = described.map((metric) => new ObservedMetric(metric, createInstrument(meter, metric) as never));
   const instruments = all.map(({ instrument }) => instrument);
-  let measured = stores;
+  let measured: MetricSources | undefined = sources;
   const observeAll = (observer: BatchObserver): void => {
-    const read = measured.map((named) => ({ ...named, stats: named.store.stats() }));
-    for (const one of all) one.observe(observer, read);
-    if (measured.length === 0) meter.removeBatchObservableCallback(observeAll, instruments);
+    const numbers = measured && readSources(measured).numbers;
+    for (const one of all) one.observe(observer, numbers?.get(one.metric) ?? []);
+    if (measured === undefined) meter.removeBatchObservableCallback(observeAll, instruments);
   };
   meter.addBatchObservableCallback(observeAll, instruments);
-  const stopRecording = recordDurations(meter, stores);
+  const stopRecording = sources.stores.length > 0 ? recordDurations(meter, sources.stores) : undefined;
   return () => {
     // The callback stays for one more export, in which it ends all series.
-    measured = [];
-    stopRecording();
+    measured = undefined;
+    stopRecording?.();
   };
 }
 
@@ -53,26 +55,24 @@ export function addInstruments(meter: Meter, stores: readonly NamedStore[]): () 
  */
 class ObservedMetric {
   readonly instrument: never;
-  readonly #metric: NumberMetric;
+  readonly metric: DescribedNumber;
   /** The attributes of all series so far. The SDK keeps them, too. */
   readonly #series = new Map<string, Labels>();
 
-  constructor(metric: NumberMetric, instrument: never) {
-    this.#metric = metric;
+  constructor(metric: DescribedNumber, instrument: never) {
+    this.metric = metric;
     this.instrument = instrument;
   }
 
-  observe(observer: BatchObserver, stores: readonly (NamedStore & { readonly stats: MeasuredStats })[]): void {
-    const { kind, read, isTimestamp = false } = this.#metric;
+  observe(observer: BatchObserver, samples: readonly Required<Sample>[]): void {
+    const { kind, isTimestamp = false } = this.metric;
     const ended = new Map(this.#series);
-    for (const { name, stats, labels: limit } of stores) {
-      for (const { value, labels } of read(stats, limit)) {
-        const attributes = attributesOf({ store: name, ...labels });
-        const key = JSON.stringify(attributes);
-        this.#series.set(key, attributes);
-        ended.delete(key);
-        observer.observe(this.instrument, value, attributes);
-      }
+    for (const { value, labels } of samples) {
+      const attributes = attributesOf(labels);
+      const key = JSON.stringify(attributes);
+      this.#series.set(key, attributes);
+      ended.delete(key);
+      observer.observe(this.instrument, value, attributes);
     }
     // The last value of a counter stays true.
     if (kind === 'counter') return;
@@ -82,7 +82,7 @@ class ObservedMetric {
   }
 }
 
-function createInstrument(meter: Meter, { kind, openTelemetry, unit, help: description }: NumberMetric): object {
+function createInstrument(meter: Meter, { kind, openTelemetry, unit, help: description }: DescribedNumber): object {
   const options = { description, unit };
   if (kind === 'counter') return meter.createObservableCounter(openTelemetry, options);
   if (kind === 'sum') return meter.createObservableUpDownCounter(openTelemetry, options);

@@ -1,6 +1,6 @@
 import { MemoirError } from '../../core/facade.js';
 import { addInstruments, type Meter } from './meter.js';
-import { namedStores, type Measured } from './named-store.js';
+import { metricSources, type Measured } from './named-store.js';
 import { prometheusText } from './prometheus-text.js';
 
 /** The metrics of one or several stores. */
@@ -27,6 +27,7 @@ export interface StoreMetrics {
  *   result of `openStores` counts as one store, and each reading calls `stats()` of all its open stores. Read-only
  *   stores, projections, and the `store` of a replica or state machine work too. A node from `openNode` adds its own
  *   state and that of the members. Its counters restart when it replaces its state machine, as for a new release.
+ *   A backup from `memoir/s3` can take the place of a store.
  * @throws `OptionInvalid` if `stores` is neither a store nor an object of stores
  *
  * @example
@@ -45,7 +46,7 @@ export interface StoreMetrics {
  * ```
  */
 export function metrics(stores: Measured | Readonly<Record<string, Measured>>): StoreMetrics {
-  const named = namedStores(stores);
+  const named = metricSources(stores);
   return {
     contentType: 'text/plain; version=0.0.4; charset=utf-8',
     text: () => prometheusText(named),

@@ -4,6 +4,7 @@ import type { NodeStatus } from '../../fsm/host/node-types.js';
 import { HISTOGRAMS, internalsOf, type Histograms, type StoreStats } from '../../store/facade.js';
 import type { StoresStats } from '../../tenants/stores-types.js';
 import { HOSTING } from '../../tenants/hosting.js';
+import type { MeasuredBackup } from './backup-definitions.js';
 import { LabelLimit } from './label-limit.js';
 import type { MeasuredStats } from './measured-stats.js';
 import { SummedStores, type ManyStores } from './summed-stores.js';
@@ -24,7 +25,7 @@ export interface MeasuredNode {
   status(): NodeStatus;
 }
 
-export type Measured = MeasuredStore | MeasuredStores | MeasuredNode;
+export type Measured = MeasuredStore | MeasuredStores | MeasuredNode | MeasuredBackup;
 
 /** A store and its name in the metrics. */
 export interface NamedStore {
@@ -34,26 +35,37 @@ export interface NamedStore {
   readonly histograms: Histograms;
 }
 
-/** @param given a store, or stores by name */
-export function namedStores(given: Measured | Readonly<Record<string, Measured>>): readonly NamedStore[] {
-  if (isMeasured(given)) return [named('default', given)];
-  if (typeof given === 'object' && (given as unknown) !== null) {
-    const entries = Object.entries(given);
-    if (entries.length > 0 && entries.every(([, store]) => isMeasured(store)))
-      return entries.map(([name, store]) => named(name, store));
-  }
-  throw new MemoirError('OptionInvalid', 'metrics needs a store, or stores by name, such as { orders, users }');
+export interface MetricSources {
+  readonly stores: readonly NamedStore[];
+  readonly backups: readonly { readonly name: string; readonly backup: MeasuredBackup }[];
+}
+
+/** @param given a store or a backup, or several by name */
+export function metricSources(given: Measured | Readonly<Record<string, Measured>>): MetricSources {
+  const entries = Object.entries(isMeasured(given) ? { default: given } : { ...given });
+  if (entries.length === 0 || !entries.every(([, one]) => isMeasured(one)))
+    throw new MemoirError('OptionInvalid', 'metrics needs a store, or stores by name, such as { orders, users }');
+  return {
+    stores: entries.flatMap(([name, one]) => (isBackup(one) ? [] : named(name, one))),
+    backups: entries.flatMap(([name, one]) => (isBackup(one) ? { name: name.toWellFormed(), backup: one } : [])),
+  };
 }
 
 function isMeasured(given: unknown): given is Measured {
-  return isNode(given) || typeof (given as Partial<MeasuredStore> | null | undefined)?.stats === 'function';
+  if (isNode(given) || isBackup(given)) return true;
+  return typeof (given as Partial<MeasuredStore> | null | undefined)?.stats === 'function';
+}
+
+function isBackup(given: unknown): given is MeasuredBackup {
+  const { url, status, stats } = (given ?? {}) as Readonly<Record<string, unknown>>;
+  return typeof url === 'string' && typeof status === 'function' && stats === undefined && !isNode(given);
 }
 
 function isNode(given: unknown): given is MeasuredNode {
   return typeof given === 'object' && given !== null && NODE in given;
 }
 
-function named(name: string, given: Measured): NamedStore {
+function named(name: string, given: Exclude<Measured, MeasuredBackup>): NamedStore {
   if (isNode(given))
     return { ...named(name, given.store), store: { stats: () => ({ ...given.store.stats(), node: given.status() }) } };
   const store = HOSTING in given ? SummedStores.of(given as ManyStores) : (given as MeasuredStore);

@@ -11,12 +11,15 @@ import { freePorts } from './database-cluster.js';
 
 const READY_MS = 90_000;
 const REGION = 'us-east-1';
-const KEYS = { accessKeyId: 'memoir', secretAccessKey: 'secret' };
+const KEYS = { accessKeyId: 'memoir', secretAccessKey: 'secret-key' };
 const SERVICES = ['s3', 'master', 'volume', 'filer'];
 /** Where `.ci/run` installs SeaweedFS. */
 const INSTALLED = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'memoir-ci', 'seaweedfs', 'bin');
 
-/** SeaweedFS on loopback, with one empty bucket. It starts slowly, so share it, with a prefix for each test. */
+/**
+ * SeaweedFS on loopback, with one empty bucket; or MinIO, if MEMOIR_MINIO is the path of its program. It starts slowly,
+ * so share it, with a prefix for each test.
+ */
 export class S3Server {
   readonly bucket = 'backups';
   readonly port: number;
@@ -56,7 +59,8 @@ export class S3Server {
     const ports = await freePorts(2 * SERVICES.length);
     const server = new S3Server(ports[0]!);
     try {
-      await server.#launch(ports);
+      const minio = process.env['MEMOIR_MINIO'];
+      await (minio === undefined ? server.#launchSeaweed(ports) : server.#launchMinio(minio));
       await server.#createBucket();
       return server;
     } catch (error) {
@@ -76,7 +80,13 @@ export class S3Server {
     for (const path of [this.#dir, ...this.#sockets]) fs.rmSync(path, { recursive: true, force: true, maxRetries: 5 });
   }
 
-  async #launch(ports: readonly number[]): Promise<void> {
+  #launchMinio(program: string): Promise<void> {
+    const keys = { MINIO_ROOT_USER: KEYS.accessKeyId, MINIO_ROOT_PASSWORD: KEYS.secretAccessKey };
+    const args = ['server', '--address', `127.0.0.1:${this.port}`, join(this.#dir, 'objects')];
+    return this.#spawn(program, args, { ...keys, MINIO_BROWSER: 'off', MINIO_UPDATE: 'off' });
+  }
+
+  async #launchSeaweed(ports: readonly number[]): Promise<void> {
     const dir = this.#dir;
     const credentials = [{ accessKey: KEYS.accessKeyId, secretKey: KEYS.secretAccessKey }];
     const identities = [{ name: 'memoir', credentials, actions: ['Admin', 'Read', 'Write', 'List'] }];
@@ -88,15 +98,20 @@ export class S3Server {
       [`-s3.localSocket=${dir}/s3.sock`, `-filer.localSocket=${dir}/filer.sock`],
       ...SERVICES.map((name, i) => [`-${name}.port=${ports[2 * i]}`, `-${name}.port.grpc=${ports[2 * i + 1]}`]),
     ];
-    const env = { PATH: [INSTALLED, process.env['PATH']].join(delimiter), HOME: dir, TMPDIR: dir };
-    const log = fs.openSync(join(dir, 'output.log'), 'a');
-    const child = spawn('weed', ['server', ...flags.flat()], { cwd: dir, env, stdio: ['ignore', log, log] });
-    fs.closeSync(log);
-    await once(child, 'spawn').catch((cause: unknown) => {
+    await this.#spawn('weed', ['server', ...flags.flat()]).catch((cause: unknown) => {
       throw new Error('weed is not installed: install seaweedfs from conda-forge, as .ci/run does', { cause });
     });
-    this.#child = child;
     this.#sockets = SERVICES.map((name, i) => `/tmp/seaweedfs-${name}-grpc-${ports[2 * i + 1]}.sock`);
+  }
+
+  async #spawn(program: string, args: readonly string[], variables = {}): Promise<void> {
+    const dir = this.#dir;
+    const env = { PATH: [INSTALLED, process.env['PATH']].join(delimiter), HOME: dir, TMPDIR: dir, ...variables };
+    const log = fs.openSync(join(dir, 'output.log'), 'a');
+    const child = spawn(program, args, { cwd: dir, env, stdio: ['ignore', log, log] });
+    fs.closeSync(log);
+    await once(child, 'spawn');
+    this.#child = child;
   }
 
   async #createBucket(): Promise<void> {
@@ -114,7 +129,7 @@ export class S3Server {
       } catch (cause) {
         if (Date.now() < end && this.#child?.exitCode === null) continue;
         const output = fs.readFileSync(join(this.#dir, 'output.log'), 'utf8').slice(-2000);
-        throw new Error(`SeaweedFS is not ready:\n${output}`, { cause });
+        throw new Error(`the S3 server is not ready:\n${output}`, { cause });
       }
     }
   }

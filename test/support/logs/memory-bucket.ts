@@ -106,7 +106,7 @@ export class Machine {
   }
 
   writer(store: ObjectStore, settings: Partial<BackupSettings> = {}): BackupWriter {
-    const onWarning = (message: string) => void this.warnings.push(message);
+    const onWarning = ({ message }: Error) => void this.warnings.push(message);
     return new BackupWriter({ host: this.host, dir: 'data', store, now: () => 0, onWarning, ...settings });
   }
 }

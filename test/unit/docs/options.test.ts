@@ -56,6 +56,15 @@ const TABLES: Readonly<Record<string, readonly Declared[]>> = {
   Raft: [['fsm/raft/raft-options.ts', 'RaftOptions']],
   createFsm: [['fsm/fsm-options.ts', 'FsmOptions']],
   mirror: [['tools/mirror/mirror-types.ts', 'MirrorOptions']],
+  'Backups in S3': ['Bucket', 'Folder', 'BackupRetention', 'BackupSchedule', 'Upload', 'Backup'].map((name) => [
+    'tools/s3/s3-options.ts',
+    `${name}Options`,
+  ]),
+  claimedLog: [['tools/s3/claimed-log.ts', 'ClaimedLogOptions']],
+  restoreBackup: [
+    ['tools/s3/restore-backup.ts', 'DownloadOptions'],
+    ['log/file/backup/folder-backups.ts', 'RestoreBackupOptions'],
+  ],
   Effect: [
     ['features/effects/effect-types.ts', 'EffectOptions'],
     ['features/effects/effect-types.ts', 'EffectRetry', 'retry'],

@@ -55,8 +55,9 @@ async function exported(): Promise<ReadonlyMap<string, ReadonlySet<string>>> {
     },
   });
   await expect.poll(() => node.status()).toMatchObject({ state: 'running', members: [{ isReachable: true }] });
+  const backup = { url: 's3://backups/shop', status: () => ({ state: 'running', head: 1, ageMs: 0, failures: 0 }) };
   const found = new Map<string, ReadonlySet<string>>();
-  for (const { samples } of parsePrometheus(metrics({ node, store }).text()).values())
+  for (const { samples } of parsePrometheus(metrics({ node, store, backup }).text()).values())
     for (const { name, labels } of samples) found.set(name, new Set(['instance', ...Object.keys(labels)]));
   await following.return?.();
   return found;

@@ -2,7 +2,7 @@
 // Updates only add to what it requires, so it holds for the folder at any later time, until all files are replaced.
 import { crc32c } from '../../../codecs/bytes/crc32c.js';
 import { openIfExists, readRange } from '../files/atomic-write.js';
-import { CONSUMERS, segmentsIn, snapshotsIn } from '../files/file-names.js';
+import { CONSUMERS, segmentsIn, SET_RELEASES, snapshotsIn } from '../files/file-names.js';
 import type { Disk } from '../host/disk.js';
 
 /** What a backup had after its last complete update. */
@@ -23,7 +23,7 @@ export async function manifestOf(disk: Disk, dir: string, head: number): Promise
   const floor = segments[0]?.[0] ?? head + 1;
   const states = snapshotsIn(names).filter(([offset]) => floor > 1 && offset >= floor - 1);
   const files = [...segments, ...states.slice(0, 1)].map(([, name]) => name);
-  if (names.includes(CONSUMERS)) files.push(CONSUMERS);
+  files.push(...[CONSUMERS, SET_RELEASES].filter((name) => names.includes(name)));
   const snapshots: Record<string, number | undefined> = {};
   for (const [, name] of snapshotsIn(names)) snapshots[name] = await tailChecksum(disk, `${dir}/${name}`);
   return { head, files, snapshots };

@@ -23,6 +23,10 @@ export async function checkSource(source: FrozenLog, backup: FoundBackup): Promi
       file: dir,
       head,
     });
+  if (isCatchingUp(source, { lineage: record.lineage, head })) {
+    const message = `${dir} was not updated: the source was emptied, and has not reached batch ${head} again`;
+    throw new MemoirError('LineageChanged', message, { reason: 'SourceBehind', file: dir, head });
+  }
   if (!isSameLog(origin.lineage, record.lineage))
     throw refusal('the source is another log, or was restored, repaired or emptied');
   if (head > record.head) throw refusal('a program has written to it');
@@ -31,6 +35,12 @@ export async function checkSource(source: FrozenLog, backup: FoundBackup): Promi
     throw refusal(`the source has removed the batches ${head + 1} to ${log.floor - 1}`, 'OffsetCompacted');
   if (origin.erasure < record.erasure || !(await hasLastEntry(source, backup)))
     throw refusal(`the source does not continue its batch ${head}`);
+}
+
+/** True for the folder of a node that is being replaced: it is empty at first, and then gets the cluster's batches. */
+export function isCatchingUp({ log, isOfNode }: FrozenLog, backup: Pick<BackupRecord, 'lineage' | 'head'>): boolean {
+  if (log.lineage === '') return true;
+  return isOfNode === true && log.head < backup.head && (log.head === 0 || isSameLog(log.lineage, backup.lineage));
 }
 
 /** The lineage is not enough: a crash keeps a part of it, and a disk that is rolled back keeps all of it. */

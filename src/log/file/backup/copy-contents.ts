@@ -10,6 +10,7 @@ import { skippedSnapshot, type Skipped } from '../../skipped.js';
 import { isDamage } from '../node/node-snapshots.js';
 import type { BackupRecord } from './backup-record.js';
 import { isLogOfNode } from './later-releases.js';
+import type { SetReleases } from './set-releases.js';
 import { missingStateError, readIntactSnapshot, usableSnapshots } from './verify-contents.js';
 
 /** A log as it was at one moment, whatever its program appends, compacts or erases afterwards. */
@@ -20,6 +21,9 @@ export interface FrozenLog {
   readonly movesConsumers?: boolean;
   /** In the folder of a node: grows with each deletion of history, which a backup treats as an erasure. */
   readonly deletions?: number;
+  readonly isOfNode?: boolean;
+  /** If the log is one of many stores, or a backup of one. */
+  readonly releases?: SetReleases | undefined;
   /** If the log is a backup itself. */
   readonly record?: BackupRecord | undefined;
 }
@@ -64,7 +68,8 @@ export async function copyContents(settings: CopySettings, source: FrozenLog, to
   await copyEntries(settings, from, to, from.floor);
   const copied = await copySnapshots(settings, from, to, snapshots);
   if (from.floor > 1 && copied === 0) throw missingStateError(from);
-  const positions = source.movesConsumers === true ? positionsFor(to.lineage, source) : source.positions;
+  const positions =
+    source.movesConsumers === true ? positionsFor(to.lineage, from, source.positions) : source.positions;
   if (positions.length > 0) await to.positions!.save(positions);
 }
 
@@ -115,7 +120,11 @@ export async function copySnapshots(
 }
 
 /** The positions of consumers for a copy with another lineage. Those that were invalid stay so. */
-function positionsFor(lineage: string, { log, positions }: FrozenLog): readonly ConsumerPosition[] {
+export function positionsFor(
+  lineage: string,
+  log: Pick<ReadableLog, 'lineage' | 'head'>,
+  positions: readonly ConsumerPosition[],
+): readonly ConsumerPosition[] {
   const isValid = (one: ConsumerPosition): boolean => one.lineage === log.lineage && one.offset <= log.head;
   return positions.map((one) => (isValid(one) ? { ...one, lineage } : one));
 }

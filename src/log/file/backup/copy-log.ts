@@ -16,6 +16,7 @@ import { completeBackup, readCompletedBackup, type BackupRecord } from './backup
 import { contentsFolder, contentsId, newestHeader } from './contents-id.js';
 import { checkOutside, removeAll } from './folders.js';
 import { momentReached, type MomentReached } from './moment.js';
+import { readSetReleases, refuseRoot, writeSetReleases } from './set-releases.js';
 import { causeOfDamage, checkComplete, damagedFileError, otherFaultError } from './source-damage.js';
 import { stageCopy } from './staged-copy.js';
 import type { CopyKind } from './write-folder.js';
@@ -88,8 +89,10 @@ async function copyAndVerify(
   checkComplete(from, report.missing ?? []);
   if (!report.isWhole)
     throw damagedFileError(report) ?? otherFaultError(report) ?? new Error('the disk has not stored what was written');
-  if (kind === 'backup') await completeBackup(disk, partial, { ...source, head: report.head });
-  return kind === 'restore' ? { ...report, ...reached } : report;
+  if (kind === 'restore') return { ...report, ...reached };
+  await writeSetReleases(disk, partial, await readSetReleases(disk, await contentsFolder(disk, from)));
+  await completeBackup(disk, partial, { ...source, head: report.head });
+  return report;
 }
 
 /** Removes the damaged snapshots of a copy, and verifies that it is complete without them. */
@@ -153,6 +156,7 @@ async function copyFiles(disk: Disk, from: string, to: string): Promise<CopiedLo
   const missing = await missingFiles(disk, from, record?.manifest);
   const marker = await readShutdownMarker(disk, from);
   const names = await disk.list(from);
+  refuseRoot(from, names);
   const { segments, snapshots, start } = logFilesOf(names, marker);
   // Their positions are not valid in the copy, which they are told. Without the file, they would begin again.
   await copyIfExists(disk, `${from}/${CONSUMERS}`, `${to}/${CONSUMERS}`);

@@ -33,13 +33,16 @@ export class CopyWriter implements CopyTarget {
   readonly retention = new RetentionRecord(() => this.#segment?.header.retain);
   readonly #host: Host;
   readonly #dir: string;
+  readonly #erasure: number;
   #segment: Segment | undefined;
   #last: EntryRef;
   #hasMarker: boolean;
   /** All bytes of the newest segment; none if its file is up to date. */
   #chunks: Uint8Array[] = [];
 
-  constructor(host: Host, dir: string, end: FolderEnd) {
+  /** @param erasure for the header of the first segment */
+  constructor(host: Host, dir: string, end: FolderEnd, erasure = 0) {
+    this.#erasure = erasure;
     this.#host = host;
     this.#dir = dir;
     this.#segment = end.segment;
@@ -82,7 +85,12 @@ export class CopyWriter implements CopyTarget {
     const isFull = (newest?.size ?? 0) >= (this.#chunks.length > 0 ? SEGMENT_BYTES : CONTINUED_BYTES_MAX);
     const isKept = newest?.header.isKept ?? true;
     const fields = { lineage: this.lineage, schema, isKept, retain: this.retention.text };
-    const segment = nextSegment(newest, isFull, { ...fields, policy: 'always', last: this.#last });
+    const segment = nextSegment(newest, isFull, {
+      ...fields,
+      policy: 'always',
+      last: this.#last,
+      erasure: this.#erasure,
+    });
     if (segment === newest) return segment;
     await this.#writeSegment();
     this.#segment = segment;

@@ -16,7 +16,7 @@ export interface RestoreBackupOptions {
   readonly at?: number | Date | undefined;
   /**
    * Required if the backup knows releases after `at`: `'keep'` to go on with the newest program, or `'forget'` to go
-   * back to the program of that moment. The backup of a node forgets them by default.
+   * back to the program of that moment. The backup of a node forgets them unless you choose. Default: none.
    */
   readonly laterReleases?: 'keep' | 'forget' | undefined;
   /**

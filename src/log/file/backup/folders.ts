@@ -4,10 +4,12 @@ import { MemoirError } from '../../../platform/errors.js';
 import { removeIfExists } from '../files/atomic-write.js';
 import {
   BACKUP_RECORD,
+  CLAIM_FILE,
   CONSUMERS,
   indexesIn,
   RESTORE_RECORD,
   segmentsIn,
+  SET_RELEASES,
   SHUTDOWN_MARKER,
   snapshotsIn,
   temporaryFilesIn,
@@ -32,10 +34,12 @@ export function contentsIn(names: readonly string[]): readonly string[] {
   return names.filter((name) => !name.startsWith('lock-') && !ignored.includes(name));
 }
 
+const UNNUMBERED_FILES = [SHUTDOWN_MARKER, CONSUMERS, BACKUP_RECORD, RESTORE_RECORD, CLAIM_FILE, SET_RELEASES];
+
 /** The names that make up a log or a backup. */
 export function logFilesIn(names: readonly string[]): readonly string[] {
   const numbered = [...segmentsIn(names), ...snapshotsIn(names), ...indexesIn(names)].map(([, name]) => name);
-  const others = names.filter((name) => [SHUTDOWN_MARKER, CONSUMERS, BACKUP_RECORD, RESTORE_RECORD].includes(name));
+  const others = names.filter((name) => UNNUMBERED_FILES.includes(name));
   return [...numbered, ...setAsideIn(names), ...others].filter((name) => name !== UNFINISHED);
 }
 

@@ -2,7 +2,7 @@ import { MemoirError } from '../../../platform/errors.js';
 import type { FrozenLog } from './copy-contents.js';
 import { followFileLog } from '../file-log-follower.js';
 import { openIfExists } from '../files/atomic-write.js';
-import { indexName, segmentsIn, SHUTDOWN_MARKER } from '../files/file-names.js';
+import { indexName, NODE_MARK, segmentsIn, SHUTDOWN_MARKER } from '../files/file-names.js';
 import { filePositionStore } from '../files/file-position-store.js';
 import { hasCode, type Disk, type DiskFile } from '../host/disk.js';
 import type { Host } from '../host/host.js';
@@ -13,6 +13,7 @@ import { missingBatches, missingFiles } from './backup-manifest.js';
 import { readCompletedBackup, type BackupRecord } from './backup-record.js';
 import { contentsFolder, contentsId } from './contents-id.js';
 import { retryReading } from './retry-reading.js';
+import { readSetReleases } from './set-releases.js';
 import { causeOfDamage, checkComplete } from './source-damage.js';
 
 /**
@@ -48,7 +49,9 @@ export async function withFrozenFolder<A>(
         const [newest = 0] = await log.shelf.list();
         if (newest > log.head)
           throw new MemoirError('Damaged', `${path} has lost the entries ${log.head + 1} to ${newest}`, { file: path });
-        return { value: await use({ log, positions, record, deletions }) };
+        const isOfNode = (await disk.list(dir)).includes(NODE_MARK);
+        const releases = await readSetReleases(disk, dir);
+        return { value: await use({ log, positions, record, deletions, isOfNode, releases }) };
       }
     } catch (error) {
       throw await causeOfDamage(host, dir, error);

@@ -19,6 +19,7 @@ import { CopyWriter } from './copy-writer.js';
 import { readFolderEnd } from './folder-end.js';
 import { contentsIn, removeAll } from './folders.js';
 import { finishReplacingBackup, replaceBackup, STAGED_BACKUP } from './replace-backup.js';
+import { writeSetReleases } from './set-releases.js';
 import type { FolderCopySettings } from './write-folder.js';
 
 /** What an update of a backup has done. */
@@ -152,6 +153,7 @@ async function copyNew(
   if (!equalBytes(encodePositions(positions), encodePositions(await writer.positions.load())))
     await writer.positions.save(positions);
   await updateSnapshots(settings, source, writer, backup);
+  await writeSetReleases(disk, dir, source.releases);
   await completeBackup(disk, dir, origin, record);
   return { dir, floor: end.floor, head: log.head, copied: log.head - end.last.offset, isReplaced: false };
 }

@@ -13,10 +13,13 @@ import { parseDigest } from '../segments/segment-header.js';
 import { completeBackup } from './backup-record.js';
 import { copyContents, originOf, type CopySettings, type FrozenLog } from './copy-contents.js';
 import { CopyWriter } from './copy-writer.js';
+import { writeSetReleases } from './set-releases.js';
 import { stageCopy } from './staged-copy.js';
 
 export interface FolderCopySettings extends CopySettings {
   readonly host: Host;
+  /** True if the copy takes the place of a log that has ended, and so keeps its lineage and its last erasure. */
+  readonly isSuccessor?: boolean;
 }
 
 /** Only a backup can be updated later. */
@@ -49,16 +52,17 @@ export async function writeFolder(
 
 /** Copies a log to a folder that has none, and verifies the copy. */
 export async function fillFolder(settings: FolderCopySettings, from: FrozenLog, dir: string): Promise<LogReport> {
-  const { host, codecs } = settings;
+  const { host, codecs, isSuccessor = false } = settings;
   const { disk } = host;
   const { floor, head } = from.log;
-  const lineage = lineageOfCopy(host.token());
+  const { lineage, erasure } = isSuccessor ? from.log : { lineage: lineageOfCopy(host.token()), erasure: 0 };
   const last = entryBefore(host, floor);
   await writeAtomically(disk, dir, UNFINISHED, []);
   await writeShutdownMarker(disk, dir, { ...last, lineage, isReset: floor > 1 });
-  const writer = new CopyWriter(host, dir, { lineage, floor, last, hasMarker: true });
+  const writer = new CopyWriter(host, dir, { lineage, floor, last, hasMarker: true }, erasure);
   await copyContents(settings, from, writer);
   await writer.flush();
+  await writeSetReleases(disk, dir, from.releases);
   await disk.remove(`${dir}/${UNFINISHED}`);
   await disk.syncDir(dir);
   const report = await verifyFileLog(host, dir, codecs);

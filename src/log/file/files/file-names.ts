@@ -6,6 +6,7 @@ const DIGITS = 16;
 const FINAL_NAME = [
   /(?:log|snapshot|cut)-\d{16}\.avro|index-\d{16}(?:\.migrated)?|begin-[0-9a-f]{32}\.avro/.source,
   'clean|consumers|memoir-node|memoir-erased|backup-of|restored-from',
+  'claim|set-releases',
 ].join('|');
 const TEMPORARY_NAME = new RegExp(String.raw`^(?:(?:${FINAL_NAME})(?:\.[0-9a-f]{8})?|lock-[0-9a-f]{32})\.tmp$`);
 const REPLACED_NAME = new RegExp(String.raw`^(${FINAL_NAME})\.replaced$`);
@@ -31,6 +32,10 @@ export const NEXT_HISTORY = 'history-next';
 export const BACKUP_RECORD = 'backup-of';
 /** The file that says from which backup in S3 a folder was restored. */
 export const RESTORE_RECORD = 'restored-from';
+/** The file with what a folder knows of its claim on a backup in S3. */
+export const CLAIM_FILE = 'claim';
+/** In the backup of one of many stores, the file with the releases of its set. */
+export const SET_RELEASES = 'set-releases';
 /** A folder with a whole copy, which is replacing the files of a backup. */
 export const NEXT_BACKUP = 'backup-next';
 /** An empty file with this name is a damaged segment, so what a killed process leaves does not open as a log. */

@@ -117,6 +117,8 @@ export class WriterLock {
   #heartbeat: Promise<void> = Promise.resolve();
   /** Called once when the lock is found to be lost. */
   onLost: (error: MemoirError) => void = () => undefined;
+  /** Work that must end before another process gets the folder. If it rejects, so does `release`. */
+  beforeRelease: (() => Promise<void>) | undefined;
 
   private constructor(host: Host, path: string, file: DiskFile, record: LockRecord) {
     this.#host = host;
@@ -231,6 +233,14 @@ export class WriterLock {
 
   /** Frees the folder for others. The lock file stays, so that numbers only grow. */
   async release(): Promise<void> {
+    try {
+      if (this.beforeRelease !== undefined) await this.beforeRelease();
+    } finally {
+      await this.#release();
+    }
+  }
+
+  async #release(): Promise<void> {
     this.#stopHeartbeat();
     await this.#heartbeat;
     try {

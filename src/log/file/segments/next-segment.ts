@@ -22,16 +22,18 @@ export interface NextEntry {
   /** As in the header. */
   readonly isKept: boolean;
   readonly retain: string | undefined;
+  /** Only for the first segment of a folder. The others inherit it. */
+  readonly erasure?: number;
 }
 
 /** The newest segment if the next entry fits into it, or else a new one. */
 export function nextSegment(newest: Segment | undefined, isFull: boolean, entry: NextEntry): Segment {
-  const { lineage, policy, last, isKept, retain } = entry;
+  const { lineage, policy, last, isKept, retain, erasure = 0 } = entry;
   const isSalted = newest?.header.format === SALTED_FORMAT;
   const schema = isSalted ? sealed(entry.schema) : entry.schema;
   const fields = { format: isSalted ? SALTED_FORMAT : SEGMENT_FORMAT, lineage, policy, schema, isKept, retain };
   if (newest !== undefined && !isFull && canContinue(newest.header, fields)) return newest;
-  const position = { base: last.offset + 1, previous: last.digest, erasure: newest?.header.erasure ?? 0 };
+  const position = { base: last.offset + 1, previous: last.digest, erasure: newest?.header.erasure ?? erasure };
   return new Segment(encodeSegmentHeader({ ...fields, ...position }));
 }
 

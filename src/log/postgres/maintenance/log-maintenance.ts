@@ -95,7 +95,7 @@ export class LogMaintenance {
   /** As `updateBackup` of a `fileLog`. */
   updateBackup(dir: string, onRead: OnRead, keepHistory = false): Promise<BackupUpdate> {
     const settings = { ...copySettings(onRead), keepHistory };
-    return updateBackup(settings, (use) => this.#read(async (log) => use(await frozen(log))), dir);
+    return updateBackup(settings, (use) => this.#read(async (log, store) => use(await frozen(log, store))), dir);
   }
 
   /**
@@ -127,7 +127,7 @@ export class LogMaintenance {
 
 /** Copies a log to a new folder, within a transaction that has begun with `BEGIN_READING`. */
 export async function backUpLog(store: TransactionStore, dir: string, onRead: OnRead = () => {}): Promise<LogReport> {
-  const log = await frozen(await openLog(store));
+  const log = await frozen(await openLog(store), store);
   return writeFolder(copySettings(onRead), { ...log, movesConsumers: true }, dir, 'backup');
 }
 
@@ -168,8 +168,8 @@ function copySettings(onRead: OnRead): FolderCopySettings {
   return { host: nodeHost(), codecs: [avro, json], onRead };
 }
 
-async function frozen(log: ByteLog & FrozenLog['log']): Promise<FrozenLog> {
-  return { log, positions: (await log.positions?.load()) ?? [] };
+async function frozen(log: ByteLog & FrozenLog['log'], store: TransactionStore): Promise<FrozenLog> {
+  return { log, positions: (await log.positions?.load()) ?? [], releases: await store.releasesOfSet() };
 }
 
 /** Unlike `refresh`, this does not renew the lineage after a failover, which would be a write. */

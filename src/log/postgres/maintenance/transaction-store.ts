@@ -2,6 +2,7 @@ import { MemoirError } from '../../../platform/errors.js';
 import { isCompacted } from '../../position.js';
 import type { BlockStore } from '../../blocks/block-store.js';
 import { HEADER_BYTES_MAX } from '../../blocks/block.js';
+import type { SetReleases } from '../../file/backup/set-releases.js';
 import { BODY_BYTES_MAX } from '../../format/frame.js';
 import { LogStatements, type LogPlace } from '../log-statements.js';
 import type { Query } from '../postgres-client.js';
@@ -60,6 +61,16 @@ export class TransactionStore extends LogStatements implements BlockStore {
       [name],
     );
     return Number(row![0]) + Number(row![1]);
+  }
+
+  /** Undefined unless this is one of many stores, whose logs are named `<set>/<id>`. */
+  async releasesOfSet(): Promise<SetReleases | undefined> {
+    const { values, name } = this.#place;
+    const set = /^(.+)\/[\da-f]{32}$/.exec(name)?.[1];
+    if (set === undefined) return undefined;
+    const select = `select name, convert_from(value, 'UTF8') from ${values} where log = $1`;
+    const rows = await this.#query(select, [`${set}/releases`]);
+    return Object.fromEntries(rows.map(([number, text]) => [number!, text!]));
   }
 
   close(): Promise<void> {

@@ -1,11 +1,13 @@
 // Random lives of a program whose backup is in an object store. Each round is also tried on copies of the bucket, with
 // a failure at each of its requests. The model is a list of the rows at each offset, for each generation.
+// The second test deploys programs that claim their backup.
 import { openStore, table } from 'memoir';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
 
 import { chainsOf } from '../../../../src/log/s3/backup-state.js';
 import { readBackup } from '../../../../src/log/s3/head.js';
+import { ClaimingProgram } from '../../../support/logs/claiming-program.js';
 import { Machine, MemoryBucket, REQUEST_FAULTS } from '../../../support/logs/memory-bucket.js';
 import { testSeeds } from '../../../support/random/random-seed.js';
 import { TestRandom } from '../../../support/random/test-random.js';
@@ -202,4 +204,149 @@ it.each(CASES)('restores what the model has, with seed %i and a retention of %d 
     await life.round();
   }
   await life.store.close();
+});
+
+/** Programs that follow each other. The model has the ids that were acknowledged, and those that were uploaded. */
+class Deployment {
+  readonly bucket = new MemoryBucket();
+  program!: ClaimingProgram;
+  ids: number[] = [];
+  uploaded = { ids: this.ids, head: 0 };
+  isPaused = false;
+  lastId = 0;
+  /** The last offset that readers have seen under each lineage. No later program may use it again. */
+  readonly shown = new Map<string, number>();
+  readonly sent: number[][] = [];
+
+  constructor(readonly random: TestRandom) {}
+
+  async start(next: ClaimingProgram, expected: { hasWaited: boolean; keepsLineage: boolean }) {
+    const old = this.program as ClaimingProgram | undefined;
+    const { store, ids, isPaused, hasWaited } = await next.open();
+    const found = { ids, isPaused, hasWaited, keepsLineage: store.lineage === old?.store.lineage };
+    expect(found).toEqual({ ids: this.ids, isPaused: this.isPaused, ...expected });
+    expect(store.head).toBeGreaterThanOrEqual(this.shown.get(store.lineage) ?? 0);
+    old?.bucket.deliverLate();
+    this.program = next;
+    this.sent.push(next.sent);
+    if (next.log.status().state === 'running') this.uploaded = { ids, head: store.head };
+  }
+
+  async write() {
+    const { store } = this.program;
+    await this.program.add(++this.lastId);
+    this.ids = [...this.ids, this.lastId];
+    this.shown.set(store.lineage, store.head);
+  }
+
+  async upload() {
+    const { bucket, log, store } = this.program;
+    const failing = bucket.requests.length + this.random.below(4);
+    bucket.before = (number) => (number === failing ? this.random.pick(REQUEST_FAULTS) : undefined);
+    await log.flush().catch(expectInjected);
+    if (this.random.bool(0.5)) bucket.deliverLate();
+    await this.program.setOutage(false).log.flush();
+    this.uploaded = { ids: this.ids, head: store.head };
+  }
+
+  async erase() {
+    await this.write();
+    await this.upload();
+    const key = this.random.pick(this.ids);
+    await this.program.store.erase({ table: 'notes', key });
+    this.ids = this.ids.filter((id) => id !== key);
+    await this.upload();
+    expect(this.bucket.text).not.toContain(`${key} is secret ${key}.`);
+  }
+
+  async resume() {
+    if (!this.isPaused) return;
+    await this.program.store.effects.resume('mails', { from: 'earliest' });
+    await this.program.store.effects.idle();
+    this.isPaused = false;
+    await this.upload();
+  }
+
+  async deploy() {
+    await this.program.store.close();
+    const machine = this.random.bool(0.3) ? this.program.machine : undefined;
+    await this.start(new ClaimingProgram(this.bucket, machine), { hasWaited: false, keepsLineage: true });
+  }
+
+  async deployOverlapping() {
+    const next = new ClaimingProgram(this.bucket);
+    let pauses = this.random.below(6);
+    next.onPause = async () => {
+      await this.write();
+      await (pauses-- > 0 ? this.program.renew() : this.program.store.close());
+    };
+    await this.start(next, { hasWaited: true, keepsLineage: true });
+  }
+
+  async crashAndRestart() {
+    const next = new ClaimingProgram(this.bucket, await this.program.kill(), { isCopy: false });
+    await this.start(next.setOutage(this.random.bool(0.5)), { hasWaited: false, keepsLineage: true });
+    await this.upload();
+  }
+
+  async loseMachine() {
+    await this.program.kill();
+    await this.takeOver();
+  }
+
+  async takeOver() {
+    this.ids = this.uploaded.ids;
+    this.isPaused = true;
+    await this.start(new ClaimingProgram(this.bucket), { hasWaited: true, keepsLineage: false });
+  }
+
+  async takeOverDuringOutage() {
+    const old = this.program.setOutage(true);
+    const { head } = this.uploaded;
+    await this.write();
+    await this.takeOver();
+    await this.expectReplaced(old, head);
+  }
+
+  /** The bucket still has the mark of a clean end, so a successor may use it. */
+  async restartDuringOutage() {
+    const { program: first, ids } = this;
+    const { head } = first.store;
+    await first.store.close();
+    const restarted = new ClaimingProgram(this.bucket, first.machine).setOutage(true);
+    await this.start(restarted, { hasWaited: false, keepsLineage: false });
+    if (this.random.bool(0.5)) return this.upload();
+    await this.write();
+    Object.assign(this, { program: first, ids });
+    await this.start(new ClaimingProgram(this.bucket), { hasWaited: false, keepsLineage: true });
+    await this.expectReplaced(restarted, head);
+  }
+
+  async expectReplaced(old: ClaimingProgram, uploadedHead: number) {
+    const head = this.bucket.objects.get('head.json.gz');
+    const loss = { reason: 'ClaimLost', offset: uploadedHead + 1, head: old.store.head };
+    await expect(old.setOutage(false).log.flush()).rejects.toThrow('has taken over');
+    await expect(old.add(0)).rejects.toMatchObject({ name: 'MemoirError' });
+    await expect(old.store.close()).rejects.toMatchObject(loss);
+    expect(this.bucket.objects.get('head.json.gz')).toBe(head);
+  }
+}
+
+const DEPLOYS = ['deploy', 'deployOverlapping', 'crashAndRestart', 'restartDuringOutage'] as const;
+
+it.each(testSeeds)('loses only what a takeover finds not uploaded, with seed %i', async (seed) => {
+  const random = new TestRandom(seed);
+  const deployment = new Deployment(random);
+  await deployment.start(new ClaimingProgram(deployment.bucket), { hasWaited: false, keepsLineage: false });
+  await deployment.write();
+  await deployment.upload();
+  for (let round = 0; round < 2 * ROUNDS; round++) {
+    for (let left = random.below(4); left > 0; left--)
+      await deployment[random.pick(['write', 'write', 'upload', 'resume', 'resume', 'erase'] as const)]();
+    await deployment[random.pick([...DEPLOYS, ...DEPLOYS, 'loseMachine', 'takeOverDuringOutage'] as const)]();
+  }
+  await deployment.resume();
+  await deployment.program.store.close();
+  const sent = deployment.sent.flat().filter((id) => deployment.ids.includes(id));
+  expect(sent.toSorted((a, b) => a - b)).toEqual(deployment.ids);
 });

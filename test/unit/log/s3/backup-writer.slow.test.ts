@@ -97,7 +97,7 @@ describe('a prefix with a backup', () => {
       [1, 2, 3, 4],
     ]) {
       await add(machine, 1);
-      await machine.writer(bucket, { onWarning: (text) => void warnings.push(text) }).update();
+      await machine.writer(bucket, { onWarning: ({ message }) => void warnings.push(message) }).update();
       expect([await restoredIds(bucket), warnings]).toEqual([ids, [expect.stringContaining('is missing')]]);
     }
   });

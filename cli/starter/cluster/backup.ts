@@ -1,0 +1,12 @@
+import { join } from 'node:path';
+
+import { onError } from './app.js';
+import type { NodeConfig } from './node-config.js';
+
+/** With BACKUP_URL, uploads the node's folder every second. A node never restores it: its peers send what it lacks. */
+export async function backUpNode({ mode, id, dir, environment }: NodeConfig) {
+  const url = process.env['BACKUP_URL'];
+  if (mode !== 'production' || !url) return undefined;
+  const { startBackup } = await import('memoir/s3');
+  return startBackup({ dir: join(dir, 'state'), url: `${url}/${id}`, environment, onError });
+}

@@ -1,0 +1,16 @@
+// Resumes the effects that a restore has paused. Run it alongside the server, with its DATA_DIR.
+import { askProgram } from 'memoir/control';
+
+const dir = process.env['DATA_DIR'];
+const from = process.argv[2];
+if (!dir || (from !== 'earliest' && from !== 'latest')) {
+  console.error('Set DATA_DIR, and pass "earliest" to send the pending deliveries, or "latest" to drop them.');
+  process.exit(2);
+}
+
+const resumed = (await askProgram(dir, { kind: 'resumeEffects', from }))?.resumed;
+if (resumed === undefined) {
+  console.error(`No server with BACKUP_URL is running on ${dir}.`);
+  process.exit(1);
+}
+console.log(resumed.length === 0 ? 'No effect is paused.' : `Resumed ${resumed.join(', ')}.`);

@@ -1,0 +1,152 @@
+// - A process holds the claim as long as the head names it. Every write is conditional on such a head, apart from the
+//   one that takes the claim.
+// - Its reads and writes of the head run one at a time, so a renewal does not conflict with its own commit.
+// - After a failed write, it reads the head again: the write may have succeeded.
+// - A claim that was lost or released is never taken again.
+import { SerialQueue } from '../../../platform/async/serial-queue.js';
+import { MemoirError, show } from '../../../platform/errors.js';
+import type { BackupState } from '../backup-state.js';
+import { isClaimed, unclaimedHead, type HeadAccess, type HeadSettings } from '../head-access.js';
+import { conflictError, readHead, writeClaim, writeCommit, type Commit, type StoredClaim } from '../head.js';
+
+export interface ClaimSettings extends HeadSettings {
+  /** The id of the data folder. */
+  readonly folder: string;
+  readonly takeoverMs: number;
+  /** The state with which the folder takes the claim from a head. Rejects if it does not continue that backup. */
+  readonly stateAfter: (head: Commit | undefined) => Promise<BackupState>;
+  readonly onLost: (error: MemoirError) => void;
+}
+
+/** A tick renews the claim unless the head was written since the previous one. So four renewals can fail. */
+const TICKS_PER_TAKEOVER = 6;
+
+/** One process's claim on a backup. */
+export class Claim implements HeadAccess {
+  /** The last head that this process has read or written, whoever holds it. */
+  lastSeen: Commit | undefined;
+  readonly prepare: () => Promise<void>;
+  readonly #settings: ClaimSettings;
+  readonly #process: string;
+  readonly #queue = new SerialQueue();
+  /** The head, unless it has to be read again. */
+  #head: Commit | undefined;
+  #isTaken = false;
+  #loss: MemoirError | undefined;
+  #beat = 0;
+  #hasWritten = false;
+  #stopTimer: (() => void) | undefined;
+
+  constructor(settings: ClaimSettings) {
+    this.#settings = settings;
+    this.#process = settings.host.token();
+    const unclaimed = unclaimedHead(settings);
+    this.prepare = () => unclaimed.prepare();
+  }
+
+  /** True once it has been taken, even if it was lost since. */
+  get isTaken(): boolean {
+    return this.#isTaken;
+  }
+
+  /** Can be repeated after a failure. @throws (rejects) `LogLocked` if the head has changed */
+  async take(head: Commit | undefined, state: BackupState): Promise<void> {
+    await this.#queue.run(() => this.#take(head, state));
+  }
+
+  /** A program that has started during an outage takes its claim here. @throws (rejects) `LineageChanged` */
+  read(): Promise<Commit> {
+    return this.#queue.run(() => this.#ownHead());
+  }
+
+  commit(base: Commit | undefined, state: BackupState): Promise<Commit> {
+    const { store } = this.#settings;
+    return this.#replace(({ sequence, etag, state: { id } }) => {
+      if (sequence !== base?.sequence || id !== base.state.id) throw conflictError(store);
+      return writeCommit(store, { ...base, etag }, state, this.#describe());
+    });
+  }
+
+  /** Lets the next program start without a wait. Can be repeated after a failure. */
+  async release(end: NonNullable<StoredClaim['end']>): Promise<void> {
+    this.stopRenewing();
+    try {
+      await this.#replace((head) => writeClaim(this.#settings.store, head, { ...this.#describe(), end }));
+    } catch (error) {
+      // An earlier attempt may have succeeded, and a successor has then taken the claim.
+      if (error !== this.#loss) throw error;
+    }
+  }
+
+  stopRenewing(): void {
+    this.#stopTimer?.();
+  }
+
+  async #take(head: Commit | undefined, state: BackupState): Promise<Commit> {
+    const { store } = this.#settings;
+    await this.prepare();
+    const claim = this.#describe();
+    try {
+      const writing = state === head?.state ? writeClaim(store, head, claim) : writeCommit(store, head, state, claim);
+      return this.#hold(await writing);
+    } catch (error) {
+      const found = await readHead(store);
+      if (found?.claim?.process !== this.#process) throw error;
+      return this.#hold(found);
+    }
+  }
+
+  async #ownHead(): Promise<Commit> {
+    const { store, folder, stateAfter, onLost } = this.#settings;
+    if (this.#loss !== undefined) throw this.#loss;
+    if (this.#head !== undefined) return this.#head;
+    const head = await readHead(store);
+    this.lastSeen = head;
+    if (head?.claim?.process === this.#process) return this.#hold(head);
+    const isFree = !isClaimed(head) || head.claim.folder === folder;
+    if (head === undefined || (isFree && !this.#isTaken)) return this.#take(head, await stateAfter(head));
+    const holder = head.claim?.holder ?? 'a writer without a claim';
+    const message = `${holder} has taken over ${store.url}`;
+    this.#loss = new MemoirError('LineageChanged', message, { reason: 'ClaimLost', holder });
+    this.stopRenewing();
+    onLost(this.#loss);
+    throw this.#loss;
+  }
+
+  #replace(write: (head: Commit) => Promise<Commit>): Promise<Commit> {
+    return this.#queue.run(async () => {
+      const head = await this.#ownHead();
+      this.#head = undefined;
+      const written = await write(head);
+      this.#hasWritten = true;
+      return this.#hold(written);
+    });
+  }
+
+  #hold(head: Commit): Commit {
+    const { host, takeoverMs } = this.#settings;
+    this.#stopTimer ??= host.every?.(takeoverMs / TICKS_PER_TAKEOVER, () => void this.#tick());
+    this.#isTaken = true;
+    this.#head = head;
+    this.lastSeen = head;
+    return head;
+  }
+
+  async #tick(): Promise<void> {
+    const isDue = !this.#hasWritten && this.#queue.size === 0;
+    this.#hasWritten = false;
+    if (!isDue) return;
+    try {
+      await this.#replace((head) => writeClaim(this.#settings.store, head, this.#describe()));
+    } catch {
+      // This detects a takeover. The next round reports an outage.
+      await this.read().catch(() => undefined);
+    }
+  }
+
+  #describe(): StoredClaim {
+    const { host, folder, takeoverMs } = this.#settings;
+    const holder = `process ${host.me.pid} on ${show(host.me.host)}`;
+    return { folder, process: this.#process, holder, takeoverMs, beat: ++this.#beat };
+  }
+}

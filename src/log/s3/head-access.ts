@@ -1,0 +1,62 @@
+import { MemoirError } from '../../platform/errors.js';
+import type { Host } from '../file/host/host.js';
+import type { BackupState } from './backup-state.js';
+import { checkServer } from './check-server.js';
+import { readHead, writeCommit, type Commit, type StoredClaim } from './head.js';
+import type { ObjectStore } from './object-store.js';
+import { sleep } from './retries.js';
+
+/** How a writer reads and replaces the head: with a claim, or without one. */
+export interface HeadAccess {
+  /** The head to build on. Rejects if this writer may not replace it. */
+  read(): Promise<Commit | undefined>;
+  /** Call before an upload. It tests the server once. */
+  prepare(): Promise<void>;
+  /** As `writeCommit`. */
+  commit(base: Commit | undefined, state: BackupState): Promise<Commit>;
+}
+
+export interface HeadSettings {
+  readonly host: Host;
+  readonly store: ObjectStore;
+  readonly onWarning: (warning: MemoirError) => void;
+}
+
+type ClaimedHead = Commit & { readonly claim: StoredClaim };
+
+const POLL_MS = 500;
+
+/** For a writer without a claim. It is refused while a program renews one. */
+export function unclaimedHead(settings: HeadSettings): HeadAccess {
+  const { store, onWarning } = settings;
+  let isChecked = false;
+  return {
+    async read() {
+      const head = await readHead(store);
+      if (!isClaimed(head) || (await hasLapsed(settings, head))) return head;
+      const message = `${store.url} is claimed by ${head.claim.holder}: stop that program, or use another prefix`;
+      throw new MemoirError('LogLocked', message, { reason: 'BackupClaimed', holder: head.claim.holder });
+    },
+    async prepare() {
+      if (!isChecked) await checkServer(store, onWarning);
+      isChecked = true;
+    },
+    commit: (base, state) => writeCommit(store, base, state),
+  };
+}
+
+export function isClaimed(head: Commit | undefined): head is ClaimedHead {
+  return head?.claim !== undefined && head.claim.end === undefined;
+}
+
+/**
+ * Watches a claim, and returns false as soon as the head changes. Only the pauses between reads count: a bucket that is
+ * slow to answer this process may be as slow for the holder.
+ */
+export async function hasLapsed({ host, store }: HeadSettings, head: ClaimedHead): Promise<boolean> {
+  for (let silentMs = 0; silentMs < head.claim.takeoverMs; silentMs += POLL_MS) {
+    await sleep(host, POLL_MS);
+    if ((await readHead(store, head)) !== head) return false;
+  }
+  return true;
+}

@@ -1,0 +1,42 @@
+// What the errors of the AWS client mean. A user's client can come from another copy of the package, so these functions
+// read fields, and do not compare classes.
+import { messageOf } from '../../platform/error-message.js';
+
+interface ClientError {
+  readonly name?: string;
+  readonly $metadata?: { readonly httpStatusCode?: number };
+}
+
+/** The bucket, the endpoint or the region is wrong. */
+const WRONG_ADDRESS = ['NoSuchBucket', 'InvalidBucketName', 'PermanentRedirect', 'AuthorizationHeaderMalformed'];
+
+/** Only other credentials help. After other denials, a change of the policy does, too. */
+const WRONG_CREDENTIALS = ['ExpiredToken', 'InvalidToken', 'SignatureDoesNotMatch'];
+
+export const statusOf = (error: unknown): number | undefined =>
+  (error as ClientError | undefined)?.$metadata?.httpStatusCode;
+
+const nameOf = (error: unknown): string => (error as ClientError | undefined)?.name ?? '';
+
+/** A missing bucket is a 404, too. Without the permission to list, a missing key is a 403. */
+export const isMissingKey = (error: unknown): boolean => nameOf(error) === 'NoSuchKey';
+
+/** See https://docs.aws.amazon.com/AmazonS3/latest/userguide/conditional-writes.html */
+export function isFailedCondition(error: unknown): boolean {
+  return statusOf(error) === 412 || statusOf(error) === 409 || isMissingKey(error);
+}
+
+export function isDenied(error: unknown): boolean {
+  return statusOf(error) === 401 || statusOf(error) === 403 || WRONG_CREDENTIALS.includes(nameOf(error));
+}
+
+/** @param hasFixedKeys true if the credentials cannot change while the process runs */
+export function isPermanent(error: unknown, hasFixedKeys: boolean): boolean {
+  if (WRONG_CREDENTIALS.includes(nameOf(error))) return hasFixedKeys;
+  return WRONG_ADDRESS.includes(nameOf(error)) || statusOf(error) === 501;
+}
+
+export function describeFailure(error: unknown): string {
+  const message = messageOf(error).replace(/\.$/, '');
+  return statusOf(error) === undefined ? message : `${message} (${statusOf(error)} ${nameOf(error)})`;
+}

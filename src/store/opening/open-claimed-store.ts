@@ -1,0 +1,34 @@
+import type { OutboxProcessor } from '../../features/effects/outbox-processor.js';
+import type { ByteLog } from '../../log/byte-log.js';
+import { OPEN_CLAIMED, type ClaimedPlan } from '../../log/claimed-plan.js';
+import type { FullSettings } from '../full-settings.js';
+import { STORE_PARTS } from '../store-reader.js';
+
+interface StoppableStore {
+  [STORE_PARTS](): { readonly effects: OutboxProcessor | undefined };
+  close(): Promise<void>;
+}
+
+/** Opens a store that closes when its log loses the claim. Its state is then outdated, so it must not serve reads. */
+export async function openClaimedStore<S extends object>(
+  { environment, onError }: FullSettings,
+  plan: ClaimedPlan,
+  openOn: (source: { open(): Promise<ByteLog> }) => Promise<S>,
+): Promise<S> {
+  const state: { store?: S; failure?: Error } = {};
+  const stop = (cause: Error): void => {
+    state.failure = cause;
+    if (state.store !== undefined) void stopStore(state.store as StoppableStore);
+  };
+  state.store = await openOn({ open: () => plan[OPEN_CLAIMED]({ environment, onError, stop }) });
+  if (state.failure === undefined) return state.store;
+  await stopStore(state.store as StoppableStore);
+  throw state.failure;
+}
+
+async function stopStore(store: StoppableStore): Promise<void> {
+  // `close` alone would let running handlers finish.
+  store[STORE_PARTS]().effects?.setActive(false);
+  // It rejects with the failure that the log has reported.
+  await store.close().catch(() => undefined);
+}

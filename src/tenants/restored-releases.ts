@@ -1,0 +1,72 @@
+// A store that was closed during some releases can only catch up in a set that lists them. See ADR 062.
+import { inferHistory } from '../codecs/schema-history/add-release.js';
+import { newestStoredSchema } from '../features/encoding/log-history.js';
+import { digestsOf, digestText, type ListedRelease } from '../features/release-order/listed-release.js';
+import { newestIn } from '../features/release-order/release-order.js';
+import type { RestoreBackupOptions } from '../log/file/backup/folder-backups.js';
+import { contentsFolder } from '../log/file/backup/contents-id.js';
+import { withFrozenFolder } from '../log/file/backup/frozen-folder.js';
+import { readSetReleases } from '../log/file/backup/set-releases.js';
+import { nodeHost } from '../log/file/host/node-host.js';
+import { MemoirError } from '../platform/errors.js';
+import { createWarning } from '../platform/warnings.js';
+import type { ReleaseRecords } from './catalog.js';
+import { loadReleases } from './release-list.js';
+import { RecordedReleases } from './release-records.js';
+
+/**
+ * Call before a backup is restored as a store. A new set gets the backup's releases, and so does one that has only the
+ * first of them, if the store needs the others.
+ *
+ * @throws (rejects) `SchemaIncompatible` if the store needs releases, and the set has had different ones
+ */
+export async function adoptReleases(set: ReleaseRecords, backup: string, moment: RestoreBackupOptions): Promise<void> {
+  const records = await recordsIn(backup, moment);
+  const present = await set.load(1);
+  const unlisted = await unlistedReleases(set, backup, records);
+  if (present.size > 0 && unlisted.length === 0) return;
+  if (![...present].every(([position, text]) => records.get(position) === text))
+    throw new MemoirError('SchemaIncompatible', describe(unlisted), { reason: 'ReleasesMissed' });
+  for (const [position, text] of records) await set.add(position, text);
+}
+
+/** For an import by a running program, whose own release is already in the list, so that none can precede it. */
+export async function warningOfReleases(
+  set: ReleaseRecords,
+  backup: string,
+  moment: RestoreBackupOptions,
+): Promise<MemoirError | undefined> {
+  const unlisted = await unlistedReleases(set, backup, await recordsIn(backup, moment));
+  return unlisted.length === 0 ? undefined : createWarning('ReleasesMissed', { path: backup }, describe(unlisted));
+}
+
+async function recordsIn(backup: string, moment: RestoreBackupOptions): Promise<ReadonlyMap<number, string>> {
+  if (moment.laterReleases === 'forget') return new Map();
+  const { disk } = nodeHost();
+  const releases = await readSetReleases(disk, await contentsFolder(disk, backup));
+  return new Map(Object.entries(releases ?? {}).map(([position, text]) => [Number(position), text]));
+}
+
+/** The releases that the store in a backup has missed, and whose definitions neither it nor the set knows. */
+async function unlistedReleases(
+  set: ReleaseRecords,
+  backup: string,
+  records: ReadonlyMap<number, string>,
+): Promise<readonly ListedRelease[]> {
+  if (records.size === 0) return [];
+  const schema = await withFrozenFolder(nodeHost(), backup, ({ log }) => newestStoredSchema(log), Number.MAX_VALUE);
+  if (schema === undefined) return [];
+  const history = inferHistory([schema]);
+  const listed = new RecordedReleases(records).listed();
+  const seen = newestIn(listed, history)?.number ?? 0;
+  const known = new Set([...history.releases.map(digestText), ...(await loadReleases(set)).flatMap(digestsOf)]);
+  return listed.filter((one) => one.number > seen && one.isAbandoned !== true && !known.has(digestsOf(one)[0]));
+}
+
+function describe(unlisted: readonly ListedRelease[]): string {
+  return (
+    `the store was closed during release ${unlisted.map(({ number }) => number).join(' and ')} of its set, which ` +
+    'this set does not list, so its rows miss those defaults and renames. Run "memoir restore --store" into a new ' +
+    'root folder, and start the program there. `stores.export` then makes a copy that any set can import'
+  );
+}

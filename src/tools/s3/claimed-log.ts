@@ -1,0 +1,113 @@
+import { resolve } from 'node:path';
+
+import type { LogPlan } from '../../log/byte-log.js';
+import { OPEN_CLAIMED, type ClaimedPlan } from '../../log/claimed-plan.js';
+import { FILE_LOG_OPTIONS, fileLog, fileLogSettings, type FileLogOptions } from '../../log/file/file-log.js';
+import type { BackupLoop } from '../../log/s3/backup-loop.js';
+import { ClaimedFolder } from '../../log/s3/claims/claimed-folder.js';
+import type { ObjectStore } from '../../log/s3/object-store.js';
+import { parseS3Url, S3Store } from '../../log/s3/s3-store.js';
+import type { Abort } from '../../platform/async/abort.js';
+import { MemoirError } from '../../platform/errors.js';
+import { platform } from '../../platform/platform.js';
+import {
+  BUCKET_OPTIONS,
+  checkS3Options,
+  RETENTION_OPTIONS,
+  SCHEDULE_OPTIONS,
+  scheduleOf,
+  type BackupRetentionOptions,
+  type BackupScheduleOptions,
+  type BucketOptions,
+} from './s3-options.js';
+import type { ContinuousBackup } from './start-backup.js';
+
+/** Options of `claimedLog`: those of `fileLog`, and those of its backup. */
+export interface ClaimedLogOptions
+  extends FileLogOptions, BucketOptions, BackupRetentionOptions, BackupScheduleOptions {
+  /**
+   * How long this program may fail to renew its claim before another one takes over. Keep it far above the longest time
+   * for which your event loop blocks. Default: 30,000.
+   */
+  readonly takeoverMs?: number | undefined;
+  /**
+   * Ends the wait for the claim and the download: `openStore` rejects with `WaitAborted`. It has no effect once the
+   * claim is taken. Default: none.
+   */
+  readonly signal?: Abort | undefined;
+}
+
+/** The result of `claimedLog`, for the option `log` of `openStore`. */
+export interface ClaimedLog extends LogPlan, ContinuousBackup {}
+
+const OPTIONS = [...BUCKET_OPTIONS, ...RETENTION_OPTIONS, ...SCHEDULE_OPTIONS, 'takeoverMs', 'signal'];
+
+/**
+ * Defines a log in a folder with a backup in S3, which one program at a time can claim. It lets a store move to an
+ * empty disk at each deploy.
+ *
+ * - `openStore` waits while another program has the claim, and restores the backup if the folder is empty. If the
+ *   bucket is unavailable, it opens a folder that has data, and rejects for an empty one.
+ * - `store.close()` uploads the rest and releases the claim, or rejects. The next program's effects, subscriptions and
+ *   clients then continue. Until then, the backup keeps the process alive.
+ * - If another program takes over, the store closes itself. `onEnd` gets an error whose `offset` and `head` are the
+ *   first and the last batch whose upload was not confirmed, if there are any.
+ *
+ * A transaction resolves before it is uploaded, so a takeover after a crash or during an outage loses the newest ones.
+ * A store with `readOnly` just reads the folder.
+ *
+ * @throws `OptionInvalid`
+ * @example
+ * ```ts
+ * import { openStore, type Tables } from 'memoir';
+ * import { claimedLog } from 'memoir/s3';
+ *
+ * const log = claimedLog({ dir: 'data', url: 's3://backups/shop' });
+ * export const openShop = (tables: Tables) => openStore({ tables, log, environment: 'production' });
+ * ```
+ */
+export function claimedLog(options: ClaimedLogOptions): ClaimedLog {
+  checkS3Options('claimedLog', options, [...FILE_LOG_OPTIONS, ...OPTIONS]);
+  const { url, client, onTransfer } = options;
+  return claimedLogIn(() => new S3Store(url, { client, onTransfer }), { ...options, dir: resolve(options.dir) });
+}
+
+/** @param connect called for each opening */
+export function claimedLogIn(connect: () => ObjectStore & { close(): void }, options: ClaimedLogOptions): ClaimedLog {
+  const { dir, retainMs, keepHistory, signal, takeoverMs = 30_000 } = options;
+  const ofFolder = { dir, ...Object.fromEntries(Object.entries(options).filter(([name]) => !OPTIONS.includes(name))) };
+  const folder = fileLog(ofFolder);
+  const { codec, keep, snapshotEvery } = folder;
+  const log = fileLogSettings(ofFolder);
+  const settings = { log, host: log.host, dir, retainMs, keepHistory, signal, takeoverMs, ...scheduleOf(options) };
+  const refuse = () => Promise.reject(new MemoirError('OptionInvalid', 'a claimed log must be opened by openStore'));
+  let loop: BackupLoop | undefined;
+  const plan: ClaimedLog & ClaimedPlan = {
+    url: parseS3Url(options.url).url,
+    codec,
+    ...(keep !== undefined && { keep }),
+    ...(snapshotEvery !== undefined && { snapshotEvery }),
+    open: refuse,
+    follow: () => folder.follow(),
+    status: () => loop?.status() ?? { state: 'starting', head: 0, ageMs: 0, failures: 0, error: undefined },
+    flush: () => loop?.flush() ?? refuse(),
+    async [OPEN_CLAIMED]({ environment, onError, stop }) {
+      const store = connect();
+      const disconnect = (): void => store.close();
+      const onEnd = (error: MemoirError): void => {
+        stop(error);
+        options.onEnd?.(error);
+      };
+      const callbacks = { onError, onWarning: onError, onEnd, disconnect, now: platform.clock };
+      try {
+        const opened = await ClaimedFolder.open({ ...settings, ...callbacks, store, environment });
+        ({ loop } = opened);
+        return opened.log;
+      } catch (error) {
+        disconnect();
+        throw error;
+      }
+    },
+  };
+  return plan;
+}

@@ -1,0 +1,111 @@
+import { resolve } from 'node:path';
+
+import { nodeHost } from '../../log/file/host/node-host.js';
+import { BackupLoop, type BackupStatus } from '../../log/s3/backup-loop.js';
+import { BackupWriter, type BackupRound } from '../../log/s3/backup-writer.js';
+import { isTransient } from '../../log/s3/retries.js';
+import { S3Store } from '../../log/s3/s3-store.js';
+import { ignoreRejection } from '../../platform/async/promises.js';
+import { platform } from '../../platform/platform.js';
+import {
+  BUCKET_OPTIONS,
+  checkS3Options,
+  folderOf,
+  RETENTION_OPTIONS,
+  SCHEDULE_OPTIONS,
+  scheduleOf,
+  type BackupOptions,
+  type UploadOptions,
+} from './s3-options.js';
+
+/** A backup that uploads in the background. `metrics` accepts it. */
+export interface ContinuousBackup {
+  readonly url: string;
+  status(): BackupStatus;
+  /** Runs a round now. Resolves when all earlier writes are in the bucket, and rejects if that round fails. */
+  flush(): Promise<void>;
+}
+
+/** The result of `startBackup`. */
+export interface RunningBackup extends ContinuousBackup, AsyncDisposable {
+  /** Call it after the store has closed. Runs a last round, and rejects unless everything is in the bucket. */
+  stop(): Promise<void>;
+}
+
+const OPTIONS = [...BUCKET_OPTIONS, ...RETENTION_OPTIONS, 'dir', 'store', 'environment', 'newGeneration', 'onError'];
+
+/**
+ * Keeps the backup of a folder up to date, in this process or alongside the one that writes. It waits for the folder,
+ * outlasts outages, and keeps the process alive until it ends. It takes no claim: for a store on a disk that a deploy
+ * discards, use `claimedLog`.
+ *
+ * @throws `OptionInvalid`
+ * @example
+ * ```ts
+ * import { startBackup } from 'memoir/s3';
+ *
+ * export const backUpTenant = (store: string) =>
+ *   startBackup({ dir: 'data', store, url: `s3://backups/tenants/${store}`, environment: 'production' });
+ * ```
+ */
+export function startBackup(options: BackupOptions): RunningBackup {
+  checkS3Options('startBackup', options, [...OPTIONS, ...SCHEDULE_OPTIONS, 'onRound']);
+  const { onError = platform.onError, onRound, onEnd } = options;
+  const { host, url, writer, closeAfter } = openWriter(options);
+  let stopped: Promise<void> | undefined;
+  const stop = (): Promise<void> => (stopped ??= closeAfter(loop.stop()));
+  const loop = new BackupLoop({
+    host,
+    ...scheduleOf(options),
+    async round() {
+      const round = await writer.update();
+      await onRound?.(round);
+      return round;
+    },
+    isRetried: isTransient,
+    onError,
+    onEnd(error) {
+      ignoreRejection(stop());
+      onError(error);
+      onEnd?.(error);
+    },
+  });
+  loop.start();
+  return { url, status: () => loop.status(), flush: () => loop.flush(), stop, [Symbol.asyncDispose]: stop };
+}
+
+/**
+ * Uploads what is new in a folder, once.
+ *
+ * @returns undefined if the folder has no batches
+ * @throws (rejects) `LineageChanged` if the folder does not continue the backup; `LogLocked` if a program has claimed
+ *   it; `LogRefused`, `OptionInvalid`, `OffsetCompacted`, `Damaged`
+ * @example
+ * ```ts
+ * import { updateBackup } from 'memoir/s3';
+ *
+ * export const backUp = () => updateBackup({ dir: 'data', url: 's3://backups/shop', environment: 'production' });
+ * ```
+ */
+export async function updateBackup(options: UploadOptions): Promise<BackupRound | undefined> {
+  checkS3Options('updateBackup', options, OPTIONS);
+  const { writer, closeAfter } = openWriter(options);
+  return closeAfter(writer.update());
+}
+
+function openWriter(options: UploadOptions) {
+  const host = nodeHost();
+  const dir = resolve(folderOf(options));
+  const store = new S3Store(options.url, options);
+  const onWarning = options.onError ?? platform.onError;
+  const writer = new BackupWriter({ ...options, host, dir, store, now: platform.clock, onWarning });
+  const closeAfter = async <A>(work: Promise<A>): Promise<A> => {
+    try {
+      return await work;
+    } finally {
+      store.close();
+      await writer.close();
+    }
+  };
+  return { host, url: store.url, writer, closeAfter };
+}

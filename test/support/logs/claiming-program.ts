@@ -1,0 +1,121 @@
+import { effects, openStore, table, type MemoirError } from 'memoir';
+import type { ClaimedLogOptions } from 'memoir/s3';
+import { z } from 'zod';
+
+import { claimedLogIn } from '../../../src/tools/s3/claimed-log.js';
+import { Machine, type MemoryBucket } from './memory-bucket.js';
+
+const TAKEOVER_MS = 1500;
+const tables = { notes: table(z.object({ id: z.number(), text: z.string() }), { primaryKey: 'id' }) };
+const events = { Added: z.object({ id: z.number() }) };
+
+/** A program with an effect and a claimed log. It runs rounds and renews its claim only when the test says so. */
+export class ClaimingProgram {
+  /** Its own connection, whose faults do not affect other programs. */
+  readonly bucket: MemoryBucket;
+  readonly errors: MemoirError[] = [];
+  readonly sent: number[] = [];
+  readonly log;
+  store!: Awaited<ReturnType<ClaimingProgram['openStore']>>;
+  ending: MemoirError | undefined;
+  /** Takes the place of each pause. */
+  onPause: () => unknown = () => undefined;
+  onDelivery: (signal: { readonly aborted: boolean }) => unknown = () => undefined;
+  #tick: (() => void) | undefined;
+
+  constructor(
+    bucket: MemoryBucket,
+    readonly machine = new Machine(),
+    options: Partial<ClaimedLogOptions> = {},
+  ) {
+    this.bucket = bucket.otherClient();
+    const after = (_: number, then: () => void) => {
+      setImmediate(() => void Promise.resolve(this.onPause()).then(then));
+      return () => undefined;
+    };
+    // The folder's lock has the slower timer.
+    const every = (ms: number, tick: () => void) => {
+      if (ms >= 1000) return () => undefined;
+      this.#tick = tick;
+      return () => (this.#tick = undefined);
+    };
+    this.log = claimedLogIn(() => Object.assign(this.bucket, { close() {} }), {
+      dir: 'data',
+      url: bucket.url,
+      host: { ...machine.host, after, every },
+      everyMs: 3_600_000,
+      takeoverMs: TAKEOVER_MS,
+      lastRoundMs: 0,
+      onEnd: (error) => (this.ending = error),
+      ...options,
+    });
+  }
+
+  openStore(environment: string) {
+    const mails = effects({
+      name: 'mails',
+      events,
+      on: {
+        Added: async ({ data }, { signal }) => {
+          await this.onDelivery(signal);
+          this.sent.push(data.id);
+        },
+      },
+    });
+    const onError = (error: unknown) => void this.errors.push(error as MemoirError);
+    return openStore({ tables, events, effects: [mails], log: this.log, environment, onError });
+  }
+
+  /** Also waits for the first round. */
+  async open(environment = 'production'): Promise<this> {
+    this.store = await this.openStore(environment);
+    await this.log.flush().catch(() => undefined);
+    return this;
+  }
+
+  get ids(): number[] {
+    return [...this.store.now().notes.scan()].map(({ id }) => id);
+  }
+
+  get isPaused(): boolean {
+    return this.store.stats().effects[0]!.state === 'waiting';
+  }
+
+  get hasWaited(): boolean {
+    return this.errors.some(({ reason }) => reason === 'BackupClaimed');
+  }
+
+  async add(id: number): Promise<void> {
+    await this.store.transact((tx) => {
+      tx.notes.insert({ id, text: `${id} is secret ${id}.` });
+      tx.emit('Added', { id });
+    });
+    if (!this.isPaused) await this.store.effects.idle();
+  }
+
+  /** Resolves when it has renewed its claim, or has learnt that it cannot. */
+  async renew(): Promise<void> {
+    const { objects } = this.bucket;
+    const head = objects.get('head.json.gz');
+    while (objects.get('head.json.gz') === head && this.#tick !== undefined) {
+      this.#tick();
+      await new Promise(setImmediate);
+    }
+  }
+
+  setOutage(isDown: boolean): this {
+    this.bucket.before = () => (isDown ? 'refused' : undefined);
+    return this;
+  }
+
+  /** Returns its machine, as a kill leaves it. */
+  async kill(): Promise<Machine> {
+    const disk = this.machine.disk.afterCrash({ names: Infinity, bytes: Infinity });
+    await this.setOutage(true)[Symbol.asyncDispose]();
+    return new Machine(disk);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.store.close().catch(() => undefined);
+  }
+}

@@ -1,0 +1,223 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { gunzipSync, gzipSync } from 'node:zlib';
+
+import { openStore, table } from 'memoir';
+import { firstValueFrom } from 'rxjs';
+import { describe, expect, it, vi } from 'vitest';
+import { z } from 'zod';
+
+import { readBackup } from '../../../../src/log/s3/head.js';
+import { deferred } from '../../../../src/platform/async/promises.js';
+import { ClaimingProgram as Program } from '../../../support/logs/claiming-program.js';
+import { Machine, MemoryBucket, REQUEST_FAULTS } from '../../../support/logs/memory-bucket.js';
+
+const PATIENT = { lastRoundMs: 60_000 };
+
+async function running(bucket = new MemoryBucket(), options = {}) {
+  const program = await new Program(bucket, undefined, options).open();
+  await program.add(1);
+  await program.log.flush();
+  return program;
+}
+
+async function closed() {
+  const program = await running();
+  await program.store.close();
+  return program;
+}
+
+describe('a new program', () => {
+  it('waits without a write while the claim is renewed, even before the first batch', async () => {
+    const old = await new Program(new MemoryBucket()).open();
+    expect(await readBackup(old.bucket)).toBeUndefined();
+    await using next = new Program(old.bucket);
+    let pauses = 0;
+    let traces: unknown;
+    next.onPause = async () => {
+      if (++pauses < 10) return old.renew();
+      traces = [new Set(next.bucket.requests), next.machine.disk.paths];
+      await old.add(1);
+      await old.store.close();
+    };
+    await next.open();
+    expect([pauses, traces, next.ids, next.isPaused]).toEqual([10, [new Set(['get']), []], [1], false]);
+    expect(next.errors).toMatchObject([{ reason: 'BackupClaimed', holder: expect.stringContaining('process') }]);
+  });
+
+  it('does not count an outage towards the lapse of a claim', async () => {
+    await using old = await running();
+    await using next = new Program(old.bucket);
+    let pauses = 0;
+    next.onPause = () => next.setOutage(++pauses >= 3 && pauses < 10);
+    await next.open();
+    expect(pauses).toBe(13);
+  });
+
+  it('yields to a holder that returns during its download', async () => {
+    await using old = await running();
+    await using next = new Program(old.bucket);
+    next.bucket.before = async () => {
+      if (next.machine.disk.paths.length === 0) return;
+      next.setOutage(false);
+      await old.add(2);
+      await old.store.close();
+    };
+    await next.open();
+    expect([next.ids, next.isPaused]).toEqual([[1, 2], false]);
+  });
+
+  it.each([false, true])('is the only one of two that gets the claim (with a backup: %s)', async (hasBackup) => {
+    const bucket = hasBackup ? (await closed()).bucket : new MemoryBucket();
+    const stop = new AbortController();
+    const programs = [1, 2].map(() => new Program(bucket, undefined, { signal: stop.signal }));
+    for (const one of programs) one.onPause = () => one.hasWaited && stop.abort();
+    const results = await Promise.allSettled(programs.map((one) => one.open()));
+    expect(results.filter(({ status }) => status === 'rejected')).toMatchObject([{ reason: { code: 'WaitAborted' } }]);
+    await programs.find(({ hasWaited }) => !hasWaited)!.store.close();
+  });
+
+  it('changes nothing in another environment, or during an outage', async () => {
+    const { bucket } = await closed();
+    const before = new Map(bucket.objects);
+    await expect(new Program(bucket).open('staging')).rejects.toThrow('belongs to the environment "production"');
+    await expect(new Program(bucket).setOutage(true).open()).rejects.toMatchObject({ code: 'LogRefused' });
+    await expect(new Program(bucket).log.open()).rejects.toThrow('openStore');
+    expect(bucket.objects).toEqual(before);
+  });
+
+  it('is refused with a copy of the folder that has the claim', async () => {
+    await using old = await running();
+    const copy = new Program(old.bucket, new Machine(old.machine.disk.copy()), { isCopy: true });
+    await expect(copy.open()).rejects.toThrow('does not continue');
+    await old.store.close();
+  });
+});
+
+describe('a handover', () => {
+  it.each(['another disk', 'the same disk during an outage'])('lets a subscription continue on %s', async (disk) => {
+    const old = await running();
+    old.store.changes({ name: 'search' }).subscribe().unsubscribe();
+    await old.add(2);
+    const offset = old.store.consumers()[0]!.offset;
+    await old.store.close();
+    await using next =
+      disk === 'another disk' ? new Program(old.bucket) : new Program(old.bucket, old.machine).setOutage(true);
+    const { store } = await next.open();
+    expect(store.consumers()).toMatchObject([{ name: 'search', offset, lineage: store.lineage }]);
+    expect(await firstValueFrom(store.changes({ name: 'search' }))).toMatchObject({ offset: offset + 1 });
+    expect(store.lineage === old.store.lineage).toBe(disk === 'another disk');
+  });
+
+  it('survives a release that cannot open the store', async () => {
+    const { bucket } = await closed();
+    const notes = table(z.object({ id: z.number(), text: z.number() }), { primaryKey: 'id' });
+    const opening = openStore({ tables: { notes }, log: new Program(bucket).log, environment: 'production' });
+    await expect(opening).rejects.toMatchObject({ code: 'SchemaIncompatible' });
+    await using next = await new Program(bucket).open();
+    expect([next.hasWaited, next.isPaused]).toEqual([false, false]);
+  });
+
+  it('is not available to a restore without the claim, which leaves it to the successor', async () => {
+    const { bucket } = await closed();
+    await using copy = await new Program(bucket.copy(), await Machine.restored(bucket)).open();
+    await using next = await new Program(bucket).open();
+    expect([copy.isPaused, next.isPaused]).toEqual([true, false]);
+  });
+
+  it.each(REQUEST_FAULTS)('survives that any one request is %s', async (fault) => {
+    for (let at = 0; at < 14; at++) {
+      const old = await running(undefined, PATIENT);
+      await old.add(2);
+      old.bucket.requests.length = 0;
+      old.bucket.before = (number) => (number === at ? fault : undefined);
+      await old.store.close();
+      await using next = new Program(old.bucket, undefined, PATIENT);
+      next.bucket.before = old.bucket.before;
+      await next.open().catch(() => next.open());
+      for (const { bucket } of [old, next]) bucket.deliverLate();
+      await next.setOutage(false).add(3);
+      expect([next.ids, next.sent, next.hasWaited], `request ${at}`).toEqual([[1, 2, 3], [3], false]);
+      await next.store.close();
+    }
+  });
+
+  it('does not follow a commit of version 0.7, which copies the mark of a clean end', async () => {
+    const { bucket } = await closed();
+    const head = JSON.parse(String(gunzipSync(bucket.objects.get('head.json.gz')!))) as { sequence: number };
+    bucket.objects.set('head.json.gz', gzipSync(JSON.stringify({ ...head, sequence: head.sequence + 1 })));
+    await using next = await new Program(bucket).open();
+    expect(next.isPaused).toBe(true);
+  });
+
+  it('gives an earlier folder another lineage if its successor has died', async () => {
+    const old = await closed();
+    const next = await new Program(old.bucket).open();
+    await next.add(2);
+    await next.kill();
+    await using again = await new Program(old.bucket, old.machine).open();
+    expect([again.hasWaited, again.ids]).toEqual([true, [1]]);
+    expect(again.store.lineage).not.toBe(next.store.lineage);
+  });
+});
+
+describe('the holder', () => {
+  it('renews its claim during a long upload, which then commits', async () => {
+    await using program = await running();
+    const { bucket } = program;
+    await program.add(2);
+    bucket.requests.length = 0;
+    bucket.before = async (number) => void (number === 0 && (await program.renew()));
+    await program.log.flush();
+    expect([bucket.requests, program.log.status().head]).toEqual([['put', 'putIf', 'putIf'], program.store.head]);
+  });
+
+  it('keeps out a writer without a claim, until its own has lapsed', async () => {
+    await using program = await running();
+    const other = await Machine.restored(program.bucket);
+    const update = (pause: () => Promise<void>) => {
+      const host = { ...other.host, after: (_: number, then: () => void) => (void pause().then(then), () => {}) };
+      return other.writer(program.bucket.otherClient(), { host, newGeneration: true }).update();
+    };
+    await expect(update(() => program.renew())).rejects.toMatchObject({ code: 'LogLocked', reason: 'BackupClaimed' });
+    expect(await update(() => Promise.resolve())).toMatchObject({ generation: 2 });
+  });
+
+  it('stops its writes and its running handlers when it was replaced, and keeps its folder', async () => {
+    await using old = await running();
+    const handler = deferred();
+    const onDelivery = vi.fn<Program['onDelivery']>(() => handler.promise);
+    old.onDelivery = onDelivery;
+    const { offset } = await old.store.transact((tx) => void tx.emit('Added', { id: 2 }));
+    await expect.poll(() => onDelivery.mock.calls).toHaveLength(1);
+    await using next = await new Program(old.bucket).open();
+    await old.renew();
+    expect(onDelivery.mock.calls[0]![0].aborted).toBe(true);
+    await expect(old.add(3)).rejects.toMatchObject({ code: expect.stringMatching(/LogRefused|StoreClosed/) });
+    handler.resolve();
+    const loss = { reason: 'ClaimLost', offset, head: offset };
+    await expect(old.store.close()).rejects.toMatchObject(loss);
+    expect([old.ending, old.errors[0], old.log.status()]).toMatchObject([loss, loss, { state: 'failed' }]);
+    expect(await old.machine.log().verify()).toMatchObject({ isWhole: true, head: offset });
+    await expect(new Program(next.bucket, old.machine).setOutage(true).open()).rejects.toThrow('injected');
+    await expect(new Program(next.bucket, old.machine).open()).rejects.toThrow(`batches ${offset} to ${offset}`);
+  });
+});
+
+it.each([
+  ['s3-aea08c07', true],
+  ['s3-claimed', false],
+])('restores and continues the golden backup %s', async (name, isPaused) => {
+  const dir = join(import.meta.dirname, '../../../golden', name);
+  const keys = ['head.json.gz', ...readdirSync(join(dir, 'data')).map((one) => `data/${one}`)];
+  const bucket = new MemoryBucket(new Map(keys.map((key) => [key, readFileSync(join(dir, key))])));
+  const first = await new Program(bucket).open();
+  expect([first.ids, first.isPaused, first.hasWaited]).toEqual([[2, 3], isPaused, false]);
+  if (isPaused) await first.store.effects.resume('mails', { from: 'earliest' });
+  await first.add(4);
+  await first.store.close();
+  await using second = await new Program(bucket).open();
+  await second.add(5);
+  expect({ ids: second.ids, sent: [...first.sent, ...second.sent] }).toEqual({ ids: [2, 3, 4, 5], sent: [4, 5] });
+  expect((await readBackup(bucket))!.state.earlier).toEqual([]);
+});
