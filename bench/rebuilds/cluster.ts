@@ -35,7 +35,7 @@ async function runNodes(rows: number): Promise<readonly NodeFigures[]> {
   const bootstrap = Object.fromEntries(IDS.map((id, i) => [id, `127.0.0.1:${ports[i]}`]));
   const children = IDS.map((id) => {
     const order: NodeOrder = { id, dir: join(root, id), bootstrap, rows };
-    return fork(join(ROOT, 'bench/dist/rebuilds/node.js'), [JSON.stringify(order)], { execArgv: [] });
+    return fork(join(ROOT, 'bench/dist/bench/rebuilds/node.js'), [JSON.stringify(order)], { execArgv: [] });
   });
   const exits = children.map((child) => once(child, 'exit').then(() => undefined));
   try {

@@ -139,7 +139,7 @@ export class HostedState {
   }
 
   /**
-   * A cluster cannot rebuild a projection with `from: 'log'`, so the next release must name its removed tables in
+   * A cluster may lack the history to rebuild a projection from the log, so a release must name its removed tables in
    * `drop`. For folds this only warns, since version 0.6 allows it. @throws `SchemaIncompatible`
    */
   checkRemovedProjections({ mapping, named: drop }: ConversionChecks): void {
@@ -148,8 +148,8 @@ export class HostedState {
       const lost = [...tables.keys()].filter((table) => mapping.tableOf(table) === undefined && !drop.includes(table));
       if (from === 'rows' || lost.length === 0) continue;
       const message =
-        `the new release removes ${lost.join(', ')} of the projection ${projection}, and a cluster cannot build ` +
-        `those rows again. If that is intended, pass drop: ${JSON.stringify([...drop, ...lost])}`;
+        `the new release removes ${lost.join(', ')} of the projection ${projection}, and only the whole history ` +
+        `can bring those rows back. If that is intended, pass drop: ${JSON.stringify([...drop, ...lost])}`;
       if (pipeline !== undefined) throw new MemoirError('SchemaIncompatible', message, { projection });
       settings.warn('SnapshotPartDropped', { projection }, () => message);
     }

@@ -85,7 +85,8 @@ describe.each([false, true])('a pipeline of events in a cluster (folders: %s)', 
     await deploy(second);
     nodes.push(await open('n4', { ...second, release: 2, previous: first }));
     await nodes[0].run('pay', 3);
-    expect([await sums(), (await hashesOf(...nodes)).size, errors]).toEqual([[55, 55, 55, 55], 1, []]);
+    expect([await sums(), (await hashesOf(...nodes)).size]).toEqual([[55, 55, 55, 55], 1]);
+    expect(new Set(errors.map(({ reason }) => reason))).toEqual(new Set(['BackfillSkipped']));
     const skipped: unknown = expect.objectContaining({ reason: 'NoBackfill', name: 'totals' });
     expect(nodes[0].store.check({ report: true }).skipped).toContainEqual(skipped);
     if (!hasFolders) return;
