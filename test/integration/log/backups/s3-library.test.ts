@@ -9,6 +9,8 @@ import { claimedLog, restoreBackup, startBackup, updateBackup, type BackupOption
 import { fileLogs } from 'memoir/stores';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 
+import { backUpNode } from '../../../../cli/starter/cluster/backup.js';
+import { developmentConfig } from '../../../../cli/starter/config.js';
 import { memoir, memoirIn, scratch } from '../../../../cli/test/support/memoir.js';
 import { NODE_MARK } from '../../../../src/log/file/files/file-names.js';
 import { FakeS3 } from '../../../support/databases/fake-s3.js';
@@ -79,6 +81,20 @@ it('hands a claim over on one disk, also to a store with sync', async () => {
   await next.close();
   expect((await memoir('info', url)).out).toContain('closed cleanly by');
   expect([await restoredIds(), next.lineage]).toEqual([[1, 2, 3], old.store.lineage]);
+});
+
+it('backs up a node of the cluster starter under its id', async () => {
+  const { open, root } = testCluster({ hasFolders: true });
+  const node = await open('state');
+  vi.stubEnv('BACKUP_URL', url);
+  const config = { ...developmentConfig({}), id: 'n1', dir: root, members: {}, adminPort: 0 };
+  expect(await backUpNode(config)).toBeUndefined();
+  const backup = await backUpNode({ ...config, mode: 'production' });
+  await node.run('add', { id: 'a', name: 'a' });
+  const { head } = node.store;
+  await node.close();
+  await backup!.stop();
+  expect(await restoreBackup({ url: `${url}/n1`, dir: scratch() })).toMatchObject({ head });
 });
 
 describe('a running backup', () => {
