@@ -53,7 +53,8 @@ export type WarningReason =
   // erasure
   | 'ErasureIncomplete' | 'ErasureUndone' | 'ErasureMissed' | 'ErasedValuesCopied'
   // projections
-  | 'FoldChanged' | 'FoldPending' | 'ProjectionNotRetained' | 'HiddenState' | 'SourceDiffers' | 'ReaderNotRebuilt' | 'BackfillSkipped'
+  | 'FoldChanged' | 'FoldPending' | 'ProjectionNotRetained' | 'HiddenState' | 'SourceDiffers' | 'ReaderNotRebuilt'
+  | 'BackfillSkipped'
   // background work
   | 'EffectFailing' | 'EffectHanging' | 'EffectMissing' | 'WriteNotAwaited' | 'ConsumerHanging'
   | 'ResultIgnored' | 'LeftCommitted'

@@ -77,6 +77,8 @@ async function erase(erasure: Erasure): Promise<ErasureReceipt> {
   const { state, machines } = host;
   await checkMembers(erasure);
   const { receipt, index } = await leader.hold(async () => {
+    // An effect could not record its outcome during the pause, and would be delivered again.
+    await leader.stopCommands();
     const { lineage, head: offset } = machines.current.fsm.store;
     try {
       const prepared = await withCopy(erasure, (copy) => prepare(erasure, copy));

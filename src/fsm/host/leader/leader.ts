@@ -60,7 +60,7 @@ export class Leader {
     this.#parts = parts;
     this.#members = new Members(parts.consensus.id, parts.runtime);
     const tasks = { ...parts, members: this.#members, propose: this.#propose.bind(this) };
-    this.#activator = new Activator(tasks, () => this.#stopCommands().then(() => parts.consensus.readBarrier()));
+    this.#activator = new Activator(tasks, () => this.stopCommands().then(() => parts.consensus.readBarrier()));
     this.#checks = new Checks(tasks);
     this.#dueEntries = new DueEntries(tasks);
     this.#holds = new Holds({
@@ -115,7 +115,7 @@ export class Leader {
     if (state.isRestoring) throw refused('another restore is running');
     state.isRestoring = true;
     try {
-      await this.#stopCommands();
+      await this.stopCommands();
       if (replaces !== undefined) await this.#checkStateIs(replaces);
       await consensus.restore(snapshot, index).catch((error: unknown) => {
         throw isRefusal(error) ? error : restoreUnknown(error);
@@ -136,7 +136,8 @@ export class Leader {
       throw refused('the state has changed meanwhile');
   }
 
-  async #stopCommands(): Promise<void> {
+  /** Also stops effects and builds. The leader starts again once no hold, restore or activation is running. */
+  async stopCommands(): Promise<void> {
     this.#setReady(undefined);
     await Promise.allSettled(this.#appending);
   }

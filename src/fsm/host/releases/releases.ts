@@ -115,7 +115,7 @@ function checkRelease(
   // A member without the same `skipBackfill` would halt at the activation. Afterwards the option can be removed.
   const compared = [...Object.entries(digests).sort(([a], [b]) => (a < b ? -1 : 1)), ...skippedProjections(options)];
   const digest = toHex(sha256(toJson(compared))).slice(0, 16);
-  const needsRules = options.rebuild !== undefined;
+  const needsRules = options.rebuild !== undefined || Boolean(options.record);
   return {
     ...given,
     needsRules,

@@ -12,7 +12,7 @@ import { ProjectionKeeper } from '../../rebuilds/projection-keeper.js';
 import type { Hold } from './hold.js';
 import { encodePrepared, repeatWrites, type PreparedBatch } from './prepared-batch.js';
 
-/** The projections that a release with `rebuild: 'online'` has left stale: every node guards them, the leader builds. */
+/** The projections that `rebuild: 'online'` has left stale. Every node guards them, and the leader builds them. */
 export class ClusterRebuilds {
   readonly #parts: FullParts;
   #keeper: ProjectionKeeper | undefined;
