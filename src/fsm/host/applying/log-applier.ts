@@ -23,6 +23,7 @@ import type { CrashTracker } from './crash-tracker.js';
 import { divergedError } from './outcome-digests.js';
 import { applyRecovery, isRecoveryDue } from './recovery.js';
 import type { Rejections } from './rejections.js';
+import { largePreparedBatchIn } from '../../prepared-command.js';
 
 export interface LogApplierParts extends InstallParts {
   readonly rejections: Rejections;
@@ -102,7 +103,10 @@ export class LogApplier {
     if (content instanceof Uint8Array) {
       const command = { index: entry.index, term: entry.term, data: content };
       if (rejections.has(entry)) return () => this.#reject(command, id);
-      this.#answer(id, this.#applyCommand(command));
+      const apply = (): void => this.#answer(id, this.#applyCommand(command));
+      const large = largePreparedBatchIn(content);
+      if (large !== undefined) return () => machines.current.fsm.prepared!.decodeAhead(large, apply);
+      apply();
       return undefined;
     }
     if (content.kind === 'activate') return () => this.#activate(entry, id, content);

@@ -17,6 +17,8 @@ import { TimeSlice } from '../../../platform/scheduling/time-slices.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';
 import { changeOf } from '../../../txn/writes/row-change.js';
 import type { FullParts } from '../../full-parts.js';
+import type { Steps } from '../../../platform/async/steps.js';
+import type { Pacer } from '../../../platform/scheduling/pacer.js';
 
 /** Nodes apply a prepared batch without a pause, and raftd replaces a leader that blocks for 5 s. */
 const ROWS_MAX = 200_000;
@@ -88,12 +90,21 @@ export async function encodePrepared(parts: FullParts, { batch, ...rest }: Prepa
 }
 
 /** Returns undefined unless the batch was prepared for the present state of the store. */
-export function decodePrepared({ log, settings }: FullParts, bytes: Uint8Array): PreparedBatch | undefined {
+export function* decodePrepared(
+  { log, settings }: FullParts,
+  bytes: Uint8Array,
+  pacer: Pacer,
+): Steps<PreparedBatch | undefined> {
   const from = new ByteReader(bytes);
   const { lineage, offset, schema, ...rest } = JSON.parse(from.string()) as Header;
   if (lineage !== log.lineage || offset !== log.head + 1) return undefined;
   const readers = migratingReaders(json, schemaInNotes(schema), currentSchema(settings), 'the prepared batch');
-  return { ...rest, batch: new BatchDecoder(readers).read(from) };
+  const reading = new BatchDecoder(readers).readInSteps(from);
+  for (;;) {
+    const step = reading.next();
+    if (step.done === true) return { ...rest, batch: step.value };
+    if (pacer.isDue()) yield pacer.pause();
+  }
 }
 
 function tooLarge(limit: number, unit: string, projection: string | undefined): MemoirError {

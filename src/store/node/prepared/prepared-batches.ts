@@ -11,12 +11,17 @@ import { STORE_PARTS } from '../../store-reader.js';
 import { ClusterRebuilds } from './cluster-rebuilds.js';
 import type { Hold, Turn } from './hold.js';
 import { captureWrites, decodePrepared, encodePrepared, repeatWrites, type PreparedBatch } from './prepared-batch.js';
+import { runSteps, runStepsNow } from '../../../platform/async/steps.js';
+import { platform } from '../../../platform/platform.js';
+import { SYNC } from '../../../platform/scheduling/pacer.js';
+import { TimeSlice } from '../../../platform/scheduling/time-slices.js';
 
 /** The batches that the leader of a cluster computes, and that all nodes apply at the same offset. See ADR 099. */
 export class PreparedBatches {
   readonly rebuilds: ClusterRebuilds;
   readonly #parts: FullParts;
   readonly #setTime: (at: number) => void;
+  #decodedAhead: PreparedBatch | undefined;
 
   /** @param store the store of a node's machine @param setTime sets its clock */
   constructor(store: object, setTime: (at: number) => void) {
@@ -35,7 +40,17 @@ export class PreparedBatches {
 
   /** Returns undefined if the batch was prepared for another state. */
   decode(bytes: Uint8Array): PreparedBatch | undefined {
-    return decodePrepared(this.#parts, bytes);
+    return this.#decodedAhead ?? runStepsNow(decodePrepared(this.#parts, bytes, SYNC));
+  }
+
+  /** Decodes a batch in time slices, so that the `decode` within `apply` has nothing left to do. */
+  async decodeAhead(bytes: Uint8Array, apply: () => void): Promise<void> {
+    this.#decodedAhead = await runSteps(decodePrepared(this.#parts, bytes, new TimeSlice(platform)));
+    try {
+      apply();
+    } finally {
+      this.#decodedAhead = undefined;
+    }
   }
 
   /** The body of the transaction by which each node applies an undo or a merge. */

@@ -145,6 +145,18 @@ describe('undo and merge in a cluster', () => {
     expect([leader().store.now().totals.get('ada'), await states()]).toEqual([ada(5), 1]);
   });
 
+  it('apply a batch that is decoded in time slices, and a small one after it', async () => {
+    const { leader, follower, states } = await ledgerCluster();
+    const { offset } = await leader().run('set', ada(1));
+    using fork = await leader().store.fork();
+    fork.transact((tx) => {
+      for (let cents = 0; cents < 3000; cents++) tx.accounts.put({ id: String(cents).padEnd(100), cents });
+    });
+    await leader().merge(fork);
+    await leader().undo(offset);
+    expect([await follower().read((db) => db.accounts.size), await states()]).toEqual([3000, 1]);
+  });
+
   it('refuse a batch above 32 MiB, and accept commands afterwards', async () => {
     const { leader } = await ledgerCluster({ projections: [] });
     const { offset } = await leader().run('set', ada(1));
