@@ -5,8 +5,9 @@ import type { Releases } from '../schema-history/releases.js';
 import type { RowSchema, TableSchema } from '../schema/store-schema.js';
 import type { CurrentRowSchema, CurrentTableSchema } from './current-schema.js';
 import { SchemaMapping } from './schema-mapping.js';
-import { shapeIncompatibilities, type FieldMatcher } from './schema-resolution.js';
+import { fieldIncompatibilities, shapeIncompatibilities, type FieldMatcher } from './schema-resolution.js';
 import { hasUnknownField } from './unknown-fields.js';
+import { equalPlain } from '../values/equality.js';
 
 type IsIgnored = (table: TableSchema) => boolean;
 
@@ -95,7 +96,9 @@ function rowFaults(mapping: SchemaMapping, written: RowSchema, now: CurrentRowSc
   const isCheckedByRow = writer.release >= reader.release || hasUnknownField(written.row) || reusesName;
   const isDerived = (now as CurrentTableSchema).isDerived === true;
   if (isCheckedByRow && !isDerived) return [];
-  const faults = typeFaults({ writer, reader }, 'primaryKey' in now ? 'row' : 'data');
+  // A projection that gets a dropped field back has its old shape, but its old rows lack the value.
+  const compare = isDerived && !equalPlain(writer.ids, reader.ids) ? fieldIncompatibilities : shapeIncompatibilities;
+  const faults = typeFaults({ writer, reader }, 'primaryKey' in now ? 'row' : 'data', compare);
   if (faults.length === 0 || isDerived) return faults;
   // Only a new definition is refused for its types. One that the log has accepted is checked row by row.
   const isAccepted = reader.release < (releasesOf(mapping)?.storedCount ?? -1);
@@ -139,9 +142,13 @@ function fits(from: Side, to: Side): boolean {
 type Sides = Readonly<Record<'writer' | 'reader', PlacedDefinition>>;
 
 /** Why values of the writer's types may not fit the reader's. @param what the first part of the paths */
-export function typeFaults(sides: Sides, what: string): readonly string[] {
+export function typeFaults(
+  sides: Sides,
+  what: string,
+  compare: typeof fieldIncompatibilities = shapeIncompatibilities,
+): readonly string[] {
   const { writer, reader } = sides;
-  return shapeIncompatibilities(writer.row, reader.row, what, matcherAt(sides, writer.root, reader.root));
+  return compare(writer.row, reader.row, what, matcherAt(sides, writer.root, reader.root));
 }
 
 export function isSameKey({ writer, reader }: Sides, stored: readonly string[], own: readonly string[]): boolean {

@@ -11,7 +11,12 @@ const OPEN_MAX = 256;
 
 /** All reasons why rows of the writer's shape cannot be read as the reader's, with paths; empty if they can. */
 export function shapeIncompatibilities(writer: Shape, reader: Shape, what = 'row', match = byName): string[] {
-  return isSameShape(writer, reader) ? [] : new SchemaResolution(writer, reader).faults(writer, reader, what, match);
+  return isSameShape(writer, reader) ? [] : fieldIncompatibilities(writer, reader, what, match);
+}
+
+/** Also compares equal shapes, for a matcher by which two fields with the same name can be different fields. */
+export function fieldIncompatibilities(writer: Shape, reader: Shape, what: string, match: FieldMatcher): string[] {
+  return new SchemaResolution(writer, reader).faults(writer, reader, what, match);
 }
 
 /** Says where a field of the reader's object gets its value from. */

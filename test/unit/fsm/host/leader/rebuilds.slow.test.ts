@@ -1,7 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import { z } from 'zod';
 
+import { projection, table } from '../../../../../src/entries/index.js';
 import { rejectionOf } from '../../../../support/assertions/thrown-errors.js';
-import { ada, copies, ledgerCluster, peaks, totals } from '../../../../support/state-machines/ledger.js';
+import { ada, copies, ledger, ledgerCluster, peaks, totals } from '../../../../support/state-machines/ledger.js';
 
 const rebuild = 'online';
 
@@ -45,6 +47,21 @@ describe("a release with rebuild: 'online'", () => {
     await restart('n4');
     await deploy({ rebuild, projections: [totals(), peaks()] });
     expect([await built('totals'), await built('peaks'), errors]).toEqual([[ada(71)], [ada(100)], []]);
+  });
+
+  it('rolls back a projection whose field was renamed', async () => {
+    const { deploy, built } = await paidCluster();
+    const renamed = projection({
+      name: 'totals',
+      version: 2,
+      events: ledger.events,
+      tables: { totals: table(z.object({ id: z.string(), last: z.number() }), { primaryKey: 'id' }) },
+      on: { Paid: (tx, { data }) => void tx.totals.put({ id: data.id, last: data.cents }) },
+    });
+    await deploy({ rebuild, projections: [renamed] });
+    expect(await built('totals')).toEqual([{ id: 'ada', last: -30 }]);
+    await deploy({ rebuild, projections: [totals()] });
+    expect(await built('totals')).toEqual([ada(70)]);
   });
 
   it('rebuilds the reader of a changed projection of rows', async () => {
