@@ -10,7 +10,7 @@ import type { ErasureParts } from '../erasure-parts.js';
 import type { History } from '../storage/history.js';
 import { Refold } from './refold.js';
 import type { Scrubber } from '../scrubbing/scrubber.js';
-import { backfillEntry, clearKeptRows } from '../../../log/system-catalog/projection-dependencies.js';
+import { backfillEntry, clearKeptRows, lacksBackfill } from '../../../log/system-catalog/projection-dependencies.js';
 import { batchOfChanges } from '../../../projections/building/standalone-projection.js';
 import { splitAdjustment, Upstream, withUpstream, type Adjustment } from '../../../projections/chains/upstream.js';
 
@@ -35,9 +35,11 @@ export class ProjectionCorrections {
     this.#parts = parts;
     this.#all = parts.projector?.definitions ?? [];
     this.#hasWholeLog = history.floor === 1;
+    // After `skipBackfill`, a new fold would also change the rows of everybody else.
     this.searched = withReaders(
       this.#all,
-      ({ name, from }) => failed.has(name) || (from === 'log' && history.floor > 1),
+      ({ name, from }) =>
+        failed.has(name) || (from === 'log' && (history.floor > 1 || lacksBackfill(parts.metadata.sequences, name))),
     );
     this.#last = { offset: history.head, id: parts.committer.find(history.head)?.id };
   }
@@ -128,7 +130,8 @@ export class ProjectionCorrections {
       projector!.foldInto(name, tx, engine.changes(changeOf));
       for (const table of tables.keys()) eraseCopies(tx, table, scrubber);
       // Keeps later builds from folding the removed texts again. Without the first batches, there are no such builds.
-      if (this.#hasWholeLog) tx.setSequence(...backfillEntry(name, 'searched'));
+      if (this.#hasWholeLog && !lacksBackfill(tx.storedSequences, name))
+        tx.setSequence(...backfillEntry(name, 'searched'));
     }
     for (const { name } of this.#refolded) clearKeptRows(tx, name);
     for (const [name, last] of Object.entries(incomplete.sequencesFor(this.incomplete, tx.offset) ?? {}))

@@ -9,6 +9,7 @@ import { CannotRerun, type CommandSource, type FoundCommand, type Rerun } from '
 import { CurrentCommand } from './current-command.js';
 import { commandOfEntry, entryOf } from './entry-batches.js';
 import { withRecordedUser } from './recorded-user.js';
+import { erasesOf } from '../../../log/erasure-batch.js';
 
 /** Takes commands from the records that a server or a node has put into their batches. */
 export class RecordSource implements CommandSource {
@@ -45,6 +46,8 @@ export class RecordSource implements CommandSource {
   }
 
   #unrecordedCommand(batch: AnyBatch): FoundCommand {
+    // The erasure of a cluster names a command, and can change the rows of sessions.
+    if (erasesOf(batch) !== undefined) return undefined;
     const entry = entryOf(batch);
     const name = entry === undefined ? servedCommand(batch) : commandOfEntry(entry, this.#commands);
     return name === undefined ? undefined : { name, reason: 'unrecorded' };

@@ -10,9 +10,12 @@ import { commandOn } from '../../../../../src/entries/commands.js';
 import { createFsm } from '../../../../../src/entries/fsm.js';
 import { effects, projection, readAt, schedule, table } from '../../../../../src/entries/index.js';
 import { fileLog } from '../../../../../src/entries/log-file.js';
+import { replay } from '../../../../../src/entries/replay.js';
+import { sessionTables } from '../../../../../src/entries/server.js';
 import { fromJson, isJson, toJson } from '../../../../../src/fsm/host/envelope.js';
 import { filesWith } from '../../../../cluster/files.js';
 import { hashesOf, idsOf, Job, testCluster, v1, v2, type TestNode } from '../../../../support/state-machines/nodes.js';
+import { rowsIn } from '../../../../support/state-machines/folder-machine.js';
 
 const PATIENT = { timeout: 20_000 };
 const ADA = { table: 'jobs', key: 'ada' } as const;
@@ -248,4 +251,32 @@ it('claims no success without a member, which then finishes from its own files',
   await whenPurged(n1);
   await expectErased(n1, n2, returned);
   expect(errors).toEqual([]);
+});
+
+it('does not fold older events into a projection that skipBackfill has added', async () => {
+  const { open, root } = testCluster({ hasFolders: true });
+  const first = await open('n1', emitting);
+  await first.run('add', job('bob'));
+  await first.close();
+  const node = await open('n1', {
+    ...emitting,
+    release: 2,
+    previous: emitting,
+    projections: [seen(1)],
+    skipBackfill: ['seen'],
+  });
+  await node.waitForRelease();
+  await node.run('add', job('ada'));
+  expect(await node.erase(ADA, NAME)).toMatchObject({ refolded: [], searched: ['seen'] });
+  expect([rowsIn(node.store.now(), 'seen').length, filesWith('ada@', root)]).toEqual([1, []]);
+});
+
+it('is no unrecorded command in a replay', async () => {
+  const commands = { add: commandOn(v1.tables)(Job, (tx, one) => tx.jobs.put(one).name) };
+  const release = { tables: { ...v1.tables, ...sessionTables() }, commands, record: true };
+  const node = await testCluster({ hasFolders: true }).open('n1', release);
+  const { offset } = await node.run('add', job('ada'), { id: 'first' });
+  await node.erase(ADA, NAME);
+  using fork = await node.store.fork({ at: offset });
+  expect((await replay(node.store, { onto: fork, commands: commands as never })).merged).toEqual([]);
 });
