@@ -56,7 +56,11 @@ async function open() {
     const { store, handler } = await single.openApp(config);
     return { store, handler, close: () => store.close() };
   }
-  const release = { definitions: { ...schema, commands, release: 1 }, createEffects, served: { commands, access } };
+  const release = {
+    definitions: { ...schema, commands, release: 1, checksum: undefined },
+    createEffects,
+    served: { commands, access },
+  };
   const raft = hashicorpRaft({
     id: 'a',
     dir: join(dir, 'raft'),
