@@ -36,15 +36,20 @@ export async function openApp({ dir, mode, environment, secret, tokens }: Config
     waitForLock: mode === 'production' ? 30_000 : 0, // during a deploy, the old process may still be closing
     onError,
   });
-  const handler = serve(store, {
-    commands,
-    ...outcomeOptions,
-    authenticate: tokenLogin(tokens),
-    access: { tasks: { read: (user) => ({ owner: user.id }) } }, // a table without a rule is hidden
-    hideInResults: true, // fields that a rule hides are also removed from the results of commands
-    reconnectMs: 60_000, // open streams must authenticate again every minute
-    secret, // clients resume after a restart, instead of downloading their rows again
-    onError,
-  });
-  return { store, handler };
+  try {
+    const handler = serve(store, {
+      commands,
+      ...outcomeOptions,
+      authenticate: tokenLogin(tokens),
+      access: { tasks: { read: (user) => ({ owner: user.id }) } }, // a table without a rule is hidden
+      hideInResults: true, // fields that a rule hides are also removed from the results of commands
+      reconnectMs: 60_000, // open streams must authenticate again every minute
+      secret, // clients resume after a restart, instead of downloading their rows again
+      onError,
+    });
+    return { store, handler };
+  } catch (error) {
+    await store.close(); // releases the folder, and the claim on a backup
+    throw error;
+  }
 }

@@ -24,7 +24,6 @@ const { store, handler } = await openApp(config, log).catch((error: unknown) => 
   throw error;
 });
 if (!log) handleSignals();
-const control = log && (await openControlSocket(store, { dir: config.dir })); // for `npm run resume`
 
 /** After a disk failure, the store refuses writes until it restarts. An empty transaction detects that. */
 async function isAlive(): Promise<boolean> {
@@ -44,12 +43,17 @@ const server = createServer((request, response) => {
   else if (request.url === '/health/effects') answer(store.stats().effects.every(({ state }) => state !== 'waiting'));
   else api(request, response);
 });
-await once(server.listen(config.port, config.host), 'listening');
-console.log(`Listening on http://${config.host}:${(server.address() as AddressInfo).port} (${config.environment})`);
+try {
+  const control = log && (await openControlSocket(store, { dir: config.dir })); // for `npm run resume`
+  await once(server.listen(config.port, config.host), 'listening');
+  console.log(`Listening on http://${config.host}:${(server.address() as AddressInfo).port} (${config.environment})`);
 
-await stopRequested;
-handler.close(); // ends HTTP streams, and answers further requests with 503
-setTimeout(() => server.closeAllConnections(), 5000).unref(); // for stalled clients
-await new Promise((resolve) => server.close(resolve));
-await control?.close();
-await store.close(); // with a backup, this uploads the rest and releases the claim, or fails with exit code 1
+  await stopRequested;
+  handler.close(); // ends HTTP streams, and answers further requests with 503
+  setTimeout(() => server.closeAllConnections(), 5000).unref(); // for stalled clients
+  await new Promise((resolve) => server.close(resolve));
+  await control?.close();
+} finally {
+  // Also after a failed start, so that the next server continues without a wait or paused effects.
+  await store.close(); // with a backup, this uploads the rest and releases the claim, or fails with exit code 1
+}

@@ -4,9 +4,8 @@ import { currentSchema } from '../codecs/evolution/current-schema.js';
 import { schemaIncompatibilities } from '../codecs/evolution/incompatibilities.js';
 import { SchemaMapping } from '../codecs/evolution/schema-mapping.js';
 import { loadHistory } from '../features/encoding/log-history.js';
-import type { ListedRelease } from '../features/release-order/listed-release.js';
+import { newestIn, type ListedRelease } from '../codecs/schema-history/listed-release.js';
 import { unlessIncompatible } from '../features/release-order/refused-release.js';
-import { newestIn } from '../features/release-order/release-order.js';
 import type { FollowedLog, LogPlan } from '../log/byte-log.js';
 import { MemoirError, show } from '../platform/errors.js';
 import { commitToMemory } from '../store/full-parts.js';
@@ -16,7 +15,7 @@ import { defaultWindow, startingEmpty } from '../store/recovery/history-window.j
 import { replayLog } from '../store/recovery/recover-store.js';
 import type { CatalogReader } from './catalog.js';
 import { logOfReleases } from './release-log.js';
-import type { RecordedReleases } from './release-records.js';
+import type { RecordedReleases } from '../codecs/schema-history/release-records.js';
 import type { CheckedOptions } from './stores-settings.js';
 
 /** The most stores that are examined, so that a large set starts in seconds. */

@@ -4,10 +4,10 @@ import {
   releaseToJson,
   type DescribedRelease,
   type ListedRelease,
-} from '../features/release-order/listed-release.js';
+} from '../codecs/schema-history/listed-release.js';
 import { ReleaseOrder } from '../features/release-order/release-order.js';
 import type { ReleaseRecords } from './catalog.js';
-import { RecordedReleases, remarkText } from './release-records.js';
+import { RecordedReleases, remarkText } from '../codecs/schema-history/release-records.js';
 
 /** The releases that the stores of a catalog catch up with, oldest first. @throws (rejects) `Damaged` */
 export async function loadReleases(records: Pick<ReleaseRecords, 'load'>): Promise<readonly ListedRelease[]> {

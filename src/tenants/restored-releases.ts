@@ -1,18 +1,14 @@
 // A store that was closed during some releases can only catch up in a set that lists them. See ADR 062.
-import { inferHistory } from '../codecs/schema-history/add-release.js';
-import { newestStoredSchema } from '../features/encoding/log-history.js';
-import { digestsOf, digestText, type ListedRelease } from '../features/release-order/listed-release.js';
-import { newestIn } from '../features/release-order/release-order.js';
+import { digestsOf, type ListedRelease } from '../codecs/schema-history/listed-release.js';
 import type { RestoreBackupOptions } from '../log/file/backup/folder-backups.js';
 import { contentsFolder } from '../log/file/backup/contents-id.js';
-import { withFrozenFolder } from '../log/file/backup/frozen-folder.js';
+import { missedInFolder, recordsOf } from '../log/file/backup/missed-releases.js';
 import { readSetReleases } from '../log/file/backup/set-releases.js';
 import { nodeHost } from '../log/file/host/node-host.js';
 import { MemoirError } from '../platform/errors.js';
 import { createWarning } from '../platform/warnings.js';
 import type { ReleaseRecords } from './catalog.js';
 import { loadReleases } from './release-list.js';
-import { RecordedReleases } from './release-records.js';
 
 /**
  * Call before a backup is restored as a store. A new set gets the backup's releases, and so does one that has only the
@@ -43,8 +39,7 @@ export async function warningOfReleases(
 async function recordsIn(backup: string, moment: RestoreBackupOptions): Promise<ReadonlyMap<number, string>> {
   if (moment.laterReleases === 'forget') return new Map();
   const { disk } = nodeHost();
-  const releases = await readSetReleases(disk, await contentsFolder(disk, backup));
-  return new Map(Object.entries(releases ?? {}).map(([position, text]) => [Number(position), text]));
+  return recordsOf(await readSetReleases(disk, await contentsFolder(disk, backup)));
 }
 
 /** The releases that the store in a backup has missed, and whose definitions neither it nor the set knows. */
@@ -54,13 +49,9 @@ async function unlistedReleases(
   records: ReadonlyMap<number, string>,
 ): Promise<readonly ListedRelease[]> {
   if (records.size === 0) return [];
-  const schema = await withFrozenFolder(nodeHost(), backup, ({ log }) => newestStoredSchema(log), Number.MAX_VALUE);
-  if (schema === undefined) return [];
-  const history = inferHistory([schema]);
-  const listed = new RecordedReleases(records).listed();
-  const seen = newestIn(listed, history)?.number ?? 0;
-  const known = new Set([...history.releases.map(digestText), ...(await loadReleases(set)).flatMap(digestsOf)]);
-  return listed.filter((one) => one.number > seen && one.isAbandoned !== true && !known.has(digestsOf(one)[0]));
+  const known = new Set((await loadReleases(set)).flatMap(digestsOf));
+  const missed = await missedInFolder(nodeHost(), backup);
+  return missed.filter((one) => !known.has(digestsOf(one)[0]));
 }
 
 function describe(unlisted: readonly ListedRelease[]): string {

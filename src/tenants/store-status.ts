@@ -2,7 +2,7 @@ import { DELIVERIES_TABLE, TIMERS_TABLE } from '../codecs/schema/table-roles.js'
 import type { FoundHistory } from '../codecs/schema-history/releases.js';
 import { outboxTables, type DeliveryRow } from '../features/effects/outbox-tables.js';
 import { loadHistory } from '../features/encoding/log-history.js';
-import type { ListedRelease } from '../features/release-order/listed-release.js';
+import type { ListedRelease } from '../codecs/schema-history/listed-release.js';
 import { releaseOfStore } from '../features/release-order/release-of-store.js';
 import { LEFT_PREFIX } from '../features/events/stored-event.js';
 import type { TimerRow } from '../features/timers/timer-row.js';

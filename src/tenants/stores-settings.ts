@@ -4,7 +4,7 @@ import { copyGraph } from '../codecs/values/copy-graph.js';
 import { resolveStoreOptions } from '../store/full-settings.js';
 import { checkRebuild } from '../store/opening/open-log.js';
 import type { LogOptions, StoreOptions } from '../store/types/options.js';
-import { describeRelease, type DescribedRelease } from '../features/release-order/listed-release.js';
+import { describeRelease, type DescribedRelease } from '../codecs/schema-history/listed-release.js';
 import { isWarning, warningFilter, warningKey, warnOnce, type Warn } from '../platform/warnings.js';
 import { invalidDefinition as invalid, show } from '../platform/errors.js';
 import { platform } from '../platform/platform.js';

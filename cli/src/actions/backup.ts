@@ -67,7 +67,7 @@ function momentOf(terminal: Terminal, { at, laterReleases }: Options): RestoreBa
   if (at !== undefined)
     return { at: /^\d+$/.test(at) ? Number(at) : new Date(parseTime(at)), laterReleases, onWarning };
   if (laterReleases !== undefined) throw new Failure(EXIT.usage, '--later-releases needs --at');
-  return {};
+  return { onWarning };
 }
 
 async function copyToFolder(

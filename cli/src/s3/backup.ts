@@ -4,7 +4,7 @@ import type { BackupRound, startBackup, UploadOptions } from 'memoir/s3';
 
 import type { UpdateOptions } from '../actions/update-backup.js';
 import { folderAt } from '../data/locate.js';
-import { EXIT, Failure } from '../failure.js';
+import { EXIT, Failure, isMemoirError } from '../failure.js';
 import { rangeText } from '../output/log-facts.js';
 import { ReadProgress } from '../output/read-progress.js';
 import type { Terminal } from '../output/terminal.js';
@@ -71,7 +71,10 @@ async function repeat(terminal: Terminal, upload: UploadOptions, repetition: Rep
     onEnd: () => failure.abort(),
   });
   if (!ending.aborted) await once(ending, 'abort');
-  await backup.stop();
+  await backup.stop().catch((error: unknown) => {
+    // For the command, a folder that has never appeared is only the warning above.
+    if (!isMemoirError(error) || error.path !== 'dir') throw error;
+  });
 }
 
 function roundText(url: string, round: BackupRound): string {

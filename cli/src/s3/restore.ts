@@ -34,7 +34,7 @@ export function restoreFromS3(
   return readBucket(terminal, url, async (bucket) => {
     if (ifEmpty && (await hasData(bucket, to, options))) return skip(`${options.store ?? to} has data`);
     if (options.at !== undefined && options.generation === undefined) await warnOfOtherHistories(terminal, bucket);
-    if (await restore(bucket, to, options, steps)) return;
+    if (await restore(terminal, bucket, to, options, steps)) return;
     if (!ifEmpty) throw noBackup(url);
     await skip(noBackup(url).message);
   });
@@ -58,11 +58,18 @@ async function hasData({ s3 }: Bucket, to: string, options: Options): Promise<bo
 }
 
 /** Returns false if there is no backup. */
-async function restore({ s3, store }: Bucket, to: string, options: Options, steps: FolderSteps): Promise<boolean> {
+async function restore(
+  terminal: Terminal,
+  { s3, store }: Bucket,
+  to: string,
+  options: Options,
+  steps: FolderSteps,
+): Promise<boolean> {
   const host = s3.nodeHost();
   const choice = { generation: options.generation, isMinimal: true };
   if (options.at === undefined && options.store === undefined && !isPostgresUrl(to)) {
-    const download = await s3.downloadBackup(host, store, targetFolderAt(to).dir, choice);
+    const onMissedReleases = ({ message }: Error): void => terminal.warn(`memoir: ${message}`);
+    const download = await s3.downloadBackup(host, store, targetFolderAt(to).dir, { ...choice, onMissedReleases });
     if (download !== undefined) await steps.print(download.report);
     return download !== undefined;
   }

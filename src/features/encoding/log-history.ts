@@ -1,10 +1,9 @@
 import { toMemoirError } from '../../codecs/bytes/value-error.js';
-import { readHead } from '../../codecs/bytes/avro-container.js';
-import { ByteReader } from '../../codecs/bytes/byte-reader.js';
 import type { Releases } from '../../codecs/schema-history/releases.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { ByteLog, ReadableLog, WrittenSchema } from '../../log/byte-log.js';
 import { SCHEMA_NOTE, schemaInNotes, WRITER_NOTE } from '../../log/format/schema-notes.js';
+import { newestSchema, snapshotSchema } from '../../log/format/stored-schemas.js';
 import type { IndexableLog, SchemaRange } from '../../log/indexed-log.js';
 
 type Log = ReadableLog & IndexableLog;
@@ -41,18 +40,6 @@ export async function newestStoredSchema(log: ReadableLog): Promise<StoreSchema 
   return (await newestSchema(log)) ?? (await snapshotSchema(log))?.schema;
 }
 
-async function newestSchema(log: ReadableLog): Promise<StoreSchema | undefined> {
-  if (log.newestSchema !== undefined) {
-    const newest = await log.newestSchema();
-    return newest && schemaInNotes(newest.notes);
-  }
-  // Such a log records a release with its first batch or snapshot.
-  const snapshot = await snapshotSchema(log);
-  if (snapshot?.offset !== log.head && log.floor <= log.head)
-    for await (const { schema } of log.read(log.head, log.head)) return schemaInNotes(schema.notes);
-  return snapshot?.schema;
-}
-
 /** Those that the present state was written with, and all that the log can tell without reading its entries. */
 export async function olderSchemas(log: Log): Promise<readonly StoreSchema[]> {
   const snapshot = await snapshotSchema(log);
@@ -76,18 +63,4 @@ export async function schemasAfter(log: Log, offset: number): Promise<readonly S
     else found.push({ from: to, to, schema });
   }
   return found;
-}
-
-/** That of the newest snapshot with an intact header. Recovery reports the others. */
-export async function snapshotSchema({ shelf, head }: ReadableLog) {
-  for (const offset of await shelf.list()) {
-    if (offset > head) continue;
-    try {
-      const { notes, isChanged } = readHead(new ByteReader(await shelf.open(offset)));
-      if (!isChanged) return { offset, schema: schemaInNotes(Object.fromEntries(notes)) };
-    } catch {
-      continue;
-    }
-  }
-  return undefined;
 }

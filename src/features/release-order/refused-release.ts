@@ -6,7 +6,7 @@ import type { SchemaHistory } from '../../codecs/schema-history/schema-history.j
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import { MemoirError } from '../../platform/errors.js';
 import { releaseWarnings } from '../schema-changes/release-warnings.js';
-import type { ListedRelease } from './listed-release.js';
+import type { ListedRelease } from '../../codecs/schema-history/listed-release.js';
 
 /** The state that a release would have found if it had opened the log. */
 export interface Opening {

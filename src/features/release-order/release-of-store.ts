@@ -1,7 +1,6 @@
 import type { SchemaHistory } from '../../codecs/schema-history/schema-history.js';
 import { upgradeStatus } from '../../log/system-catalog/upgrade-progress.js';
-import { digestsOf, digestText, type ListedRelease } from './listed-release.js';
-import { newestIn } from './release-order.js';
+import { newestIn, digestsOf, digestText, type ListedRelease } from '../../codecs/schema-history/listed-release.js';
 
 /** The newest listed release that has reached a store; undefined if none has. */
 export function releaseOfStore(

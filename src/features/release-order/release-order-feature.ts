@@ -2,7 +2,12 @@ import type { StoreParts } from '../../core/store-parts.js';
 import { setUpgradeStatus, upgradeStatus } from '../../log/system-catalog/upgrade-progress.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import type { Warn } from '../../platform/warnings.js';
-import { describeRelease, digestsOf, type ListedRelease, type ReleaseSettings } from './listed-release.js';
+import {
+  describeRelease,
+  digestsOf,
+  type ListedRelease,
+  type ReleaseSettings,
+} from '../../codecs/schema-history/listed-release.js';
 import { ReleaseOrder } from './release-order.js';
 
 /** The log of a store in a set. The list is plain data, so the command line can pass it to any copy of memoir. */

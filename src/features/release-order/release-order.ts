@@ -17,14 +17,15 @@ import { schemaText, type StoreSchema } from '../../codecs/schema/store-schema.j
 import { getOrInsert } from '../../platform/collections/maps.js';
 import { TextCache } from '../../platform/collections/text-cache.js';
 import {
+  isRecordOf,
+  newestIn,
   currentIn,
   digestsOf,
-  digestText,
   isPartOf,
   isSameRelease,
   type DescribedRelease,
   type ListedRelease,
-} from './listed-release.js';
+} from '../../codecs/schema-history/listed-release.js';
 import { isRefused, unlessIncompatible } from './refused-release.js';
 
 export interface CaughtUp extends CaughtUpHistory {
@@ -176,18 +177,8 @@ export class ReleaseOrder {
   }
 }
 
-/** The newest listed release that a history records, if any. */
-export function newestIn(listed: readonly ListedRelease[], { releases }: SchemaHistory): ListedRelease | undefined {
-  const firsts = new Set(releases.map((one) => listed.find((it) => isRecordOf(it, one))));
-  return listed.findLast((one) => firsts.has(one));
-}
-
 /** The schema of a listed release, with the ids that its names have in a history. */
 function placedIn({ releases }: SchemaHistory, listed: ListedRelease): StoreSchema {
   const release = releases.findLastIndex((one) => isRecordOf(listed, one));
   return { ...listed, record: { history: emptyHistory(), release, ids: releases[release]?.ids ?? {} } };
-}
-
-function isRecordOf(listed: ListedRelease, recorded: Release): boolean {
-  return digestsOf(listed).includes(digestText(recorded));
 }

@@ -16,7 +16,8 @@ import {
 } from '../../log/format/snapshot-decoder.js';
 import { platform } from '../../platform/platform.js';
 import { inSlices, SLICE_MS } from '../../platform/scheduling/time-slices.js';
-import { schemasAfter, snapshotSchema } from '../encoding/log-history.js';
+import { schemasAfter } from '../encoding/log-history.js';
+import { snapshotSchema } from '../../log/format/stored-schemas.js';
 import { NO_ROWS } from '../snapshots/snapshot-loader.js';
 
 /** By the first id of each table, the offset up to which to search. It is not before the newest snapshot. */

@@ -54,7 +54,9 @@ export class BackupLoop {
     this.#settings = settings;
   }
 
-  start(): void {
+  /** @param head the newest offset that is known to be in the bucket */
+  start(head = 0): void {
+    this.#head = head;
     void detached(async () => {
       while (!this.#ending.aborted) {
         const nextAt = platform.elapsed() + this.#settings.everyMs;

@@ -14,7 +14,7 @@ import { unclaimedHead, type HeadAccess, type HeadSettings } from './head-access
 import { readBackup, uploadAfter, type Commit } from './head.js';
 import { requestEach, type ObjectStore } from './object-store.js';
 import { readRestoreRecord } from './restore-record.js';
-import { dropBefore, renewSnapshot } from './retention.js';
+import { dropBefore, heldOffset, renewSnapshot } from './retention.js';
 import { SourceFolder } from './source-folder.js';
 import { SourceSnapshots } from './source-snapshots.js';
 import { generationOf, uploadLog, withSetReleases, type Transfer } from './upload-log.js';
@@ -202,7 +202,9 @@ export class BackupWriter {
   async #maintain(source: FrozenLog): Promise<void> {
     const { store, now, retainMs = Infinity, mergeAt = MERGE_AT } = this.#settings;
     const transfer = this.#transfer(source);
-    let state = await dropBefore(store, this.#state, now() - retainMs);
+    // Consumers continue only after a handover, which needs a claim.
+    const held = this.#base!.claim === undefined ? Infinity : heldOffset(source);
+    let state = await dropBefore(store, this.#state, now() - retainMs, held);
     state = await renewSnapshot(transfer, state, retainMs);
     if (isMergeDue(state, mergeAt)) state = await mergeRecent(transfer.upload, state);
     if (state === this.#state) return;

@@ -6,6 +6,7 @@ import { avro } from '../../codecs/avro/avro-codec.js';
 import { json } from '../../codecs/json/json-codec.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import { completeBackup } from '../file/backup/backup-record.js';
+import { checkMissedReleases } from '../file/backup/missed-releases.js';
 import { refuseRoot } from '../file/backup/set-releases.js';
 import { stageCopy } from '../file/backup/staged-copy.js';
 import { fillFolder, type CopyKind } from '../file/backup/write-folder.js';
@@ -25,6 +26,11 @@ import type { ObjectStore } from './object-store.js';
 import { markRestored, type RestoreRecord } from './restore-record.js';
 import { StoredGeneration, type GenerationChoice } from './stored-generation.js';
 
+interface DownloadChoice extends GenerationChoice {
+  /** Set it for a restore as a single store. It can throw to cancel that. */
+  readonly onMissedReleases?: ((warning: Error) => void) | undefined;
+}
+
 export interface Download {
   readonly report: LogReport;
   readonly record: RestoreRecord;
@@ -41,7 +47,7 @@ export async function downloadBackup(
   host: Host,
   store: ObjectStore,
   dir: string,
-  choice: GenerationChoice = {},
+  choice: DownloadChoice = {},
   kind: CopyKind = 'restore',
 ): Promise<Download | undefined> {
   let commit = await readBackup(store);
@@ -49,6 +55,7 @@ export async function downloadBackup(
   for (;;) {
     try {
       const log = new StoredGeneration(store, commit.state, choice);
+      if (choice.onMissedReleases !== undefined) await checkMissedReleases(log, log.releases, choice.onMissedReleases);
       return await writeGeneration(host, commit.state, log, { dir, kind, codecs: [avro, json] });
     } catch (error) {
       const key = (isDamage(error) ? error.file?.replace(`${store.url}/`, '') : undefined) ?? '';
@@ -98,7 +105,7 @@ export async function writeGeneration(
  */
 export async function restoreThroughFolder<A extends { readonly dir: string | undefined }>(
   store: ObjectStore,
-  choice: GenerationChoice,
+  choice: DownloadChoice,
   restore: (copy: string) => Promise<A>,
 ): Promise<A | undefined> {
   const host = nodeHost();

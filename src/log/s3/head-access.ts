@@ -41,7 +41,11 @@ export function unclaimedHead(settings: HeadSettings): HeadAccess {
       if (!isChecked) await checkServer(store, onWarning);
       isChecked = true;
     },
-    commit: (base, state) => writeCommit(store, base, state),
+    commit(base, state) {
+      const isStillClean =
+        base?.claim?.end === 'clean' && JSON.stringify(state.current) === JSON.stringify(base.state.current);
+      return writeCommit(store, base, state, isStillClean ? base.claim : undefined);
+    },
   };
 }
 

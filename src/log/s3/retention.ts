@@ -1,4 +1,5 @@
 // Which snapshots a backup takes and keeps, and what it deletes before them.
+import type { FrozenLog } from '../file/backup/copy-contents.js';
 import { readIntactSnapshot } from '../file/backup/verify-contents.js';
 import { isEssential, type BackupState, type BatchRange, type StoredSnapshot } from './backup-state.js';
 import { bytesOf } from './batch-ranges.js';
@@ -34,10 +35,21 @@ function thinOut(snapshots: readonly StoredSnapshot[], spacingMs: number): reado
   return kept;
 }
 
-/** Drops all that precedes the newest snapshot from before a time, once that has been read back and verified. */
-export async function dropBefore(store: ObjectStore, state: BackupState, time: number): Promise<BackupState> {
+/** The position of the slowest consumer that can still continue in a log. */
+export function heldOffset({ log, positions }: FrozenLog): number {
+  const held = positions.filter(({ status, offset }) => status !== 'invalid' && offset + 1 >= log.floor);
+  return Math.min(...held.map(({ offset }) => offset));
+}
+
+/** Drops all that precedes the newest snapshot up to a time and an offset, once that is read back and verified. */
+export async function dropBefore(
+  store: ObjectStore,
+  state: BackupState,
+  time: number,
+  held: number,
+): Promise<BackupState> {
   const { chain, earlier, recent } = state;
-  const index = chain.snapshots.findLastIndex(({ uploadedAt }) => uploadedAt <= time);
+  const index = chain.snapshots.findLastIndex(({ uploadedAt, offset }) => uploadedAt <= time && offset <= held);
   const base = chain.snapshots[index];
   if (base === undefined) return state;
   // The snapshot's own batch stays, since a restore to a time looks for it.

@@ -4,6 +4,7 @@ import { platform } from '../../platform/platform.js';
 import { SerialQueue } from '../../platform/async/serial-queue.js';
 import { proportionalScheduler } from '../../platform/scheduling/time-slices.js';
 import type { ByteLog, LogPlan } from '../../log/byte-log.js';
+import { OPEN_CLAIMED } from '../../log/claimed-plan.js';
 import { takeSnapshot, type Snapshot } from '../../features/snapshots/snapshot.js';
 import type { VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
 import type { CommitQueue } from '../../txn/commit/commit-queue.js';
@@ -57,6 +58,7 @@ export class DurableWriter implements FullWriter {
   readonly #parts: FullParts;
   readonly #queue: LogQueue;
   readonly #durableLog: ByteLog;
+  readonly #isClaimed: boolean;
   readonly #schedule: SnapshotSchedule;
   readonly #retention: LogRetention;
   readonly readOlder: FullWriter['readOlder'];
@@ -75,6 +77,7 @@ export class DurableWriter implements FullWriter {
     this.#queue = queue;
     this.#durableLog = durableLog;
     this.#appendedLog = appendedLog;
+    this.#isClaimed = OPEN_CLAIMED in plan;
     this.#schedule = schedule;
     this.#retention = new LogRetention({ parts, archive, log: durableLog, plan });
     this.readOlder = (last) => archive.readOlder(last);
@@ -194,6 +197,10 @@ export class DurableWriter implements FullWriter {
 
   async restore(given: Uint8Array | VerifiedSnapshot, options: RestoreOptions): Promise<void> {
     this.#queue.checkWritable();
+    if (this.#isClaimed) {
+      const way = 'close the store, restore into another folder, and run "memoir backup --new-generation" on that';
+      throw new MemoirError('OptionInvalid', `a claimed log cannot be restored while it is open: ${way}`);
+    }
     return this.#restores.run(async () => {
       const restoring = await SnapshotRestore.prepare(this.#parts, given, options, this.#isMachine);
       await restoring.load();

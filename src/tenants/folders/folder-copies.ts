@@ -57,8 +57,12 @@ export class FolderCopies implements StoreCopies {
     const { logIn, has, adopt } = this.#parts;
     if (!replace && (await has(name))) throw existsError(name);
     const copy = join(this.#importsDir, platform.lineage());
+    const onWarning: ImportStoreOptions['onWarning'] = (warning) => {
+      // The caller has compared the missed releases with those of this set.
+      if (warning.reason !== 'ReleasesMissed') (moment.onWarning ?? platform.onError)(warning);
+    };
     try {
-      const { head, lastBatchAt, staleProjections = [] } = await logIn(copy).restore(dir, moment);
+      const { head, lastBatchAt, staleProjections = [] } = await logIn(copy).restore(dir, { ...moment, onWarning });
       if (!(await adopt(name, copy, replace))) throw existsError(name);
       return { head, ...(lastBatchAt && { lastBatchAt }), staleProjections };
     } finally {

@@ -1,8 +1,10 @@
 import { checkRestoreOptions, type RestoreBackupOptions } from '../../log/file/backup/folder-backups.js';
+import { refuseMissedReleases } from '../../log/file/backup/missed-releases.js';
 import { fileLog } from '../../log/file/file-log.js';
 import { nodeHost } from '../../log/file/host/node-host.js';
 import { downloadBackup, hasData, restoreThroughFolder } from '../../log/s3/download.js';
 import { S3Store } from '../../log/s3/s3-store.js';
+import { SerialQueue } from '../../platform/async/serial-queue.js';
 import { MemoirError } from '../../platform/errors.js';
 import { fileLogs } from '../../tenants/folders/file-logs.js';
 import { adoptReleases } from '../../tenants/restored-releases.js';
@@ -32,7 +34,7 @@ const OPTIONS = [...BUCKET_OPTIONS, 'dir', 'store', 'ifEmpty', 'generation', 'at
  *
  * @returns undefined if `ifEmpty` has found nothing to do
  * @throws (rejects) `OptionInvalid`, also if there is no backup; `LogNotEmpty`, `LogLocked`, `LogRefused`, `Damaged`;
- *   `SchemaIncompatible` if a store has missed releases that the other stores in `dir` have not had
+ *   `SchemaIncompatible` if a store has missed releases, and `store` is not given or the set in `dir` has had others
  * @example
  * ```ts
  * import { restoreBackup } from 'memoir/s3';
@@ -52,21 +54,27 @@ export async function restoreBackup(options: DownloadOptions): Promise<RestoredB
   return undefined;
 }
 
+/** An import locks its root folder, so only the downloads run in parallel. */
+const imports = new SerialQueue();
+
 type Restored = Pick<RestoredBackup, 'head'> & Partial<RestoredBackup>;
 
 async function download(bucket: S3Store, options: DownloadOptions): Promise<Restored | undefined> {
   const { dir, store, generation, at, laterReleases, onWarning } = options;
-  const choice = { generation, isMinimal: true };
+  const onMissedReleases = store === undefined && laterReleases !== 'forget' ? refuseMissedReleases : undefined;
+  const choice = { generation, isMinimal: true, onMissedReleases };
   if (at === undefined && store === undefined) return (await downloadBackup(nodeHost(), bucket, dir, choice))?.report;
   const moment = { at, laterReleases, onWarning };
   return restoreThroughFolder(bucket, choice, async (copy): Promise<Restored & { readonly dir: string }> => {
     if (store === undefined) return fileLog({ dir }).restore(copy, moment);
-    const catalog = await fileLogs({ dir }).open();
-    try {
-      await adoptReleases(catalog.releases, copy, moment);
-      return { ...(await catalog.copies.import(store, copy, moment)), dir: folderOf(options) };
-    } finally {
-      await catalog.close();
-    }
+    return imports.run(async () => {
+      const catalog = await fileLogs({ dir }).open();
+      try {
+        await adoptReleases(catalog.releases, copy, moment);
+        return { ...(await catalog.copies.import(store, copy, moment)), dir: folderOf(options) };
+      } finally {
+        await catalog.close();
+      }
+    });
   });
 }

@@ -27,7 +27,10 @@ export interface FolderOptions {
 
 /** What a backup deletes. */
 export interface BackupRetentionOptions {
-  /** Deletes all that precedes a verified snapshot of this age. Default: forever. */
+  /**
+   * Deletes all that precedes a verified snapshot of this age. With `claimedLog`, that bounds the store's history after
+   * a deploy, apart from the batches that named consumers still need. Default: forever.
+   */
   readonly retainMs?: number | undefined;
   /** Ends the backup if replacing it after an erasure would lose batches that only it has. Default: false. */
   readonly keepHistory?: boolean | undefined;

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 
 import { nodeHost } from '../../log/file/host/node-host.js';
@@ -6,6 +7,7 @@ import { BackupWriter, type BackupRound } from '../../log/s3/backup-writer.js';
 import { isTransient } from '../../log/s3/retries.js';
 import { S3Store } from '../../log/s3/s3-store.js';
 import { ignoreRejection } from '../../platform/async/promises.js';
+import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import {
   BUCKET_OPTIONS,
@@ -28,7 +30,10 @@ export interface ContinuousBackup {
 
 /** The result of `startBackup`. */
 export interface RunningBackup extends ContinuousBackup, AsyncDisposable {
-  /** Call it after the store has closed. Runs a last round, and rejects unless everything is in the bucket. */
+  /**
+   * Call it after the store has closed. Runs a last round, and rejects unless everything is in the bucket. It also
+   * rejects if the folder has never existed.
+   */
   stop(): Promise<void>;
 }
 
@@ -51,7 +56,8 @@ const OPTIONS = [...BUCKET_OPTIONS, ...RETENTION_OPTIONS, 'dir', 'store', 'envir
 export function startBackup(options: BackupOptions): RunningBackup {
   checkS3Options('startBackup', options, [...OPTIONS, ...SCHEDULE_OPTIONS, 'onRound']);
   const { onError = platform.onError, onRound, onEnd } = options;
-  const { host, url, writer, closeAfter } = openWriter(options);
+  const { host, dir, url, writer, closeAfter } = openWriter(options);
+  let hasExisted = existsSync(dir);
   let stopped: Promise<void> | undefined;
   const stop = (): Promise<void> => (stopped ??= closeAfter(loop.stop()));
   const loop = new BackupLoop({
@@ -60,7 +66,9 @@ export function startBackup(options: BackupOptions): RunningBackup {
     async round() {
       const round = await writer.update();
       await onRound?.(round);
-      return round;
+      hasExisted ||= round !== undefined || existsSync(dir);
+      if (hasExisted || stopped === undefined) return round;
+      throw new MemoirError('OptionInvalid', `nothing was backed up to ${url}: ${dir} does not exist`, { path: 'dir' });
     },
     isRetried: isTransient,
     onError,
@@ -107,5 +115,5 @@ function openWriter(options: UploadOptions) {
       await writer.close();
     }
   };
-  return { host, url: store.url, writer, closeAfter };
+  return { host, dir, url: store.url, writer, closeAfter };
 }

@@ -8,6 +8,10 @@ import * as z from 'zod';
 
 import * as single from '../../../cli/starter/app.js';
 import * as cluster from '../../../cli/starter/cluster/app.js';
+import { developmentConfig } from '../../../cli/starter/config.js';
+import { readHead } from '../../../src/log/s3/head.js';
+import { ClaimingProgram } from '../../support/logs/claiming-program.js';
+import { MemoryBucket } from '../../support/logs/memory-bucket.js';
 
 const tables = {
   tasks: table(z.object({ id: z.int() }), { primaryKey: 'id', limits: { rows: 1 } }),
@@ -48,4 +52,10 @@ it.each(['single', 'cluster'])('the %s starter logs one refusal a minute while i
   uptime.mockReturnValue(61);
   for (const id of [5, 6]) await add(id);
   expect(refusals()).toHaveLength(2);
+});
+
+it('the single starter releases its claim if it cannot serve', async () => {
+  const { log, bucket } = new ClaimingProgram(new MemoryBucket());
+  await expect(single.openApp({ ...developmentConfig({}), secret: 'short' }, log)).rejects.toThrow('secret');
+  expect((await readHead(bucket))!.claim!.end).toBeDefined();
 });

@@ -6,6 +6,7 @@ import { copyLog } from './copy-log.js';
 import { checkOutside } from './folders.js';
 import { withFrozenFolder } from './frozen-folder.js';
 import { checkLaterReleases } from './later-releases.js';
+import { warnOfMissedReleases } from './missed-releases.js';
 import { logUntil, momentReached, type MomentReached } from './moment.js';
 import { updateBackup, type BackupUpdate } from './update-backup.js';
 import { writeFolder } from './write-folder.js';
@@ -20,7 +21,8 @@ export interface RestoreBackupOptions {
    */
   readonly laterReleases?: 'keep' | 'forget' | undefined;
   /**
-   * Gets the warning `MomentNotReached` if the backup ends before the time `at`. Throw it to cancel the restore.
+   * Gets the warning `MomentNotReached` if the backup ends before the time `at`, and `ReleasesMissed` for a tenant
+   * that cannot catch up with the releases of its set. Throw it to cancel the restore.
    * Default: `onError` of the stores for an import, and otherwise `console.error`.
    */
   readonly onWarning?: ((warning: MemoirError) => void) | undefined;
@@ -60,6 +62,7 @@ export async function restoreFolder(
   checkRestoreOptions('restore', options);
   const { host, dir } = settings;
   const { at, laterReleases, onWarning } = options;
+  await warnOfMissedReleases(host, from, options);
   if (at === undefined) return copyLog(settings, from, dir, 'restore');
   checkOutside(dir, from);
   return withFrozenFolder(host, from, async (source) => {

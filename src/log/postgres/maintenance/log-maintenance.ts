@@ -14,6 +14,7 @@ import { hasMoved, readLocation } from '../../blocks/log-copy.js';
 import type { ByteLog } from '../../byte-log.js';
 import type { RestoreBackupOptions } from '../../file/backup/folder-backups.js';
 import { withFrozenFolder } from '../../file/backup/frozen-folder.js';
+import { warnOfMissedReleases } from '../../file/backup/missed-releases.js';
 import { logUntil, momentReached, type LogUntil, type MomentReached } from '../../file/backup/moment.js';
 import { updateBackup, type BackupUpdate } from '../../file/backup/update-backup.js';
 import { writeFolder, type FolderCopySettings } from '../../file/backup/write-folder.js';
@@ -105,6 +106,7 @@ export class LogMaintenance {
    * @throws (rejects) `LogNotEmpty`, `Damaged`, `LogRefused`, `OutcomeUnknown`, `OffsetCompacted`, `OffsetInFuture`
    */
   async restore(dir: string, onRead: OnRead, moment: RestoreBackupOptions = {}): Promise<readonly string[]> {
+    await warnOfMissedReleases(nodeHost(), dir, moment);
     // Opening creates the tables.
     await (await PostgresBlockStore.open(this.address)).close();
     return withConnection(this.address.connectionString, async (query) => {

@@ -11,6 +11,7 @@ import { onAbort, type Abort } from '../../../platform/async/abort.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { createWarning } from '../../../platform/warnings.js';
 import type { ByteLog } from '../../byte-log.js';
+import { checkMissedReleases, refuseMissedReleases } from '../../file/backup/missed-releases.js';
 import type { FileLogSettings } from '../../file/file-log-settings.js';
 import { toMemoirError } from '../../file/files/file-errors.js';
 import { isUnfinishedCopy } from '../../file/files/file-names.js';
@@ -137,6 +138,7 @@ export class ClaimedFolder {
       await take(kind === 'handover' ? head.state : await stateAfter({ ...settings, dir: staged }, head));
     };
     const generation = new StoredGeneration(store, head.state, { isMinimal: true });
+    if (head.claim === undefined) await checkMissedReleases(generation, generation.releases, refuseMissedReleases);
     await writeGeneration(host, head.state, generation, { dir, kind, codecs: settings.log.codecs, beforePublishing });
   }
 
@@ -157,7 +159,7 @@ export class ClaimedFolder {
     this.#lock!.beforeRelease = () => this.#close(log);
     // The claim can be lost while a large log is verified.
     const { error } = this.loop.status();
-    if (error === undefined) this.loop.start();
+    if (error === undefined) this.loop.start(this.#claim.isTaken ? this.#claim.lastSeen!.state.current.head : 0);
     else this.#fence(error);
     return log;
   }
@@ -233,7 +235,9 @@ export class ClaimedFolder {
   }
 
   #withUnsaved(error: MemoirError, { lineage, head }: Pick<ByteLog, 'lineage' | 'head'>): MemoirError {
-    const saved = this.#file.closedAt ?? endOfGeneration(this.#claim.lastSeen, lineage) ?? this.loop.status().head;
+    // A folder that was refused at its opening has attempted no upload.
+    const confirmed = this.#log === undefined ? head : this.loop.status().head;
+    const saved = this.#file.closedAt ?? endOfGeneration(this.#claim.lastSeen, lineage) ?? confirmed;
     if (saved >= head) return error;
     const { code, reason, holder } = error;
     const unsaved = `${this.#settings.dir} keeps the batches ${saved + 1} to ${head}, whose upload was not confirmed`;

@@ -45,10 +45,16 @@ export async function stateAfter(settings: Settings, head: Commit | undefined): 
     const restored = await readRestoreRecord(host.disk, dir);
     const { refusal, isRestored } = await continuityOf({ source, restored, environment, isClaiming: true }, state);
     if (refusal !== undefined) {
-      const advice =
-        'Start with an empty folder to restore the backup, or run "memoir backup --new-generation" once if this ' +
-        'folder is to take over';
-      throw new MemoirError('LineageChanged', `${dir} does not continue ${store.url}: ${refusal}. ${advice}`);
+      const { lineage, head: own } = originOf(source);
+      const saved = isSameLog(lineage, state.current.lineage) ? own : (endOfGeneration(head, lineage) ?? -1);
+      const remedy = 'Move the folder aside and start again, which restores the backup';
+      const message =
+        own <= saved && own < state.current.head
+          ? `${dir} is behind ${store.url}: it ends with batch ${own}, ` +
+            `and the backup with ${state.current.head}. ${remedy}`
+          : `${dir} does not continue ${store.url}: ${refusal}. ${remedy}. To roll back all writes that this folder ` +
+            'lacks instead, run "memoir backup --new-generation" once';
+      throw new MemoirError('LineageChanged', message);
     }
     if (!isRestored) return state;
     const { chain, current } = state;

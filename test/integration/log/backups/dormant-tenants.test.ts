@@ -1,8 +1,8 @@
-import { rmSync } from 'node:fs';
+import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { table } from 'memoir';
-import { restoreBackup, updateBackup } from 'memoir/s3';
+import { openStore, table } from 'memoir';
+import { claimedLog, restoreBackup, updateBackup } from 'memoir/s3';
 import { fileLogs, openStores, type StoreLogs } from 'memoir/stores';
 import { postgresLogs } from 'memoir/stores/postgres';
 import { expect, it, vi } from 'vitest';
@@ -96,4 +96,28 @@ it('restores the golden backup, but not without its releases', async () => {
   expect(await minutesIn(dir)).toBe(60);
   rmSync(join(backup, 'set-releases'));
   expect((await memoir('restore', backup, scratch(), '--store', 'acme')).err).toContain('set-releases');
+});
+
+it('restores tenants into one root in parallel', async () => {
+  await FakeS3.start();
+  await updateBackup({ dir: golden('dormant-tenant'), url });
+  const dir = scratch();
+  const onWarning = vi.fn<(warning: Error) => void>();
+  await Promise.all(['a', 'b', 'acme'].map((store) => restoreBackup({ dir, url, store, onWarning })));
+  expect([await minutesIn(dir), onWarning.mock.calls]).toEqual([60, []]);
+});
+
+it('refuses a dormant tenant as a single store in memoir/s3, and warns in the command', async () => {
+  await FakeS3.start();
+  const backup = golden('dormant-tenant');
+  await updateBackup({ dir: backup, url });
+  const dir = scratch();
+  const refusal = { reason: 'ReleasesMissed' };
+  for (const at of [undefined, 1]) await expect(restoreBackup({ dir, url, at })).rejects.toMatchObject(refusal);
+  const tables = { notes: table(z.object({ id }), { primaryKey: 'id' }) };
+  await expect(openStore({ tables, log: claimedLog({ dir, url }) })).rejects.toMatchObject(refusal);
+  expect(readdirSync(dir)).toEqual([]);
+  const warned = { code: 0, err: expect.stringContaining('closed during release 2 ') };
+  for (const from of [backup, url]) expect(await memoir('restore', from, scratch())).toMatchObject(warned);
+  expect(await memoir('restore', backup, await createDatabase(), '--log', 'acme')).toMatchObject(warned);
 });

@@ -135,6 +135,15 @@ describe('a running backup', () => {
     expect(ended).toMatchObject({ code: 1, err: expect.stringContaining(code) });
   });
 
+  it('fails at its stop if its folder has never existed, but the command only warns', async () => {
+    const { backup } = start({ store: 'mistyped' });
+    await expect(backup.stop()).rejects.toThrow('does not exist');
+    expect(backup.status().state).toBe('failed');
+    await start({ dir: scratch() }).backup.stop();
+    const ended = await memoirIn({ signal: AbortSignal.abort() }, 'backup', join(dir, 'mistyped'), url, '--every', '1');
+    expect(ended).toMatchObject({ code: 0, err: expect.stringContaining('no data yet') });
+  });
+
   it('ends without a region', async () => {
     vi.stubEnv('AWS_REGION', undefined);
     expect((await memoir('backup', dir, url, '--every', '1')).err).toContain('Region is missing');

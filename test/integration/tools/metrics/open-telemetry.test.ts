@@ -12,6 +12,9 @@ import { metrics } from 'memoir/metrics';
 import { localCluster } from 'memoir/testing';
 import { expect, it, onTestFinished } from 'vitest';
 
+import { ClaimingProgram } from '../../../support/logs/claiming-program.js';
+import { MemoryBucket } from '../../../support/logs/memory-bucket.js';
+
 const tables = { tasks: table(t.strict({ id: t.Int }), { primaryKey: 'id' }) };
 
 /** What a reader collects, as far as this test uses it. */
@@ -117,4 +120,20 @@ it('OpenTelemetry reads the metrics of a node', async () => {
     .poll(async () => (await collect()).get('memoir.member.reachable')?.dataPoints)
     .toMatchObject([{ attributes: { 'memoir.store': 'shop', 'memoir.member': 'a' }, value: 1 }]);
   expect((await collect()).get('memoir.node.is_leader')?.dataPoints).toMatchObject([{ value: 1 }]);
+});
+
+it('OpenTelemetry reads the metrics of a backup', async () => {
+  const { provider, collect } = startSdk();
+  await using program = await new ClaimingProgram(new MemoryBucket()).open();
+  metrics({ shop: program.log }).addTo(provider.getMeter('memoir'));
+  await program.add(1);
+  await program.log.flush();
+  const { head } = program.store;
+  await program.setOutage(true).add(2);
+  await expect(program.log.flush()).rejects.toThrow('injected');
+  expect(Object.fromEntries(await collect())).toMatchObject({
+    'memoir.backup.head': { dataPoints: [{ attributes: { 'memoir.store': 'shop' }, value: head }] },
+    'memoir.backup.failures': { dataPoints: [{ value: 1 }] },
+    'memoir.backup.age': { unit: 's', dataPoints: [{ value: expect.any(Number) }] },
+  });
 });

@@ -161,7 +161,58 @@ describe('a handover', () => {
   });
 });
 
+describe('a successor', () => {
+  it('continues after a backup that has copied nothing, and knows the head before its first round', async () => {
+    const old = await closed();
+    await old.machine.writer(old.bucket, { environment: 'production' }).update();
+    await using next = new Program(old.bucket);
+    next.bucket.before = (number) => (next.bucket.requests[number] === 'list' ? 'refused' : undefined);
+    await next.open();
+    expect([next.isPaused, next.log.status()]).toMatchObject([false, { state: 'retrying', head: old.store.head }]);
+  });
+
+  it('is told that its folder is behind, without advice to roll back', async () => {
+    const blue = await closed();
+    await using green = await new Program(blue.bucket).open();
+    await green.add(2);
+    await green.store.close();
+    await expect(new Program(blue.bucket, blue.machine).open()).rejects.toThrow(/is behind .* restores the backup$/);
+  });
+
+  it('is not told of unconfirmed uploads if its folder is an earlier restore', async () => {
+    await using old = await running();
+    const past = await Machine.restored(old.bucket);
+    await old.add(2);
+    await old.store.close();
+    await expect(new Program(old.bucket, past).open()).rejects.toThrow(/--new-generation" once$/);
+  });
+
+  it('gets the batches that a subscription has not read, despite retainMs', async () => {
+    await using old = await running(undefined, { retainMs: 1 });
+    const chainAfterRound = () => old.log.flush().then(async () => (await readBackup(old.bucket))!.state.chain);
+    const first = old.store.head;
+    await old.store.saveSnapshot();
+    await old.log.flush();
+    const subscription = old.store.changes({ name: 'slow', events: ['Added'] }).subscribe();
+    await expect.poll(() => old.machine.disk.paths).toContain('data/consumers');
+    subscription.unsubscribe();
+    for (const id of [2, 3, 4]) {
+      await old.add(id);
+      await old.store.saveSnapshot();
+      await expect.poll(async () => (await chainAfterRound()).snapshots.at(-1)?.offset).toBe(old.store.head);
+    }
+    expect((await chainAfterRound()).floor).toBe(first);
+  });
+});
+
 describe('the holder', () => {
+  it('refuses store.restore, and continues', async () => {
+    await using program = await running();
+    await expect(program.store.restore(await program.store.snapshot().toBytes())).rejects.toThrow('--new-generation');
+    await program.add(2);
+    await program.store.close();
+  });
+
   it('renews its claim during a long upload, which then commits', async () => {
     await using program = await running();
     const { bucket } = program;

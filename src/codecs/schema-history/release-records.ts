@@ -1,6 +1,6 @@
 // What the records in a catalog say about its releases. See "Many stores" in docs/internals/format.md.
 
-import { releaseFromJson, type ListedRelease } from '../features/release-order/listed-release.js';
+import { releaseFromJson, type ListedRelease } from './listed-release.js';
 
 /** That a listed release has started again after another one, or that a store with data has refused or opened it. */
 export type Remark = 'returnsTo' | 'refused' | 'accepted';

@@ -1,9 +1,10 @@
-import type { Definition, Definitions } from '../../codecs/schema-history/release-recorder.js';
-import { releaseDigests } from '../../codecs/schema-history/add-release.js';
-import type { OwnRelease, Releases } from '../../codecs/schema-history/releases.js';
-import type { TableSchema } from '../../codecs/schema/store-schema.js';
-import { systemTable } from '../../codecs/schema/table-roles.js';
-import { plainFromJson, plainToJson } from '../../codecs/values/plain-json.js';
+import type { Definition, Definitions } from './release-recorder.js';
+import { releaseDigests } from './add-release.js';
+import type { OwnRelease, Releases } from './releases.js';
+import type { Release, SchemaHistory } from './schema-history.js';
+import type { TableSchema } from '../schema/store-schema.js';
+import { systemTable } from '../schema/table-roles.js';
+import { plainFromJson, plainToJson } from '../values/plain-json.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 import { MemoirError } from '../../platform/errors.js';
 
@@ -124,4 +125,14 @@ export function releaseFromJson(position: number, text: string): ListedRelease {
 /** The most recently started release. */
 export function currentIn(listed: readonly ListedRelease[]): ListedRelease | undefined {
   return listed.findLast(({ isCurrent }) => isCurrent) ?? listed.at(-1);
+}
+
+/** The newest listed release that a history records, if any. */
+export function newestIn(listed: readonly ListedRelease[], { releases }: SchemaHistory): ListedRelease | undefined {
+  const firsts = new Set(releases.map((one) => listed.find((it) => isRecordOf(it, one))));
+  return listed.findLast((one) => firsts.has(one));
+}
+
+export function isRecordOf(listed: ListedRelease, recorded: Release): boolean {
+  return digestsOf(listed).includes(digestText(recorded));
 }

@@ -1,0 +1,31 @@
+import { readHead } from '../../codecs/bytes/avro-container.js';
+import { ByteReader } from '../../codecs/bytes/byte-reader.js';
+import type { StoreSchema } from '../../codecs/schema/store-schema.js';
+import type { ReadableLog } from '../byte-log.js';
+import { schemaInNotes } from './schema-notes.js';
+
+export async function newestSchema(log: ReadableLog): Promise<StoreSchema | undefined> {
+  if (log.newestSchema !== undefined) {
+    const newest = await log.newestSchema();
+    return newest && schemaInNotes(newest.notes);
+  }
+  // Such a log records a release with its first batch or snapshot.
+  const snapshot = await snapshotSchema(log);
+  if (snapshot?.offset !== log.head && log.floor <= log.head)
+    for await (const { schema } of log.read(log.head, log.head)) return schemaInNotes(schema.notes);
+  return snapshot?.schema;
+}
+
+/** That of the newest snapshot with an intact header. Recovery reports the others. */
+export async function snapshotSchema({ shelf, head }: ReadableLog) {
+  for (const offset of await shelf.list()) {
+    if (offset > head) continue;
+    try {
+      const { notes, isChanged } = readHead(new ByteReader(await shelf.open(offset)));
+      if (!isChanged) return { offset, schema: schemaInNotes(Object.fromEntries(notes)) };
+    } catch {
+      continue;
+    }
+  }
+  return undefined;
+}
