@@ -2,6 +2,13 @@ import type { RejectionReason } from '../commands/rejection.js';
 import { optionalDetails, type CallResult } from '../commands/run-once.js';
 import type { Answer } from './types.js';
 
+/** Rolls back the transaction of a duplicate or out-of-order call, because its batch needs a different `meta`. */
+export class NotRun extends Error {
+  constructor(readonly result: CallResult) {
+    super('the command was not run');
+  }
+}
+
 /** The answer to an entry whose command comes from a server. */
 export function answerOf(
   { kind, value, refusal }: CallResult,

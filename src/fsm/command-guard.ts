@@ -56,3 +56,12 @@ export class CommandGuard {
     return this.#error;
   }
 }
+
+/** V8 throws this if there is no memory for an `ArrayBuffer`. When its heap is full, it ends the process. */
+export function isOutOfMemory(error: unknown): boolean {
+  return error instanceof RangeError && error.message.includes('allocation failed');
+}
+
+export function isImpure(error: unknown): error is MemoirError {
+  return error instanceof MemoirError && error.code === 'ImpureFold';
+}

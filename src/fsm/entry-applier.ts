@@ -13,9 +13,9 @@ import {
 } from '../core/facade.js';
 import type { InternalWrites, MachineSetup, PreparedBatches, StoredRecording } from '../store/facade.js';
 import type { Firing, OutboxEntry, Store } from '../store/facade.js';
-import { answerOf } from './call-answer.js';
+import { answerOf, NotRun } from './call-answer.js';
 import { CommandCoder, type CommandCoderParts, type DecodedCommand } from './command-coder.js';
-import type { CommandGuard } from './command-guard.js';
+import { isImpure, isOutOfMemory, type CommandGuard } from './command-guard.js';
 import { idOf, lastBatchOf, sortedMeta } from './entry-batch.js';
 import { checkEntry, EntryIndexes } from './entry-indexes.js';
 import { withRecord, type EntryRecorder } from './entry-recorder.js';
@@ -79,13 +79,6 @@ interface Committed {
 }
 
 type Run = (tx: Transaction<Tables>, input: unknown) => unknown;
-
-/** Rolls back the transaction of a duplicate or out-of-order call, because its batch needs a different `meta`. */
-class NotRun extends Error {
-  constructor(readonly result: CallResult) {
-    super('the command was not run');
-  }
-}
 
 /** Applies entries to a store. Each entry becomes one batch, whatever its outcome. */
 export class EntryApplier {
@@ -216,6 +209,7 @@ export class EntryApplier {
       this.#handlerOf(command, index, () => info),
     );
     if ('offset' in done) return { status: 'accepted', index, offset: done.offset, value: done.result };
+    if (this.#awaitsRebuild(done.error)) return this.#leaveOpen(name, info, done.error);
     const reason = rejectionReason(done.error);
     const { code, message } = reason;
     const { offset } = this.#append({ index, term, outcome: 'rejected', command: name, code }, at, command.record);
@@ -282,12 +276,23 @@ export class EntryApplier {
     });
     if ('offset' in done) return answerOf(done.result as CallResult, index, done.offset, cause);
     const { error } = done;
+    if (this.#awaitsRebuild(error)) return this.#leaveOpen(name, info, error);
     const refusal = error instanceof NotRun ? undefined : refusalAfter(call, error);
     if (refusal !== undefined)
       return this.#runCall(command, { ...call, refusal }, info, cause ?? rejectionReason(error));
     const { offset } = this.#append({ index, term, outcome: 'skipped', command: name }, at);
     if (error instanceof NotRun) return answerOf(error.result, index, offset);
     return { status: 'skipped', index, offset, message: `its outcome cannot be stored: ${messageOf(error)}` };
+  }
+
+  #awaitsRebuild(error: unknown): boolean {
+    return this.#parts.prepared?.rebuilds.isPending === true && rejectionReason(error).code === 'ProjectionStale';
+  }
+
+  /** Stores no outcome and no record, so that the caller can send the command again with the same id. */
+  #leaveOpen(command: string, { index, term, at }: EntryInfo, error: unknown): Answer<unknown> {
+    const { offset } = this.#append({ index, term, outcome: 'skipped', command }, at);
+    return { status: 'rejected', index, offset, code: 'ProjectionStale', message: messageOf(error) };
   }
 
   /** Commits the batch of an entry, or returns the error that has undone it on every node. */
@@ -384,13 +389,4 @@ export class EntryApplier {
 /** What the batch of an entry says about it; undefined without a batch. */
 export function metaOf(batch: { readonly meta: unknown } | undefined): EntryMeta | undefined {
   return batch?.meta as EntryMeta | undefined;
-}
-
-/** V8 throws this if there is no memory for an `ArrayBuffer`. When its heap is full, it ends the process. */
-function isOutOfMemory(error: unknown): boolean {
-  return error instanceof RangeError && error.message.includes('allocation failed');
-}
-
-function isImpure(error: unknown): error is MemoirError {
-  return error instanceof MemoirError && error.code === 'ImpureFold';
 }

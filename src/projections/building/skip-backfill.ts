@@ -3,7 +3,12 @@
 import { canReadTable } from '../../codecs/evolution/incompatibilities.js';
 import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { backfillEntry, validSinceEntry } from '../../log/system-catalog/projection-dependencies.js';
-import { isCurrentIn, storedVersion, versionEntry } from '../../log/system-catalog/projection-versions.js';
+import {
+  isCurrentIn,
+  projectionStatus,
+  storedVersion,
+  versionEntry,
+} from '../../log/system-catalog/projection-versions.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
 import { DependencyRecord, type DependencySources } from './dependency-record.js';
@@ -32,9 +37,9 @@ export function skipBackfill(
     if (from === 'rows' || isCurrentIn(state.sequences, definition)) continue;
     if (!names.includes(name)) throw backfillNeeded(definition);
     refuseLostRows(definition, schemas);
-    const stored = storedVersion(state.sequences, name);
-    if (stored !== undefined)
-      settings.warn('BackfillSkipped', { projection: name }, () => keptRows(definition, stored));
+    const { sequences } = state;
+    if (projectionStatus(sequences, name) !== undefined)
+      settings.warn('BackfillSkipped', { projection: name }, () => keptRows(definition, sequences));
     state.sequences = new Map([
       ...state.sequences,
       ...new DependencyRecord(definition, settings).entries,
@@ -54,8 +59,11 @@ function backfillNeeded({ name, events }: ProjectionDefinition): MemoirError {
   return new MemoirError('ProjectionStale', message, { projection: name });
 }
 
-function keptRows({ name, version }: ProjectionDefinition, stored: number): string {
-  const rows = stored === version ? 'rows whose build has not finished' : `the rows of version ${stored}`;
+function keptRows({ name, version }: ProjectionDefinition, sequences: ConvertedState['sequences']): string {
+  const isUnbuilt = projectionStatus(sequences, name) === 'missed';
+  const rows = isUnbuilt
+    ? 'rows whose build has not finished'
+    : `the rows of version ${storedVersion(sequences, name)}`;
   return (
     `version ${version} of the projection ${name} continues with ${rows}, because \`skipBackfill\` names it. To ` +
     "compute them again, raise its `version` in a release with `rebuild: 'online'`, and leave it out of `skipBackfill`"

@@ -61,6 +61,9 @@ async function prepare(host: Host, backup: Backup, keepHistory: boolean) {
   const consumers = isStore ? await consumersOf(plan, found, lineage) : undefined;
   const machine = await machines.load({ release: found.definitions, isActive: release > 0 }, found.bytes, lineage);
   using fsm = machine.fsm;
+  const [unbuilt] = fsm.prepared!.rebuilds.needingHistory;
+  if (unbuilt !== undefined && !keepHistory && isFolder(backup) && machines.current.folder !== undefined)
+    throw cannotKeep(`is needed, because the projection ${unbuilt} is yet to be built from the backup's history`);
   if (isStore) await fsm.setup.hosted.checkReferences();
   if (isStore || keepHistory)
     recordRestore(machine, Math.max(fsm.appliedIndex, machines.current.fsm.appliedIndex) + 1, consumers);

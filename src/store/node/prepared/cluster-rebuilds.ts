@@ -27,6 +27,10 @@ export class ClusterRebuilds {
     defer();
   }
 
+  get isPending(): boolean {
+    return this.#stale.length > 0;
+  }
+
   /** The stale projections that are built from the log. They are the same on all nodes. */
   get needingHistory(): readonly string[] {
     return this.#stale.filter(({ from }) => from === 'log').map(({ name }) => name);
@@ -43,7 +47,7 @@ export class ClusterRebuilds {
 
   /** Builds the stale projections in the background, until `stop`. */
   start(hold: Hold): void {
-    if (this.#stale.length === 0) return;
+    if (!this.isPending) return;
     const writer: RebuildWriter = {
       readOlder: (last) => this.#archive?.readOlder(last),
       replicate: (definition, finish) => this.#propose(definition, finish),

@@ -28,6 +28,8 @@ export function machineExecutor(
       throw unknownOutcome().causedBy(error);
     }
     if (answer.status === 'skipped') onError(new MemoirError('EntryInvalid', answer.message, { offset: answer.index }));
+    if (answer.status === 'rejected' && answer.code === 'ProjectionStale' && answer.call === undefined)
+      throw new MemoirError('ProjectionStale', answer.message);
     if (answer.status === 'repeated' || answer.status === 'skipped' || answer.call === undefined)
       throw unknownOutcome();
     const { kind, refusal, violated, isUnexpected = false } = answer.call;

@@ -1,7 +1,11 @@
+import { join } from 'node:path';
+
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 
 import { projection, table } from '../../../../../src/entries/index.js';
+import { fileLog } from '../../../../../src/entries/log-file.js';
+import { serve, sessionTables } from '../../../../../src/entries/server.js';
 import { rejectionOf } from '../../../../support/assertions/thrown-errors.js';
 import { ada, copies, ledger, ledgerCluster, peaks, totals } from '../../../../support/state-machines/ledger.js';
 
@@ -24,13 +28,13 @@ async function paidCluster(first?: object) {
 }
 
 /** A cluster whose leader cannot build version 2 of the totals until `cure` is called. */
-async function stuckCluster() {
+async function stuckCluster(changes?: object) {
   const test = await paidCluster({ projections: [totals(), peaks()] });
   let isBroken = true;
   const failing = totals(2, () => {
     if (isBroken) throw new Error('broken fold');
   });
-  await test.deploy({ rebuild, projections: [failing, peaks()] });
+  await test.deploy({ rebuild, projections: [failing, peaks()], ...changes });
   return { ...test, cure: () => void (isBroken = false) };
 }
 
@@ -90,6 +94,38 @@ describe("a release with rebuild: 'online'", () => {
     expect(await built('totals')).toEqual([ada(142)]);
     await follower().run('pay', ada(100));
     expect(await built('peaks')).toEqual([ada(342)]);
+  });
+
+  it('accepts a command after the swap that has read the stale table before it', async () => {
+    const { follower, built, cure } = await stuckCluster({ tables: { ...ledger.tables, ...sessionTables() } });
+    const handler = serve(follower(), {
+      commands: ledger.commands,
+      authenticate: () => ({ user: { id: 'ada' } }),
+      onError() {},
+    });
+    const request = {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: '{"id":"a","name":"total","input":"ada"}',
+    };
+    const post = async () => (await handler(new Request('http://localhost/commands', request))).status;
+    const run = () => follower().run('total', 'ada', { id: 'b' });
+    expect([await post(), (await rejectionOf(run())).code]).toEqual([503, 'ProjectionStale']);
+    cure();
+    await built('totals');
+    expect([await post(), (await run()).value]).toEqual([200, 140]);
+    handler.close();
+  });
+
+  it('restores a backup from before the swap only with its history', async () => {
+    const { leader, follower, stop, root, built, cure } = await stuckCluster();
+    const { id } = follower().consensus;
+    await stop(id);
+    const backup = fileLog({ dir: join(root, id) });
+    await expect(leader().restore(backup)).rejects.toThrow('keepHistory is needed');
+    await leader().restore(backup, { keepHistory: true });
+    cure();
+    expect(await built('totals')).toEqual([ada(140)]);
   });
 
   it('says in the status of all nodes that a new leader lacks the history', async () => {
