@@ -81,7 +81,8 @@ const rebuild = await writeDuring(node.waitForRebuilds(), LATER_WRITES);
 const built = await node.read((db) => [...db.totals.scan()]);
 if (built.length !== rows || built.some(({ cents, payments }) => cents !== 2 * payments || payments < 3))
   throw new Error('the totals are wrong');
-if (node.status().leader !== leader) throw new Error(`the leader was replaced: ${JSON.stringify({ activation, rebuild })}`);
+if (node.status().leader !== leader)
+  throw new Error(`the leader was replaced: ${JSON.stringify({ activation, rebuild })}`);
 await together({ isLeader: leader === id, activation, rebuild } satisfies NodeFigures);
 await node.close();
 process.disconnect();

@@ -110,7 +110,8 @@ describe("a release with rebuild: 'online'", () => {
     };
     const post = async () => (await handler(new Request('http://localhost/commands', request))).status;
     const run = () => follower().run('total', 'ada', { id: 'b' });
-    expect([await post(), (await rejectionOf(run())).code]).toEqual([503, 'ProjectionStale']);
+    expect(await post()).toBe(503);
+    await expect(run()).rejects.toMatchObject({ code: 'ProjectionStale' });
     cure();
     await built('totals');
     expect([await post(), (await run()).value]).toEqual([200, 140]);
