@@ -278,5 +278,5 @@ it('is no unrecorded command in a replay', async () => {
   const { offset } = await node.run('add', job('ada'), { id: 'first' });
   await node.erase(ADA, NAME);
   using fork = await node.store.fork({ at: offset });
-  expect((await replay(node.store, { onto: fork, commands: commands as never })).merged).toEqual([]);
+  expect((await replay(node.store, { onto: fork, commands })).merged).toEqual([]);
 });

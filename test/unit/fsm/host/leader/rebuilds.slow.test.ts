@@ -16,13 +16,13 @@ async function paidCluster(first?: object) {
   const test = await ledgerCluster(first);
   for (const cents of [100, -30]) await test.leader().run('pay', ada(cents));
   /** What all nodes have in a table, once nothing is left to build. */
-  async function built(table: 'totals' | 'peaks'): Promise<readonly unknown[]> {
+  async function built(name: 'totals' | 'peaks'): Promise<readonly unknown[]> {
     await expect
       .poll(() => test.all().flatMap((node) => node.status().rebuilds ?? []), { timeout: 20_000 })
       .toEqual([]);
     expect(await test.states()).toBe(1);
     for (const { store } of test.all()) store.check({ report: true });
-    return [...test.follower().store.now()[table].scan()];
+    return [...test.follower().store.now()[name].scan()];
   }
   return { ...test, built };
 }
