@@ -40,6 +40,7 @@ export function unsupportedServerError({ url }: ObjectStore, fault: string): Mem
 function versioningWarning({ url }: ObjectStore): MemoirError {
   const message =
     `the bucket of ${url} has versioning, so erased values and deleted history remain in noncurrent versions. ` +
-    'A lifecycle rule with "NoncurrentVersionExpiration": { "NoncurrentDays": 1 } deletes those';
+    'A lifecycle rule with "NoncurrentVersionExpiration": { "NoncurrentDays": 1 } deletes those. ' +
+    'Suspending versioning does not';
   return createWarning('BucketVersioned', {}, message);
 }
