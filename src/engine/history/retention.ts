@@ -5,7 +5,7 @@ import type { Log } from '../../log/log.js';
 import type { PinnedState } from '../views/view.js';
 import type { Engine } from '../tables/engine.js';
 import { overheadOf } from './batch-overhead.js';
-import { BatchTimes, type BatchClocks } from './batch-times.js';
+import { BatchTimes, type BatchClocks } from './future-dated-batches.js';
 import { Pins, type Holder, type Pin, type StoredFollowers } from './pins.js';
 import { VersionByOffset } from './version-by-offset.js';
 

@@ -16,7 +16,7 @@ import type { HandlerTransactions } from './handler-transactions.js';
 import type { OutboxReader } from './outbox-reader.js';
 import type { DeliveryRow } from './outbox-tables.js';
 import type { Outbox } from './outbox.js';
-import { RetrySchedule } from './retry-schedule.js';
+import { RetrySchedule } from './waiting-deliveries.js';
 
 export interface EffectRunnerParts {
   readonly definition: EffectDefinition;

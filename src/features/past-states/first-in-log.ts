@@ -4,7 +4,7 @@ import { lineageChangedError } from '../../log/position.js';
 import { platform } from '../../platform/platform.js';
 import { TimeSlice } from '../../platform/scheduling/time-slices.js';
 import { applyBatch } from '../../engine/tables/apply-batch.js';
-import { trackDuplicates } from '../../engine/tables/duplicate-keys.js';
+import { trackDuplicates } from '../../engine/tables/duplicates-after-load.js';
 import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import { Engine } from '../../engine/tables/engine.js';
 import type { StoreWriter } from '../../core/store-writer.js';

@@ -6,7 +6,7 @@ import { runStepsNow, type Steps } from '../../platform/async/steps.js';
 import { readableAt, type IndexRegistry } from '../../engine/indexes/index-registry.js';
 import type { TableIndex } from '../../engine/indexes/table-index.js';
 import type { PinnedState } from '../../engine/views/view.js';
-import { trackDuplicates } from '../../engine/tables/duplicate-keys.js';
+import { trackDuplicates } from '../../engine/tables/duplicates-after-load.js';
 import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import { Engine } from '../../engine/tables/engine.js';
 import { checkEngine } from '../consistency/check-engine.js';

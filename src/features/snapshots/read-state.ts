@@ -9,7 +9,7 @@ import { StoredMetadata, type MetadataStart } from '../encoding/stored-metadata.
 import type { AnyBatch } from '../../log/batch.js';
 import type { ReadableLog } from '../../log/byte-log.js';
 import { loadBatch, withReplacedRows } from '../../engine/tables/apply-batch.js';
-import { findDuplicate, stopTrackingDuplicates, trackDuplicates } from '../../engine/tables/duplicate-keys.js';
+import { findDuplicate, stopTrackingDuplicates, trackDuplicates } from '../../engine/tables/duplicates-after-load.js';
 import { Engine } from '../../engine/tables/engine.js';
 import { logReadOptions, readBatches } from '../encoding/stored-batches.js';
 import { loadNewestSnapshot } from './newest-snapshot.js';

@@ -15,7 +15,7 @@ import {
   stopTrackingDuplicates,
   trackDuplicates,
   type DuplicateKey,
-} from '../../engine/tables/duplicate-keys.js';
+} from '../../engine/tables/duplicates-after-load.js';
 import type { Engine } from '../../engine/tables/engine.js';
 import { inSlices, type Scheduler } from '../../platform/scheduling/time-slices.js';
 import type { SnapshotSink, SnapshotMetadata } from '../../log/format/snapshot-decoder.js';

@@ -10,7 +10,7 @@ import type { Pacer } from '../../platform/scheduling/pacer.js';
 import { platform } from '../../platform/platform.js';
 import { settled, type Steps } from '../../platform/async/steps.js';
 import { SLICE_MS } from '../../platform/scheduling/time-slices.js';
-import { trackDuplicates } from '../../engine/tables/duplicate-keys.js';
+import { trackDuplicates } from '../../engine/tables/duplicates-after-load.js';
 import { hasSameDefinitions } from '../../engine/tables/engine-definitions.js';
 import { Engine } from '../../engine/tables/engine.js';
 import type { FullParts } from '../full-parts.js';

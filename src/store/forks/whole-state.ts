@@ -15,7 +15,7 @@ import { platform } from '../../platform/platform.js';
 import { settled, type Steps } from '../../platform/async/steps.js';
 import { loadBatch } from '../../engine/tables/apply-batch.js';
 import { diff } from '../../engine/tables/diff.js';
-import { trackDuplicates } from '../../engine/tables/duplicate-keys.js';
+import { trackDuplicates } from '../../engine/tables/duplicates-after-load.js';
 import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import { Engine } from '../../engine/tables/engine.js';
 import { PinnedView, type PinnedState } from '../../engine/views/view.js';

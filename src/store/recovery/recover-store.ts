@@ -18,7 +18,7 @@ import { checkUniqueKeys } from '../../features/snapshots/read-state.js';
 import type { LoadedState } from '../../features/snapshots/snapshot-loader.js';
 import { assert } from '../../platform/assert.js';
 import { applyBatch, loadBatch, withReplacedRows } from '../../engine/tables/apply-batch.js';
-import { trackDuplicates } from '../../engine/tables/duplicate-keys.js';
+import { trackDuplicates } from '../../engine/tables/duplicates-after-load.js';
 import { Engine } from '../../engine/tables/engine.js';
 import type { Committer } from '../../txn/commit/committer.js';
 import { LogArchive, type ArchivedLog } from '../archive/log-archive.js';

@@ -6,7 +6,7 @@ import { rowId } from '../../../log/streams/net-changes.js';
 import type { Steps } from '../../../platform/async/steps.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
 import type { TableIndex } from '../../../engine/indexes/table-index.js';
-import { trackDuplicates } from '../../../engine/tables/duplicate-keys.js';
+import { trackDuplicates } from '../../../engine/tables/duplicates-after-load.js';
 import { Engine } from '../../../engine/tables/engine.js';
 import type { TableState } from '../../../engine/tables/table-state.js';
 import type { PinnedState } from '../../../engine/views/view.js';
