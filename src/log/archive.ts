@@ -16,7 +16,7 @@ export interface BatchReader {
 export interface FoundBatches {
   /** Ascending. */
   readonly offsets: readonly number[];
-  /** If there is a faster way to read them, in this order, than `Archive.reader`. */
+  /** Set if these batches can be read, in this order, faster than with `Archive.reader`. */
   readonly reader?: BatchReader;
 }
 
@@ -27,14 +27,14 @@ export interface OffsetRange {
 }
 
 export interface SearchRange extends OffsetRange {
-  /** The search may end when it has found this many. What it returns has no gap: it lacks only later batches. */
+  /** The search may stop after this many batches. The result has no gap: it lacks only later batches. */
   readonly limit?: number | undefined;
 }
 
-/** A batch whose rows have the fields that the definitions lack. */
+/** A batch whose rows keep the stored fields that the current definitions lack. */
 export interface BatchToUndo {
   readonly batch: AnyBatch;
-  /** True if it also changed tables that they lack. */
+  /** True if the batch also changed tables that the current definitions lack. */
   readonly isPartial: boolean;
 }
 
@@ -66,9 +66,9 @@ export interface ArchivedStream {
 export interface ScannedStream extends ArchivedStream {
   /** The newest batch that was searched. */
   readonly to: number;
-  /** Of the retained log, from before the search. */
+  /** The stamp of the retained log, taken before the search. */
   readonly stamp: HistoryStamp;
-  /** An estimate of its memory. Its batches have only its events. */
+  /** The estimated memory of the scanned stream, whose batches hold only this stream's events. */
   readonly bytes: number;
 }
 
@@ -79,13 +79,13 @@ export type StoredForm = 'absent' | 'unmigrated' | 'current';
 export interface Archive {
   /** The oldest batch that may be read. */
   readonly floor: number;
-  /** True if it can be read without promises. */
+  /** True if the archive can be read synchronously. */
   readonly isSync: boolean;
   /** Increases when batches that were read may have been replaced, by an erasure or a restore. */
   readonly version: number;
   /** The oldest batch that would be in memory if opening the store had loaded all that `keep` allows. */
   readonly windowFloor: number;
-  /** As far as they are known. */
+  /** The size of the log and the space on its disk, where known. */
   readonly sizes: { readonly bytes?: number; readonly disk?: DiskSpace };
   /** False if the settings of the store, or the defaults of a log that it writes, limit the history. */
   retainsAll(): boolean;
@@ -94,14 +94,14 @@ export interface Archive {
   reader(pacer: Pacer): BatchReader;
   /** The last batch at or before a time, here or in memory; may be one below the floor. @throws `OffsetCompacted` */
   offsetAt(time: number, pacer: Pacer): Steps<number>;
-  /** The error for a batch below a floor that can be read, but only with a promise; undefined for other batches. */
+  /** The error for a batch below `floor` that only an asynchronous read can reach; undefined for other batches. */
   asyncReadError(requested: number, floor: number): MemoirError | undefined;
   batchToUndo(offset: number, pacer: Pacer): Steps<BatchToUndo>;
   /** Like `batchToUndo`, but faster for many batches. */
   undoReader?(pacer: Pacer): (offset: number) => Steps<BatchToUndo>;
   /** The batches that may change a row; undefined if no index helps, so that all have to be read. */
   batchesOfRow(table: string, key: Key, range: SearchRange, pacer: Pacer): Steps<FoundBatches | undefined>;
-  /** The same for the rows of some tables. */
+  /** Like `batchesOfRow`, for all rows of some tables. */
   batchesOfTables(tables: readonly string[], range: OffsetRange, pacer: Pacer): Steps<FoundBatches | undefined>;
   /** Undefined unless `isSync`. */
   stream(name: string): ArchivedStream | undefined;
@@ -115,7 +115,7 @@ export interface Archive {
   inspectState(offset: number, pacer: Pacer): Steps<void>;
   /** How a batch has stored a table; undefined if that is not known. */
   storedForm(table: string, offset: number, pacer: Pacer): Steps<StoredForm | undefined>;
-  /** Drops what it has cached. Call when values were erased from the log. */
+  /** Clears the archive's caches. Call when values were erased from the log. */
   forget(): void;
 }
 
@@ -123,7 +123,7 @@ export function* offsetsIn({ from, to }: OffsetRange): Generator<number> {
   for (let offset = from; offset <= to; offset++) yield offset;
 }
 
-/** Adds batches that no index has, and that may thus be wanted. They follow those that were searched. */
+/** Extends a search result with a later range of unindexed batches, any of which may match. */
 export function followedBy(found: FoundBatches, { from, to, limit = Infinity }: SearchRange): FoundBatches {
   const last = Math.min(to, from + limit - found.offsets.length - 1);
   return from > last ? found : { ...found, offsets: [...found.offsets, ...offsetsIn({ from, to: last })] };

@@ -85,7 +85,7 @@ export interface RememberedId {
   readonly at: number;
 }
 
-/** Creates a batch without properties for what it does not have. */
+/** Creates a batch, and omits the optional properties that have no value. */
 export function createBatch(parts: BatchParts): { -readonly [N in keyof AnyBatch]: AnyBatch[N] } {
   const { offset, at, id, hasGeneratedId, meta, changes, events, sequences } = parts;
   const batch: ReturnType<typeof createBatch> = { offset, at, id, meta, changes, events };

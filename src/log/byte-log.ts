@@ -59,7 +59,7 @@ export interface SnapshotStore extends ReadableSnapshotStore {
   prune(before: number, keep: number): Promise<void>;
   /** Removes these snapshots. Without it, older snapshots do not stay as checkpoints. */
   remove?(offsets: readonly number[]): Promise<void>;
-  /** The size of a snapshot, in bytes. Without it, all are taken to be as large as the newest one. */
+  /** The size of a snapshot, in bytes. Without this method, every snapshot counts as large as the newest one. */
   sizeOf?(offset: number): Promise<number>;
   setAside(offset: number): Promise<void>;
   /** Excludes the snapshots after an offset, because the log lost the batches they contain and will hold others. */
@@ -128,7 +128,7 @@ export interface LogChange {
 
 /** A log that is being rewritten. Meanwhile, entries can be appended, but no snapshots saved and no entries removed. */
 export interface LogRewrite {
-  /** Where else the values may be, in words. Default: what applies to a folder. */
+  /** Describes where erased values may still exist. Default: what applies to a folder. */
   readonly notReached?: readonly string[];
   /**
    * Appends an entry and replaces the others, atomically. Also removes damaged and replaced files that were set aside.
@@ -164,7 +164,7 @@ export interface ConsumerPosition {
   readonly maxAgeMs: number;
   /** Whether batches are still kept for the consumer. If absent, the status is `held`. */
   readonly status?: ConsumerStatus;
-  /** What the consumer's copy was made with. A `PositionStore` keeps this and the next; `consumers()` has neither. */
+  /** What the consumer's copy was made with. A `PositionStore` keeps this and `lateAcks`; `consumers()` has neither. */
   readonly checkpoint?: string;
   /** Grows when a former subscriber has handled a message after its successor has begun. */
   readonly lateAcks?: number;
@@ -177,7 +177,7 @@ export interface PositionStore {
   load(): Promise<readonly ConsumerPosition[]>;
   /** Replaces all positions, atomically. */
   save(positions: readonly ConsumerPosition[]): Promise<void>;
-  /** The same before it returns. A store with `sync: true` uses it, so that a new name is stored before any batch. */
+  /** A synchronous `save`. A store with `sync: true` uses it, so that a new name is stored before any batch. */
   saveSync?(positions: readonly ConsumerPosition[]): void;
 }
 
@@ -200,7 +200,7 @@ export interface PositionStore {
 export interface ByteLog extends ReadableLog {
   /** Where the positions of named consumers are stored; undefined if the log cannot store them. */
   readonly positions?: PositionStore;
-  /** What went wrong before the log was opened, if it goes on without entries that it once had. */
+  /** A warning from opening the log, if the log has lost entries and continues without them. */
   readonly warning?: MemoirError | undefined;
   readonly caps: LogCaps;
   /** The mean size of the entries of all processes, if the log knows it. Checkpoints are spaced by it. */
@@ -217,7 +217,7 @@ export interface ByteLog extends ReadableLog {
   /**
    * Appends a group of entries; resolves when they are durable. Rejects with `LogRefused` or `OutcomeUnknown`.
    *
-   * @param isAlone true if they did not have to wait for the previous append; a hint that a log may ignore
+   * @param isAlone true if the entries did not have to wait for the previous append; a hint that a log may ignore
    */
   append(bodies: readonly Uint8Array[], schema: WrittenSchema, isAlone?: boolean): Promise<void>;
   /**
@@ -226,8 +226,8 @@ export interface ByteLog extends ReadableLog {
    */
   recordSchema?(schema: WrittenSchema): Promise<void>;
   /**
-   * Appends a group of entries before it returns; undefined if the log cannot do that. Throws what `append` rejects
-   * with. A program calls either this method or `append`.
+   * Appends a group of entries synchronously; undefined if the log cannot do that. Throws what `append` rejects with. A
+   * program calls either this method or `append`.
    */
   appendSync?(bodies: readonly Uint8Array[], schema: WrittenSchema): void;
   /**

@@ -4,7 +4,7 @@ import type { Meta } from './batch.js';
 /** The property of a batch's `meta` that holds its recorded command. */
 export const RECORDING = 'memoirRecord';
 
-/** A record belongs to its batch alone. Whatever keeps `meta` elsewhere, or passes it to a fold, takes this. */
+/** Removes the recorded command from `meta`. Use it wherever `meta` is kept outside its batch, or passed to a fold. */
 export function withoutRecording(meta: Meta): Meta {
   if (meta[RECORDING] === undefined) return meta;
   const { [RECORDING]: _, ...rest } = meta;

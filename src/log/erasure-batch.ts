@@ -7,15 +7,15 @@ export interface Erases {
   /** Absent if the whole row is gone. */
   readonly key?: unknown;
   readonly fields?: readonly string[];
-  /** If the whole row is gone: how many rows the table has since. A replica that has more has missed the erasure. */
+  /** If a whole row was erased: the table's row count afterwards. A replica with more has missed the erasure. */
   readonly rows?: number;
-  /** The same for the other tables whose history has changed. Absent if there are none. */
+  /** The row counts of the other tables whose history has changed. Absent if there are none. */
   readonly others?: Readonly<Record<string, number>>;
   /** What replicas have to erase. It is never written to a log. */
   readonly old?: unknown;
 }
 
-/** The `meta.erases` of a batch that was made by an erasure. Others may have a property of that name, too. */
+/** The `meta.erases` of a batch that was made by an erasure. Other batches may use that property name too. */
 export function erasesOf({
   offset,
   sequences,

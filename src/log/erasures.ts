@@ -19,8 +19,8 @@ interface Link<E> {
 }
 
 /**
- * Tells work that is under way about erasures. One is running from the moment its batch is appended until the batches
- * in memory no longer have the old values.
+ * Tells work that is under way about erasures. An erasure is running from the moment its batch is appended until the
+ * batches in memory no longer have the old values.
  */
 export class Erasures<E extends Erasure = Erasure> {
   readonly #changes: HistoryChanges;

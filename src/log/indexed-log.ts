@@ -14,11 +14,11 @@ export interface KeySource {
 export interface Indexer {
   /** The keys of the rows, streams and tables of entries as they were written. */
   readonly written: KeySource;
-  /** Only those of tables. */
+  /** Only the keys of tables. */
   readonly tables: KeySource;
   /** Further keys that migration steps give to entries of a schema; undefined if no step applies to them. */
   migrated(schema: WrittenSchema): KeySource | undefined;
-  /** The same for entries of all schemas. Its `id` has only letters and digits. */
+  /** Like `migrated`, for entries of all schemas. Its `id` has only letters and digits. */
   readonly allMigrated: () => KeySource;
   /** Receives failures of the work in the background. */
   onError(error: unknown): void;
@@ -62,11 +62,11 @@ export interface IndexedLog {
   bytesFrom(offset: number): number;
   /** The size of the indexes in memory. */
   readonly memoryBytes: number;
-  /** Drops the parts of them that were read from files. */
+  /** Drops the parts of the indexes that were read from files. */
   releaseMemory(): void;
 }
 
-/** The index of a log that can only be read with promises. */
+/** The index of a log that can only be read asynchronously. */
 export interface AsyncIndex {
   /** The size of what is in memory. Each lookup needs all of it. */
   readonly memoryBytes: number;
@@ -80,7 +80,7 @@ export interface AsyncIndex {
 export interface FoundEntries {
   /** Ascending. */
   readonly offsets: readonly number[];
-  /** The first of them between two offsets, by offset. It lacks those that were removed, changed or damaged. */
+  /** The first found entries between two offsets, by offset. Omits entries that were removed, changed or damaged. */
   read(from: number, to: number): Promise<ReadonlyMap<number, LogEntry>>;
 }
 

@@ -15,7 +15,7 @@ export interface ReadOnlyLog {
   stamp(): HistoryStamp;
   /** The batch at an offset. @throws `OffsetCompacted`, `OffsetInFuture` */
   at(offset: number): AnyBatch;
-  /** The same, but undefined if it cannot be read. */
+  /** Like `at`, but undefined if the batch cannot be read. */
   find(offset: number): AnyBatch | undefined;
   /** The batches between two offsets, inclusive. @throws `OffsetCompacted`, `OffsetInFuture` */
   read(from: number, to?: number): Iterable<AnyBatch>;

@@ -45,9 +45,9 @@ export interface ErasureFiles {
   /** Whether there is a copy or a prepared history, complete or not. */
   exist(): Promise<boolean>;
   removeAll(): Promise<void>;
-  /** Call before the log is replaced, so that backups replace their files. @param index that of the erasure */
+  /** Call before the log is replaced, so that backups replace their files. @param index the index of the erasure */
   markStarted(index: number): Promise<void>;
-  /** Call afterwards. It also removes the files that were set aside. Idempotent. */
+  /** Call after the log is replaced. It also removes the files that were set aside. Idempotent. */
   markFinished(index: number): Promise<void>;
 }
 

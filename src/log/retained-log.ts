@@ -87,7 +87,7 @@ export class RetainedLog implements ReadOnlyLog {
     if (offset > this.head) throw inFutureError(this, offset);
   }
 
-  /** The same for the state after a batch: that before the oldest batch can be read, too. */
+  /** Like `checkBatch`, for the state after a batch. The state before the oldest batch can be read, too. */
   checkState(offset: number, pacer: Pacer): void {
     if (offset < this.floorFor(pacer) - 1) throw compactedError(this, offset, this.floorFor(pacer));
     if (offset > this.head) throw inFutureError(this, offset);

@@ -37,7 +37,7 @@ export function isNarrower(one: Keep, other: Keep): boolean {
   return LIMITS.some((name) => limitOf(one, name) < limitOf(other, name));
 }
 
-/** The limits of both. */
+/** Combines two settings, taking the stricter value of each limit. */
 export function narrower(one: Keep, other: Keep): Keep {
   if (one === 'all' || other === 'all') return one === 'all' ? other : one;
   const limits = LIMITS.filter((name) => name in one || name in other).map(

@@ -1,4 +1,4 @@
-/** A log that records what it was set to retain. It stores the text, and the store gives it a meaning. */
+/** A log that records its retention setting. The log only stores the text, which the store interprets. */
 export interface RetentionRecorder {
   readonly retention?: RetentionRecord | undefined;
 }
@@ -19,7 +19,7 @@ export class RetentionRecord {
     return this.#replacement ?? this.#stored() ?? this.#default;
   }
 
-  /** Undefined changes nothing. */
+  /** Sets the record for the next header. With undefined, the stored record stays. */
   replace(text: string | undefined): void {
     this.#replacement = text;
   }

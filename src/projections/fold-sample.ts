@@ -31,7 +31,7 @@ interface Step {
  */
 export class FoldSample {
   readonly definition: ProjectionDefinition;
-  /** True if it needs no older batches. */
+  /** True if the sample needs no older batches. */
   isComplete = false;
   readonly #steps: Step[] = [];
   /** By table and by event type: how many batches its fold is tried on. */
@@ -46,7 +46,7 @@ export class FoldSample {
     this.#tries = { tables: none(definition.changes), events: none(definition.events) };
   }
 
-  /** Consecutive, newest first. */
+  /** The sampled batches: consecutive, newest first. */
   get steps(): readonly Step[] {
     return this.#steps.slice(0, this.#steps.findLastIndex(({ isTried }) => isTried) + 1);
   }

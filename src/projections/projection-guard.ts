@@ -13,7 +13,7 @@ import type { Projector } from './projector.js';
 
 export interface ProjectionGuardParts {
   readonly log: { readonly head: number };
-  /** The metadata with pending batches. */
+  /** The store's metadata, including the effects of pending batches. */
   readonly pending: { readonly sequences: Sequences };
   readonly feed: Feed;
   readonly hooks: TransactionHooks<OpenTransaction>;
@@ -140,7 +140,7 @@ export class ProjectionGuard {
     if (projectionStatus(sequences, name) !== 'current' || offset === 1) return;
     // Older versions of memoir fold into any rows, and then record their own version.
     if (rebuiltBy(batch) !== name) return gaps.open(name, offset);
-    // Another process has rebuilt it. It may still be suspended here, after a failed rebuild.
+    // Another process has rebuilt the projection. It may still be suspended here, after a failed rebuild.
     projector!.resume(name);
     const hasChangedRows = validSince(sequences, name) !== undefined;
     if (hasChangedRows && projector!.changeOf(name, pending.sequences) !== undefined) this.#diverged.add(name);

@@ -29,7 +29,7 @@ import { isReplaced, withUpstream, type Upstream } from './chains/upstream.js';
 type Accept = (changes: readonly AnyChange[]) => unknown;
 
 interface Job extends Pace {
-  /** True if it rebuilds the store's own definition, which `rebuild` may replace meanwhile. */
+  /** True for a rebuild of the store's current definition, which a call of `rebuild` may replace meanwhile. */
   readonly isRepair?: true;
 }
 

@@ -35,7 +35,7 @@ interface Failure {
   readonly history: HistoryStamp;
 }
 
-/** Tracks the projections that an open store has yet to rebuild, for those who observe or await that. */
+/** Tracks the projections that an open store has yet to rebuild, for statistics and `waitForRebuilds`. */
 export class RebuildStatus implements Listener {
   /** The attempt that is under way in the background. */
   running: { readonly projection: string; build?: { readonly progress: number } } | undefined;

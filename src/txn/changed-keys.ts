@@ -12,10 +12,10 @@ import type { Committer } from './commit/committer.js';
 /** The numbers of batches in a block, largest first. A block begins after a multiple of its size. */
 const SIZES = [4096, 512, 64, 8, 1];
 
-/** A block gets its keys when so many checks have come to it: sorting them costs as much as several checks. */
+/** A block's keys are cached after this many checks have reached it: sorting them costs as much as several checks. */
 const CHECKS_MIN = 8;
 
-/** The most blocks of each size, the most keys of all, and the most of one block unless it is a single batch. */
+/** Limits: the blocks of each size, the keys of all blocks, and the keys of one block of several batches. */
 const BLOCKS_MAX = 4096;
 const KEYS_MAX = 2 ** 20;
 const BLOCK_KEYS_MAX = 2 ** 16;
@@ -25,7 +25,7 @@ const LIFETIME_MS = 5000;
 
 interface Block {
   checks: number;
-  /** The sorted keys of the rows before and after its changes; undefined if they are too many, or unknown. */
+  /** The sorted keys of the changed rows, before and after each change; undefined if too many, or unknown. */
   keys?: Map<TableIndex, readonly Key[] | undefined>;
 }
 
@@ -37,7 +37,7 @@ interface Block {
 export class ChangedKeys {
   readonly #log: Pick<Log, 'stamp'>;
   readonly #committer: Committer;
-  /** For each size, by the offset before the block. */
+  /** The blocks of each size, keyed by the offset before the block. */
   readonly #levels = SIZES.map((size) => ({ size, blocks: new Map<number, Block>() }));
   #keys = 0;
   #stamp: HistoryStamp;

@@ -7,7 +7,7 @@ type Facade = (new (...args: never[]) => object) & {
   withTables(names: readonly string[], derived: readonly string[]): new (...args: never[]) => object;
 };
 
-/** The classes with the same tables. */
+/** The facade classes for one set of table names. */
 class ClassFamily {
   readonly View: typeof ViewFacade;
   readonly #byBase = new Map<Facade, unknown>();
@@ -34,7 +34,7 @@ class ClassFamily {
   }
 }
 
-/** By the names of the tables. The oldest is dropped, since a process may create tables with ever new names. */
+/** Keyed by table names. The oldest family is evicted, since a process may keep creating tables with new names. */
 const families = new Map<string, ClassFamily>();
 const FAMILIES_MAX = 100;
 

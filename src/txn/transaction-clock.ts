@@ -45,7 +45,7 @@ export class TransactionClock {
     return (this.lastReading = now);
   }
 
-  /** From now on, a batch without a given time gets that of the batch before it. */
+  /** From now on, a batch without a given time gets the time of the batch before it. */
   stop(): void {
     this.#latestTime = -Infinity;
   }

@@ -7,7 +7,7 @@ import type { RowHooks } from './writes/write-context.js';
 /** Writes further rows. Returns the given changes, followed by its own. */
 type DeriveHook<Tx> = (tx: Tx, changes: readonly AnyChange[]) => readonly AnyChange[];
 
-/** The points that have a list of hooks. Each of the others has a single hook. */
+/** The extension points that have a list of hooks. Every other point has a single hook. */
 type ListPoint = 'storeEvents' | 'stamp';
 type SinglePoint = Exclude<keyof TransactionHooks<never>, ListPoint | 'set' | 'add'>;
 
@@ -30,7 +30,7 @@ export class TransactionHooks<Tx> {
   readonly rows: RowHooks | undefined;
   /** Throws if a table that the transaction cannot write is not up to date. Called before its first read. */
   readonly checkTable: ((tx: Tx, table: string) => void) | undefined;
-  /** Called whenever a body takes such a table from its `tx`, also that of `transactAsync`. */
+  /** Called whenever a body, also of `transactAsync`, takes a derived table from its `tx`. */
   readonly onDerivedTable: ((table: string, writes: BodyWrites) => void) | undefined;
   /** Called when a transaction first needs its events. */
   readonly openEvents: ((tx: Tx) => BatchEvents) | undefined;
@@ -38,9 +38,9 @@ export class TransactionHooks<Tx> {
   readonly checkChanges: ((tx: Tx, changes: readonly AnyChange[]) => MemoirError | undefined) | undefined;
   /** Updates the tables that are computed from changes and events. */
   readonly derive: DeriveHook<Tx> | undefined;
-  /** Copy events to tables. Nothing is derived from these. */
+  /** Hooks that copy events to tables. No projection folds these changes. */
   readonly storeEvents: readonly DeriveHook<Tx>[] | undefined;
-  /** Add reserved sequences to the batch. Not in a dry run. */
+  /** Hooks that add reserved sequences to the batch. A dry run skips them. */
   readonly stamp: readonly ((tx: Tx) => void)[] | undefined;
   /** Checks the state with all writes of the transaction. */
   readonly checkState: ((isDryRun: boolean) => MemoirError | undefined) | undefined;

@@ -154,7 +154,7 @@ export class TransactionRunner {
     const hasExpectations = options.expect !== undefined;
     if (options.at === undefined) return this.hooks.beforeTransaction?.(body, hasExpectations);
     this.clock.datedAt(this.clock.checked(options.at), () => this.hooks.beforeTransaction?.(body, hasExpectations));
-    // A subscriber of those batches may have written a later one.
+    // A subscriber of the batches that the hook committed may have written a batch with a later time.
     return this.clock.checked(options.at);
   }
 

@@ -17,7 +17,7 @@ export interface TransactionStart {
   readonly engine: Engine;
   readonly settings: WriteSettings;
   readonly sequences: ReadonlyMap<string, number>;
-  /** Undefined if it only writes rows. */
+  /** Undefined if the transaction only writes rows. */
   readonly hooks: Partial<Pick<TransactionHooks<OpenTransaction>, BodyHook>> | undefined;
   readonly development: boolean;
   readonly lineage: string;
@@ -144,7 +144,7 @@ export class OpenTransaction implements WriteContext {
     return reader;
   }
 
-  /** The same, for the body. */
+  /** Like `reader`, for reads by the transaction's body. */
   derivedTable(name: string): UntypedTableReader {
     this.#hooks?.onDerivedTable?.(name, this);
     return this.reader(name);
@@ -193,7 +193,7 @@ export class OpenTransaction implements WriteContext {
     return list === undefined || list.length === 0 ? undefined : list;
   }
 
-  /** Only for those who have set the hook of this name. */
+  /** Requires the hook `openEvents` to be set. */
   openEvents(): BatchEvents {
     this.batchEvents ??= this.#hooks!.openEvents!(this);
     return this.batchEvents;
@@ -223,7 +223,7 @@ export class PublicTransaction {
     this.#tx = tx;
   }
 
-  /** The transaction that a body reads and writes through this. */
+  /** The `OpenTransaction` behind the `tx` of a body. */
   static openOf(tx: PublicTransaction): OpenTransaction {
     return tx.#tx;
   }

@@ -63,7 +63,7 @@ export class ByteReader {
     return byte < 0x80 ? (byte >>> 1) ^ -(byte & 1) : this.#restOfLong(byte);
   }
 
-  /** A separate method, so that V8 inlines the other one. */
+  /** A separate method, so that V8 inlines `long`. */
   #restOfLong(first: number): number {
     const from = this.at - 1;
     let byte = first;

@@ -166,7 +166,7 @@ export function writeUint32(to: ByteWriter, value: number): void {
  * Writes the length and the text of a short ASCII string, for which a loop is faster than `encodeInto`.
  *
  * @param bytes must have room for `SHORT` bytes
- * @returns the offset behind it; −1 for another string
+ * @returns the offset after the string; −1 if the string is too long or not ASCII
  */
 export function writeShort(value: string, bytes: Uint8Array, at: number): number {
   const { length } = value;

@@ -7,7 +7,7 @@ export function codeOfBytes(bytes: Uint8Array): string {
   return `${reserve} ${codeOfWords(bytes, 'view', 'at')} to.at = at + ${bytes.length};`;
 }
 
-/** The same for a `DataView` that has enough room, at an offset; both are names of variables. */
+/** Like `codeOfBytes`, for a `DataView` that has enough room. `view` and `at` are names of variables. */
 export function codeOfWords(bytes: Uint8Array, view: string, at: string): string {
   const padded = new Uint8Array((bytes.length + 3) & ~3);
   padded.set(bytes);

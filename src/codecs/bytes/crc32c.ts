@@ -49,7 +49,7 @@ function steps(view: DataView, from: number, to: number, seed: number): number {
   return crc;
 }
 
-/** The same without a view, in steps of eight bytes. */
+/** Like `steps`, but without a `DataView`, and eight bytes at a time. */
 function shortSteps(bytes: Uint8Array, from: number, to: number, seed: number): number {
   let crc = seed;
   for (let i = from; i < to; i += 8)

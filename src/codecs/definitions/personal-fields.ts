@@ -36,7 +36,7 @@ export interface PersonalRule {
   readonly keyOf: (data: Data, context: unknown) => unknown;
   /** The personal fields, with their replacements. */
   readonly fields: ReadonlyMap<string, unknown>;
-  /** The fields of the row, by the personal fields that are erased with them and have other names. */
+  /** Maps a personal field to the row's field that it is erased with, if their names differ. */
   readonly from: ReadonlyMap<string, string>;
 }
 

@@ -174,7 +174,7 @@ export interface FieldNotes<T = unknown> {
   readonly default?: T;
 }
 
-/** The same for fields within others. Lists, maps and unions are not a part of a path. */
+/** The `FieldNotes` of nested fields, by path. Lists, maps and unions are not a part of a path. */
 export type NestedNotes<F extends string> = { readonly [P in `${F}.${string}`]?: FieldNotes };
 
 /**

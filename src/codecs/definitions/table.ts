@@ -51,7 +51,7 @@ export interface TableDefinition extends TableConstraints {
   readonly isMigrated?: boolean;
   /** Set by a store that converts older data. */
   readonly history?: () => TableHistory;
-  /** Set by such a store, too: true for the table of a projection. */
+  /** True for the table of a projection. Set only by a store that converts older data. */
   readonly isDerived?: boolean;
 }
 

@@ -37,7 +37,7 @@ export class AmbiguityCheck {
   }
 }
 
-/** Undefined if the steps fail then. */
+/** Runs the steps with the field's other name. Returns undefined if they fail. */
 function withOtherName(migrate: Migration, field: RenamedField): ConvertedRow['row'] | undefined {
   try {
     return migrate((one, byText) => (equalPlain(one, field) ? !byText : byText)).row;

@@ -59,7 +59,7 @@ export interface CurrentSchema {
   readonly codecCheck?: StepObserver | undefined;
 }
 
-/** Is told what migration steps do. */
+/** Observes the migration steps that run. */
 export interface StepObserver {
   /** Steps have converted a stored row or event. */
   noteMigrated(now: CurrentRowSchema): void;

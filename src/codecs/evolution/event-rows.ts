@@ -35,7 +35,7 @@ export function hasSameEvents(mapping: SchemaMapping): boolean {
 }
 
 /**
- * Converts the events in the rows of these tables exactly as those of batches are converted. So a state has the same
+ * Converts the events in the rows of system tables exactly as those of batches are converted. So a state has the same
  * rows whichever release has written them. An event whose type is not defined is kept with ids in place of its names.
  */
 export function eventRowConverter(mapping: SchemaMapping, table: string): (stored: ConvertedRow) => ConvertedRow {

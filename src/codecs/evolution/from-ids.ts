@@ -60,9 +60,9 @@ type Convert = (value: unknown, run: Run) => unknown;
 interface FieldPlan extends FieldShape {
   readonly ids: readonly string[];
   readonly convert: Convert;
-  /** The ids of the field whose value it gets if it has none. */
+  /** The ids of the field that is copied if this field has no value. */
   readonly copied: readonly string[];
-  /** The value that it gets otherwise. */
+  /** The default, as JSON, if there is no value to copy either. */
   readonly defaultJson: string | undefined;
   /** True if the rows of the reader say by themselves that the field was left out on purpose. */
   readonly keepsOmitted: boolean;
@@ -78,7 +78,7 @@ class Converters {
     this.#options = options;
   }
 
-  /** Compiles it when it is first called, since a type can be recursive. */
+  /** Returns a converter that is compiled at its first call, since a type can be recursive. */
   of(shape: Shape, position: Position): Convert {
     const { kind } = shape;
     if (kind === 'string' || kind === 'boolean' || kind === 'number')

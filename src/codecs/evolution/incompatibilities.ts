@@ -46,7 +46,7 @@ export function unreadableTables(mapping: SchemaMapping): readonly TableSchema[]
   return mapping.written.tables.filter((table) => faultsOf(mapping, table).length > 0);
 }
 
-/** True if such a table is refused only when one of its rows is read. */
+/** True if an unreadable table is refused only when one of its rows is read. */
 export function mayBeEmpty(mapping: SchemaMapping, table: TableSchema): boolean {
   const { written, current } = mapping;
   return (

@@ -1,7 +1,7 @@
 import type { PlacedDefinition } from '../schema-history/placed-definition.js';
 import { isSameShape } from './schema-resolution.js';
 
-/** True if rows of one definition are rows of the other as they are. */
+/** True if the writer's rows need no conversion for the reader's definition. */
 export function isUnchanged(writer: PlacedDefinition, reader: PlacedDefinition): boolean {
   return (
     writer.version === reader.version &&

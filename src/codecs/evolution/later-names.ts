@@ -73,7 +73,7 @@ function fieldsReadBy(step: (row: Row) => unknown, row: Row, table: Identity): R
   try {
     step(row);
   } catch {
-    // It may lack a later name.
+    // The trial run may fail because its row lacks a later name.
   }
   return read;
 }

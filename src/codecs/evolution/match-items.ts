@@ -52,7 +52,7 @@ function hasId(item: unknown): boolean {
   return isPlainObject(item) && getOwn(item, 'id') !== undefined;
 }
 
-/** Items that are no objects, such as lists in a list, all have the same. */
+/** Items that are not objects, such as nested lists, all get the same text. */
 function identifyingText(item: unknown): string {
   return isPlainObject(item) ? plainToJson(getOwn(item, 'id') ?? Object.values(item)[0] ?? null) : '';
 }

@@ -21,10 +21,10 @@ type Migrate = (row: Row, unknown: readonly UnknownValue[], origin?: EventOrigin
 
 /**
  * Runs the migration steps from the version of stored rows to the current one. Each step gets a row as the last
- * definition of the version before it shows it. What that one lacks is kept through the step.
+ * definition of the version before it shows it. Values that this definition lacks are kept through the step.
  *
  * A state machine has no history, so its steps get rows as they are stored. So does a step that fails on data from
- * before the log had one.
+ * before the log had a history.
  */
 export function migrator(mapping: SchemaMapping, writer: PlacedDefinition, now: CurrentRowSchema): Migrate {
   const reader = mapping.asDefined(now);
@@ -118,7 +118,7 @@ function adviceOn(error: unknown, { identity, version }: PlacedDefinition): stri
   return `. The log has values of ${field.name}, which are lost if the step leaves it out. To keep them, define it`;
 }
 
-/** By its key, if it has one: messages are logged. */
+/** Describes a row by its key, if it has one, because error messages are logged. */
 function showRow(row: unknown, { primaryKey = [] }: CurrentRowSchema & { primaryKey?: readonly string[] }): string {
   const key = primaryKey.map((name): unknown => Reflect.get(Object(row), name));
   return key.length === 0 || key.includes(undefined) ? showOutline(row) : `the row ${key.map(showOutline).join(', ')}`;

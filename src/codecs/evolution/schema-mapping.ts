@@ -16,7 +16,7 @@ import { isTimersTable, withoutTimers } from '../schema/timers-schema.js';
 import { systemTable } from '../schema/table-roles.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 
-/** By the current schema first: a stored one is shared by stores, and must not keep any of them alive. */
+/** Keyed by the current schema first: stores share stored schemas, which must not keep any store alive. */
 const mappings = new WeakMap<CurrentSchema, WeakMap<StoreSchema, { version: number; mapping: SchemaMapping }>>();
 
 /** How the tables and event types of stored data correspond to those that are defined now. */
@@ -87,7 +87,7 @@ export class SchemaMapping {
     return rootIdentityOf(stored, kind, this.#ofWriter);
   }
 
-  /** The same for all names that a table has had. */
+  /** A table's first id, which is the same under all names that the table has had. */
   firstIdOf(stored: string): string {
     return this.identityOf('tables', stored)?.ids[0] ?? this.storedId('tables', stored);
   }

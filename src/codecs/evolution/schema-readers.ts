@@ -120,7 +120,8 @@ export function tableConverter(
   const convertEvent = hasEvents ? eventRowConverter(mapping, now.name) : undefined;
   const { unknownFields, releases } = mapping.current;
   const keep = ({ row, unknown: all }: ConvertedRow): Row => {
-    // Nodes of a state machine with an older version of memoir keep no others, and must have the same state.
+    // Nodes of a state machine with an older version of memoir keep no other unknown values, and must have the same
+    // state.
     const unknown =
       releases === undefined ? all.filter(({ path, value }) => path.length === 0 && !isOmitted(value)) : all;
     // The rows of a projection are made again from their sources.

@@ -27,7 +27,7 @@ export type FieldMatcher = (
 ) => {
   readonly written: FieldShape | undefined;
   readonly hasDefault: boolean;
-  /** For the fields within the two. */
+  /** The matcher for the fields nested in these two fields. */
   readonly inner: FieldMatcher | undefined;
 };
 
@@ -135,7 +135,7 @@ class SchemaResolution {
   }
 }
 
-/** It goes before other advice, since a default would hide all stored values of a renamed field. */
+/** This advice goes before other advice, since a default would hide all stored values of a renamed field. */
 function aliasAdvice(path: string, removed: readonly FieldShape[]): string {
   if (removed.length === 0) return '';
   const names = removed.map(({ name }) => name);

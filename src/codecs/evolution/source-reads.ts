@@ -20,7 +20,7 @@ export function mentions(text: string, name: string): boolean {
   return wordOf(name).test(text);
 }
 
-/** @param names all that the field, and those around it, have had */
+/** @param names all names that the field and its enclosing fields have had */
 export function stepMayRead(step: Code, names: readonly string[]): boolean {
   const { parameters, body } = partsOf(step);
   const [row] = parameters;
@@ -29,7 +29,7 @@ export function stepMayRead(step: Code, names: readonly string[]): boolean {
 }
 
 /**
- * @param names those of the field, and of the fields around it; none for the table itself
+ * @param names the names of the field and its enclosing fields; none for the table itself
  * @param portioned the table whose rows are the third argument
  */
 export function upgradeMayRead(run: Code, table: string, names: readonly string[], portioned?: string): boolean {

@@ -16,7 +16,7 @@ export const UNKNOWN_FIELD = {
   isUnknown: true,
 } as const;
 
-/** The tables of a store that have had rows with such values. Only these are written with that field. */
+/** The tables of a store that have had rows with unknown values. Only these are written with `UNKNOWN_FIELD`. */
 export class TablesWithUnknownFields {
   readonly #names = new Set<string>();
 
@@ -39,7 +39,7 @@ export class TablesWithUnknownFields {
     return copy;
   }
 
-  /** Adds the field to the schemas to write rows with. */
+  /** Adds `UNKNOWN_FIELD` to the schemas with which these tables are written. */
   addTo<T extends TableSchema>(tables: readonly T[]): readonly T[] {
     return tables.map((table) =>
       this.#names.has(table.name) ? { ...table, row: withUnknownField(table.row) } : table,

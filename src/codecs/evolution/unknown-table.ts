@@ -17,7 +17,7 @@ export interface KeptSchema {
 
 /** A stored table that the definitions lack. Its name in both schemas is the same under all its stored names. */
 export interface UnknownTable {
-  /** The general one if rows mean something else when another release writes them: they may lack a default. */
+  /** The stored schema, or `general` if the rows would change meaning in another release: they may lack a default. */
   readonly asWritten: KeptSchema;
   /** Fits the rows of all releases with this version: it has the key, and all other values as unknown ones. */
   readonly general: KeptSchema;

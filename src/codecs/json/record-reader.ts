@@ -38,7 +38,7 @@ function loopingReader(fields: readonly JsonField[]): ReadRecord {
   };
 }
 
-/** Does the same in code made for these fields. */
+/** Like `recordReader`, with code that is generated for these fields. */
 function generatedReader(fields: readonly JsonField[]): ReadRecord | undefined {
   const steps = fields.map(({ name, optional }, i) => {
     const quoted = JSON.stringify(name);

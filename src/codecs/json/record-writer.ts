@@ -50,7 +50,7 @@ function loopingWriter(fields: readonly JsonField[]): WriteRecord {
   };
 }
 
-/** Does the same in code made for these fields. */
+/** Like `recordWriter`, with code that is generated for these fields. */
 function generatedWriter(fields: readonly JsonField[]): WriteRecord | undefined {
   const steps = fields.map(
     (field, i) =>

@@ -92,7 +92,8 @@ function withRelease(before: SchemaHistory, definitions: Definitions, isIncomple
 }
 
 /**
- * The same for a release that may have upgrades. They read what its `drop` ends, so it is first recorded without that.
+ * Like `addRelease`, for a release that may have upgrades. Upgrades read the data that the release drops, so the
+ * release is first recorded without its `drop`.
  *
  * @param withDrop false while its upgrades are running
  */
@@ -108,7 +109,7 @@ export function addUpgradingRelease(
   return withDrop ? addRelease(beforeDrop.history, definitions, isIncomplete) : beforeDrop;
 }
 
-/** What a history knows a release by. */
+/** The digests that identify a release in a history. */
 export function releaseDigests(definitions: Definitions) {
   return { schema: schemaDigest(definitions), options: optionsDigest(definitions) };
 }

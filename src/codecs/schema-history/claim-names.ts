@@ -22,7 +22,7 @@ export interface Claim<I extends Identity> {
 
 export interface Siblings<I extends Identity> {
   readonly history: SchemaHistory;
-  /** What comes before their names in errors. */
+  /** The prefix of the siblings' names in error messages. */
   readonly prefix: string;
   /** Changed in place. */
   readonly all: I[];
@@ -58,7 +58,7 @@ export function claimNames<I extends Identity>(
     const recorded = recordedId === undefined ? undefined : findIdentity(all, recordedId);
     if (recorded?.dropped === undefined) claim(name, recorded, recordedId);
   }
-  // A present name goes before a former one, and that before an alias.
+  // Names are matched in this order: current names, former names, aliases.
   for (const { name } of staying) if (free(name)?.name === name) claim(name, free(name));
   for (const { name } of staying) claim(name, free(name));
   for (const { name, aliases } of defined) for (const alias of aliases) claim(name, free(alias));
@@ -80,7 +80,7 @@ export function claimNames<I extends Identity>(
         if (!staying.includes(one)) throw swapError(siblings.prefix, one.name, alias);
         own.copy ??= taken.ids[0]!;
       } else if (findIdentity(all, alias) === undefined) {
-        // Files that the history does not know may have it.
+        // Files that the history does not know may use the alias as a name.
         own.identity.ids.unshift(alias);
       }
     }

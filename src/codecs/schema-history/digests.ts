@@ -18,7 +18,7 @@ export function schemaDigest({ tables, events = [] }: StoreSchema): string {
 
 const digests = new WeakMap<Shape, string>();
 
-/** A digest of the rows of one of them, whatever it is called. */
+/** A digest of the rows of a table or an event type, regardless of its name. */
 export function definitionDigest({ version, row }: RowSchema): string {
   if (!digests.has(row))
     digests.set(row, digestOf(schemaText({ tables: [], events: [{ name: '', version: 0, row: definedPart(row) }] })));

@@ -31,7 +31,7 @@ function dropUndefined(siblings: readonly Identity[], parts: DropParts): void {
 
 /** Returns false if nothing has this path. A name can contain dots. */
 function dropPath(path: string, siblings: readonly Identity[], parts: DropParts): boolean {
-  // Another one can take over the name in the same release.
+  // Another identity can take over the name in the same release.
   const givenUp = siblings.find((one) => one.name === path && one.dropped === undefined && !parts.defined.has(one));
   const whole = givenUp ?? findNamed(siblings, path);
   if (whole !== undefined && !parts.defined.has(whole)) end(whole, parts);
@@ -41,7 +41,7 @@ function dropPath(path: string, siblings: readonly Identity[], parts: DropParts)
   );
 }
 
-/** Drops a table, or a field of one, that only such files can have. */
+/** Drops a table or a field that can exist only in files whose schemas the history lacks. */
 function dropUnseen(path: string, { history, defined }: DropParts): void {
   const dropped = history.releases.length - 1;
   const table = history.tables.find((one) => defined.has(one) && path.startsWith(`${one.name}.`));

@@ -19,7 +19,10 @@ export function mergeIdentities(older: Identity, newer: Identity, history: Schem
   history.needsIds = true;
 }
 
-/** True if one had steps while both were defined. Files without a record also have tables that were only kept. */
+/**
+ * True if either identity had migration steps while both were defined. Files without a record also have tables that
+ * were only kept.
+ */
 function haveOwnSteps(older: Identity, newer: Identity, { releases }: SchemaHistory): boolean {
   if (!isRoot(older) || !isRoot(newer)) return false;
   const last = Math.min(older.last ?? -1, newer.last ?? -1);

@@ -17,7 +17,7 @@ export interface Placement {
   readonly row: Shape;
   readonly version: number;
   readonly ids: Ids;
-  /** Undefined if the history does not have it. */
+  /** Undefined if the history does not have this definition. */
   readonly identity: RootIdentity | undefined;
   /** The first release with this definition; −1 if the history does not have it. */
   readonly release: number;

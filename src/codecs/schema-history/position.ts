@@ -39,7 +39,7 @@ export class Position {
     return getOrInsert(roots, shape, () => new Position(undefined, [row], namedShapes(shape)));
   }
 
-  /** True if it has plain data, and no objects with defined fields. */
+  /** True if this position has plain data, and no objects with defined fields. */
   get isPlain(): boolean {
     return this.#isPlain && this.#records.size === 0;
   }

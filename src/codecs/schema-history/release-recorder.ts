@@ -30,7 +30,7 @@ export interface Definitions extends StoreSchema {
   readonly drop?: Drop | undefined;
   /** The number of a node's release. It is recorded once, as a new release even if an earlier one was the same. */
   readonly nodeRelease?: number | undefined;
-  /** True if it has upgrades, which must have run before its `drop` is recorded. */
+  /** True if the release has upgrades, which must have run before its `drop` is recorded. */
   readonly hasUpgrades?: boolean;
   /** True if these are only what the schema of a file says. */
   readonly isInferred?: boolean;
@@ -47,9 +47,9 @@ export class ReleaseRecorder {
   readonly #definitions: Definitions;
   readonly #recorded: Release | undefined;
   readonly #release: number;
-  /** The index that it had when it was first recorded. */
+  /** The index that the release had when it was first recorded. */
   readonly #first: number;
-  /** Such a release does not become the last one of anything. */
+  /** True for a rollback to an earlier release, which is not recorded as the last to define anything. */
   readonly #isGoingBack: boolean;
 
   /**

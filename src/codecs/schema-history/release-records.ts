@@ -12,7 +12,7 @@ export function remarkText(remark: Remark, { number }: ListedRelease): string {
 }
 
 export class RecordedReleases {
-  /** With those that have failed, oldest first. */
+  /** All releases, including failed ones, oldest first. */
   readonly all: ListedRelease[] = [];
   /** The number for a new release: one that no record has. */
   readonly nextNumber: number;

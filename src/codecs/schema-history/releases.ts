@@ -17,17 +17,17 @@ import {
 
 /** What a log says about its releases. */
 export interface FoundHistory {
-  /** What it has, or what was inferred from it. */
+  /** The history that the log has stored, or that was inferred from its schemas. */
   readonly history: SchemaHistory;
-  /** How many of these releases it has recorded. */
+  /** How many of these releases the log has recorded. */
   readonly recorded: number;
-  /** The schema that it was written with last; undefined if it is empty. */
+  /** The schema that the log was last written with; undefined if the log is empty. */
   readonly newest: StoreSchema | undefined;
 }
 
 export interface CaughtUpHistory {
   readonly history: SchemaHistory;
-  /** With the newer releases that the log must not record yet. Their effects get its events all the same. */
+  /** The history plus the newer releases that the log must not record yet. Their effects still get its events. */
   readonly ahead?: SchemaHistory | undefined;
   /** For a script: the releases of the program. Their effects get the script's events, too. */
   readonly program?: readonly Release[];
@@ -57,7 +57,7 @@ export class Releases {
   #stored: CaughtUpHistory = this.#found;
   /** The schema with the most tables that were added at run time. */
   #widest: RunningSchema | undefined;
-  /** By the names of these tables. */
+  /** Keyed by the names of the tables that were added at run time. */
   readonly #placed = new Map<string, RecordedRelease>();
   #newerEffects: ReadonlyMap<string, ReadonlySet<string>> | undefined;
   #isOpen = false;
@@ -112,7 +112,7 @@ export class Releases {
     this.start([written]);
   }
 
-  /** The same release, for other data: `start` it, and `adopt` it together with them. */
+  /** A copy of this release for other data. Call `start` on the copy, and `adopt` it together with those data. */
   fork(): Releases {
     const forked = this.#forSameLog(this.own);
     forked.#isOpen = this.#isOpen;

@@ -20,7 +20,7 @@ export function logHistoryApplies(restoring: Restoring): boolean {
   const isOwnSnapshot = own.firstWithSchema < stored.releases.length;
   if (isOwnSnapshot && !onlyAdds(restoring)) return false;
   if (record !== undefined) return precedes(stored, ofLog.history);
-  // It can be of any release, also of one whose files are gone.
+  // The snapshot can come from any release, even one whose files are gone.
   const { releases } = ofLog.history;
   const hasRenames = releases.length > 1 && allIdentities(ofLog.history).some(({ ids }) => ids.length > 1);
   return hasRenames || releases.some(({ schema }) => schema === stored.releases[0]!.schema);

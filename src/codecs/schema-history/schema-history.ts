@@ -36,7 +36,7 @@ export interface Release {
 export interface Identity {
   /** Its name in the newest release that defines it. */
   name: string;
-  /** If a row has values for several, the last one counts. */
+  /** If a row has values under several of these ids, the last one counts. */
   ids: string[];
   /** The highest version of its table or event type that has defined it; 0 if it was only ever mentioned. */
   version: number;
@@ -56,7 +56,7 @@ export interface FieldDefault {
   readonly since: number;
   /** The id of a field whose value it gets. */
   readonly copy?: string;
-  /** Otherwise, this value, as the JSON of plain data. */
+  /** The default if `copy` gives no value, as the JSON of plain data. */
   readonly value?: string;
 }
 
@@ -84,7 +84,7 @@ export interface RecordedVersion {
 /** The ids of a definition that are not its names: its own under `''`, and those of fields under `.address.zip`. */
 export type Ids = Readonly<Record<string, string>>;
 
-/** The same for all definitions of a schema that have any, under `tables.<name>` and `events.<name>`. */
+/** The `Ids` of all definitions of a schema that have any, under `tables.<name>` and `events.<name>`. */
 export type SchemaIds = Readonly<Record<string, Ids>>;
 
 export type Kind = 'tables' | 'events';

@@ -30,7 +30,7 @@ function applyOptions(shape: Shape, options: ReadonlyMap<string, Partial<FieldSh
   return { ...shape, fields: shape.fields.map((field) => ({ ...field, ...options.get(field.name) })) };
 }
 
-/** @param outer the field of the row that it is, or is in */
+/** @param outer the top-level field that is, or contains, the named field */
 function readOptions(name: string, outer: string, value: unknown, { byName }: RowFields): Partial<FieldShape> {
   const path = `fields.${name}`;
   const field = byName.get(outer);

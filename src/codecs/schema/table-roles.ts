@@ -33,11 +33,11 @@ export interface TableRole {
 
 const PROGRAM_ROLE: TableRole = { owner: 'program', merge: 'fields', undo: 'revert', replay: 'repeat' };
 
-// These follow from the rows and events of the program.
+// These tables are derived from the rows and events of the program.
 const PROJECTION_ROLE: TableRole = { owner: 'projection', merge: 'skip', undo: 'skip', replay: 'derive' };
 const STREAMS_ROLE: TableRole = { owner: 'streamsAsState', merge: 'skip', undo: 'skip', replay: 'derive' };
 
-// These record what was sent, and what clients were told. That cannot be taken back, and must not happen twice.
+// These tables record what was sent, and what clients were told. That can be neither undone nor repeated.
 const OUTBOX_ROLE: TableRole = { owner: 'effects', merge: 'skip', undo: 'skip', replay: 'copy' };
 const SESSIONS_ROLE: TableRole = { owner: 'sessions', merge: 'skip', undo: 'skip', replay: 'copy' };
 const SUBSCRIPTIONS_ROLE: TableRole = { owner: 'subscriptions', merge: 'skip', undo: 'skip', replay: 'copy' };
@@ -86,7 +86,7 @@ export function systemTable({ name, primaryKey }: KeyedTable): SystemTable | und
   return SYSTEM_TABLES.find((one) => one.name === name && one.primaryKey.join() === primaryKey.join());
 }
 
-/** The same for a stored row, whose schema is not at hand. */
+/** Like `systemTable`, for a stored row, whose schema is not at hand. */
 export function systemTableOfRow(table: string, row: object): SystemTable | undefined {
   return SYSTEM_TABLES.find(({ name, primaryKey }) => name === table && primaryKey.every((field) => field in row));
 }
@@ -98,13 +98,13 @@ interface RowChange {
   readonly after: Row | undefined;
 }
 
-/** The same for a change, whose key shows which fields are the primary key. */
+/** Like `systemTable`, for a change, whose key shows which fields are the primary key. */
 export function systemTableOfChange({ table, key, before, after }: RowChange): SystemTable | undefined {
   const found = SYSTEM_TABLES.find(({ name }) => name === table);
   return found?.primaryKey.every((field, i) => (after ?? before)?.[field] === [key].flat()[i]) ? found : undefined;
 }
 
-/** The order for people, who look for the rows of their program first. */
+/** Sorts changes of system tables last, since people look for their program's rows first. */
 export function systemChangesLast<C extends RowChange>(changes: readonly C[]): readonly C[] {
   return [...changes.filter((one) => !systemTableOfChange(one)), ...changes.filter(systemTableOfChange)];
 }
@@ -114,7 +114,7 @@ interface OpenTable {
   readonly definition: Pick<KeyedTable, 'primaryKey'>;
 }
 
-/** The same for a table in memory. */
+/** Like `systemTable`, for a table in memory. */
 export function systemTableOf(table: OpenTable | undefined): SystemTable | undefined {
   return table && systemTable({ name: table.name, primaryKey: table.definition.primaryKey });
 }

@@ -10,7 +10,7 @@ import { plainShape } from './plain-shapes.js';
 import type { Shape } from './shape.js';
 import { unionShape } from './union-shape.js';
 
-/** The shapes of codecs that were created from one. */
+/** The shapes of codecs that were created from a shape. */
 const givenShapes = sharedWeakMap<Codec, Shape>('givenShapes');
 
 export function setShape(codec: Codec, shape: Shape): void {

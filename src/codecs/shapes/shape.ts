@@ -69,7 +69,7 @@ export interface FieldShape {
   readonly aliases?: readonly string[];
   /** The default for rows written without the field, in normal form. Not stored either. */
   readonly fallback?: unknown;
-  /** Both for the fields within it, by their paths such as `address.zip`, unchecked. Not stored either. */
+  /** Aliases and defaults of nested fields, by paths such as `address.zip`, unchecked. Not stored either. */
   readonly nested?: readonly (readonly [path: string, options: Pick<FieldShape, 'aliases' | 'fallback'>])[];
 }
 

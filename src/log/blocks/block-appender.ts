@@ -5,15 +5,15 @@ import { follows, isLost, lostBlockError } from './block-chain.js';
 import type { BlockStore } from './block-store.js';
 import { decodeBlock, encodeBlock, LogMoved, prefixOf, type Block, type BlockHeader } from './block.js';
 
-/** For an append whose answer was lost. */
+/** The backoff for retrying an append whose response was lost. */
 const BACKOFF: Backoff = { firstMs: 10, maxMs: 1000 };
 
-/** What a new block does not take over from the one before. */
+/** The fields that a new block does not inherit from the previous block. */
 export type BlockChanges = Partial<BlockHeader & Pick<Block, 'bodies'>>;
 
 export type SendBlock = BlockStore['append'];
 
-/** Appends the blocks of one process, and finds out what has become of those whose answer is lost. */
+/** Appends the blocks of one process, and determines the outcome of an append whose response is lost. */
 export class BlockAppender {
   readonly #store: BlockStore;
   readonly #process: string;

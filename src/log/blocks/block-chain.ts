@@ -6,9 +6,9 @@ import { decodeBlock, type Block } from './block.js';
 /** Identifies a block, also if its index is used again. */
 export type BlockRef = Pick<Block, 'index' | 'id'>;
 
-/** False if a block was appended after another one than `previous`. */
+/** False if a block was appended after a block other than `previous`. */
 export function follows(block: Block, previous: BlockRef): boolean {
-  // Releases that do not know the field copy it from the block before, so that it has a lower index.
+  // Releases that do not know `block.previous` copy it from the block before, so that it has a lower index.
   return block.previous?.index !== previous.index || block.previous.id === previous.id;
 }
 

@@ -20,8 +20,8 @@ export class BlockLocator {
   /**
    * The index of the block that has an entry.
    *
-   * @param start a block before that one, which need not exist any more
-   * @param end that block, or a later one
+   * @param start a block before the wanted block, which need not exist any more
+   * @param end the wanted block, or a later one
    * @throws (rejects) `OffsetCompacted`
    */
   async indexOf(offset: number, start: Point, end: Block): Promise<number> {

@@ -15,7 +15,7 @@ import { ANY_PROCESS, isMarker, LogMoved, type Block } from './block.js';
 import { copiedError, copyChanges, hasMoved, nextLocation, readLocation, type Location } from './log-copy.js';
 import { Warnings } from './warnings.js';
 
-/** The value with the newest request for a turn. */
+/** The name of the stored value that holds the newest request for a turn to append. */
 const TURN = 'turn';
 
 const encoder = new TextEncoder();
@@ -24,14 +24,14 @@ export interface TurnRequest {
   /** Different for each request. */
   readonly id: string;
   readonly process: string;
-  /** How long the others are asked to wait for its next append, in ms; 0 for an ordinary turn. */
+  /** How long other processes should wait for the requester's next append, in ms; 0 for an ordinary turn. */
   readonly reservedMs: number;
 }
 
 export interface Member {
   /** The id of this process. */
   readonly process: string;
-  /** Where it receives requests. */
+  /** Where this process receives requests. */
   readonly address?: string | undefined;
   readonly onError: (error: unknown) => void;
 }
@@ -142,7 +142,7 @@ export class BlockLog extends BlockReader implements ByteLog {
     for (;;) {
       const { newest } = this;
       if (newest !== undefined && newest.index >= index) isKept ??= !(await isLost(this.#store, known!));
-      // With a higher epoch, another process has renewed it.
+      // With a higher epoch, another process has renewed the lineage.
       const isIntact = isKept === true || this.epoch > epoch;
       const isInPlace = newest === undefined || !hasMoved(newest, location);
       const copy = newest && copyChanges(this.#store, newest, location);
@@ -208,7 +208,7 @@ export class BlockLog extends BlockReader implements ByteLog {
   /**
    * Makes this process, or every process, the writer.
    *
-   * @param schema one to record in the same block
+   * @param schema a schema to record in the same block
    * @throws (rejects) `Conflict` if another block came first
    */
   async claim(writer: string = this.process, schema?: WrittenSchema): Promise<void> {
@@ -216,7 +216,7 @@ export class BlockLog extends BlockReader implements ByteLog {
     if (schema !== undefined) await this.saveSchema(schema);
     const address = writer === ANY_PROCESS ? undefined : this.#member.address;
     await this.#put({ writer, address, ...(schema && { schema: schema.fingerprint }) });
-    // It does no harm if it stays.
+    // The previous writer's heartbeat does no harm if removing it fails.
     if (previous !== writer && previous !== '') void this.endHeartbeat(previous).catch(this.report);
   }
 
@@ -285,7 +285,7 @@ export class BlockLog extends BlockReader implements ByteLog {
     return last;
   }
 
-  /** Shows the other processes that one is alive: by default, the present writer. */
+  /** Writes the heartbeat of a process: by default, of the current writer. */
   async sendHeartbeat(process = this.writer): Promise<void> {
     if (this.isSilent) return;
     const { name, value } = this.nextHeartbeat(process);
@@ -334,7 +334,7 @@ export class BlockLog extends BlockReader implements ByteLog {
     this.#indexUpdater?.stop();
     this.stopRepeating();
     try {
-      // If that fails, the others notice that the heartbeats have stopped.
+      // If resigning fails, other processes notice that the heartbeats have stopped.
       await this.resign().catch(() => undefined);
     } finally {
       await this.#store.close();
@@ -345,7 +345,7 @@ export class BlockLog extends BlockReader implements ByteLog {
   async resign(): Promise<void> {
     if (this.writer !== this.process) return;
     await this.#put({ writer: '', address: undefined });
-    // The next writer does not learn who was before it, so nobody else would remove it.
+    // The next writer does not learn who its predecessor was, so nobody else would remove this heartbeat.
     if (this.#hasHeartbeat) await this.endHeartbeat(this.process);
   }
 

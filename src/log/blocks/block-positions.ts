@@ -15,7 +15,7 @@ export interface StoredLease {
 }
 
 export interface ConsumerRecord extends ConsumerPosition {
-  /** That of the blocks which the consumer has read. A restore changes it, even if it keeps the lineage. */
+  /** The generation of the blocks which the consumer has read. A restore changes it, even if it keeps the lineage. */
   readonly generation: string;
   readonly lease?: StoredLease | undefined;
   /** The id of the last lease, also after it was given up. */
@@ -38,12 +38,12 @@ export function positionOf({
 export class BlockPositions implements PositionStore {
   readonly #store: BlockStore;
   readonly #generation: () => string | undefined;
-  /** Finds out whether the records are still those of the last `update`. Undefined unless that has only read them. */
+  /** A call that checks whether the records have changed since the last `update`. Set only if that wrote nothing. */
   idleCall: IdleCall | undefined;
 
   /**
    * @param store it needs `putIf` or `transaction` for changes
-   * @param generation returns that of the newest block
+   * @param generation returns the generation of the newest block
    */
   constructor(store: BlockStore, generation: () => string | undefined) {
     this.#store = store;
@@ -56,7 +56,7 @@ export class BlockPositions implements PositionStore {
     );
   }
 
-  /** Also ends all leases. Call it when the log has its blocks. */
+  /** Also ends all leases. Call it after the log's blocks are stored. */
   async save(positions: readonly ConsumerPosition[]): Promise<void> {
     const generation = this.#generation()!;
     await this.update((records) => {

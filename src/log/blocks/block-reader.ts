@@ -89,7 +89,7 @@ export class BlockReader implements ReadableLog {
     this.newest = block;
     this.erasure = this.#erasureMet = block?.erasure ?? 0;
     this.#outdated = undefined;
-    // The database may have lost them, too.
+    // The database may have lost the cached schemas, too.
     this.#schemas.clear();
     this.#locator = new BlockLocator(this.#store);
   }
@@ -152,7 +152,7 @@ export class BlockReader implements ReadableLog {
         this.#firstIndex = index;
         return;
       } catch (error) {
-        // It was removed in the meantime.
+        // The block was removed in the meantime.
         if (!isCompacted(error)) throw error;
       }
     }
@@ -243,7 +243,7 @@ export class BlockReader implements ReadableLog {
       let index = (this.newest?.index ?? 0) + 1;
       for await (const bytes of this.#store.follow(index, following.signal)) {
         if (this.isOutdated) break;
-        // This process may have appended it.
+        // This process may have appended the block itself.
         if (index > (this.newest?.index ?? 0)) yield decodeBlock(bytes, index);
         index++;
       }

@@ -25,7 +25,7 @@ const BEYOND_THE_DATABASE = [
 ];
 
 export interface BlockRewriteParts {
-  /** It has `transaction`. */
+  /** A block store that implements `transaction`. */
   readonly store: BlockStore;
   readonly log: BlockReader;
   readonly change: LogChange;
@@ -36,7 +36,7 @@ export interface BlockRewriteParts {
 
 interface RewrittenSnapshot {
   readonly before: Description;
-  /** `before` if it stays; undefined if it is damaged. */
+  /** Equal to `before` if the snapshot is unchanged; undefined if it is damaged. */
   readonly after: Description | undefined;
 }
 
@@ -58,7 +58,7 @@ export class BlockRewrite implements LogRewrite {
   #next = 1;
   /** By index, the names of the values that replace blocks. */
   readonly #blocks = new Map<number, string>();
-  /** Those of the values that are not stored yet. */
+  /** The rewritten blocks that are not stored yet, by the name of their value. */
   readonly #unstaged = new Map<string, Uint8Array>();
   #unstagedBytes = 0;
   readonly #snapshots = new Map<string, RewrittenSnapshot>();
@@ -88,7 +88,7 @@ export class BlockRewrite implements LogRewrite {
     }
   }
 
-  /** After `LogMoved`, it can be called again. */
+  /** After `LogMoved`, this method can be called again. */
   async commit(body: Uint8Array, schema: WrittenSchema): Promise<RewrittenFiles> {
     const { log, change, append } = this.#parts;
     try {
@@ -112,7 +112,7 @@ export class BlockRewrite implements LogRewrite {
         for (const name of names) await to.delete(name);
       });
     } catch (error) {
-      // An erasure has used or removed them.
+      // An erasure has used or removed the staged values.
       if (!(error instanceof LogMoved)) report(error);
     }
   }
@@ -142,7 +142,7 @@ export class BlockRewrite implements LogRewrite {
     const { used, rewritten, removed } = await this.#replaceSnapshots(tx);
     await tx.replace(this.#blocks);
     for (const name of [...used, ...this.#blocks.values()]) parts.delete(name);
-    // Old snapshots, and what failed processes have left of theirs.
+    // Removes the parts of old snapshots, and the parts that failed processes have left.
     for (const name of parts) await tx.delete(name);
     await recordErasure(tx, this.#known + 1);
     const blocks = [...this.#blocks.keys()].map((index) => `blocks/${index}`);
@@ -176,7 +176,7 @@ export class BlockRewrite implements LogRewrite {
     return { used, rewritten, removed };
   }
 
-  /** Rewrites the snapshots that have not been yet. */
+  /** Rewrites the snapshots that have not been rewritten yet. */
   async #rewriteSnapshots(): Promise<void> {
     const { log, change } = this.#parts;
     const { values, shelf } = log;
@@ -207,7 +207,7 @@ export class BlockRewrite implements LogRewrite {
     const bodies = (await log.entries(block)).map((entry) => change.entry(entry) ?? entry.body);
     if (bodies.every((body, i) => body === block.bodies[i])) return;
     const name = `${this.#prefix}/${block.index}`;
-    // A process that lags behind must not apply it to a state that still has the old values.
+    // A process that lags behind must not apply this block to a state that still has the old values.
     const bytes = encodeBlock({ ...block, bodies, erasure: this.#known + 1 });
     this.#blocks.set(block.index, name);
     this.#unstaged.set(name, bytes);

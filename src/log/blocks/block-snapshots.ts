@@ -25,7 +25,7 @@ export class BlockSnapshots implements SnapshotStore {
     this.#newest = newest;
   }
 
-  /** What the names of the present generation's snapshots begin with. */
+  /** The name prefix of the current generation's snapshots. */
   get folder(): string {
     return `${SNAPSHOTS}${this.#generation()}/`;
   }
@@ -42,7 +42,7 @@ export class BlockSnapshots implements SnapshotStore {
       if (newest !== undefined && (await isLost(store, newest))) throw lostBlockError(newest);
       yield* chunks;
     };
-    // Without an await before: `put` notes which erasures the state has.
+    // No `await` may precede this call: `put` records which erasures the state reflects.
     await this.#values.put(name, verified(this.#store), newest && { index: newest.index, id: newest.id });
   }
 
@@ -74,7 +74,7 @@ export class BlockSnapshots implements SnapshotStore {
     await this.#values.delete(nameOf(this.#generation(), offset));
   }
 
-  /** 0 if another process has removed it. */
+  /** 0 if another process has removed the snapshot. */
   async sizeOf(offset: number): Promise<number> {
     const name = nameOf(this.#generation(), offset);
     return (await this.#values.describe(name))?.bytes ?? (await this.#values.getIfIntact(name))?.length ?? 0;

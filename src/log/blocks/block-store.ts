@@ -86,7 +86,7 @@ export interface BlockStore {
    * row or a stream reads the whole block of each of its entries.
    */
   sliceBlocks?(slices: readonly Slice<number>[]): Promise<readonly (Uint8Array | undefined)[]>;
-  /** The same for values. Without it, a lookup in the index reads some values of 64 KiB. */
+  /** Like `sliceBlocks`, for values. Without this method, a lookup in the index reads some values of 64 KiB. */
   sliceValues?(slices: readonly Slice<string>[]): Promise<readonly (Uint8Array | undefined)[]>;
 
   /** Removes the blocks before an index. The last block always stays. */
@@ -179,7 +179,7 @@ export interface ExpectedBlock {
   readonly timeline?: string | undefined;
 }
 
-/** A part of a block or a value. If that ends earlier, so does the part. */
+/** A byte range of a block or a value. A range that extends past the end is cut off there. */
 export interface Slice<K> {
   /** The index of the block, or the name of the value. */
   readonly key: K;

@@ -16,7 +16,7 @@ export interface BlockHeader {
   readonly process: string;
   /** The process that may append entries after it; `ANY_PROCESS`; or empty if the last writer has resigned. */
   readonly writer: string;
-  /** Where the writer receives requests, if it says so. */
+  /** The address at which the writer receives requests, if it has published one. */
   readonly address?: string | undefined;
   readonly lineage: string;
   /** The offset of the newest entry. */
@@ -25,7 +25,7 @@ export interface BlockHeader {
   readonly generation: string;
   /** The index of the block that reset the log; 1 if none has. */
   readonly start: number;
-  /** The fingerprint of the schema of its entries; without any, of the one that was appended or recorded last. */
+  /** The schema fingerprint of the block's entries; without entries, of the schema last appended or recorded. */
   readonly schema?: string | undefined;
   /** Whether the process lets another one append next, if several write. */
   readonly endsTurn?: boolean;
@@ -42,11 +42,11 @@ export interface BlockHeader {
   readonly declaredCopy?: string | undefined;
   /** How often the lineage was renewed because the database had lost the end of the log, or may have. */
   readonly epoch?: number;
-  /** The number of erasures before it, or of the one that has written it. */
+  /** The number of erasures before this block, or the number of the erasure that wrote it. */
   readonly erasure?: number;
-  /** The entries of the log so far, and their size. Older releases do not count theirs. */
+  /** The number and total size of the log's entries so far. Entries written by older releases are not counted. */
   readonly counted?: { readonly entries: number; readonly bytes: number };
-  /** What the log was set to retain, as in `RetentionRecord`. */
+  /** The log's retention setting, as in `RetentionRecord`. */
   readonly retain?: string | undefined;
 }
 

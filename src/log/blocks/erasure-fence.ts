@@ -1,7 +1,7 @@
 import type { BlockStore, BlockTransaction } from './block-store.js';
 import { LogMoved } from './block.js';
 
-/** The value with the number of erasures that the log has had. */
+/** The name of the stored value that counts the log's erasures. */
 const ERASURES = 'erasures';
 
 export type ValueWriter = Pick<BlockStore, 'put' | 'delete'>;

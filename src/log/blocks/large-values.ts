@@ -11,7 +11,7 @@ const READ_AHEAD = 4;
 /** Parts of a value that is still incomplete after a day are removed: its writer has failed. */
 const ABANDONED_MS = 86_400_000;
 
-/** What the names of descriptions and of parts begin with. */
+/** The name prefixes of descriptions and of parts. */
 export const NAMES = 'large/';
 export const PARTS = 'parts/';
 
@@ -84,7 +84,7 @@ export class LargeValues {
       all.push(...(await Promise.all(next.map(async (part) => this.#store.get(part)))));
     }
     if (!all.includes(undefined)) return concatBytes(all as readonly Uint8Array[]);
-    // They are gone if the value was replaced or deleted in the meantime.
+    // The parts are gone if the value was replaced or deleted in the meantime.
     if (!this.#store.isLinearizable || (await this.describe(name))?.parts !== found.parts) return undefined;
     throw new MemoirError('Damaged', `the database has lost a part of ${name}`);
   }
@@ -136,7 +136,7 @@ export class LargeValues {
   }
 }
 
-/** What the names of some values begin with that `deleteAbandoned` removes unless a description refers to them. */
+/** A new name prefix for parts. `deleteAbandoned` removes these parts unless a description refers to them. */
 export function newPartsName(): string {
   return `${PARTS}${platform.clock()}-${platform.lineage()}`;
 }

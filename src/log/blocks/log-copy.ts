@@ -14,7 +14,7 @@ export async function readLocation(store: BlockStore): Promise<Location> {
   return { timeline, database: timeline === undefined || id === undefined ? undefined : { id, timeline } };
 }
 
-/** The location for the block after `newest`. It fills in what that lacks, and leaves a move to be detected. */
+/** The location for the block after `newest`. Fills in only what `newest` lacks, so that a move is still detected. */
 export function nextLocation(newest: Location = {}, present: Location): Location {
   return { timeline: newest.timeline ?? present.timeline, database: databaseOf(newest) ?? present.database };
 }
@@ -43,7 +43,7 @@ function databaseOf({ database, timeline }: Location): Location['database'] {
   return database?.timeline === timeline ? database : undefined;
 }
 
-/** An unknown value differs from none. */
+/** True only if both values are known and differ. */
 function differ(one: string | undefined, other: string | undefined): boolean {
   return one !== undefined && other !== undefined && one !== other;
 }

@@ -1,4 +1,4 @@
-/** The checks within the time after which a process counts as silent. */
+/** The number of heartbeat checks within the timeout after which a process counts as silent. */
 const CHECKS = 6;
 
 /** A round of checks that takes this many intervals shows that this process was paused. */
@@ -25,7 +25,7 @@ export class SilenceDetector {
     return repeats >= CHECKS;
   }
 
-  /** Call with the time of each round, including its wait. After a pause, what was seen before says nothing. */
+  /** Call with the time of each round, including its wait. After a pause, earlier checks are discarded. */
   noteRound(ms: number): void {
     if (ms > PAUSE_INTERVALS * this.intervalMs) this.forget();
   }

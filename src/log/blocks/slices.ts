@@ -30,7 +30,7 @@ async function sliceWhole<K>(
     for (const [key, wanted] of waiting) {
       const whole = await read(key);
       if (whole === undefined) continue;
-      // Copies, which do not keep the whole in memory.
+      // The slices are copied, so that they do not keep the whole block or value in memory.
       for (const slice of wanted) found.set(slice, new Uint8Array(whole.subarray(slice.at, slice.at + slice.length)));
     }
   };

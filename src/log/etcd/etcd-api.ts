@@ -57,7 +57,7 @@ export const VERSION = 0;
 export const MOD = 2;
 export const VALUE = 3;
 
-/** One of these. */
+/** An operation of a transaction. Exactly one field is set. */
 export interface Operation {
   readonly request_range?: RangeRequest;
   readonly request_put?: Put;

@@ -109,7 +109,7 @@ export class EtcdBlockStore implements BlockStore {
       if (stored === undefined && call.isUncertain === true && !isRewound(cause)) throw outcomeUnknown(index, cause);
       if (stored === undefined) throw cause;
     }
-    // An unanswered attempt of this call has stored it.
+    // An unanswered attempt of this call has stored the block.
     return call.isUncertain === true && Buffer.compare(stored, block) === 0 ? undefined : stored;
   }
 
@@ -120,7 +120,7 @@ export class EtcdBlockStore implements BlockStore {
 
   async range(): Promise<BlockRange> {
     const { kvs, count } = await this.#range(this.#firstBlock);
-    // Not by sorting in descending order: etcd then reads all blocks.
+    // The last block is not found by a descending sort, which would make etcd read all blocks.
     const first = kvs?.[0] === undefined ? 1 : numberOf(kvs[0]);
     return { first, last: first + (count ?? 0) - 1 };
   }
@@ -204,7 +204,7 @@ export class EtcdBlockStore implements BlockStore {
   async delete(name: string): Promise<void> {
     const key = this.#keys.value(name);
     await this.#call(PUT, { key: this.#keys.removal }).catch((error: unknown) => {
-      // A full database refuses this, and also the late puts that it is for.
+      // A full database refuses this write, but also the late puts that it guards against.
       if (!isFull(error)) throw error;
     });
     await this.#replace(key, { request_delete_range: { key } });
@@ -303,7 +303,7 @@ export class EtcdBlockStore implements BlockStore {
   }
 }
 
-/** Not as a `Buffer`, whose methods differ. */
+/** Returns a plain `Uint8Array`, because the methods of a `Buffer` behave differently. */
 function bytesOf({ value }: KeyValue): Uint8Array {
   return value === undefined ? new Uint8Array() : new Uint8Array(value.buffer, value.byteOffset, value.length);
 }

@@ -84,10 +84,10 @@ export class EtcdClient {
         const refusal = error instanceof GrpcError && !this.#mustSignIn(error) && refusalOf(error, bytes.length);
         if (refusal instanceof MemoirError) throw refusal;
         if (call.signal.aborted) throw new MemoirError('StoreClosed', 'the connection to etcd was closed');
-        // The last attempt may have too little time for an answer. What an earlier one has found out says more.
+        // The last attempt may have too little time for an answer. An earlier attempt's error says more.
         if (reason === undefined || !(error instanceof NoAnswer)) reason = error as Error;
       }
-      // Unless another call that failed has already moved on.
+      // Moves to the next node, unless another failed call has already done so.
       if (this.#node === node) this.#node++;
       if (platform.elapsed() + RETRY_MS >= endsAt) {
         if (call.isEndless !== true) throw this.#giveUp(reason);
@@ -209,7 +209,7 @@ export class EtcdClient {
       const { token } = answer.decode(await this.#answer({ ...target, path, request: body, headers: {} }, signal));
       this.#token = new TextDecoder().decode(token);
     } catch (error) {
-      // So that programs can be configured before an operator enables it, as etcd's own client allows.
+      // As in etcd's own client, a program may have credentials before an operator enables authentication.
       if (!(error as Error).message.includes('authentication is not enabled')) throw error;
       this.#token = '';
     }

@@ -29,7 +29,7 @@ const ADVICE: readonly (readonly [RegExp, string])[] = [
   [/corrupt cluster/, 'replace the damaged node, and disarm the alarm (etcdctl alarm list, alarm disarm)'],
 ];
 
-/** The error for the caller, if there is no point in repeating a request of some bytes. */
+/** The error for the caller, if a retry cannot succeed. `bytes` is the size of the request. */
 export function refusalOf(cause: GrpcError, bytes: number): MemoirError | undefined {
   const { code, message } = cause;
   if (FULL.test(message)) {

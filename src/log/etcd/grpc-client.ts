@@ -57,7 +57,7 @@ const MEANINGS: Readonly<Record<string, string>> = {
 
 /** A message follows a byte that says whether it is compressed, and its length in four bytes. */
 const PREFIX_BYTES = 5;
-/** A request is sent in parts of this size, to see whether it gets ahead. */
+/** A request is sent in parts of this size, so that its progress can be observed. */
 const PART_BYTES = 2 ** 17;
 /** What a server may send before it is acknowledged. Node's default, 64 KiB, slows down large answers. */
 const WINDOW_BYTES = 2 ** 22;
@@ -90,7 +90,7 @@ export class GrpcClient {
    */
   async *call(call: GrpcCall, signal: Abort): AsyncGenerator<Buffer> {
     const { url, path, headers, onProgress } = call;
-    // Signals do not tell new listeners.
+    // A signal that has already aborted does not call new listeners.
     if (signal.aborted) throw new NotConnected('the call was canceled');
     const stream = this.#connect(url).request({
       ':method': 'POST',
@@ -121,7 +121,7 @@ export class GrpcClient {
   disconnect(url: string): void {
     const connection = this.#connections.get(url);
     this.#connections.delete(url);
-    // Not with `close`, which keeps the socket until the server closes it, too.
+    // Uses `destroy`, because `close` keeps the socket until the server closes it, too.
     if (connection !== undefined) setTimeout(() => connection.destroy(), LAST_CALLS_MS).unref();
   }
 

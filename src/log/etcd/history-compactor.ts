@@ -64,7 +64,7 @@ export class HistoryCompactor {
     if (this.#hasWork && !this.#closing.signal.aborted) this.#running ??= this.#run();
   }
 
-  /** Compacts what is due: everything, unless the program has asked for a time. */
+  /** Compacts what is due: everything, unless the program has set `revisionsKeptMs`. */
   async close(): Promise<void> {
     this.#closing.abort();
     const finishing = this.#finish();
@@ -81,7 +81,7 @@ export class HistoryCompactor {
     const stepMs = Math.min(Math.max(this.#keptMs / STEPS, STEP_MS_MIN), STEP_MS_MAX);
     while (this.#hasWork && !signal.aborted) {
       await this.#step(this.#keptMs);
-      // It rejects when the signal aborts.
+      // `sleep` rejects when the signal aborts.
       await sleep(stepMs, undefined, { signal, ref: false }).catch(() => undefined);
     }
     this.#running = undefined;
@@ -110,7 +110,7 @@ export class HistoryCompactor {
     const obstacle = await this.#findObstacle();
     this.#checkedAt = now;
     if (obstacle === undefined) return true;
-    // For good: a program that uses etcd for locks has keys only now and then.
+    // Compaction stays off permanently: a program that uses etcd for locks has keys only now and then.
     this.#isOff = true;
     const message = `memoir does not compact the history of etcd, because ${obstacle}: ${ADVICE}`;
     this.#parts.warn(new MemoirError('OptionInvalid', message, { path: 'revisionsKeptMs' }));
@@ -154,7 +154,7 @@ export class HistoryCompactor {
     const due = kvs.filter((marker) => numberOf(marker) <= time);
     const newest = due.at(-1);
     if (newest !== undefined) {
-      // First, so that markers do not pile up while etcd refuses to compact.
+      // Older markers are deleted first, so that they do not pile up while etcd refuses to compact.
       if (due.length > 1) await this.#call(DELETE_RANGE, keys.markers(numberOf(newest)));
       await this.#compactTo(newest.mod_revision);
       await this.#call(DELETE_RANGE, keys.markers(numberOf(newest) + 1));

@@ -183,7 +183,7 @@ class FileFollower implements FollowedLog, IndexableLog {
     await Promise.all([...this.#followed].map((entries) => entries.return(undefined)));
   }
 
-  /** Reads the log up to the snapshots, so that they can be used: the writer may have removed all older ones. */
+  /** Reads the log up to the listed snapshots, so that they are usable: the writer may have removed older ones. */
   async #listSnapshots(shelf: ReadableSnapshotStore): Promise<readonly number[]> {
     const offsets = await shelf.list();
     if (offsets.some((offset) => offset > this.head)) await this.look();
@@ -348,7 +348,7 @@ class FileFollower implements FollowedLog, IndexableLog {
       if (newest.last.offset >= base) throw this.#changed(this.#lineage);
     }
     const head = await headerOf(file, size);
-    // What was read may have been changed since.
+    // A new erasure may have changed entries that were already read.
     if (head.erasure > (this.#erasure ?? Infinity)) throw this.#changed(this.#lineage);
     const before = newest?.base === base ? undefined : (newest?.last ?? this.#startBefore(base));
     if (before !== undefined && base <= before.offset) throw this.#changed(this.#lineage);

@@ -14,7 +14,7 @@ export interface FileLogSettings {
   readonly segmentBytes: number;
   /** The codecs that snapshots may be written with. */
   readonly codecs: readonly ByteCodec[];
-  /** Undefined to find out. */
+  /** Whether the folder is a copy; undefined to detect that. */
   readonly isCopy: boolean | undefined;
   /** True to lock the folder even if another process has it open. */
   readonly takeOver: boolean;

@@ -127,7 +127,7 @@ export class FileLog implements NodeLog {
 
   recordSchema(schema: WrittenSchema): Promise<void> {
     this.#assertUsable();
-    // It is closed again, since `appendSync` opens its files in another way.
+    // The segment is closed again, since `appendSync` opens its files in another way.
     const recorded = runSteps(this.#tailFor(this.#access, schema)).then(() => runSteps(this.#closeTail()));
     this.#running = recorded;
     return recorded;
@@ -392,7 +392,7 @@ export class FileLog implements NodeLog {
     } catch (error) {
       throw toMemoirError(error, `the log in ${dir} was not closed cleanly, and will be verified when it is opened`);
     } finally {
-      // It is still open if the last sync failed.
+      // The newest segment is still open if the last sync failed.
       await this.#dropTail();
       await this.#lock.release();
     }

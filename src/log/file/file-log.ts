@@ -105,7 +105,7 @@ export interface FileLogPlan extends LogPlan {
    * codec of a snapshot is not available, only its checksum is verified. Begins again if an erasure or an update of a
    * backup replaces the files meanwhile.
    *
-   * @throws `LogRefused` if that goes on, or if the update was interrupted
+   * @throws `LogRefused` if the files keep being replaced, or if the update was interrupted
    */
   verify(): Promise<LogReport>;
   /**

@@ -4,9 +4,9 @@ import { outcomeUnknownError, refusedError } from './files/file-errors.js';
 /** Whether the log in a folder has failed, and why. Its first failure ends all appends until it is opened again. */
 export class LogFailure {
   readonly #dir: string;
-  /** Undefined as long as it has not failed. */
+  /** The first failure; undefined while the log has not failed. */
   first: { readonly cause: unknown } | undefined;
-  /** Whether it failed after the affected appends had been acknowledged. */
+  /** Whether the log failed after the affected appends had been acknowledged. */
   isAfterAck = false;
   /** Receives a failure for which no append is waiting. */
   report: (error: MemoirError) => void = () => {};

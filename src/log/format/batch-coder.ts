@@ -85,7 +85,7 @@ export class BatchEncoder {
     this.#events?.write(events, to);
   }
 
-  /** Does the same in steps, between which the caller can pause, and take what was written. */
+  /** Encodes a batch in steps, between which the caller can pause, and take what was written. */
   *writeInSteps(batch: AnyBatch, to: ByteWriter): Generator<undefined, void, undefined> {
     const { changes, events } = batch;
     this.#begin(batch, to);
@@ -139,7 +139,10 @@ export interface UnknownDataSink extends UnknownEventSink {
 /** Finds the row of a store that has the primary key of a decoded one. */
 export type CurrentRow = (table: string, row: Row) => Row | undefined;
 
-/** After this many bytes of input, decoded rows share equal values. A bulk update would take twice its table. */
+/**
+ * After this many bytes of input, decoded rows share equal values. Otherwise a bulk update would take twice the memory
+ * of its table.
+ */
 const SHARED_FROM_BYTES = 2 ** 20;
 
 /** Decodes batches of one schema. `readings` has an entry per table, in the order of that schema. */
@@ -173,7 +176,7 @@ export class BatchDecoder {
     return withContent(head, changes, this.#events === undefined ? NO_EVENTS : this.#events.read(from, head));
   }
 
-  /** Does the same in steps, between which the caller can pause. */
+  /** Decodes a batch in steps, between which the caller can pause. */
   *readInSteps(from: ByteReader): Generator<undefined, AnyBatch, undefined> {
     const head = readBatchHead(from);
     const decoded: DecodedChange[] = [];

@@ -27,7 +27,7 @@ export function needsIds({ notes }: WrittenSchema): boolean {
 /** Encodes and decodes the batches of one schema. */
 export interface BatchFormat {
   readonly encoder: BatchEncoder;
-  /** Decodes them without migration. */
+  /** Decodes batches without migration. */
   readonly decoder: BatchDecoder;
   readonly schema: WrittenSchema;
 }

@@ -106,7 +106,7 @@ class EntryCopier {
   }
 }
 
-/** The bytes that `read` passes. */
+/** The bytes that `read` consumes. */
 function passed(from: ByteReader, read: () => unknown): Uint8Array {
   const { at } = from;
   read();

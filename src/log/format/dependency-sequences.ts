@@ -10,13 +10,13 @@ export function hashedSequences(sequences: Sequences): Sequences {
   return new Map([...sequences].filter(([name]) => isHashedSequence(name)));
 }
 
-/** The header field for the other sequences; none if there are no such sequences. */
+/** The header field for the unhashed sequences; none if there are no such sequences. */
 export function dependencyNotes(sequences: Sequences): Readonly<Record<string, string>> {
   const entries = [...sequences].filter(([name]) => !isHashedSequence(name)).sort(([a], [b]) => (a < b ? -1 : 1));
   return entries.length === 0 ? {} : { [DEPENDENCIES_NOTE]: JSON.stringify(Object.fromEntries(entries)) };
 }
 
-/** Parses that field. @throws a `ValueError` `Damaged` */
+/** Parses the header field `DEPENDENCIES_NOTE`. @throws a `ValueError` `Damaged` */
 export function readDependencyNote(text = '{}'): Sequences {
   const data = parseOrUndefined(text);
   const entries = isPlainObject(data) ? Object.entries(data) : undefined;

@@ -24,13 +24,13 @@ export interface UnknownEventSink {
 
 /** What a decoded batch lacks of its stored events. */
 export interface OmittedEvents {
-  /** Those that are in a stream. */
+  /** The omitted events that belong to a stream. */
   readonly skipped: SkippedEvent[];
-  /** The ids of the types of all, unless they are dropped. */
+  /** The type ids of all omitted events, except for dropped types. */
   readonly typeIds: Set<string>;
 }
 
-/** By the events of a decoded batch, which its copies share. */
+/** Keyed by the event list of a decoded batch, which copies of the batch share. */
 const omissions = new WeakMap<readonly AnyEvent[], OmittedEvents>();
 
 export function omittedFrom(events: readonly AnyEvent[]): OmittedEvents | undefined {
@@ -76,7 +76,7 @@ export class EventEncoder {
     to.long(0);
   }
 
-  /** Does the same, and yields after every `size` events. */
+  /** Encodes the events, and yields after every `size` events. */
   *writeInSteps(events: readonly AnyEvent[], to: ByteWriter, size: number): Generator<undefined, void, undefined> {
     if (events.length > 0) to.long(events.length);
     for (const [i, event] of events.entries()) {
@@ -119,7 +119,7 @@ export class EventDecoder {
     return events;
   }
 
-  /** Does the same, and yields after every `size` events. */
+  /** Decodes the events, and yields after every `size` events. */
   *readInSteps(
     from: ByteReader,
     origin: EventOrigin,

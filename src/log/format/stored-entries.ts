@@ -5,7 +5,7 @@ import { readBatchHead } from './batch-coder.js';
 
 type Entries = Pick<ReadableLog, 'floor' | 'head' | 'read'>;
 
-/** Undefined if the log does not have it. */
+/** Undefined if the log does not have the entry. */
 export async function entryAt(log: Entries, offset: number): Promise<LogEntry | undefined> {
   if (offset < log.floor || offset > log.head) return undefined;
   let found: LogEntry | undefined;

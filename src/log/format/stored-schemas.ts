@@ -9,14 +9,14 @@ export async function newestSchema(log: ReadableLog): Promise<StoreSchema | unde
     const newest = await log.newestSchema();
     return newest && schemaInNotes(newest.notes);
   }
-  // Such a log records a release with its first batch or snapshot.
+  // A log without `newestSchema` records a release with its first batch or snapshot.
   const snapshot = await snapshotSchema(log);
   if (snapshot?.offset !== log.head && log.floor <= log.head)
     for await (const { schema } of log.read(log.head, log.head)) return schemaInNotes(schema.notes);
   return snapshot?.schema;
 }
 
-/** That of the newest snapshot with an intact header. Recovery reports the others. */
+/** The schema of the newest snapshot with an intact header. Recovery reports the others. */
 export async function snapshotSchema({ shelf, head }: ReadableLog) {
   for (const offset of await shelf.list()) {
     if (offset > head) continue;

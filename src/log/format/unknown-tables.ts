@@ -9,9 +9,9 @@ import { tupleOf } from '../batch.js';
 import { MemoirError } from '../../platform/errors.js';
 
 interface KeptTable {
-  /** How its newest row was written. */
+  /** The schema with which the table's newest row was written. */
   newest: UnknownTable;
-  /** `same` if all its rows were written so, and `versions` if no schema fits them all. */
+  /** `same` if all rows were written with the schema `newest`, and `versions` if no schema fits them all. */
   mix: 'same' | 'definitions' | 'versions';
   readonly rows: Map<string, { readonly key: Key; readonly row: Row; readonly of: UnknownTable }>;
 }

@@ -45,7 +45,7 @@ export class BlockSubscription {
 
   #receive({ headers, data }: Msg): void {
     const index = Number(headers?.get('Nats-Sequence'));
-    // Otherwise it is not from JetStream.
+    // A message without a sequence number is not from JetStream.
     if (index > 0) this.#parts.arriving.add(index, new Uint8Array(data));
   }
 

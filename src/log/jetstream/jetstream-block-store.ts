@@ -112,7 +112,7 @@ export class JetStreamBlockStore implements BlockStore {
       if (isFull(cause)) stored = await this.#read(index).catch(() => void (call.isUncertain = true));
       if (stored === undefined) throw call.isUncertain === true ? outcomeUnknown(index, cause) : cause;
     }
-    // An unanswered attempt of this call has stored it.
+    // An unanswered attempt of this call has stored the block.
     return call.isUncertain === true && stored !== undefined && Buffer.compare(stored, block) === 0
       ? undefined
       : stored;
@@ -256,7 +256,7 @@ export class JetStreamBlockStore implements BlockStore {
         if (missingAt === undefined ? !isExpected(before, previous) : this.#isLostSince(missingAt))
           throw lost(index - 1);
       }
-      // There is a gap, or a server answers that was the leader.
+      // There is a gap, or the answer came from a former leader.
       if (platform.elapsed() > call.endsAt)
         throw new MemoirError('LogRefused', `block ${index} cannot follow block ${last}, the last one in JetStream`);
       await platform.wait(RETRY_MS, this.#closing.signal);

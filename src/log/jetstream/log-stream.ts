@@ -9,7 +9,7 @@ import { settingWarnings, unsafeSettingsError, type WantedSettings } from './str
 export interface LogStreamParts {
   readonly client: NatsClient;
   readonly wanted: WantedSettings;
-  /** Undefined if the program has not asked for a number. */
+  /** Undefined if the program has not asked for a number of replicas. */
   readonly replicas: number | undefined;
   readonly warn: (warning: MemoirError) => void;
 }

@@ -79,8 +79,8 @@ const TIMEOUT_MS = 30_000;
 /** The time limit of an attempt. A new leader is elected after 4 to 9 seconds; requests fail at once meanwhile. */
 const ATTEMPT_MS = 5_000;
 /**
- * That of the first attempt of a request other than to store a message: a stream that has just been created drops some
- * of them. It doubles with each attempt without an answer.
+ * The time limit of the first attempt of any request but a publish: a stream that has just been created drops some
+ * requests. The limit doubles with each attempt without an answer.
  */
 const REPEATABLE_MS = 500;
 /** If answers have been slow, an attempt gets this multiple of their time, up to a third of the whole time limit. */
@@ -128,7 +128,7 @@ export class NatsClient {
     return this.#link.connection;
   }
 
-  /** The size limit of a message with its headers, in bytes. That of the account arrives after connecting. */
+  /** The size limit of a message with its headers, in bytes. The account's limit arrives after connecting. */
   get payloadBytesMax(): number {
     return this.connection.info?.max_payload ?? this.#payloadBytesMax;
   }
@@ -226,7 +226,7 @@ export class NatsClient {
         const refusal = refusalOf(cause);
         if (refusal !== undefined) throw refusal;
         if (cause instanceof NoAnswer) limitMs = Math.min(2 * limitMs, ATTEMPT_MS);
-        // What a server has said is worth more than its silence.
+        // An error from a server is more informative than a timeout.
         if (reason === undefined || !(cause instanceof NoAnswer)) reason = cause;
         overloads = isOverloaded(cause) ? overloads + 1 : 0;
       }

@@ -19,7 +19,7 @@ const PURGE_FAILED = 10_110;
 /** Limits of the account, the server, its memory, its disk and the stream. */
 const FULL = [10_002, 10_023, 10_028, 10_047, STORE_FAILED];
 const NOT_CLUSTERED = 10_074;
-/** An invalid configuration, limits, and too many subjects: their status is 500, but they do not pass. */
+/** An invalid configuration, limits, and too many subjects: their status is 500, but they are permanent. */
 const LASTING = [10_052, 10_053, NOT_CLUSTERED, 10_117];
 
 const FEWER_REPLICAS = 'start enough servers with space for the stream, or give jetstreamLog replicas: 1';

@@ -23,7 +23,10 @@ type LinkOptions = NodeConnectionOptions & { readonly servers: string[]; readonl
 const PING_MS = 1_000;
 /** A connection is replaced after this many pings without a pong or a message: its server may be paused. */
 const SILENT_PINGS = 2;
-/** That limit doubles each time, in case a large message needs longer. It is reset after this many good pings. */
+/**
+ * The limit of silent pings doubles with each replacement, in case a large message needs longer. It is reset after this
+ * many good pings.
+ */
 const SILENT_PINGS_MAX = 32;
 const GOOD_PINGS = 60;
 /** The wait between attempts to reconnect, and the random time that is added to it, in ms. */
@@ -62,7 +65,7 @@ export class NatsLink {
     return new NatsLink(await dial(options), options, warn);
   }
 
-  /** It is replaced if the library cannot reconnect, which closes its subscriptions. */
+  /** The connection is replaced if the library cannot reconnect, which closes its subscriptions. */
   get connection(): NatsConnection {
     return this.#connection;
   }
@@ -147,7 +150,7 @@ export class NatsLink {
       const wasLost = lost.aborted;
       const received = (): number => pongs + connection.stats().inMsgs;
       const before = received();
-      // It rejects if the connection is lost.
+      // The ping rejects if the connection is lost.
       if (!wasLost)
         connection.flush().then(
           () => pongs++,

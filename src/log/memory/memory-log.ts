@@ -33,7 +33,7 @@ export class MemoryLog implements Log {
   protected readonly segments = new Map<number, (Entry | undefined)[]>();
   readonly eventIndex: EventIndex | undefined;
   lineage: string;
-  /** For those who change history. Readers take a `stamp`. */
+  /** Updated by code that rewrites history. Readers take a `stamp`. */
   readonly historyChanges: HistoryChanges = { restores: 0, discontinuities: 0, erasures: 0 };
   /** The offset of the state with which the log began, or began again. Above 0, that state came from a snapshot. */
   origin: number;

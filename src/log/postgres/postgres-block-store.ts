@@ -39,7 +39,7 @@ export class PostgresBlockStore implements BlockStore {
   readonly declaredCopy: string | undefined;
   readonly #client: PostgresClient;
   readonly #place: LogPlace;
-  /** Each statement of these is repeated by itself. */
+  /** Each of these statements is retried on its own. */
   readonly #statements: LogStatements;
   readonly #pool: SharedPool;
   readonly #shared: SharedTables;
@@ -120,7 +120,7 @@ export class PostgresBlockStore implements BlockStore {
         });
       },
     );
-    // An attempt whose answer was lost has stored it.
+    // An attempt whose answer was lost has stored the block.
     const isOwn = found === undefined || (call.isUncertain === true && Buffer.compare(found, block) === 0);
     for (const poller of this.#pollers) poller.add(index, found ?? block);
     return isOwn ? undefined : found;
@@ -193,7 +193,7 @@ export class PostgresBlockStore implements BlockStore {
   async truncate(before: number): Promise<void> {
     const { first, last } = await this.range();
     const end = Math.min(before, last);
-    // In transactions, which cannot deadlock with an erasure.
+    // Blocks are removed in transactions of the log, which cannot deadlock with an erasure.
     for (let from = first; from < end; from += BLOCKS_AT_ONCE)
       await this.transaction((tx) => tx.remove(Math.min(from + BLOCKS_AT_ONCE, end)));
   }
@@ -239,7 +239,7 @@ export class PostgresBlockStore implements BlockStore {
       const result = await work(new LogStatements(query, this.#place));
       call.isCommitting = true;
       await query('commit');
-      // It may have appended a block.
+      // The transaction may have appended a block.
       this.#wake();
       return result;
     }, call);

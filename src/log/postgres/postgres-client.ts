@@ -84,8 +84,8 @@ function giveBack(client: pg.PoolClient, isUsable: boolean): void {
 }
 
 /**
- * Runs statements on a pool, again after failures that may pass. It keeps no state in a session, so a pooler may give
- * each transaction another one.
+ * Runs statements on a pool, and retries them after transient failures. It keeps no state in a session, so a pooler may
+ * give each transaction another one.
  */
 export class PostgresClient {
   readonly pool: pg.Pool;

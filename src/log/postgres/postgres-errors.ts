@@ -15,7 +15,7 @@ const FUNCTION_REFUSED = ['55000', '0A000', '42501', '42883'];
  */
 const TRANSIENT = /^(?:08|40|53300|57|55P03|25P03|23505|42P07|42P06)/;
 
-/** PgBouncer gives all its errors the code 08P01. These are the ones that waiting does not end. */
+/** PgBouncer gives all its errors the code 08P01. These messages identify the permanent errors. */
 const POOLER_REFUSAL = /authentication failed|no such (?:user|database)|not allowed|login rejected|SSL required/i;
 
 /** The errors of `pg` itself for connections that have ended; they have no code. */
@@ -72,7 +72,7 @@ export function isFunctionRefused(error: unknown): boolean {
 function isUnreadableFile(error: unknown): boolean {
   const { syscall } = (error ?? {}) as { readonly syscall?: unknown };
   const code = codeOf(error);
-  // A shortage of file descriptors may pass.
+  // A shortage of file descriptors is transient.
   return code === 'EISDIR' || (syscall === 'open' && code !== 'EMFILE' && code !== 'ENFILE');
 }
 

@@ -6,13 +6,13 @@ import type { BlobRef } from './blobs.js';
 export interface BatchRange extends BlobRef {
   readonly from: number;
   readonly to: number;
-  /** The fingerprint. */
+  /** The fingerprint of the batches' schema. */
   readonly schema: string;
 }
 
 export interface StoredSnapshot extends BlobRef {
   readonly offset: number;
-  /** A checksum of its schema and the history of that. */
+  /** A checksum of the snapshot's schema and schema history. */
   readonly release: string;
   /** The generation that has uploaded it. Earlier ones do not use it. */
   readonly generation: number;
@@ -33,7 +33,7 @@ export interface Generation {
   /** The fingerprint of the newest schema, which may have no batch yet. */
   readonly schema: string | undefined;
   readonly retention: string | undefined;
-  /** The text of the file with this name. */
+  /** The content of the log's `consumers` file. */
   readonly consumers: string;
 }
 
@@ -46,9 +46,9 @@ export interface Chain {
   readonly snapshots: readonly StoredSnapshot[];
   /** By fingerprint. */
   readonly schemas: Readonly<Record<string, BlobRef>>;
-  /** Each has the chain up to its own head. */
+  /** Each generation includes the chain up to its own head. */
   readonly generations: readonly Generation[];
-  /** Of one of many stores. They are no blob, because version 0.7 would collect that as garbage. */
+  /** The releases of the set that the store belongs to. Not a blob, which version 0.7 would collect as garbage. */
   readonly releases?: SetReleases;
 }
 
@@ -65,7 +65,7 @@ export interface BackupState extends Catalog {
   readonly current: Generation;
   /** The ranges since the last merge. */
   readonly recent: readonly BatchRange[];
-  /** When the source had nothing that the backup lacks, in ms since 1970. */
+  /** When the backup was last known to be up to date, in ms since 1970. */
   readonly checkedAt: number;
 }
 

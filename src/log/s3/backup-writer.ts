@@ -74,9 +74,9 @@ export class BackupWriter {
   readonly #warn: (message: string) => void;
   readonly #folder: SourceFolder;
   readonly #snapshots: SourceSnapshots;
-  /** The chains that it has tried to commit. A commit that has failed may have taken effect. */
+  /** The chains that this writer has tried to commit. A commit that has failed may have taken effect. */
   readonly #ownChains = new Set<string>();
-  /** The keys that its commits have dropped, and that it has not deleted yet. */
+  /** The keys that this writer's commits have dropped, and that it has not deleted yet. */
   #dropped: string[] = [];
   #base: Commit | undefined;
   #hasCommitted = false;
@@ -93,7 +93,8 @@ export class BackupWriter {
   /**
    * Runs a round. Returns undefined if the folder has no data yet.
    *
-   * @throws (rejects) `LogRefused` and `LogLocked`, which may pass; `LineageChanged`, `OffsetCompacted`, `Damaged`
+   * @throws (rejects) `LogRefused` and `LogLocked`, which may be transient; `LineageChanged`, `OffsetCompacted`,
+   *   `Damaged`
    */
   async update(): Promise<BackupRound | undefined> {
     for (let attempt = 1; ; attempt++) {
@@ -154,7 +155,7 @@ export class BackupWriter {
   /** With an object missing, no later batch could be restored. */
   async #copyAfterLoss(key: string, source: FrozenLog, checkedAt: number): Promise<void> {
     const { store } = this.#settings;
-    // Another writer may have merged it. A restored log that is only read takes nothing over.
+    // Another writer may have merged the missing object. A restored log that is only read takes nothing over.
     const isCurrent = (await readBackup(store))?.sequence === this.#base!.sequence;
     if (!isCurrent || (await this.#check(source))!.isRestored) return;
     this.#warn(`${store.url}/${key} is missing, so a new generation begins. Check that no rule expires objects`);
@@ -230,7 +231,7 @@ export class BackupWriter {
       checkedAt,
     });
     if (hasErased) await verifyUpload(store, state);
-    // Before the commit, since no later process could tell.
+    // Lost batches are reported before the commit, since no later process could detect the loss.
     if (lost.length > 0)
       this.#warn(`after an erasure, ${store.url} loses ${lostText(lost)}. --keep-history refuses that`);
     else if (hasGap) this.#warn(`the source has removed batches too soon: a new generation begins with batch ${floor}`);

@@ -16,19 +16,19 @@ export interface Candidate {
   readonly source: FrozenLog;
   readonly restored: RestoreRecord | undefined;
   readonly environment: string | undefined;
-  /** True if it takes over even without a write. */
+  /** True if the log takes over the backup even without a write. */
   readonly isClaiming?: boolean;
 }
 
 /** How a log relates to the current generation of a backup. */
 export interface Continuity {
-  /** Why it does not continue the backup, if so. */
+  /** Why the log does not continue the backup, if so. */
   readonly refusal?: string;
-  /** It was restored from the backup, and has no generation of its own yet. */
+  /** The log was restored from the backup, and has no generation of its own yet. */
   readonly isRestored: boolean;
-  /** It has erased values, or deleted history, that the backup may have. */
+  /** The log has erased values, or deleted history, that the backup may have. */
   readonly hasErased: boolean;
-  /** It has removed the batches that would connect it to the backup. */
+  /** The log has removed the batches that would connect it to the backup. */
   readonly hasGap: boolean;
 }
 
@@ -96,7 +96,7 @@ async function hasLastBatch(
   return hasErased ? own.at === last.at : own.checksum === last.checksum;
 }
 
-/** True if the name has changed after an offset. The original log may get its first name, but a restored one not. */
+/** True if the environment's name changed after an offset. Only the original log may get its first name then. */
 async function hasOtherEnvironment(log: ReadableLog, after: number, isRestored: boolean): Promise<boolean> {
   const isOther = (sequences: ReadonlyMap<string, number>): boolean =>
     (environmentChangedAt(sequences) ?? 0) > after || (isRestored && environmentNamedAt(sequences) > after);

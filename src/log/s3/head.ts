@@ -28,11 +28,11 @@ export interface StoredClaim {
   readonly process: string;
   /** For messages. */
   readonly holder: string;
-  /** It lapses if the head stays the same for this time. */
+  /** The claim lapses if the head stays the same for this time. */
   readonly takeoverMs: number;
   /** Counts the writes of the process, so that each renewal changes the ETag. */
   readonly beat: number;
-  /** Set once it is released. `clean` if the backup has exactly the log that the program has closed. */
+  /** Set once the claim is released. `clean` if the backup has exactly the log that the program has closed. */
   readonly end?: 'clean' | 'unclean';
 }
 
@@ -41,7 +41,7 @@ interface Head extends Omit<BackupState, keyof Catalog> {
   /** Counts commits. Heads with the same number differ only in their claims. */
   readonly sequence: number;
   readonly catalog: BlobRef;
-  /** It counts only with the head's own number, since version 0.7 copies it into its commits. */
+  /** The claim is valid only with the head's own sequence number, since version 0.7 copies it into its commits. */
   readonly claim?: StoredClaim & { readonly sequence: number };
 }
 

@@ -2,7 +2,7 @@ export interface StoredObject {
   readonly bytes: Uint8Array;
   /** Changes with the bytes. */
   readonly etag: string;
-  /** True if the bucket keeps it when it is replaced or deleted. */
+  /** True if the bucket keeps the old version when the object is replaced or deleted. */
   readonly isVersioned?: boolean;
 }
 
@@ -24,7 +24,7 @@ export interface ObjectStore {
   putIf(key: string, bytes: Uint8Array, etag: string | undefined): Promise<string | undefined>;
   /** Succeeds if the object does not exist. */
   delete(key: string): Promise<void>;
-  /** All keys that begin with a text. */
+  /** All keys that begin with a prefix. */
   list(prefix: string): AsyncIterable<string>;
 }
 

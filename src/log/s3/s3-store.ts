@@ -201,7 +201,7 @@ export function parseS3Url(url: string): { readonly url: string; readonly bucket
   return { url: `s3://${[bucket, ...steps].join('/')}`, bucket, prefix: steps.map((step) => `${step}/`).join('') };
 }
 
-/** It finds its credentials, region and endpoint as in any other program. @throws `OptionInvalid` */
+/** The client finds its credentials, region and endpoint as in any other program. @throws `OptionInvalid` */
 function createClient(): S3Client {
   // Other servers rarely have a host name for each bucket, and the client reads no variable for this option.
   const hasEndpoint = ['AWS_ENDPOINT_URL_S3', 'AWS_ENDPOINT_URL'].some((name) => Boolean(process.env[name]));

@@ -35,7 +35,7 @@ export class SourceFolder {
     const names = await listIfExists(disk, dir);
     refuseRoot(dir, names);
     if (names.length === 0 || isUnfinishedCopy(names)) return undefined;
-    // Before the entries, so that no consumer is ahead of them.
+    // Positions are read before the entries, so that no consumer is ahead of the copied log.
     const positions = await filePositionStore(disk, dir).load();
     const log = await retryReading(this.#host, dir, async () => {
       const follower = await this.#follow();

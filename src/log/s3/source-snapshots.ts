@@ -18,7 +18,7 @@ export interface SourceSnapshot {
 interface SeenFile {
   /** A release can replace a snapshot by another one with the same name. */
   readonly identity: string | undefined;
-  /** Undefined if it is damaged. */
+  /** Undefined if the snapshot is damaged. */
   snapshot: SourceSnapshot | undefined;
 }
 
@@ -33,7 +33,7 @@ export class SourceSnapshots {
     this.#onWarning = onWarning;
   }
 
-  /** Those from an offset on, oldest first, without those that are known to be damaged. */
+  /** The snapshots from an offset on, oldest first, without those that are known to be damaged. */
   async list(log: ReadableLog, from: number): Promise<readonly SourceSnapshot[]> {
     const seen = new Map<number, SeenFile>();
     for (const offset of await usableSnapshots(log)) {

@@ -65,7 +65,8 @@ function selection(filter: AnyFilter, known: KnownNames, development: boolean): 
     refusePromise('where', isWanted);
     return isWanted;
   };
-  // The batch of an erasure loses its changes of erased rows. A stream of whole tables gets it late as it would live.
+  // The batch of an erasure loses its changes of erased rows. A stream of whole tables still gets that batch from
+  // history, as it would have live.
   const wholeTables = kinds === undefined && where === undefined ? (tables ?? []) : [];
   const erasesSelected = (batch: AnyBatch): boolean => erasedTables(batch).some((name) => wholeTables.includes(name));
   return (batch) => {

@@ -65,7 +65,7 @@ export interface StreamSource {
   readonly locate: (date: Date) => number | Promise<number>;
 }
 
-/** The oldest batch that a stream can read. A shared log holds batches for names before `retainedFrom`. */
+/** The oldest batch that a stream can read. A shared log can hold batches before `retainedFrom` for named consumers. */
 export function streamFloor({ log, stored }: Pick<StreamSource, 'log' | 'stored'>): number {
   return Math.min(log.floor, stored?.floor ?? Infinity);
 }
@@ -81,7 +81,7 @@ export class Cursor {
   readonly #log: Log;
   readonly #plan: StreamPlan;
   readonly #stored: StoredSourceReader | undefined;
-  /** Of a background projection. */
+  /** Set only for a background projection. */
   readonly #reachesSource: ((offset: number) => boolean) | undefined;
   #next: number;
   /** Set while the first batch is searched by its time, and if that has failed. Throws what `take` must throw. */

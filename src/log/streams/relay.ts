@@ -7,6 +7,6 @@ export const RELAY = Symbol('relay');
  */
 export interface Relay<Reader = unknown> {
   reader?: Reader;
-  /** Of `consume`: called after the consumer has ended, with its error, if any, which is then not reported. */
+  /** Only for `consume`: called after the consumer has ended, with its error, if any, which is then not reported. */
   readonly onEnd?: (error: unknown) => void;
 }

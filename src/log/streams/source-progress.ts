@@ -6,7 +6,7 @@ export interface SourceProgress {
   readonly sourceHead: number;
   /** True from a restore of that store until the projection has been rebuilt. */
   readonly isOutdated: boolean;
-  /** True if it is outdated or lacks batches. False after `close`, unless it had failed. */
+  /** True if the projection is outdated or lacks batches. False after `close`, unless it had failed. */
   readonly isBehind: boolean;
   whenRebuilt(signal: Abort | undefined): Promise<void>;
   /** Waits for the batches that the store has now. It does not ask a shared log for more. */

@@ -56,7 +56,7 @@ export class StreamIterator extends InteropIterator<AnyBatch | Marker> {
 
   /** Calls are answered in order, like those of an async generator. */
   next(): Promise<Step> {
-    // At once, so that it counts if the store is closed in the same turn.
+    // Confirms the previous item synchronously, so that it counts even if the store is closed in the same turn.
     if (!this.#ended) this.#confirm();
     this.#unanswered++;
     const turn = this.#last.then(this.#pull, this.#pull);
@@ -109,7 +109,7 @@ export class StreamIterator extends InteropIterator<AnyBatch | Marker> {
 
   /** An item counts as finished when the caller asks for the next one. */
   #confirm(offset = this.#cursor.next - 1): void {
-    // The filter of the stream may have ended it.
+    // The filter of the stream may have ended the iteration.
     if (this.#tracker !== undefined && !this.#ended && this.#cursor.isInCurrentLog) this.#tracker.advance(offset);
   }
 

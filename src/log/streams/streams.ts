@@ -74,9 +74,9 @@ export const STREAM_OPTIONS = [
 export class Streams {
   /** Where streams read the batches that are no longer in memory; undefined if there is no such place. */
   stored: StoredSource | undefined;
-  /** Of a store that writes to a shared log. */
+  /** Set only for a store that writes to a shared log. */
   ancestry: Ancestry | undefined;
-  /** Of a background projection. */
+  /** Set only for a background projection. */
   progress: SourceProgress | undefined;
   /** Runs a search that has to wait for the stored log. */
   inSlices: ((work: (pacer: Pacer) => Steps<number>) => Promise<number>) | undefined;

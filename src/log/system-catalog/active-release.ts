@@ -4,7 +4,7 @@ import { entriesUnder, type BatchSequences, type Sequences } from './sequences.j
 export type Digests = Readonly<Record<string, number>>;
 
 export interface ActiveRelease {
-  /** 0 if none has been activated. */
+  /** 0 if no release has been activated. */
   readonly number: number;
   /** The index of the entry that has activated it; 0 if no command came before that. */
   readonly since: number;

@@ -24,7 +24,7 @@ export function incompleteRanges(sequences: Iterable<SequenceEntry>): readonly I
   });
 }
 
-/** @param offset that of the batch which records the ranges */
+/** @param offset the offset of the batch which records the ranges */
 export function rangeSequences(ranges: readonly IncompleteRange[], offset: number): BatchSequences {
   const entries = ranges.map(({ projection, from, to }) => [`${NEWEST}.${from}.${projection}`, to] as const);
   return Object.fromEntries([...entries, [NEWEST, offset]]);

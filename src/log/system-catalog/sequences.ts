@@ -4,7 +4,7 @@ export type Sequences = ReadonlyMap<string, number>;
 /** The sequences that a batch sets. */
 export type BatchSequences = Readonly<Record<string, number>>;
 
-/** Those of a state or of a batch, which may have none. */
+/** The sequences of a state or of a batch, which may have none. */
 export type AnySequences = Sequences | BatchSequences | undefined;
 
 export type SequenceEntry = readonly [name: string, value: number];

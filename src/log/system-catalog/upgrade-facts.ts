@@ -8,7 +8,7 @@ export interface UpgradedTable {
   readonly upgrade: string;
   /** Its name in `from`. */
   readonly table: string;
-  /** That of the upgrade's last batch. */
+  /** The offset of the upgrade's last batch. */
   readonly offset: number;
 }
 
@@ -32,7 +32,7 @@ export function upgradeRelease(sequences: Sequences, upgrade: string, kind: keyo
   return sequences.get(fact(kind, upgrade));
 }
 
-/** Each table that upgrades have read, with the last one that has. */
+/** Each table that upgrades have read, with the last upgrade that read it. */
 export function upgradedTables(sequences: Sequences): UpgradedTable[] {
   const byTable = new Map<string, UpgradedTable>();
   for (const [name, offset] of sequences) {
@@ -51,7 +51,7 @@ export function lateWritesIn(sequences: Sequences, upgrade: string, table: strin
   };
 }
 
-/** Extends that range in the metadata of a store. No batch records it. */
+/** Extends the range of `lateWritesIn` in the metadata of a store. No batch records it. */
 export function addLateWrites(metadata: Metadata, { upgrade, table }: UpgradedTable, from: number, to: number): void {
   const first = tableFact('firstLate', upgrade, table);
   const last = tableFact('lastLate', upgrade, table);

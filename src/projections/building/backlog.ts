@@ -9,7 +9,7 @@ export type Step = number | undefined;
 export interface Backlog {
   /** The newest batch that the build no longer needs from the log. */
   readonly head: number;
-  /** The time of that batch. */
+  /** The time of the batch at `head`. */
   readonly at: number;
   /** The number of batches that are left. */
   readonly left: number;

@@ -37,7 +37,7 @@ const LEFT_PER_ROUND = 0.6;
 /** A round that leaves more than this fraction counts as no progress. */
 const LEFT_WITHOUT_PROGRESS = 0.75;
 
-/** Slices grow by this factor after such a round. With 2, at least three times as many batches arrived. */
+/** Slices grow by this factor after a round without progress. With 2, at least three times as many batches arrived. */
 const SLICE_GROWTH = 4;
 
 /** A slice can end only between groups of steps. */
@@ -97,7 +97,7 @@ export class OnlineBuild {
     return this.#backlog.head;
   }
 
-  /** The time of that batch. */
+  /** The time of the batch at `head`. */
   get at(): number {
     return this.#backlog.at;
   }

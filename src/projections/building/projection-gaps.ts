@@ -26,7 +26,7 @@ interface Gap {
  */
 export class ProjectionGaps {
   readonly #projections: readonly ProjectionDefinition[];
-  /** By projection, ascending. */
+  /** The gaps of each projection, in ascending order. */
   readonly #gaps = new Map<string, Gap[]>();
   /** The projections whose tables are missing from the schema of the last `addSchema`. */
   #missing: readonly string[] = [];
@@ -50,7 +50,10 @@ export class ProjectionGaps {
     this.addMigrations({ written, current }, offset);
   }
 
-  /** Records the schema of a batch before all recorded ones. A table that it lacks counts as missing up to there. */
+  /**
+   * Records the schema of a batch older than all recorded ones. A table that the schema lacks counts as missing up to
+   * that batch.
+   */
   addOlderSchema(written: StoreSchema, current: CurrentSchema, offset: number): void {
     for (const name of this.#missingIn(written, current)) {
       const others = this.#gaps.get(name)?.filter(({ to }) => to > offset) ?? [];
@@ -149,10 +152,10 @@ export class ProjectionGaps {
     }
   }
 
-  /** Records the state before the next batches. A gap in those then starts at its own offset, instead of at 0. */
+  /** Records the state that precedes the next batches, so that a gap in them starts at its own offset, not at 0. */
   addState(sequences: ReadonlyMap<string, number>): void {
     this.#isFirst = false;
-    // The first batch that it has missed is unknown.
+    // The first batch that the projection has missed is unknown.
     for (const { name } of this.#projections)
       if (projectionStatus(sequences, name) === 'missed' && !this.isOpen(name)) this.open(name, 0);
   }

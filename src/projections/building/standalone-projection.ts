@@ -49,7 +49,7 @@ export class StandaloneProjection {
   engine: Engine;
   readonly definition: ProjectionDefinition;
   readonly group: readonly ProjectionDefinition[];
-  /** While this is set, `buildFold` and `buildSkip` read the projections upstream as it folds them. */
+  /** While this is set, `buildFold` and `buildSkip` take the changes of upstream projections from it. */
   upstream: { convert(batch: AnyBatch): AnyBatch } | undefined;
   readonly #sources: ReadonlySet<string>;
   readonly #settings: StandaloneProjectionParts['settings'];
@@ -129,7 +129,7 @@ export class StandaloneProjection {
     } catch (error) {
       if (!this.#needsCopy) throw error;
     }
-    // Thrown here, because the fold may have caught it.
+    // The error is thrown here, because a fold could catch one that is thrown by its read.
     if (this.#needsCopy) throw new SourceCopyNeeded();
     // Drops the row versions that scans within the folds have caused.
     engine.trim(engine.version, Infinity);

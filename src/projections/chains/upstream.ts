@@ -37,7 +37,7 @@ class UpstreamReplaced extends Error {}
 
 /** The changes that turn the newly folded upstream rows into the stored ones. */
 export interface Adjustment {
-  /** The build must fold these, or the later changes of the store would not fit its rows. */
+  /** The build must fold these changes, or the later changes of the store would not fit its rows. */
   readonly significant: readonly AnyChange[];
   readonly rounding: readonly AnyChange[];
   /** The changes of projections that await their own rebuild. */

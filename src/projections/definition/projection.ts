@@ -328,7 +328,7 @@ function storedValue(options: AnyProjection): StoredValue {
   return { name, table: own, initial, read: (db) => (db[name]!.get(VALUE_KEY) ?? { value: cloneData(initial) }).value };
 }
 
-/** Turns folds of a value into folds of the table that stores it. They get a copy, which they may change. */
+/** Turns folds of a value into folds of the table that stores it. Each gets a mutable copy of the value. */
 function onValue({ name, read }: StoredValue, folds: FoldMap): FoldMap {
   return new Map(
     [...folds].map(([source, fold]) => {

@@ -166,7 +166,7 @@ class Joined {
     this.#pairs = `${plan.name}.pairs`;
   }
 
-  /** The indexes of its own tables that it reads. */
+  /** The indexes that the join reads on its own tables. */
   get indexes(): Readonly<Record<string, readonly string[]>> {
     return { [this.#pairs]: ['byRight', 'byRow'] };
   }

@@ -122,7 +122,7 @@ export class SubscribedRun implements PipelineRun {
     this.#tx = undefined;
   }
 
-  // These two list the fields, because a spread takes longer than most pipelines (Node 20).
+  // `pushEvent` and `pushChange` list the fields, because a spread takes longer than most pipelines (Node 20).
   pushEvent({ type, data, stream, position }: AnyEvent, { offset, at, meta }: FoldedBatch): void {
     this.#inputId++;
     this.#events.next({ type, data, stream, position, offset, at, meta });

@@ -43,7 +43,7 @@ import { PendingSize } from './pending-size.js';
 export interface CommitQueueParts {
   /** The durable log. */
   readonly durableLog: Pick<ByteLog, 'caps' | 'append'>;
-  /** Appends a body before it returns, or returns false if that is impossible for this one. */
+  /** Appends a batch's body synchronously, or returns false if this body needs an asynchronous append. */
   readonly appendSync?: ((body: Uint8Array, schema: WrittenSchema) => boolean) | undefined;
   /** The log that readers see. It gets a batch once the batch is durable. */
   readonly log: MemoryLog & { keepBytes(body: Uint8Array, fingerprint: string): void };
@@ -368,12 +368,12 @@ export class CommitQueue implements Committer {
     // A subscriber that writes may still read the past of its batch.
     if (!feed.draining) retention.trim();
     const waiting = this.#waiters.findIndex(({ offset }) => offset > log.head);
-    // Not one by one: removing the first of many thousand moves all others.
+    // One splice for all waiters: each `shift` would move thousands of elements.
     for (const { resolve } of this.#waiters.splice(0, waiting === -1 ? Infinity : waiting)) resolve();
     this.onAppended(group.length, size);
   }
 
-  /** Ends all waiting callers. Unless other processes write to the log, too, the queue accepts no more. */
+  /** Rejects all waiting callers. Unless the log is shared, the queue accepts no more batches. */
   #fail(group: readonly Pending[], error: unknown): void {
     const hasMoved = error instanceof LogMoved;
     const failure = hasMoved ? error : toLogFailure(error);

@@ -22,13 +22,13 @@ export class CommitCounts {
 export interface Committer {
   /** The offset of the newest batch, whether it is in the log or still pending. */
   readonly head: number;
-  /** The time of that batch; −Infinity if there is none. */
+  /** The time of the batch at `head`; −Infinity if there is none. */
   readonly lastAt: number;
-  /** The engine's version that includes that batch and nothing newer. */
+  /** The engine's version that includes the batch at `head` and nothing newer. */
   readonly version: number;
   /** The batches that are not in the log yet, oldest first. */
   readonly pendingBatches: Iterable<AnyBatch>;
-  /** The same as a list, which changes in place. An entry keeps its identity as long as its batch is pending. */
+  /** The pending batches as a list that changes in place. An entry keeps its identity while it is pending. */
   readonly pending: readonly { readonly batch: AnyBatch }[];
   /** How often pending batches were reverted. Only happens if other processes write to the log, too. */
   readonly reverts: number;
@@ -41,7 +41,7 @@ export interface Committer {
   generateId(): string | undefined;
   /** For a dry run: the error with which `prepare` would refuse the batch for its size. */
   sizeError?(batch: AnyBatch): MemoirError | undefined;
-  /** Called while the transaction can still be rolled back. If this throws, it is. */
+  /** Called while the transaction can still be rolled back. An error from this method rolls it back. */
   prepare(batch: AnyBatch): void;
   /**
    * Called when the transaction has ended. Must not fail.

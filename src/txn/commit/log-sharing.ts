@@ -1,6 +1,6 @@
 import type { AnyBatch } from '../../log/batch.js';
 
-/** What a log that several processes write needs. The queue continues after a failed append. */
+/** What the commit queue needs for a shared log. On such a log, the queue continues after a failed append. */
 export interface LogSharing {
   /** Called before each append. Resolves when it is this process's turn. */
   readonly turn: () => Promise<void>;

@@ -7,9 +7,9 @@ const DEFAULT_BYTES_MAX = 2 ** 26;
 /** The memory of a waiting call beside its rows: the batch, its promises and its encoded form, in bytes. */
 const CALL_BYTES = 1500;
 
-/** Limits the batches that wait for the log. Small ones take far more memory than encoded bytes. */
+/** Limits the total size of pending batches. A small batch takes far more memory than its encoded size. */
 export class PendingSize {
-  /** Of the encoded batches. */
+  /** The total size of the encoded batches. */
   bytes = 0;
   #memory = 0;
   readonly #bytesMax: number | undefined;

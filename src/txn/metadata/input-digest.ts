@@ -35,7 +35,7 @@ export function inputDigestOf(meta: Meta): Meta | undefined {
   return meta[NAME] === undefined ? undefined : { [NAME]: meta[NAME] };
 }
 
-/** Refuses to take a transaction for a repeated one if it has another input. @throws `Conflict` */
+/** Checks that a repeated transaction id comes with the same input as the first time. @throws `Conflict` */
 export function checkSameInput({ id, offset, meta: first }: AnyBatch, meta: Meta): void {
   const before = first[NAME];
   const now = meta[NAME];

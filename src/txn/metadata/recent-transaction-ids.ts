@@ -29,7 +29,7 @@ export class RecentTransactionIds {
   #start = 0;
   /** Packs are never changed, because captures read them. */
   #packs: readonly PackedIds[] = [];
-  /** Captures read it as well, so ids are only added. */
+  /** The ids that are not packed yet. Append-only, because captures read this array too. */
   #newest: RememberedId[] = [];
   /** A hash table of the positions of ids, counted from 1 at `#tableStart`; 0 marks an empty entry. */
   #table = new Uint32Array(CAPACITY_FIRST);
@@ -121,7 +121,7 @@ export class RecentTransactionIds {
     this.#used++;
   }
 
-  /** Leaves out forgotten ids, and adapts the capacity to the others. */
+  /** Rebuilds the hash table without the forgotten ids, and sizes it for the remaining ids. */
   #rebuildTable(): void {
     const end = this.#end;
     let capacity = CAPACITY_MIN;

@@ -14,13 +14,14 @@ interface Source {
 interface EmptyRun {
   /** A second hash of the id. */
   readonly check: number;
-  /** The number of reverts so far, if it has read pending batches. If those are reverted, the call runs again. */
+  /** The number of reverts so far, if the transaction read pending batches. If they are reverted, it runs again. */
   readonly reverts: number | undefined;
 }
 
 /**
- * The ids of recent transactions that changed nothing, to warn if one of them writes when it comes again. The log does
- * not have them, so neither has another process. Only hashes are kept, so that an erasure has nothing to remove here.
+ * The ids of recent transactions that changed nothing, to warn if one of them writes when it comes again. These ids are
+ * not in the log, so other processes do not know them. Only hashes are kept, so that an erasure has nothing to remove
+ * here.
  */
 export class UnrecordedIds {
   readonly #source: Source;

@@ -1,7 +1,7 @@
 /**
  * One index of a shared log: runs for the blocks from the oldest one on, and a builder for the blocks after them.
  *
- * - It describes one content of the log. After an erasure, a restore or a new lineage, it is discarded.
+ * - The index describes one version of the log. After an erasure, a restore or a new lineage, it is discarded.
  * - Any process may store or remove any run at any time. What is missing is built again from the blocks.
  * - A lookup uses runs without a gap between them, or it fails: it never returns too few entries.
  */
@@ -25,9 +25,9 @@ export interface BlockIndexParts {
   readonly log: IndexedBlocks;
   readonly stored: RunStore;
   readonly source: KeySource;
-  /** Gets a run with each that is built here, so that it need not read and decode the blocks again. */
+  /** The index of tables. It gets a run for each run built here, so that the blocks are decoded only once. */
   readonly tables?: BlockIndex | undefined;
-  /** Throws if the log has another content by now, or is closed. */
+  /** Throws if the log's content has been replaced, or the log is closed. */
   readonly check: () => void;
 }
 
@@ -58,7 +58,7 @@ export class BlockIndex {
     return this.extents.at(-1)?.to ?? this.#parts.log.floor - 1;
   }
 
-  /** The offset up to which they are in runs. */
+  /** The offset up to which all entries are in runs. */
   get headOfRuns(): number {
     return this.#cover().runs.at(-1)?.to ?? 0;
   }
@@ -105,7 +105,7 @@ export class BlockIndex {
    * Passes the entries between two offsets that have one of the keys to `found`, in any order, and some twice.
    *
    * @param search ends at or before `head`
-   * @throws `UnreadableRuns`; a later call does without them
+   * @throws `UnreadableRuns`; a later call does not use those runs
    */
   *find(
     keys: readonly number[],

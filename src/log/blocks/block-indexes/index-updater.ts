@@ -24,7 +24,7 @@ export class IndexUpdater {
     if (runNumberOf(newest) > 0) this.#request();
   }
 
-  /** Call for the blocks of this process: the one whose block ends a run, or outdates the indexes, does the work. */
+  /** Call for each block of this process. The process whose block ends a run, or outdates the indexes, updates them. */
   onAppended(block: Block, previous: Block): void {
     if (runNumberOf(block) !== runNumberOf(previous)) this.#request();
     else if (block.erasure !== previous.erasure || !continues(block, previous)) this.check(block);

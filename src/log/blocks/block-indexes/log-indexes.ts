@@ -13,18 +13,18 @@ import { RUN_SIZES } from './run-sizes.js';
 import { RunStore } from './run-store.js';
 import { UnreadableRuns } from './run.js';
 
-/** Ends the work on the indexes of a content that the log no longer has. */
+/** Aborts the work on indexes when the log's content has been replaced. */
 class Replaced extends Error {}
 
 /** A search for tables indexes up to this many runs of entries itself. If more are missing, a scan is faster. */
 const MISSING_RUNS_MAX = 2;
 
-/** The indexes of one content of a log. */
+/** The indexes of one version of a log's content. */
 interface Indexes {
   readonly content: string;
   /** The keys of entries as they were written. */
   readonly written: BlockIndex;
-  /** The further keys that migration steps give them. It reaches only as far as entries need such steps. */
+  /** The additional keys that migration steps give to entries. Covers the log only as far as entries need migration. */
   readonly migrated: BlockIndex;
   /** The keys of tables. */
   readonly tables: BlockIndex;
@@ -111,7 +111,7 @@ export class LogIndexes implements AsyncIndex {
       for (const key of wanted.keys) keys.add(key);
       if (wanted.isMigrated) lastMigrated = Math.max(lastMigrated, Math.min(last, to));
     }
-    // Again, since a concurrent lookup may have found a run unreadable.
+    // Extend the index again, since a concurrent lookup may have found a run unreadable.
     yield* this.#extendTo(index, to);
     return { keys: [...keys], lastMigrated };
   }
@@ -130,7 +130,7 @@ export class LogIndexes implements AsyncIndex {
     for (const [fingerprint, last] of lastOffsetsOfSchemas(written))
       if (this.#indexer.migrated(await this.#log.schemaOf(fingerprint))) lastMigrated = Math.max(lastMigrated, last);
     await saveUpTo(migrated, Math.min(lastMigrated, this.#log.head));
-    // It lacks the runs that memoir 0.4 has built.
+    // The index of tables lacks the runs that memoir 0.4 has built.
     await saveUpTo(tables, written.headOfRuns);
   }
 
@@ -145,7 +145,7 @@ export class LogIndexes implements AsyncIndex {
         if (indexes === this.#present()) return result;
       } catch (error) {
         if (error instanceof UnreadableRuns) {
-          // They were built and stored again, so the database does not keep what it is given.
+          // The same runs are unreadable after they were rebuilt and stored, so the database is losing data.
           if (unreadable.has(error.message)) throw new MemoirError('Damaged', error.message);
           unreadable.add(error.message);
         } else if (isCompacted(error)) {
@@ -186,13 +186,13 @@ export class LogIndexes implements AsyncIndex {
   }
 }
 
-/** By ascending offset, and each once. */
+/** The first `limit` locations by ascending offset, without duplicates. */
 function firstOf(found: readonly EntryLocation[], { limit }: KeySearch): readonly EntryLocation[] {
   const sorted = found.toSorted((a, b) => a.offset - b.offset);
   return sorted.filter(({ offset }, i) => offset !== sorted[i - 1]?.offset).slice(0, limit);
 }
 
-/** Run by run, so that a long log takes little memory, and other processes can use what is done. */
+/** Saves one run at a time, so that a long log takes little memory, and other processes can use the finished runs. */
 async function saveUpTo(index: BlockIndex, offset: number, tables?: BlockIndex): Promise<void> {
   do {
     if (index.head < offset) await index.extend();

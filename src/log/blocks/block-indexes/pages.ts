@@ -39,7 +39,7 @@ export class PageWriter {
   readonly #page = new ByteWriter();
   readonly #directory: number[] = [];
   #count = 0;
-  /** Those of the previous posting in the page. */
+  /** The fields of the previous posting in the page. */
   #key = 0;
   #offset = 0;
   #block = 0;

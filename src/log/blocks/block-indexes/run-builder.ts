@@ -11,8 +11,8 @@ import { RUN_SIZES } from './run-sizes.js';
 import { finishRun, type Run, type RunExtent } from './run.js';
 
 /**
- * Blocks with the same number go into the same run. It follows from the block alone, so that processes agree on the
- * runs without talking to each other.
+ * Blocks with the same number go into the same run. The number follows from the block alone, so that processes agree on
+ * the runs without talking to each other.
  */
 export function runNumberOf({ index, head, counted }: Block): number {
   const { blocks, entries, entryBytes } = RUN_SIZES;
@@ -48,7 +48,7 @@ export class RunBuilder {
     return this.#postings.length;
   }
 
-  /** @param bytes those of the block, which the bodies are views of */
+  /** @param bytes the encoded block, which the bodies are views of */
   *add(block: Block, bytes: Uint8Array, entries: readonly LogEntry[], pacer: Pacer): Steps<void> {
     const locations = this.#locations;
     const addKey = (key: number): void => this.#postings.add(key, locations.length);

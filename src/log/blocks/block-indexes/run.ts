@@ -18,13 +18,13 @@ export interface RunExtent {
 
 /** An immutable part of an index: the postings of some blocks, sorted by key. */
 export interface Run extends RunExtent {
-  /** It follows from the content, so processes that build the same run store the same values. */
+  /** The name follows from the content, so processes that build the same run store the same values. */
   readonly name: string;
   /** How often its postings were merged. */
   readonly level: number;
   readonly postings: number;
   readonly directory: Directory;
-  /** Its pages until they are stored, and then the size of the values that they are stored in. */
+  /** The run's pages until they are stored; afterwards, the size of the chunks that hold them. */
   pages: Uint8Array | { readonly chunkBytes: number };
 }
 

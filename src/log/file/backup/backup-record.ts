@@ -5,7 +5,7 @@ import { BACKUP_RECORD } from '../files/file-names.js';
 import type { Disk } from '../host/disk.js';
 import { manifestOf, type BackupManifest } from './backup-manifest.js';
 
-/** What a backup knows of its source, as that was when the last copy began. Only a folder with it can be updated. */
+/** The state of a backup's source when the last copy began. Only a folder with this record can be updated. */
 export interface BackupRecord {
   readonly lineage: string;
   /** A number that grows with each erasure. */

@@ -22,13 +22,16 @@ export interface FrozenLog {
   /** In the folder of a node: grows with each deletion of history, which a backup treats as an erasure. */
   readonly deletions?: number;
   readonly isOfNode?: boolean;
-  /** If the log is one of many stores, or a backup of one. */
+  /** Set if the log is one of many stores, or a backup of one. */
   readonly releases?: SetReleases | undefined;
-  /** If the log is a backup itself. */
+  /** Set if the log is a backup itself. */
   readonly record?: BackupRecord | undefined;
 }
 
-/** A backup stands for its source: its own lineage changes with each erasure there. */
+/**
+ * Identifies the original log. For a backup that is its source, because a backup's own lineage changes with each
+ * erasure in the source.
+ */
 export function originOf({ log, record, deletions = 0 }: FrozenLog): BackupRecord {
   const { lineage, erasure } = record ?? log;
   return { lineage, erasure: erasure + deletions, head: log.head };
@@ -73,7 +76,7 @@ export async function copyContents(settings: CopySettings, source: FrozenLog, to
   if (positions.length > 0) await to.positions!.save(positions);
 }
 
-/** Copies the entries from the offset `first` on, the newest schema, and what the log was set to retain. */
+/** Copies the entries from the offset `first` on, the newest schema, and the retention setting. */
 export async function copyEntries(
   { codecs, onRead }: CopySettings,
   from: ReadableLog & RetentionRecorder,

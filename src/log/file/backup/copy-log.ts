@@ -109,9 +109,9 @@ async function dropDamagedSnapshots(settings: FileLogSettings, from: string, cop
 }
 
 interface CopiedLog extends Omit<BackupRecord, 'head'> {
-  /** Where its shutdown marker or manifest says that it ends; 0 without them. */
+  /** The head according to the log's shutdown marker or manifest; 0 if it has neither. */
   readonly markedHead: number;
-  /** A log without entries may have nothing else. */
+  /** Whether there is a shutdown marker. A log without entries may have no other file. */
   readonly hasMarker: boolean;
   readonly missing: readonly string[];
 }
@@ -158,14 +158,14 @@ async function copyFiles(disk: Disk, from: string, to: string): Promise<CopiedLo
   const names = await disk.list(from);
   refuseRoot(from, names);
   const { segments, snapshots, start } = logFilesOf(names, marker);
-  // Their positions are not valid in the copy, which they are told. Without the file, they would begin again.
+  // Consumers are told that their positions are invalid in the copy. Without this file, they would start over.
   await copyIfExists(disk, `${from}/${CONSUMERS}`, `${to}/${CONSUMERS}`);
   // Snapshots first: the segments, copied later, then hold the entries up to them. The newest files first, since the
   // writer removes the oldest ones.
   const states: number[] = [];
   for (const [offset, name] of snapshots.toReversed())
     if (await copyIfExists(disk, `${from}/${name}`, `${to}/${snapshotName(offset)}`)) states.push(offset);
-  // So do the indexes. Opening the copy removes those that do not match.
+  // Indexes are also copied before the segments. Opening the copy removes those that do not match.
   for (const [, name] of indexesIn(names)) await copyIfExists(disk, `${from}/${name}`, `${to}/${name}`);
   let copied = 0;
   for (const [, name] of segments.toReversed()) {

@@ -95,7 +95,7 @@ export class CopyWriter implements CopyTarget {
     await this.#writeSegment();
     this.#segment = segment;
     this.#chunks = [headerBytes(segment.header)];
-    // The marker may be all that tells the lineage and the first offset. The header takes that over.
+    // The shutdown marker may be the only record of the lineage and first offset, so the header must store them.
     if (this.#hasMarker) await writeAtomically(this.#host.disk, this.#dir, segment.name, this.#chunks);
     return segment;
   }

@@ -1,5 +1,5 @@
 // A shortened log can have batches before its oldest snapshot. A state among them is that snapshot with the later
-// batches taken back. There are no definitions here, so all tables are kept as a store keeps those that it lacks.
+// batches reverted. There are no definitions here, so all tables are kept as a store keeps those that it lacks.
 import { avro } from '../../../codecs/avro/avro-codec.js';
 import { concatBytes } from '../../../codecs/bytes/byte-arrays.js';
 import { ByteReader } from '../../../codecs/bytes/byte-reader.js';
@@ -41,9 +41,9 @@ export interface EarlierSnapshot {
 
 /** What later batches have done to a projection. */
 interface Rebuilds {
-  /** The version of the first one. */
+  /** The projection's version in the first of these rebuilds. */
   readonly version: number;
-  /** The tables that they have written, each in the schema of its batch. */
+  /** The tables that the rebuilds have written, each in the schema of its batch. */
   readonly tables: readonly TableSchema[];
 }
 
@@ -74,7 +74,7 @@ class EarlierState {
   readonly #uncertain = new Set<string>();
   /** By projection. */
   readonly #rebuilt = new Map<string, Rebuilds>();
-  /** That of the batch nearest to the state. */
+  /** The schema of the batch nearest to the state. */
   #schema: StoreSchema;
   /** By fingerprint. */
   readonly #decoders = new Map<string, BatchDecoder>();

@@ -33,7 +33,7 @@ export async function withFrozenFolder<A>(
   const root = (await disk.realPath?.(path)) ?? path;
   return retryReading(host, path, async () => {
     const dir = await contentsFolder(disk, root);
-    // Before the entries, so that no consumer is ahead of them.
+    // Positions are read before the entries, so that no consumer is ahead of the copied log.
     const positions = await filePositionStore(disk, dir).load();
     const deletions = await readDeletions(disk, dir);
     const files = new PinnedFiles(disk, dir);
@@ -63,7 +63,7 @@ export async function withFrozenFolder<A>(
 }
 
 class PinnedFiles {
-  /** Of a backup: its record, and the files that it lacks. */
+  /** If the folder is a backup: its record, and the files that it lacks. */
   record: BackupRecord | undefined;
   missing: readonly string[] = [];
   readonly #disk: Disk;

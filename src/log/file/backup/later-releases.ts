@@ -11,8 +11,8 @@ import { upgradesIn } from '../../system-catalog/upgrade-progress.js';
 import { readIntactSnapshot } from './verify-contents.js';
 
 /**
- * The schema that tells a log which ends at an offset of the later releases; undefined if it is to know none. Either
- * answer gives some program wrong values, so there is no default.
+ * The schema that records the later releases in a log restored up to an offset; undefined if they are to be forgotten.
+ * Either choice gives some program wrong values, so there is no default.
  *
  * @throws (rejects) `OptionInvalid`, `Damaged`
  */
@@ -40,7 +40,7 @@ export async function isLogOfNode(log: ReadableLog): Promise<boolean> {
   return releases?.at(-1)?.number !== undefined;
 }
 
-/** Those of the snapshots that know no release after an offset. */
+/** The snapshots that record no release made after an offset. */
 export async function snapshotsUpTo(log: ReadableLog, offset: number, snapshots: readonly number[]): Promise<number[]> {
   const numberIn = ({ record }: StoreSchema): number => record?.history.releases.at(-1)?.number ?? 0;
   const newest = numberIn(await schemaAt(log, offset));
@@ -81,7 +81,7 @@ async function schemaAt(log: ReadableLog, offset: number): Promise<StoreSchema> 
   return schemaInNotes((await entryAt(log, Math.max(offset, log.floor)))!.schema.notes);
 }
 
-/** It has to run again, and would not find what its own release or a later one has dropped. */
+/** A later upgrade would have to run again, without the data that its own release or a later one has dropped. */
 async function refuseLaterUpgrade(log: ReadableLog, offset: number): Promise<void> {
   for await (const entry of log.read(offset + 1)) {
     const [name] = upgradesIn(new Map(sequencesOf(entry)));

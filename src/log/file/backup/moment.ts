@@ -10,7 +10,7 @@ import { earlierSnapshot } from './earlier-snapshot.js';
 import { hasLostValues, isLogOfNode, schemaToKeep, snapshotsUpTo } from './later-releases.js';
 import { missingStateError, usableSnapshots } from './verify-contents.js';
 
-/** The past of a log, as if nothing had followed. */
+/** A log as it was at a past moment, without any later batches. */
 export interface LogUntil extends FrozenLog {
   /** The projections from whose tables at that moment a later erasure has removed rows. */
   readonly staleProjections: readonly string[];

@@ -1,6 +1,6 @@
 // All files of a backup are replaced in three steps, so that there is a whole copy at every moment:
 // 1. The new copy is written to `backup-next.tmp` within the folder, and verified.
-// 2. It is renamed to `backup-next`. This step decides: as long as that folder exists, a restore reads from it.
+// 2. It is renamed to `backup-next`. This is the commit point: as long as that folder exists, a restore reads from it.
 // 3. The old files are removed, the new ones are linked into place, and `backup-next` is renamed back and removed.
 import { writeAtomically } from '../files/atomic-write.js';
 import { NEXT_BACKUP, TEMPORARY_SUFFIX, UNFINISHED } from '../files/file-names.js';
@@ -28,7 +28,7 @@ export async function replaceBackup(settings: FolderCopySettings, from: FrozenLo
   await finishReplacingBackup(disk, dir);
 }
 
-/** Completes a replacement that was decided, and removes one that was not. */
+/** Completes a replacement that was committed, and removes one that was not. */
 export async function finishReplacingBackup(disk: Disk, dir: string): Promise<void> {
   const names = await disk.list(dir);
   const next = `${dir}/${NEXT_BACKUP}`;

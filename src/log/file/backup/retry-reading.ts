@@ -8,7 +8,7 @@ const WAIT_MS = 20;
  * Repeats the reading of a folder whose writer may replace its files.
  *
  * @param attempt returns undefined if they were replaced meanwhile
- * @throws (rejects) `LogRefused` if that goes on
+ * @throws (rejects) `LogRefused` if the files keep being replaced
  */
 export async function retryReading<A>(
   host: Host,

@@ -13,7 +13,7 @@ export type SetReleases = Readonly<Record<string, string>>;
 
 const isRoot = (names: readonly string[]): boolean => names.includes('stores') && names.includes('lock');
 
-/** @param names those in the folder @throws `OptionInvalid` for the root folder of many stores */
+/** @param names the file names in the folder @throws `OptionInvalid` for the root folder of many stores */
 export function refuseRoot(dir: string, names: readonly string[]): void {
   if (!isRoot(names)) return;
   const message = `${dir} has many stores, and a backup holds one: name it with --store, or the option \`store\``;

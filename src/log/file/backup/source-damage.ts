@@ -11,7 +11,7 @@ export function checkComplete(dir: string, missing: readonly string[]): void {
   throw new MemoirError('Damaged', message, { file: dir });
 }
 
-/** The error for the first damaged file of a source, with the way out. */
+/** The error for the first damaged file of a source, with advice on how to recover. */
 export function damagedFileError({ dir, files, floor, head }: LogReport): MemoirError | undefined {
   const damaged = files.find(({ fault }) => fault !== undefined);
   if (damaged?.fault === undefined) return undefined;

@@ -76,7 +76,7 @@ export async function updateBackup(settings: UpdateSettings, read: ReadSource, d
   }
 }
 
-/** The advice of the lock itself is for those who open a store. */
+/** Replaces the advice in a lock error, which is meant for opening a store. */
 function withBackupAdvice(error: unknown, dir: string): unknown {
   if (!(error instanceof MemoirError) || error.code !== 'LogLocked') return error;
   const { holder, file = dir } = error;
@@ -133,7 +133,7 @@ async function checkBackup(disk: Disk, { dir, record: { manifest }, end }: Found
     throw new MemoirError('Damaged', `${dir} lacks ${missing.join(', ')}: back up to a new folder`, { file: dir });
 }
 
-/** Returns undefined if that is not enough, because the source has erased values. */
+/** Returns undefined if an incremental update is not enough, because the source has erased values. */
 async function copyNew(
   settings: FolderCopySettings,
   source: FrozenLog,
@@ -172,6 +172,6 @@ async function updateSnapshots(
   const needed = end.floor > 1 ? present.findLast((offset) => offset >= end.floor - 1) : undefined;
   const removed = present.filter((offset) => offset !== needed && !offered.includes(offset));
   await removeAll(settings.host.disk, dir, removed.map(snapshotName));
-  // The next manifest does not allow them.
+  // The removals must be durable, because the next manifest does not allow the removed snapshots.
   await settings.host.disk.syncDir(dir);
 }

@@ -69,7 +69,7 @@ async function removeOldFiles(
   await cleanUpFolder(disk, dir);
   await finishReset(disk, dir, await readShutdownMarker(disk, dir));
   const positions = ignoreConsumers ? [] : await filePositionStore(disk, dir).load();
-  // It keeps no file open between reads, so it need not be closed.
+  // The follower keeps no file open between reads, so it need not be closed.
   const log = await followFileLog(host, dir);
   const needed = await firstNeededBatch(log, positions, keep);
   const names = await disk.list(dir);

@@ -2,7 +2,7 @@ import { MemoirError } from '../../../platform/errors.js';
 import type { ConsumerPosition, ReadableLog } from '../../byte-log.js';
 import { readSnapshotIfIntact, usableSnapshots } from '../backup/verify-contents.js';
 
-/** The log continues two snapshots, in case one gets damaged. */
+/** The log keeps the batches after this many snapshots, in case one snapshot gets damaged. */
 const SNAPSHOTS_NEEDED = 2;
 
 /**

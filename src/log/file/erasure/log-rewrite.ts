@@ -65,7 +65,7 @@ export class FolderRewrite {
   readonly #token: string;
   readonly #to: string;
   readonly #isMigration: boolean;
-  /** By first entry, what takes the place of each segment; unchanged ones are the same. */
+  /** The replacement of each segment, by its first offset. An unchanged segment is its own replacement. */
   readonly #done = new Map<number, Segment>();
   readonly #files: string[] = [];
   readonly #damaged: number[] = [];
@@ -126,7 +126,7 @@ export class FolderRewrite {
     if (newest === undefined || newest.header.format === '1') await endFormat1(disk, dir, entry);
     this.isCommitted = true;
     await commitReplacement(disk, dir, this.#token);
-    // If the process dies first, the next writer finds that they do not match, and removes them.
+    // If the process dies first, the next writer finds that these indexes do not match, and removes them.
     removed.push(
       ...(await removeIndexes(
         disk,

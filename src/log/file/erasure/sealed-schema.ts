@@ -3,7 +3,7 @@ import type { WrittenSchema } from '../../byte-log.js';
 
 const SEAL = { name: 'seal', type: { type: 'fixed', name: 'memoir.Seal', size: 16 } };
 
-/** Each append asks for the schema of its entries. */
+/** A cache, because each append asks for the schema of its entries. */
 const known = new WeakMap<WrittenSchema, WrittenSchema>();
 
 /** The schema of entries with a seal, given that of entries without or with one. */

@@ -57,7 +57,7 @@ export async function writeAtomically(disk: Disk, dir: string, name: string, chu
   await orRemove(disk, `${dir}/${temporary}`, () => commitTemporary(disk, dir, temporary, name));
 }
 
-/** As `writeAtomically`, with promises or without. */
+/** As `writeAtomically`, for a synchronous or an asynchronous disk. */
 export function* createSteps(disk: Disk | SyncDisk, dir: string, name: string, bytes: Uint8Array): Steps<void> {
   const temporary = `${dir}/${temporaryName(name)}`;
   try {

@@ -42,7 +42,7 @@ export function refusedError(what: string, cause: unknown): MemoirError {
 
 /** The error for appends that may or may not be in the log. */
 export function outcomeUnknownError(dir: string, cause: unknown): MemoirError {
-  // Errors of memoir say themselves what to do.
+  // A `MemoirError` already includes its own advice.
   const advice = cause instanceof MemoirError ? '' : '. Open it again to find out';
   const message = `the last appends to the log in ${dir} may be lost: ${messageOf(cause)}${advice}`;
   return new MemoirError('OutcomeUnknown', message, { cause });

@@ -8,7 +8,7 @@ import { segmentsIn, snapshotsIn } from './file-names.js';
  */
 const GRACE_MS = 60_000;
 
-/** They are removed earlier if they take more bytes than this, and than this share of the other files. */
+/** Obsolete files are removed earlier if they take more bytes than this, and than this share of the other files. */
 const SPACE_BYTES = 2 ** 19;
 const SPACE_SHARE = 1 / 8;
 

@@ -43,9 +43,9 @@ const SLICE_WRITES_MAX = 16;
 /** Writes in progress, to any file. */
 let running = 0;
 
-/** A write in both forms. Each returns the number of bytes written. */
+/** A write in two forms: blocking, and through the thread pool. Each returns the number of bytes written. */
 export interface Write {
-  /** Undefined if it must not block. */
+  /** Undefined if the write must not block. */
   readonly blocking: (() => number) | undefined;
   readonly inPool: () => Promise<number>;
 }

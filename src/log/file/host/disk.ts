@@ -34,11 +34,11 @@ export interface Disk {
   exists?(path: string): boolean;
   /** The space that is available to this process, and the total space, of a folder's file system, in bytes. */
   space?(path: string): Promise<{ readonly free: number; readonly total: number }>;
-  /** The same files without promises: for `sync: true`, and to read old batches synchronously. */
+  /** Synchronous access to the same files: for `sync: true`, and to read old batches synchronously. */
   readonly blocking?: SyncDisk;
 }
 
-/** Some operations of `Disk`: they return when they are done, and throw what those reject with. */
+/** Synchronous versions of some operations of `Disk`, with the same errors. */
 export interface SyncDisk {
   open(path: string, how: 'read' | 'change' | 'create', writeThrough?: boolean): SyncDiskFile;
   rename(from: string, to: string): void;
@@ -50,7 +50,7 @@ export interface SyncDisk {
   list?(path: string): readonly string[];
 }
 
-/** A `DiskFile` without promises. */
+/** A synchronous `DiskFile`. */
 export interface SyncDiskFile {
   readonly writesThrough?: boolean;
   isAt?(path: string): boolean;
@@ -63,11 +63,11 @@ export interface SyncDiskFile {
 }
 
 export interface FileIdentity {
-  /** Its length. */
+  /** The size of the file. */
   readonly bytes: number;
-  /** Unique in its file system until the file is removed. Some, such as exFAT, give a file another one now and then. */
+  /** Unique in its file system until the file is removed. Some file systems, such as exFAT, may change it. */
   readonly inode: string;
-  /** True if the file never gets another inode, so that another one proves that it is a copy. */
+  /** True if a file's inode never changes, so that a different inode proves that the file is a copy. */
   readonly isInodeStable?: boolean;
   /** When it was created, in ms since 1970. Where that is not recorded, 0 or `changedAt`. */
   readonly bornAt: number;

@@ -13,7 +13,7 @@ export interface Owner {
    * pid.
    */
   readonly start?: string;
-  /** The same as `ps` prints it, on a system without /proc. */
+  /** The start time as `ps` prints it, on a system without /proc. */
   readonly psStart?: string;
   /** The namespace of its process id. In another container, the same id means another process. */
   readonly pidNamespace?: string;

@@ -20,7 +20,7 @@ const WAITS_MS = [1, 10, 50, 100, 250, 500, 1000, 2000];
 /** libuv reports a sharing violation as `EBUSY`, and denied access, such as to an open target, as `EPERM`. */
 const IN_USE = ['EBUSY', 'EPERM'];
 
-/** Waits for a number of milliseconds, with a promise or without. */
+/** Waits for a number of milliseconds, synchronously or asynchronously. */
 export interface Sleep {
   later(ms: number): Promise<void>;
   now(ms: number): void;
@@ -60,7 +60,7 @@ function windowsSyncDisk(disk: SyncDisk, sleep: Sleep): SyncDisk {
   };
 }
 
-/** The calls that need several steps, for a disk with promises or without. */
+/** The calls that need several steps, for a synchronous or an asynchronous disk. */
 class WindowsFiles {
   readonly #disk: Disk | SyncDisk;
   readonly #wait: (ms: number) => Promise<void> | void;
@@ -126,7 +126,7 @@ class WindowsFiles {
     try {
       yield* this.retry(['EBUSY'], () => this.#disk.remove(removed));
     } catch (error) {
-      // It has been removed, and somebody still has it open.
+      // The file has been removed, and somebody still has it open.
       if (!hasCode(error, 'EPERM')) throw error;
     }
   }

@@ -1,7 +1,7 @@
 import { forwardingDisk, type Disk, type SyncDisk } from '../host/disk.js';
 import type { WriterLock } from './writer-lock.js';
 
-/** How appends reach the files: with promises or without. */
+/** How appends reach the files: synchronously or asynchronously. */
 export interface Access {
   readonly disk: Disk | SyncDisk;
   readonly assertHeld: () => void | Promise<void>;

@@ -2,7 +2,7 @@ import { parseOrUndefined } from '../../../codecs/values/plain-json.js';
 import type { FileIdentity } from '../host/disk.js';
 import type { Owner } from '../host/host.js';
 
-/** What the previous writer of a folder has left, apart from its log. */
+/** The state in which the previous writer has left a folder, apart from its log. */
 export interface FoundFolder {
   /** The writer may be paused and write again later: its files must not be written to. */
   readonly hasSilentWriter: boolean;
@@ -15,10 +15,10 @@ export interface LockRecord extends Owner {
   readonly token: string;
   /** Counts heartbeats. The releases that wrote format 1 first send none, and have no such field. */
   readonly beat?: number;
-  /** Of the lock file itself. In a copy of the folder, the file has another one, or was created at another time. */
+  /** The inode of the lock file. In a copy of the folder, the file has another inode or creation time. */
   readonly inode?: string;
   readonly bornAt?: number;
-  /** Set until this owner has dealt with what it found. */
+  /** The state that the previous writer left. Set until this owner has recovered the folder. */
   readonly found?: FoundFolder;
   readonly released?: true;
   /** When the lock was released, by the clock of the file system. */
@@ -45,7 +45,7 @@ export function decodeLockRecord(bytes: Uint8Array): LockRecord | undefined {
   return typeof record?.pid === 'number' && typeof record.host === 'string' ? (record as LockRecord) : undefined;
 }
 
-/** Whether a file is another one than the record was written to, such as a copy. */
+/** Whether this is a different file from the one that the record was written to, such as a copy. */
 export function otherFile(record: LockRecord, file: FileIdentity): 'certain' | 'possible' | undefined {
   // Some file systems round the time when the file is read again.
   if (record.bornAt !== undefined && Math.abs(record.bornAt - file.bornAt) > BORN_STEP_MS) return 'certain';

@@ -47,7 +47,7 @@ export async function inspectLock(host: Host, path: string, takesOver = false): 
   }
 }
 
-/** An owner that ended before it had dealt with what it found leaves that to the next one. */
+/** If an owner ended before it had recovered the folder, the next owner inherits its `found`. */
 function foundBy(
   record: LockRecord | undefined,
   identity: FileIdentity | undefined,

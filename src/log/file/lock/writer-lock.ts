@@ -60,7 +60,8 @@ async function createLock(disk: Disk, dir: string, number: number, record: LockR
     if (hasCode(error, 'EEXIST', 'ENOENT')) return false;
     throw error;
   } finally {
-    // Before the file is opened, since Windows may keep both names until it is closed. The next writer tries again.
+    // The temporary name is removed before the file is opened, since Windows may keep both names until it is closed. If
+    // that fails, the next writer tries again.
     await removeIfExists(disk, temporary).catch(() => undefined);
   }
 }
@@ -224,7 +225,7 @@ export class WriterLock {
     }
   }
 
-  /** Notes that this owner has dealt with what it found, so that the next one need not. */
+  /** Clears `found` once this owner has recovered the folder, so that the next owner does not inherit it. */
   async settle(): Promise<void> {
     const { found: _, ...record } = this.#record;
     this.#record = record;

@@ -9,8 +9,8 @@ import { isDamage, newestIntactSnapshot } from './node-snapshots.js';
 import { finishStagedHistory } from './staged-history.js';
 
 /**
- * Recovers the folder of a node. The cluster can send whatever it lacks, so it is repaired if need be. Its entries are
- * always followed by the same others, so neither that nor a copy changes its lineage.
+ * Recovers the folder of a node. The cluster can send whatever it lacks, so it is repaired if need be. Its log is
+ * always a prefix of the cluster's history, so neither a repair nor a copy changes its lineage.
  */
 export async function recoverNodeFolder(settings: FileLogSettings, found: FoundFolder): Promise<RecoveredFolder> {
   const { host, dir, codecs, node } = settings;
@@ -29,7 +29,7 @@ export async function recoverNodeFolder(settings: FileLogSettings, found: FoundF
   return { ...recovered, log: { ...log, lineage, hasShutdownMarker: true } };
 }
 
-/** That of the newest state; undefined for an empty folder. */
+/** The lineage of the newest state; undefined for an empty folder. */
 async function storedLineage(settings: FileLogSettings, { segments, last }: RecoveredLog): Promise<string | undefined> {
   return (await newestIntactSnapshot(settings, last.offset))?.lineage ?? segments.at(-1)?.header.lineage;
 }

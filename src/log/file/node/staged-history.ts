@@ -26,7 +26,7 @@ export function stageHistory(settings: FileLogSettings, lineage: string, floor: 
   );
 }
 
-/** @param names those of the subfolder, before and after its commit */
+/** @param names the names of the subfolder, before and after its commit */
 export async function stageIn(
   { host, dir, codecs }: FileLogSettings,
   names: { readonly staged: string; readonly committed: string },

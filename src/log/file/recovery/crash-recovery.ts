@@ -91,7 +91,7 @@ async function readSealed(
   const size = await file.size();
   if (indexed !== undefined) segment.skip(indexed);
   if (!(await segment.scan(file, size, host.digest))) return;
-  // Before anything is changed: what follows damage may be needed for a repair.
+  // This is checked before anything is changed: what follows damage may be needed for a repair.
   if (!isCopy) await checkFreeSpace(file, segment, size);
   await file.truncate(segment.size);
   await file.sync();
@@ -191,7 +191,7 @@ async function rewriteTail(
     // Not a torn write: more than one append is damaged.
     if (tail === undefined) throw error;
     await target.truncate(segment.size);
-    // Or another power cut could leave the new block with the rest of the old one, which would look like damage.
+    // Without this sync, another power cut could mix the new block with the old one, which would look like damage.
     await target.sync();
     await writeAll(target, tail.block, segment.size);
     if (tail.block.length > 0) segment.extend(segment.size + tail.block.length, tail.last);

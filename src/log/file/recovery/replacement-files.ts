@@ -30,7 +30,7 @@ export function asideFolder(dir: string, token: string): string {
   return `${dir}/aside-${token}`;
 }
 
-/** Moves a file that nothing replaces to that folder. */
+/** Moves a file that nothing replaces to the `asideFolder`. */
 export async function moveAside(disk: Disk, dir: string, name: string, token: string): Promise<void> {
   await setAside(disk, [name], dir, asideFolder(dir, token));
   await disk.remove(`${dir}/${name}`);

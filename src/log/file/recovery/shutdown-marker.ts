@@ -53,7 +53,7 @@ export async function writeShutdownMarker(disk: Disk, dir: string, marker: Shutd
   await runSteps(markerSteps(disk, dir, marker));
 }
 
-/** As `writeShutdownMarker`, with promises or without. */
+/** As `writeShutdownMarker`, for a synchronous or an asynchronous disk. */
 export function markerSteps(disk: Disk | SyncDisk, dir: string, marker: ShutdownMarker): Steps<void> {
   return createSteps(disk, dir, SHUTDOWN_MARKER, encodeMarker(marker));
 }

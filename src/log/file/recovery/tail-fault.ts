@@ -4,7 +4,7 @@ import type { DiskFile } from '../host/disk.js';
 import type { Segment } from '../segments/segment.js';
 import { recoverTornWrite } from './torn-write.js';
 
-/** An invalid end is examined after this many polls without progress: it may be a running append before. */
+/** An invalid tail is examined after this many polls without progress. Until then, it may be a running append. */
 const POLLS = 2;
 
 /** Tells damage at the end of a segment from an append that is running or was interrupted. */
@@ -14,7 +14,7 @@ export class TailFault {
   #at = 0;
   #size = 0;
   #polls = 0;
-  /** Whether it looked like damage. An append may have ended just before, so the next poll has to confirm it. */
+  /** Whether the tail looked like damage. An append may have ended just before, so the next poll has to confirm it. */
   #isSuspect = false;
 
   /**

@@ -64,7 +64,7 @@ export async function checkFreeSpace(file: DiskFile, { size, last }: Segment, to
   if (findFrame(rest, 0, last.offset + 1) !== undefined) throw new SegmentError('lacks entries', size);
 }
 
-/** A segment is damaged if it is invalid at the same place so many times: a running append may be there before. */
+/** A segment is damaged if this many scans fail at the same position. Fewer may have met a running append. */
 const SCANS = 3;
 
 /** Verifies a segment up to its end, while its writer may append to it. @throws SegmentError, as `Segment.scan` does */

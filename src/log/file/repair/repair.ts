@@ -64,7 +64,7 @@ export async function repairFileLog(
         : restoreDamaged(fenced, dir, codecs, from));
       if (latest === undefined) return repaired;
       await removeManifest(fenced.disk, dir);
-      // Their segments are about to be replaced.
+      // The indexed segments are about to be replaced.
       await removeIndexes(fenced.disk, dir, []);
       const token = asideToken(host, repaired);
       const names = await correctTimes(fenced, dir, codecs, latest.getTime(), token);

@@ -108,7 +108,7 @@ export async function inspectLog(
   codecs: readonly ByteCodec[],
   needsState = false,
 ): Promise<InspectedLog> {
-  // Before the files, to which an update may add.
+  // The backup record is read before the files, because an update may add files meanwhile.
   const record = await readCompletedBackup(host.disk, dir).catch((error: unknown) => checkAccess(dir, error));
   const readMarker = () => readMarkerIfIntact(host.disk, dir);
   const marker = await readMarker();

@@ -63,7 +63,10 @@ async function removeFiles(disk: Disk, dir: string, files: ReturnType<typeof ind
   if (files.length > 0) await disk.syncDir(dir);
 }
 
-/** What the newest segment says. If it cannot be read, no index is trusted; its reader reports the fault. */
+/**
+ * The last erasure, according to the newest segment. If that segment cannot be read, no index is trusted; the segment's
+ * reader reports the fault.
+ */
 async function newestErasure(disk: Disk, dir: string, names: readonly string[]): Promise<number> {
   const newest = segmentsIn(names).at(-1);
   const file = newest && (await openIfExists(disk, `${dir}/${newest[1]}`));

@@ -68,7 +68,7 @@ export class IndexBuilder {
     const offset = end.last.offset + 1;
     const span = { offset, from: end.size - syncMarker.length, to: segment.spanOf(offset, offset).to };
     const bytes = pacer.isSync ? files.read(segment.name, span.from, span.to) : yield* settled(this.#readLater(span));
-    // Another call has read them in the meantime.
+    // Another call has read these blocks in the meantime.
     if (this.end !== end || this.#blocks !== undefined) return;
     this.#blocks = { span, bytes, frames: framesIn(bytes, span, syncMarker, offset, Infinity), done: 0 };
   }

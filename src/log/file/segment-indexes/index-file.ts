@@ -74,7 +74,7 @@ export class IndexFile {
   #firstPage(key: number, entry: number, end: number): number {
     const start = pairsUpTo(this.#loadDirectory(), key - 1);
     const next = entry === 0 ? start : binarySearch(start, end, (page) => this.#firstEntryOf(page) >= entry);
-    // The page before the first one that begins with them can end with them.
+    // The wanted pairs may begin at the end of the preceding page.
     return Math.max(0, next - 1);
   }
 
@@ -84,7 +84,7 @@ export class IndexFile {
     return this.#firstEntries[page] - 1;
   }
 
-  /** Reads and verifies all of it. */
+  /** Reads and verifies the whole index file. */
   *content(pacer: Pacer): Steps<Pick<IndexContent, 'positions' | 'postings'>> {
     const { positions } = this;
     const all = new Uint32Array(2 * this.head.postings);

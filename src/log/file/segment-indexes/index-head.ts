@@ -32,7 +32,7 @@ export const TAIL_BYTES = 36;
 
 /** The beginning of an index file; docs/internals/format.md describes it. */
 export interface IndexHead {
-  /** The newest erasure of the log. One can change a segment without changing its size or its digests. */
+  /** The newest erasure of the log. An erasure can change a segment without changing its size or its digests. */
   readonly erasure: number;
   /** The `id` of the source of the keys. */
   readonly source: string;
@@ -48,7 +48,7 @@ export interface IndexHead {
 }
 
 export interface StoredHead extends IndexHead {
-  /** Its length in the file. */
+  /** The length of the head in the file. */
   readonly bytes: number;
   /** From the trailer. */
   readonly keysVersion: number;

@@ -14,13 +14,13 @@ import type { SegmentIndex } from './segment-index.js';
 const INDEX_AFTER_BYTES = 2 ** 17;
 
 /**
- * The index of the newest segment is saved when this many bytes are missing in it, and this share of those that it has:
- * the whole file is written again.
+ * The index of the newest segment is saved once its unsaved entries reach this size, and this share of the segment,
+ * because each save rewrites the whole file.
  */
 const SAVE_AFTER_BYTES = 2 ** 22;
 const SAVE_AFTER_SHARE = 1 / 16;
 
-/** The same when the log is closed, and the most bytes that are indexed then. */
+/** The threshold for saving an index when the log closes, and the most bytes that are indexed then. */
 const CLOSING_BYTES_MIN = 2 ** 18;
 const CLOSING_BYTES_MAX = 2 ** 23;
 
@@ -78,7 +78,7 @@ export class IndexWriter {
   async erasing<A>(work: () => Promise<A>): Promise<A> {
     const { list } = this.#parts;
     return this.during(async () => {
-      // Afterwards, their files would not be accepted.
+      // The indexes are loaded first, because their files would be rejected after the erasure.
       const before = new Map(list.all.map((segment) => [segment, this.#indexesOf(segment)]));
       const result = await work();
       for (const index of list.all.flatMap((segment) => before.get(segment) ?? [])) await this.#recordErasure(index);

@@ -27,7 +27,7 @@ export class OpenFiles {
     return this.readInto(name, from, this.#pool.allocate(to - from));
   }
 
-  /** The same, into a buffer of the caller. */
+  /** Like `read`, into a buffer of the caller. */
   readInto(name: string, from: number, into: Uint8Array): Uint8Array {
     const file = this.#open.get(name) ?? this.#add(name);
     try {
@@ -71,7 +71,7 @@ export class OpenFiles {
   }
 
   #add(name: string): SyncDiskFile {
-    // A search visits all files in the same order. If the oldest one made room, none would ever be found open.
+    // A search visits all files in the same order. Evicting the oldest file would make every lookup a miss.
     if (this.#open.size === OPEN_FILES_MAX) this.forget([...this.#open.keys()].at(-1)!);
     const file = this.#disk.open(this.pathOf(name), 'read');
     this.#open.set(name, file);

@@ -97,7 +97,7 @@ export class SegmentIndex {
   *find(keys: readonly number[], search: KeySearch, pacer: Pacer): Steps<number[]> {
     const { base } = this.#parts.segment;
     const range = entryRange(search, base);
-    // The writer may have replaced it.
+    // The writer may have replaced the index file.
     if (search.isForTables === true && this.isOutdated) this.#load();
     let entries: number[] | undefined;
     while (entries === undefined) {

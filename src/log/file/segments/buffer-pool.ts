@@ -11,7 +11,7 @@ export class BufferPool {
   #pageSize = 0;
   #used = 0;
 
-  /** Returns zeros. */
+  /** Returns a zero-filled buffer. */
   allocate(length: number): Uint8Array {
     if (length > POOLED_BYTES_MAX) return new Uint8Array(length);
     if (this.#used + length > this.#page.byteLength) {

@@ -22,7 +22,7 @@ export const FREE_SPACE_BYTES_MIN = FREE_SPACE_HEAD_BYTES + SYNC_BYTES;
 
 /** The first bytes of free space of this length, less than 128 MiB. All others are zeros, up to the sync marker. */
 export function freeSpaceHead(length: number): Uint8Array {
-  // A size of four or five bytes leaves an even number of others.
+  // A size of four or five bytes leaves an even number of remaining bytes.
   const sizeBytes = length % 2 === 0 ? 5 : 4;
   const head = new Uint8Array(1 + sizeBytes + MARK.length);
   let rest = 2 * (length - 1 - sizeBytes - SYNC_BYTES);

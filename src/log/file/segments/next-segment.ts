@@ -17,7 +17,7 @@ export interface NextEntry {
   readonly lineage: string;
   readonly policy: FsyncPolicy;
   readonly schema: WrittenSchema;
-  /** The entry before it. */
+  /** The preceding entry. */
   readonly last: EntryRef;
   /** As in the header. */
   readonly isKept: boolean;

@@ -83,7 +83,7 @@ export class SegmentFile {
     } catch (error) {
       if (!isNoSpace(error)) throw error;
       this.#isDiskFull = true;
-      // A part of it may be there.
+      // The failed write may have stored a part of its bytes.
       yield* this.#writeAtEnd(block, at);
     }
   }

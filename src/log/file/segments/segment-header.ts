@@ -28,12 +28,12 @@ export interface SegmentHeaderFields {
   readonly erasure: number;
   /** True if the log retains all entries unless it is told otherwise. */
   readonly isKept: boolean;
-  /** What the log was set to retain, as in `RetentionRecord`. */
+  /** The log's retention setting, as in `RetentionRecord`. */
   readonly retain: string | undefined;
 }
 
 export interface SegmentHeader extends SegmentHeaderFields {
-  /** The number of its bytes. They are seldom needed, so `headerBytes` encodes them again. */
+  /** The size of the header. Its bytes are seldom needed, so `headerBytes` encodes them again. */
   readonly size: number;
   readonly syncMarker: Uint8Array;
 }
@@ -42,9 +42,9 @@ export interface SegmentHeader extends SegmentHeaderFields {
 export const SEGMENT_FORMAT = '2';
 /** The format of all segments since the first erasure. The digests of its entries are salted. */
 export const SALTED_FORMAT = '3';
-/** What the files call those two if the store has streams as state. Their bytes are laid out the same way. */
+/** The format numbers that replace 2 and 3 if the store has streams as state. The byte layout is the same. */
 const WITH_STREAMS: Readonly<Record<string, string>> = { [SEGMENT_FORMAT]: '4', [SALTED_FORMAT]: '5' };
-/** The same if the entries need the history of their schema, with or without such streams. */
+/** The format numbers if the entries need their schema history, with or without streams as state. */
 const WITH_IDS: Readonly<Record<string, string>> = { [SEGMENT_FORMAT]: '6', [SALTED_FORMAT]: '7' };
 export const FORMATS: readonly string[] = [
   '1',
@@ -74,7 +74,7 @@ export function headerBytes(header: SegmentHeader): Uint8Array {
 
 const encoded = new WeakMap<SegmentHeader, Uint8Array>();
 
-/** For a follower, which compares them with the file each time that it looks for entries. */
+/** Caches `headerBytes` for a follower, which compares the header with the file at each poll. */
 export function cachedHeaderBytes(header: SegmentHeader): Uint8Array {
   if (!encoded.has(header)) encoded.set(header, headerBytes(header));
   return encoded.get(header)!;

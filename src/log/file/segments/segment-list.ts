@@ -68,7 +68,7 @@ export class SegmentList {
     return this.newest?.header.erasure ?? 0;
   }
 
-  /** What the log was set to retain. Older versions of memoir write segments that do not say. */
+  /** The log's retention setting. Segments written by older versions of memoir do not record it. */
   get retain(): string | undefined {
     return this.#segments.findLast(({ header }) => header.retain !== undefined)?.header.retain;
   }
@@ -163,7 +163,7 @@ export class SegmentList {
       return next;
     } catch (error) {
       await this.#replacing;
-      // Its file was replaced before it was opened.
+      // The segment's file was replaced before it was opened.
       if (!this.#segments.includes(segment) && next >= this.floor) return next;
       throw damagedError(error, path, next);
     } finally {

@@ -32,7 +32,7 @@ export interface Group {
   readonly last: HashChain;
 }
 
-/** Appends to the newest segment, with promises or without. */
+/** Appends to the newest segment, synchronously or asynchronously. */
 export class SegmentWriter {
   readonly segment: Segment;
   readonly path: string;
@@ -70,7 +70,7 @@ export class SegmentWriter {
     this.#salt = saltFor(segment.header, host);
   }
 
-  /** @param disk that of `host`, or its blocking one @param syncs gets the duration of each sync */
+  /** @param disk `host.disk`, or its synchronous version @param syncs gets the duration of each sync */
   static *open(
     { host, dir }: { readonly host: Host; readonly dir: string },
     disk: Disk | SyncDisk,
@@ -83,7 +83,7 @@ export class SegmentWriter {
     try {
       inode = (yield* settled(disk.identity?.(path)))?.inode;
     } catch {
-      // It is gone already: the first append finds that out.
+      // The file is gone already: the first append finds that out.
     }
     return new SegmentWriter(segment, path, host, syncs, disk, file, inode);
   }

@@ -129,7 +129,7 @@ export class CallQueue<R, A> {
         return;
       }
       rejectAll(group, error, isUncertain);
-      // A long queue must not keep them beyond their time limits.
+      // A long queue must not keep the waiting calls beyond their time limits.
       rejectAll(this.#waiting.splice(0), error, false);
     }
   }

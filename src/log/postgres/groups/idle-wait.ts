@@ -24,7 +24,7 @@ export class IdleWait {
   readonly #nextCall: () => PostgresIdleCall | undefined;
   readonly #onEnd: () => void;
   #cancelTick: () => void;
-  /** The one that is under way. */
+  /** The call that is under way. */
   #call: PostgresIdleCall | undefined;
   #isEnded = false;
 

@@ -133,7 +133,7 @@ export async function backUpLog(store: TransactionStore, dir: string, onRead: On
   return writeFolder(copySettings(onRead), { ...log, movesConsumers: true }, dir, 'backup');
 }
 
-/** The same for a log that no program has opened yet. */
+/** Like `backUpLog`, for a log that no program has opened yet. */
 export function backUpEmptyLog(dir: string): Promise<LogReport> {
   const shelf = { list: () => Promise.resolve([]), open: () => Promise.reject(new Error('it has no snapshots')) };
   const log = { lineage: platform.lineage(), floor: 1, head: 0, erasure: 0, shelf, async *read() {} };

@@ -32,7 +32,7 @@ export async function withConnection<A>(connectionString: string, work: (query: 
   }
 }
 
-/** The same on a connection of a pool. Work that succeeds must end its transaction. */
+/** Like `withConnection`, on a connection of a pool. Work that succeeds must end its transaction. */
 export async function withPooledConnection<A>(client: PostgresClient, work: (query: Query) => Promise<A>): Promise<A> {
   try {
     return await client.attempt((query) => work(inOrder(query)), STATEMENT_MS);

@@ -15,7 +15,7 @@ export interface BlocksSummary {
   readonly floor: number;
   readonly head: number;
   readonly blocks: number;
-  /** Their offsets, oldest first. */
+  /** The offsets of the snapshots, oldest first. */
   readonly snapshots: readonly number[];
   /** Oldest first, for `storedDefinitions`. */
   readonly schemas: readonly { readonly codec: string; readonly schema: string; readonly history?: string }[];
@@ -61,7 +61,7 @@ async function schemaChanges(store: TransactionStore, low: Block, high: Block): 
   return [...(await schemaChanges(store, low, middle)), ...(await schemaChanges(store, middle, high))];
 }
 
-/** That of the newest snapshot with an intact header, if there is one. */
+/** The schema of the newest snapshot with an intact header, if there is one. */
 async function schemaOfSnapshot(store: TransactionStore, { values, shelf }: BlockReader): Promise<FoundSchema[]> {
   for (const name of (await values.list(shelf.folder)).toReversed()) {
     const [part = ''] = partNames((await values.describe(name))!);

@@ -77,7 +77,7 @@ export class TransactionStore extends LogStatements implements BlockStore {
     return Promise.resolve();
   }
 
-  /** At least one. Nobody compacts the log meanwhile, so a missing block is damage. */
+  /** Returns at least one block. Nobody compacts the log meanwhile, so a missing block is damage. */
   async #blocksFrom(from: number, to: number): Promise<readonly Uint8Array[]> {
     try {
       const { blocks } = await this.page(from, to);

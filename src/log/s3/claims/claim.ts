@@ -44,7 +44,7 @@ export class Claim implements HeadAccess {
     this.prepare = () => unclaimed.prepare();
   }
 
-  /** True once it has been taken, even if it was lost since. */
+  /** True once the claim has been taken, even if it was lost since. */
   get isTaken(): boolean {
     return this.#isTaken;
   }
