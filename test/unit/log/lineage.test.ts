@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { isSameLog, lineageAfterCrash } from '../../../src/log/lineage.js';
 import { platform } from '../../../src/platform/platform.js';
 
-it('the lineage of a log is another one after a crash, but recognised after any number of them', () => {
+it('the lineage of a log changes with each crash, but isSameLog still recognises the log', () => {
   for (const first of [platform.lineage(), 'orders']) {
     const second = lineageAfterCrash(first, platform.lineage());
     const third = lineageAfterCrash(second, platform.lineage());

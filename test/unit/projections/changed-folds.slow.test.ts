@@ -205,7 +205,7 @@ describe.each(['development', 'production'])('an unchanged fold over nested valu
     expect((await openWith(edited)).errors).toEqual([]);
   });
 
-  it('is told from a changed one that lists a record', async () => {
+  it('is distinguished from a changed fold that also lists a record', async () => {
     await openWith((after) => Object.values(after.options).sort().join());
     const { errors } = await openWith((after) => Object.keys(after.options).sort().join());
     expect(errors).toMatchObject([{ reason: 'FoldChanged' }]);

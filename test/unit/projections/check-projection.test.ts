@@ -80,7 +80,7 @@ describe('what check() cannot verify', () => {
     return { outside, sums, store, told };
   }
 
-  it('is nothing with the whole log, also after an erasure', async () => {
+  it('is empty if the log is complete, also after an erasure', async () => {
     const { store, told } = storeWith();
     expect(store.check({ report: true })).toEqual({});
     await store.erase({ table: 'orders', key: 1 });

@@ -79,7 +79,7 @@ describe('a projection of a projection', () => {
     expect(await rejectionOf(first.project(listed))).toMatchObject({ code: 'OffsetCompacted', requested: 1 });
   });
 
-  it('lacks the batches that the other one has skipped', async () => {
+  it('lacks the batches that its source projection has parked', async () => {
     const errors: unknown[] = [];
     const store = open({ onError: (error) => errors.push(error) });
     const strict = projection({
@@ -104,7 +104,7 @@ describe('a projection of a projection', () => {
     expect(read(second)).toEqual(['ada 1', 'eve 1']);
   });
 
-  it('starts again when the store is restored, and ends with the other one', async () => {
+  it('starts again when the store is restored, and closes with its source projection', async () => {
     const store = open();
     await order(store, 'ada');
     const bytes = await store.snapshot().toBytes();

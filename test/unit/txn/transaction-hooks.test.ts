@@ -102,7 +102,7 @@ describe('the hooks of transactions', () => {
     expect(calls).toContain('checkState');
   });
 
-  it('can be replaced or cleared by their own feature, which keeps the point', () => {
+  it('can be replaced or cleared by their own feature, which still owns a cleared hook', () => {
     const { transactions, calls } = recording();
     const { hooks } = transactions;
     hooks.set('beforeBody', 'test', () => void calls.push('replacement'));

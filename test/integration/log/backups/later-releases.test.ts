@@ -72,7 +72,7 @@ it('keeps the releases after the snapshot that a history begins with', async () 
   expect(await rowIn('kept', inCents)).toEqual({ id: 1, cost: 500 });
 });
 
-it('does not keep the drop of what an upgrade has to read again', async () => {
+it('refuses to keep later releases that drop data which an upgrade has to read again', async () => {
   const move = upgrade({
     name: 'move',
     from: first.tables,

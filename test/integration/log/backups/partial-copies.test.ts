@@ -88,7 +88,7 @@ it('never takes a mixture of files from before and after an erasure for a backup
   expect(seen.size).toBe(2);
 });
 
-it.each(['repair', 'open'] as const)('goes on with what is left after %s, which tells of the loss', async (how) => {
+it.each(['repair', 'open'] as const)('continues a partial backup after %s reports the loss', async (how) => {
   await backUp();
   for (const name of ['clean', 'log-0000000000000003.avro']) rmSync(path('backup', name));
   const opened = how === 'open' ? await logIn('backup').open() : undefined;
@@ -138,7 +138,7 @@ function damage(file: string): void {
 it.each([
   ['log-0000000000000001.avro', 2],
   ['snapshot-0000000000000002.avro', 3],
-])('names the damaged file %s, and the way out', async (name, head) => {
+])('names the damaged file %s, and advises a repair', async (name, head) => {
   await backUp();
   await update('other');
   damage(path('other', name));

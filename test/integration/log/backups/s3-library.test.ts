@@ -188,7 +188,7 @@ describe('a running backup', () => {
 });
 
 describe('a server', () => {
-  it('that refuses an ETag in quotes gets it without', async () => {
+  it('that refuses a quoted ETag gets an unquoted ETag', async () => {
     s3.before = ({ headers }) => (headers['if-match']?.includes('"') ? [412, 'PreconditionFailed'] : undefined);
     await updateBackup({ dir, url });
     await add();

@@ -69,7 +69,7 @@ it('checks the certificates of the nodes', async () => {
   await expect(distrusting.range()).rejects.toMatchObject(refused);
 });
 
-it('is the user that its certificate names', async () => {
+it('authenticates as the user that its client certificate names', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'memoir-certificates-'));
   onTestFinished(() => rmSync(dir, { recursive: true }));
   const create = (user: string) => {

@@ -76,7 +76,7 @@ describe('by default, memoir', () => {
     }
   });
 
-  it('notices a program that has come since it looked', async () => {
+  it('notices keys that another program has written since the last check', async () => {
     const { store, warnings } = open();
     await leaveGarbage(store);
     await sleep(200);

@@ -104,18 +104,18 @@ describe('a limit is named:', () => {
     [{}, /not enabled for the user's account/],
     [{ jetstream: { max_streams: 1 } }, /max_streams/],
     [{ jetstream: { max_bytes_required: true } }, /streamBytesMax/],
-  ])('that of an account with %j', async (settings, message) => {
+  ])('the limit of an account with %j', async (settings, message) => {
     const server = await start({ settings: account(settings) });
     await expect(open(server, { connection: app, timeoutMs: 600_000 })).rejects.toMatchObject(refused(message));
   });
 
-  it('that of connections', async () => {
+  it('the connection limit', async () => {
     const server = await start({ settings: { max_connections: 1 } });
     await operator(server);
     await expect(open(server, { timeoutMs: 1_000 })).rejects.toMatchObject(refused(/max(imum |_)connections/));
   });
 
-  it('that of connections to a cluster, whose servers name each other', async () => {
+  it('the connection limit of a cluster whose servers name each other', async () => {
     const cluster = await start({ nodes: 2, settings: { max_connections: 1 } });
     for (const url of cluster.urls) {
       const connection = await connect({ servers: url, ignoreClusterUpdates: true });
@@ -124,7 +124,7 @@ describe('a limit is named:', () => {
     await expect(open(cluster, { timeoutMs: 500 })).rejects.toMatchObject(refused(/max(imum |_)connections/));
   });
 
-  it('that of subscriptions', async () => {
+  it('the subscription limit', async () => {
     const { store, warnings } = await open(await start({ settings: { max_subscriptions: 1 } }));
     const following = blocksOf(store.follow(1, never), 1);
     await expect.poll(() => warnings).toEqual([expect.stringContaining('maximum subscriptions')]);

@@ -104,7 +104,7 @@ it('pauses effects once in each database from a template with `isCopy: true`', a
   }
 });
 
-it('takes a new log for a copy if `isCopy` says so, and refuses a text', async () => {
+it('treats a new log as a copy with `isCopy: true`, and refuses a string for the option', async () => {
   const first = await open(server.url, { isCopy: true });
   const second = await open(server.url, { isCopy: true });
   expect([first.isWaiting, second.errors.join()]).toEqual([true, expect.not.stringContaining('new lineage')]);

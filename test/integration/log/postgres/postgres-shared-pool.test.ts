@@ -122,7 +122,7 @@ it('opens a small store again with one read and one append', async () => {
   expect([count(/current_setting/), [...store.now().notes.scan()].length]).toEqual([0, 2]);
 });
 
-it('reads what a preload or a group has no room for', async () => {
+it('reads blocks and values that exceed the limits of a preload or a grouped read', async () => {
   const [store, other] = await connect(createPool(), 'large', 2);
   const large = 'x'.repeat(300_000);
   await Promise.all([store!.append(2, bytesOf(large)), store!.put('large', bytesOf(large))]);

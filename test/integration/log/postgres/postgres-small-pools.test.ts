@@ -162,7 +162,7 @@ describe('mirrors on the pool of a log', () => {
     ).resolves.not.toThrow();
   });
 
-  it('wait for their turn beyond the limits of the pool and of other mirrors', async () => {
+  it('wait for a connection longer than the timeouts of the pool and of other mirrors', async () => {
     const { postgres, start, errors } = await onUsedPool();
     postgres.options.connectionTimeoutMillis = 500;
     // Its own renewals of the lease may time out.
@@ -187,7 +187,7 @@ describe('mirrors on the pool of a log', () => {
     await expect(start().sync()).rejects.toThrow(/timeout expired/);
   });
 
-  it('tell its listeners of the whole life of a connection, and get none after its end', async () => {
+  it('emit all connection events on that pool, and get no connection after it has ended', async () => {
     const { postgres, start } = await onUsedPool();
     await start().sync();
     postgres.options.maxUses = Infinity;
@@ -202,7 +202,7 @@ describe('mirrors on the pool of a log', () => {
     await expect(start().sync()).rejects.toThrow(/after calling end/);
   });
 
-  it('listen to its errors with the logs, by two listeners in all', async () => {
+  it('add only two error listeners to the pool, together with its logs', async () => {
     const postgres = createPool(3);
     const stores = await Promise.all(Array.from({ length: 12 }, () => reopened(postgres, randomUUID())));
     const copies = stores.map((store) => closing(mirror(store, { ...ALL, postgres, schema: randomUUID() })));

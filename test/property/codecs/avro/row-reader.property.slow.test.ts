@@ -52,7 +52,7 @@ it('reads every row without avsc', () => {
   fc.assert(property, { numRuns: runs(2000) });
 });
 
-it('reads of changed bytes the same as avsc, or throws', () => {
+it('decodes corrupted bytes as avsc does, or throws Damaged', () => {
   const read = rowReader(shape, [])!;
   const { type } = avscTypeOf(shape, 'tests');
   const property = fc.property(rows, fc.nat(), fc.nat(255), (row, at, byte) => {

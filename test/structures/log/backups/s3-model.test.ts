@@ -334,7 +334,7 @@ class Deployment {
 
 const DEPLOYS = ['deploy', 'deployOverlapping', 'crashAndRestart', 'restartDuringOutage'] as const;
 
-it.each(testSeeds)('loses only what a takeover finds not uploaded, with seed %i', async (seed) => {
+it.each(testSeeds)('loses only batches that were not uploaded before a takeover, with seed %i', async (seed) => {
   const random = new TestRandom(seed);
   const deployment = new Deployment(random);
   await deployment.start(new ClaimingProgram(deployment.bucket), { hasWaited: false, keepsLineage: false });

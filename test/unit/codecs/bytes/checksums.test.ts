@@ -57,7 +57,7 @@ describe('hash128', () => {
     expect(new DataView(hash128(hashes).buffer).getUint32(0, true)).toBe(0xb3ece62a);
   });
 
-  it('does not depend on the bytes behind', () => {
+  it('does not depend on the bytes after the hashed range', () => {
     const [words, others] = [new Uint32Array(4), new Uint32Array(4)];
     for (let length = 0; length <= 33; length++) {
       hash128Into(new DataView(new Uint8Array(64).fill(7, 0, length).buffer), length, words);

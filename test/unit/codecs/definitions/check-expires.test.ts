@@ -32,7 +32,7 @@ describe('expires', () => {
     expect(errorOf(define).message).toContain('tables.rows.expires: rows of a projection cannot expire');
   });
 
-  it('refuses an index with the name of its own, and to drop that one', () => {
+  it('reserves the name of the expiry index, and refuses to drop that index', () => {
     const indexes = { 'expires.until': ['text'] } as const;
     const rows = table(Row, { primaryKey: 'id', expires: 'until', indexes });
     expect(errorOf(() => createStore({ tables: { rows } })).message).toContain('rename yours');

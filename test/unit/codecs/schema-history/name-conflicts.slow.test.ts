@@ -83,7 +83,7 @@ describe('a merge of two tables is refused if they differ in', () => {
   });
 });
 
-it('keeps a field left out in a release with its default, after going back to before a drop', async () => {
+it('does not fill an omitted field with its default after a rollback to before a drop', async () => {
   const { run } = releaseFolder();
   const first = {
     tables: {
@@ -147,7 +147,7 @@ it('goes back after a field has got the name that it has in another branch of a 
   expect(await run(first, rowsOf('users'))).toEqual([row, { id: 'b', pay: { by: 'card', no: '2' } }]);
 });
 
-it('does not take a name with a number for a later use of another', async () => {
+it('does not mistake a field named x#2 for the second use of the name x', async () => {
   const { run } = releaseFolder();
   const both = users({ x: text, 'x#2': text });
   await run(both, put('users', { id: 'a', x: 'dropped', 'x#2': 'kept' }));

@@ -52,11 +52,11 @@ describe.each([
       expect(items).toEqual([item('oat', 1), item('jam', 1, 'J'), item('tea', 2, 'T')]);
     });
 
-    it('removes them with their item', async () => {
+    it('removes the unknown fields of an item that it removes', async () => {
       expect(await itemsAfter([item('jam', 1)])).toEqual([item('jam', 1, 'J')]);
     });
 
-    it('is refused rather than give them to another item', async () => {
+    it('is refused if unknown fields could end up in another item', async () => {
       const refusal = { code: 'SchemaIncompatible', path: 'items' };
       await expect(itemsAfter([item('oat', 1), item('jam', 1)])).rejects.toMatchObject(refusal);
     });
@@ -133,7 +133,7 @@ describe.each([
     const newer = { streamsAsState, events: { Booked: Sum, Moved: Sum } };
     const write = [emit('Booked', { n: 1 }), emit('Moved', { n: -1 }), emit('Booked', { n: 1 }, 'other')];
 
-    it('does not decide on a stream with such events, but on others', async () => {
+    it('is refused on a stream with events of that type, but can use other streams', async () => {
       const { run } = releaseFolder(snapshots);
       await run(older, put('other', { id: 'a' }));
       await run(newer, ...write);
@@ -144,7 +144,7 @@ describe.each([
     it.each([
       [[], 1],
       [['Moved'], 0],
-    ])('is no older release if it came after the type: with drop %j, it warns %i times', async (drop, warnings) => {
+    ])('is accepted if it was deployed after that type: with drop %j, it warns %i times', async (drop, warnings) => {
       const { run } = releaseFolder(snapshots);
       const onError = vi.fn();
       await run(newer, ...write);
@@ -188,7 +188,7 @@ describe('two releases on a shared log', () => {
   it.each<[string, Release]>([
     ['a migrated row', { ...users({ state: z.enum(['a', 'b']) }), migrate: { users: { 2: (row: object) => row } } }],
     ['a new enum value', users({ state: z.enum(['a', 'b']) })],
-  ])('end the calls of the older one that writes just after %s', async (_, release) => {
+  ])('reject a write of the older release just after %s', async (_, release) => {
     const medium = new BlockMedium();
     const join = joiner(medium);
     const onError = vi.fn();
@@ -208,7 +208,7 @@ describe('two releases on a shared log', () => {
     expect(onError.mock.calls).toMatchObject([[{ reason: 'ReleaseTooOld' }]]);
   });
 
-  it('stop the older one when the newer one drops what it defines', async () => {
+  it('stop the older release when the newer release drops what it defines', async () => {
     const join = joiner();
     const onError = vi.fn();
     await using older = await join({ ...users({ tel: text }), onError });
@@ -233,7 +233,7 @@ describe('a snapshot', () => {
     expect(rowsOf('users')(older as unknown as Store)).toEqual([{ id: 'a', title: 'x' }]);
   });
 
-  it('is restored along later releases, or brings back a drop if it is of the same release', async () => {
+  it('is restored with later renames and drops, but its own release gets dropped fields back', async () => {
     const { run } = releaseFolder();
     const first = users({ tel: text, note: text });
     const backup = await run<Uint8Array>(first, put('users', { id: 'a', tel: '1', note: 'n' }), bytesOf);

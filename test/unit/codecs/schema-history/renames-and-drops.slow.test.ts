@@ -136,7 +136,7 @@ describe.each([
       }
     });
 
-    it('merges fields, of which the new one counts', async () => {
+    it('merges fields, and prefers the value under the new name', async () => {
       const { run } = releaseFolder(snapshots);
       await run(users({ tel: text }), put('users', { id: 'a', tel: '1' }, { id: 'b', tel: '2' }));
       await run(users({ phone: text }), put('users', { id: 'b', phone: '3' }));
@@ -220,7 +220,7 @@ describe.each([
       expect((await run(first, rowsOf('users'))).map((row) => row['home'])).toEqual([{}, { zip: '2' }, {}]);
     });
 
-    it('of the first release ends nothing that a later one adds', async () => {
+    it('of the first release does not remove fields that a later release adds', async () => {
       const { run } = releaseFolder(snapshots);
       await run({ ...users({}), drop: 'all' }, put('users', { id: 'a' }));
       await run(users({ tel: text }), put('users', { id: 'a', tel: '1' }));

@@ -33,7 +33,7 @@ describe('a migration step', () => {
     expect(await migrated(renamed, step)).toEqual({ id: 'p', cost: 300 });
   });
 
-  it('does not get it if it reads the old name', async () => {
+  it('does not get the new name if it reads the old name', async () => {
     const step = (row: Row) => ('cost' in row ? row : { id: row['id'], cost: cents(row['price']) });
     expect(await migrated(renamed, step)).toEqual({ id: 'p', cost: 300 });
   });

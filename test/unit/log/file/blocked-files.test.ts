@@ -7,7 +7,7 @@ import { SimulatedHost } from '../../../support/logs/simulated-host.js';
 
 const tables = { notes: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
 
-it.each(['snapshot-', 'log-', 'clean'])('takes no file %s for damaged that another program blocks', async (name) => {
+it.each(['snapshot-', 'log-', 'clean'])('does not report a blocked file %s as damaged', async (name) => {
   const seed = createStore({ tables });
   seed.transact((tx) => tx.notes.insert({ id: 'only in the snapshot' }));
   const disk = new SimulatedDisk();

@@ -70,7 +70,7 @@ it.each([
   ['crash', 'free', 'linux'],
   ['EIO', 'full', 'linux'],
   ['ENOSPC', 'free', 'linux'],
-] as const)('loses nothing else by the fault %s at any step, on a %s disk of %s', async (fault, space, system) => {
+] as const)('keeps needed batches after the fault %s at any step, on a %s disk of %s', async (fault, space, system) => {
   const folder = await written(system);
   const kept = (await folder.batches()).slice(-5);
   const compact = (one: SimulatedFolder) => (space === 'full' ? compactWhenFull(one, 5) : one.log.compact({ keep: 5 }));

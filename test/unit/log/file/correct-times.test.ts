@@ -38,7 +38,7 @@ async function write(log: ReturnType<typeof fileLog>) {
 }
 
 describe('a repair with the option latest', () => {
-  it.each([avro, json])('dates batches of a wrong clock at this time, with rows as $name', async (codec) => {
+  it.each([avro, json])('gives future-dated batches the time `latest`, with rows as $name', async (codec) => {
     const log = fileLog({ dir, codec, segmentBytes: 3000 });
     const before = await write(log);
     expect(before.batch(30).at).toBe(9e12);

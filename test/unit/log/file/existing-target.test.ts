@@ -39,7 +39,7 @@ describe.each([
     expect(await idsIn(fileLog({ dir: to }))).toEqual([1, 2]);
   });
 
-  it('is no log until it is complete, and can be repeated after a failure at any step', async () => {
+  it('does not open until it is complete, and can be repeated after a failure at any step', async () => {
     const { root, from } = await prepare();
     for (let step = 0, isComplete = false; !isComplete; step++) {
       const to = join(root, `target-${step}`);
@@ -85,7 +85,7 @@ describe.each([
   });
 });
 
-it('takes a first update of a backup for no log until it is complete', async () => {
+it('refuses to open a backup whose first update is incomplete', async () => {
   const { from, to } = await prepare();
   const makeDir = (path: string) => (path === to ? Promise.resolve() : Promise.reject(new Error('killed')));
   const killed = fileLog({ dir: from, host: { disk: { ...systemDisk(), makeDir } } });

@@ -54,7 +54,7 @@ describe('a follower whose writer removes files', () => {
     expect(await read(reader.floor)).toEqual([7, 8, 9, 10, 11, 12]);
   });
 
-  it('reports them as compacted to all of its readers, also while it reads the folder again', async () => {
+  it('reports removed batches as compacted to all readers, also while it reads the folder again', async () => {
     const disk = new SimulatedDisk();
     const plan = new SimulatedHost().plan(disk, { segmentBytes: 100 });
     const log = await plan.open();

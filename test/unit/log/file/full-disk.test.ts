@@ -14,7 +14,7 @@ const unfinished = async (disk: SimulatedDisk): Promise<readonly string[]> =>
 
 describe('a full disk', () => {
   it.each(['write', 'sync', 'rename'])(
-    'in a snapshot (%s) takes no room for it, and stops nothing else',
+    'during a snapshot (%s) leaves no partial file, and does not stop transactions',
     async (call) => {
       const disk = new SimulatedDisk();
       const host = new SimulatedHost();

@@ -106,7 +106,7 @@ describe('an interrupted reset', () => {
 });
 
 describe('a snapshot that a reset writes', () => {
-  it('stays, though one of the same offset was pruned before', async () => {
+  it('is kept, even if a snapshot at the same offset was pruned before', async () => {
     const disk = new SimulatedDisk();
     const plan = new SimulatedHost().plan(disk);
     const log = await plan.open();

@@ -67,7 +67,7 @@ describe.each([false, true])('a repair from a backup (after an erasure: %s)', (i
     expect(await folder.log.updateBackup('backup')).toMatchObject({ copied: 3 });
   });
 
-  it('refuses a backup from before the last erasure, also if the header that tells is damaged', async () => {
+  it('refuses a backup from before the last erasure, even if the header that records it is damaged', async () => {
     const { folder } = await backedUp({ isErased });
     const { store } = await folder.open();
     await store.erase({ table: 'people', key: 1 });
@@ -158,7 +158,7 @@ it('restores damaged positions of consumers, or sets them aside without a backup
   expect(folder.disk.bytesOf('log/consumers')).toEqual(original);
 });
 
-it('backs up a log without its damaged snapshot, unless no other has the state', async () => {
+it('backs up a log without its damaged snapshot, unless the log needs that snapshot', async () => {
   const { folder, lineage } = await backedUp();
   const { store } = await folder.open();
   await store.saveSnapshot();

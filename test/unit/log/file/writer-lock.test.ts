@@ -324,7 +324,7 @@ describe('the lock of a log', () => {
     await (await fileLog({ dir, host }).open()).close();
   });
 
-  it('is understood by that release', async () => {
+  it('is understood by versions that send no heartbeats', async () => {
     /** How 8270c26 finds out whether it may write; see `refuseLive` in its src/log/file/lock.ts. */
     const isFree = (isAlive: boolean): boolean => {
       const [lock] = readdirSync(dir).filter((name) => name.startsWith('lock-'));

@@ -70,7 +70,7 @@ describe('a prefix with a backup', () => {
     expect(await restoredIds(bucket)).toEqual([1, 2, 3, 4]);
   });
 
-  it('is not taken over by a copy that only reads, or that it has outgrown', async () => {
+  it('is not taken over by a restored copy that only reads, or that is behind the backup', async () => {
     const { machine, bucket } = await prepare();
     const drill = await Machine.restored(bucket);
     await add(drill, 0);
@@ -81,7 +81,7 @@ describe('a prefix with a backup', () => {
     await expectRefused(drill, bucket, 'restored from batch 2 of generation 1');
   });
 
-  it('keeps its age while a drill is idle', async () => {
+  it('is not changed by an idle restore drill', async () => {
     const { bucket } = await prepare();
     const before = await readBackup(bucket);
     await (await Machine.restored(bucket)).writer(bucket, { environment: 'drill' }).update();

@@ -118,7 +118,7 @@ describe('a handover', () => {
     expect([next.hasWaited, next.isPaused]).toEqual([false, false]);
   });
 
-  it('is not available to a restore without the claim, which leaves it to the successor', async () => {
+  it('resumes effects in the successor, but not in a restored copy without the claim', async () => {
     const { bucket } = await closed();
     await using copy = await new Program(bucket.copy(), await Machine.restored(bucket)).open();
     await using next = await new Program(bucket).open();

@@ -243,7 +243,7 @@ describe('a projection whose dependencies have changed', () => {
     for (const store of [source, migrated]) store.close();
   });
 
-  it('is left to the followed store by a replica', async () => {
+  it('is not rebuilt by a replica, which applies the rebuild of its source store', async () => {
     const replica = openReplica(program(totals(), { migrate }));
     const snapshot = await imageOf(filled(program(totals())));
     await replica.restore(snapshot);

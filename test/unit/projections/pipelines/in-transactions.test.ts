@@ -96,7 +96,7 @@ describe.each(['development', 'production'] as const)('a pipeline in `projection
     ['scan', unseeded],
     ['pairwise', through(rx.pipe(rx.pairwise(), rx.mergeAll()))],
     ['take', through(rx.take(2))],
-  ])('reports the state of %s, in development without being asked', async (_, pipe) => {
+  ])('reports the hidden state of %s in check(), and automatically in development', async (_, pipe) => {
     const { store, pay, errors, subscriptions } = setUp(pipe);
     for (const sum of [1, 2, 3, 4]) pay('ada', sum);
     await Promise.resolve();

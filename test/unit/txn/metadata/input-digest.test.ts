@@ -7,7 +7,7 @@ import { errorOf } from '../../../support/assertions/thrown-errors.js';
 
 const tables = { items: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
 
-describe('an id that comes back', () => {
+describe('a repeated transaction id', () => {
   const open = () => {
     const store = createStore({ tables, idWindow: 3, keep: { batches: 2 } });
     let n = 0;
@@ -50,7 +50,7 @@ describe('an id that comes back', () => {
     expect([store.head, store.now().items.size]).toEqual([1, 1]);
   });
 
-  it('is not compared once its batch is gone, and is free once it is forgotten', () => {
+  it('has its input compared only while the log has its batch, and is reusable after idWindow', () => {
     const { put } = open();
     put('a', 1);
     put('b');

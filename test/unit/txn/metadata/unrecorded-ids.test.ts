@@ -5,7 +5,7 @@ import { createStore, table } from '../../../../src/entries/index.js';
 import { UnrecordedIds } from '../../../../src/txn/metadata/unrecorded-ids.js';
 import { collectWarnings } from '../../../support/assertions/warnings.js';
 
-describe.each(['transact', 'transactAsync'] as const)('messages that come again, in %s', (method) => {
+describe.each(['transact', 'transactAsync'] as const)('redelivered messages, in %s', (method) => {
   const tables = { orders: table(t.strict({ id: t.string, status: t.string }), { primaryKey: 'id' }) };
 
   async function deliverTwice(statuses: readonly string[], options: { evenEmpty?: boolean } = {}) {
@@ -16,12 +16,12 @@ describe.each(['transact', 'transactAsync'] as const)('messages that come again,
     return { status: store.now().orders.get('o1')?.status, warnings: await warnings() };
   }
 
-  it('warn if one writes that changed nothing before', async () => {
+  it('warn if a message writes that changed nothing the first time', async () => {
     const warnings = [{ reason: 'IdNotRecorded', id: 'm1', offset: 3 }];
     expect(await deliverTwice(['open', 'open', 'paid'])).toMatchObject({ status: 'open', warnings });
   });
 
-  it('do not warn if it changes nothing again', async () => {
+  it('do not warn if a message changes nothing both times', async () => {
     expect(await deliverTwice(['open', 'open'])).toEqual({ status: 'open', warnings: [] });
   });
 
@@ -51,7 +51,7 @@ describe('unrecorded ids', () => {
   it.each([
     [1, []],
     [0, ['m']],
-  ])('count after a revert only if no batch was pending: %i were', (pending, expected) => {
+  ])('cause a warning after a revert only if no batch was pending (pending: %i)', (pending, expected) => {
     const { ids, committer, warned } = watched(pending);
     ids.add('m');
     committer.reverts++;

@@ -82,7 +82,7 @@ describe('free space at the end of a segment', () => {
     expect(disk.bytesOf(PATH).length).toBeLessThan(length + 1500);
   });
 
-  it('is done without on a full disk', async () => {
+  it('is not preallocated on a full disk', async () => {
     const { host, disk, log } = await opened(4);
     let writes = 0;
     disk.faults = (_, name) => (name === 'write' && ++writes === 1 ? 'ENOSPC' : undefined);
@@ -183,7 +183,7 @@ describe('after a power cut, free space', () => {
     expect(made.disk.bytesOf(PATH)).toEqual(lost);
   });
 
-  it('ends a copy, whose end may have been copied later', async () => {
+  it('marks the end of a copied log, even if the bytes after it were copied later', async () => {
     const made = await opened(20);
     const before = made.disk.bytesOf(PATH);
     await append(made.log, 2);
