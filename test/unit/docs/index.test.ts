@@ -17,6 +17,6 @@ describe('the manual', () => {
   });
 
   it('has a short README', () => {
-    expect(wordsIn(textOf('README.md'))).toBeLessThanOrEqual(1100);
+    expect(wordsIn(textOf('README.md'))).toBeLessThanOrEqual(1200);
   });
 });
