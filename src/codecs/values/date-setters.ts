@@ -1,3 +1,4 @@
+import { fieldMap } from '../../platform/collections/field-map.js';
 import { platform } from '../../platform/platform.js';
 
 /** Giving a Date its setters takes about 10 µs, so this limits the cost to a few percent of a busy process. */
@@ -7,14 +8,14 @@ const PERIOD_MS = 100;
 let period = 0;
 let count = 0;
 
-const listeners = new WeakMap<Date, () => void>();
+const listeners = /* @__PURE__ */ fieldMap<Date, () => void>();
 
 /** Not enumerable, so that comparisons and copies do not see them. */
 let setters: PropertyDescriptorMap | undefined;
 
 /** Calls a function after each setter of this Date. The first listener stays. */
 export function afterSetters(date: Date, listener: () => void): void {
-  if (listeners.has(date) || !Object.isExtensible(date)) return;
+  if (listeners.get(date) !== undefined || !Object.isExtensible(date)) return;
   listeners.set(date, listener);
   setters ??= Object.fromEntries(
     Object.getOwnPropertyNames(Date.prototype)

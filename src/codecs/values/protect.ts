@@ -2,6 +2,7 @@
 // and a subclass or a proxy would fail comparisons in tests. So a copy is compared with its original: when it is handed
 // out again, in a microtask after it was handed out, and from then on after a setter of one of its Dates is called.
 
+import { fieldMap } from '../../platform/collections/field-map.js';
 import { afterSetters, isWithinLimit } from './date-setters.js';
 import { equalPlain } from './equality.js';
 import { warnOfModified, type Watcher } from './modified-copies.js';
@@ -15,7 +16,7 @@ interface Copy {
 }
 
 /** By stored object: the copy that callers get, so that reading a row twice gives the same object. */
-const copies = new WeakMap<object, Copy>();
+const copies = /* @__PURE__ */ fieldMap<object, Copy>();
 
 /** The most copies that one microtask compares. A loop that modifies rows mostly does so to all of them. */
 const RECENT_MAX = 64;
@@ -49,17 +50,18 @@ function compareRecent(): void {
   handedOut = 0;
   for (const value of recent.splice(0)) {
     protectedForm(value);
-    if (isWithinLimit()) watchDates(value as object, undefined);
+    if (isWithinLimit()) watchDates(value, undefined);
   }
 }
 
 /** Takes too long for each Date of a scan, so it is done only for the copies that were handed out last. */
-function watchDates(stored: object, outer: object | undefined): void {
+function watchDates(stored: unknown, outer: object | undefined): void {
+  if (typeof stored !== 'object' || stored === null) return;
   const copy = copies.get(stored);
   if (copy === undefined) return;
   const owner = copy.watcher === undefined ? outer : stored;
   for (const [name, item] of Object.entries(copy.value)) {
-    if (!isDate(item)) watchDates(Reflect.get(stored, name) as object, owner);
+    if (!isDate(item)) watchDates(Reflect.get(stored, name), owner);
     else if (owner !== undefined) afterSetters(item, () => compareSoon(owner));
   }
 }

@@ -38,9 +38,10 @@ export function writeRow(tx: WriteContext, table: TableState, row: Row, key: Key
 }
 
 function guardRow({ warn }: WriteContext, table: TableState, row: Row): void {
-  freezePlain(row);
   // Before the callbacks of indexes get the row itself: if they modify it, it differs from its copy.
   if (table.definition.hasMutableValues) protectWatched(row, { warn, table: table.name });
+  // Last, because remembering the copy of a frozen row costs more.
+  freezePlain(row);
 }
 
 /** Deletes the rows with these keys. If this throws, the caller must undo the statement. */
