@@ -3,6 +3,7 @@ import { isObject, tagged, type Codec } from '../values/codec.js';
 import { normalizerOf, type Normalize } from '../values/validate-and-copy.js';
 import { ARKTYPE_OPTIONS } from './arktype.js';
 import { jsonReader, jsonSchemaOf } from './json-schema.js';
+import { onlyChecks } from './only-checks.js';
 import { readStructure, type ReadNode } from './read-structure.js';
 import { schemaRunner } from './run-schema.js';
 import type { StandardSchema } from './standard-schema.js';
@@ -33,7 +34,7 @@ export function readSchema(schema: Schema, isRow?: boolean): ReadSchema {
   const given = withGivenShape.get(schema);
   if (given) return given;
   const { codec, removable } = readStructure(...readerFor(schema), isRow);
-  return { codec, schema, validate: schemaRunner(schema, normalizerOf(codec), removable) };
+  return { codec, schema, validate: schemaRunner(schema, normalizerOf(codec), removable, onlyChecks(schema)) };
 }
 
 /** The root of the schema's description, and the function that reads its nodes. */

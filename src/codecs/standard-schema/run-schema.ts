@@ -15,8 +15,14 @@ type Data = Readonly<Record<string, unknown>>;
  * the value was made from.
  *
  * @param removable the names of fields that the schema may remove on purpose
+ * @param acceptsOutput true if the schema is known to accept its own output unchanged
  */
-export function schemaRunner(schema: StandardSchema, normalize: Normalize, removable: ReadonlySet<string>): Normalize {
+export function schemaRunner(
+  schema: StandardSchema,
+  normalize: Normalize,
+  removable: ReadonlySet<string>,
+  acceptsOutput = false,
+): Normalize {
   const standard = schema['~standard'];
   const run: Normalize = (value, limits, base) => {
     const input = base !== undefined && isPlainObject(value) ? detached(value, base) : value;
@@ -32,6 +38,7 @@ export function schemaRunner(schema: StandardSchema, normalize: Normalize, remov
     return copy;
   };
   const returnsUnchanged = (row: Data): boolean => {
+    if (acceptsOutput) return true;
     const result = standard.validate(cloneData(row));
     if (!isThenable(result)) return !result.issues && equalPlain(row, result.value);
     ignoreRejection(result);

@@ -4,7 +4,7 @@ import type { ReadNode } from './read-structure.js';
 import { intersection, list, literals, map, object, scalar, tuple, union, without } from './structural-codecs.js';
 
 /** A schema of Zod 4 or Zod Mini, with what `zod/v4/core` declares for the authors of libraries. */
-interface ZodNode {
+export interface ZodNode {
   readonly _zod: {
     readonly def: ZodDefinition;
     /** All values of an enum or literal. */
@@ -19,6 +19,7 @@ interface ZodNode {
 interface ZodDefinition extends Readonly<Record<ZodChild, ZodNode>> {
   readonly type: string;
   readonly format?: string;
+  readonly coerce?: boolean;
   readonly check?: string;
   readonly checks?: readonly ZodNode[];
   readonly shape: Readonly<Record<string, ZodNode>>;

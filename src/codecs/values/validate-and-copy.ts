@@ -17,7 +17,7 @@ export interface Normalize {
   (value: unknown, limits: TraversalLimits, base?: Readonly<Record<string, unknown>>): unknown;
   /** A faster way for updates, if the codec has fixed fields and no further conditions. */
   readonly patch?: PatchFields | undefined;
-  /** Only for a Standard Schema: whether its output for a row in normal form equals that row. */
+  /** Only for a Standard Schema: whether its output for a row that this function has returned equals that row. */
   readonly returnsUnchanged?: (row: Readonly<Record<string, unknown>>) => boolean;
 }
 
