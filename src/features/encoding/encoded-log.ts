@@ -11,8 +11,9 @@ const UNENCODED_SEGMENTS = 4;
 /** Segments with a larger batch are not encoded: encoding it would block the event loop. */
 const CHANGES_MAX = 1024;
 
-/** Encoding a change or a batch saves less than this many bytes of objects. */
-const SAVED_BYTES = 512;
+/** Encoding a batch or a change saves less than this many bytes of objects. */
+const SAVED_PER_BATCH = 512;
+const SAVED_PER_CHANGE = 256;
 
 /** One in this many batches is measured. It is prime, so that it matches no cycle of a program's writes. */
 const MEASURED_EVERY = 17;
@@ -184,8 +185,9 @@ function hasLargeRows(stored: BatchObjects): boolean {
   for (let i = 0; i < stored.length; i += MEASURED_EVERY) {
     const batch = stored[i];
     if (batch === undefined || batch instanceof EncodedBatch) continue;
-    growth -= SAVED_BYTES + sizeOf(batch.events) + sizeOf(batch.meta);
-    for (const { before, after } of batch.changes) growth += sizeOf(after ?? before) - SAVED_BYTES;
+    growth -= SAVED_PER_BATCH + sizeOf(batch.events) + sizeOf(batch.meta);
+    // An encoded update has both versions of its row.
+    for (const { before, after } of batch.changes) growth += sizeOf(before) + sizeOf(after) - SAVED_PER_CHANGE;
   }
   return growth > 0;
 }

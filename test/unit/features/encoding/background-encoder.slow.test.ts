@@ -33,6 +33,22 @@ function filledLog(): EncodedLog {
   return log;
 }
 
+describe('a log whose rows also stay in the tables', () => {
+  it.each([
+    { length: 100, isEncoded: true },
+    { length: 500, isEncoded: false },
+  ])('encodes updates only if both versions are small: $length characters', ({ length, isEncoded }) => {
+    const log = new EncodedLog('one');
+    log.hasRowVersions = true;
+    const row = { text: 'a'.repeat(length) };
+    const changes = [{ table: 'notes', key: 1, kind: 'update', before: row, after: row }] as const;
+    const batch = { at: 0, id: undefined, meta: {}, changes, events: [] };
+    for (let offset = 1; offset <= 6000; offset++) log.append([{ ...batch, offset }], { expect: offset - 1 });
+    while (log.encodeStep(codec));
+    expect(log.encodedBytes > 0).toBe(isEncoded);
+  });
+});
+
 describe('encoded batches', () => {
   it('read the same as before, and can be compacted', async () => {
     let now = 0;
