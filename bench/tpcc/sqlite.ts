@@ -183,7 +183,8 @@ const transactions = {
       'select balance, first, middle, last from customer where w=? and d=? and id=?',
     ).get(w, d, c)!;
     const order = sql<Rows['orders']>(
-      'select id, entered, carrier from orders indexed by byCustomer where w=? and d=? and c=? order by id desc limit 1',
+      `select id, entered, carrier from orders indexed by byCustomer
+       where w=? and d=? and c=? order by id desc limit 1`,
     ).get(w, d, c)!;
     const lines = sql<Rows['orderLine']>(
       'select item, supplier, quantity, amount, delivered from orderLine where w=? and d=? and o=?',

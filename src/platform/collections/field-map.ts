@@ -13,7 +13,7 @@ class ExistingObject {
 }
 
 /**
- * Creates a weak map that stores each value in a private field of its key, which no reflection, comparison or copy sees.
+ * Creates a weak map that stores each value in a private field of its key, which comparisons and copies do not see.
  * A `WeakMap` with a million entries stalls V8 for a second when it grows or is collected, and fields do not.
  */
 export function fieldMap<K extends object, V>(): FieldMap<K, V> {
