@@ -185,7 +185,7 @@ export function onCluster(onError: OnError, consensusOf: ConsensusOf): Deploymen
 }
 
 /** The options that the manual gives a release, so that its cluster can correct its past. */
-const OF_CLUSTERS = { rebuild: 'online' } as const;
+const OF_CLUSTERS = { record: true, rebuild: 'online' } as const;
 
 /** A cluster has these methods on its node. A single store has them itself, and scenarios call them there. */
 const NODE_METHODS = ['undo', 'merge', 'erase', 'waitForRebuilds'];
