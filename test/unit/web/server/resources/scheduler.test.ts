@@ -5,13 +5,17 @@ import { turn, useSteppingClock } from '../../../../support/servers/scheduling.j
 
 /** A scheduler whose slices have a few steps, and jobs that log each slice. */
 function setUp() {
-  useSteppingClock(() => 1);
+  // Time passes only in jobs. Timers from other test files also read the clock, which would make a turn longer.
+  let stepMs = 0;
+  useSteppingClock(() => stepMs);
   const scheduler = new Scheduler();
   const log: string[] = [];
   function* work(name: string, slices: number) {
     for (let slice = 0; slice < slices; slice++) {
       log.push(name);
+      stepMs = 1;
       while (!scheduler.isDue());
+      stepMs = 0;
       yield;
     }
     return name;
