@@ -45,6 +45,9 @@ export function runtimeUntil(ended: Abort, runtime: Runtime): Runtime {
 
 const TIMEOUT_MS = 10_000;
 
+/** The default time limit of calls that read or write the whole state, in ms. */
+export const LONG_TIMEOUT_MS = 60_000;
+
 /** How long activations can extend the default timeout, in ms. One that hangs must not hold calls forever. */
 const EXTENDED_MS_MAX = 300_000;
 

@@ -4,10 +4,7 @@ import { isPlainObject, MemoirError, show, type Abort } from '../../../core/faca
 import type { Hold } from '../../../store/facade.js';
 import type { Host } from '../host.js';
 import type { RequestOptions } from '../node-types.js';
-import { Deadline } from '../runtime.js';
-
-/** The default time limit, in ms. A merge reads its whole fork within it. */
-const TIMEOUT_MS = 60_000;
+import { Deadline, LONG_TIMEOUT_MS } from '../runtime.js';
 
 interface Options extends RequestOptions {
   readonly id?: unknown;
@@ -16,8 +13,8 @@ interface Options extends RequestOptions {
 
 /** Runs the store's own `undo` or `merge` on the leader, and replicates the batch. */
 export async function correct(host: Host, method: 'undo' | 'merge', target: never, options: Options): Promise<unknown> {
-  checkOptions(method, options);
-  const { timeoutMs = TIMEOUT_MS, signal, ...rest } = options;
+  checkCorrectionOptions(method, options);
+  const { timeoutMs = LONG_TIMEOUT_MS, signal, ...rest } = options;
   const { state, machines, runtime } = host;
   using deadline = new Deadline(runtime, { timeoutMs, ...(signal && { signal }) });
   await state.until(() => state.leader !== undefined, deadline);
@@ -33,7 +30,7 @@ export async function correct(host: Host, method: 'undo' | 'merge', target: neve
   return await fsm.prepared![method](hold, target, method === 'merge' ? { ...rest, signal: deadline } : rest);
 }
 
-function checkOptions(method: string, options: unknown): void {
+function checkCorrectionOptions(method: string, options: unknown): void {
   if (!isPlainObject(options))
     throw new MemoirError('OptionInvalid', `the options of ${method} must be an object, got ${show(options)}`);
   if (options['id'] === undefined) return;

@@ -24,7 +24,7 @@ import type { Leader } from '../leader/leader.js';
 import { REPORT_MS } from '../leader/members.js';
 import type { MemberStatus, RequestOptions } from '../node-types.js';
 import { isRefusal } from '../requests/proposals.js';
-import { Deadline } from '../runtime.js';
+import { Deadline, LONG_TIMEOUT_MS } from '../runtime.js';
 import { rowsInLineage } from '../subscriptions/position-rows.js';
 
 interface Erasure {
@@ -48,13 +48,10 @@ const NOT_REACHED = [
   'free space of the disks, which keeps removed data until it is written again',
 ];
 
-/** The default time limit, in ms. */
-const TIMEOUT_MS = 60_000;
-
 export async function eraseInCluster(host: Host, target: unknown, given: RequestOptions): Promise<ErasureReceipt> {
   checkOptions('erase', given, [...ERASE_OPTIONS, 'timeoutMs', 'signal']);
   const { machines, runtime } = host;
-  const { timeoutMs = TIMEOUT_MS, signal, ...rest } = given;
+  const { timeoutMs = LONG_TIMEOUT_MS, signal, ...rest } = given;
   const row = copyGraph(target);
   const options = copyGraph(rest);
   using deadline = new Deadline(runtime, { timeoutMs, ...(signal && { signal }) });

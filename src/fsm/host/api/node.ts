@@ -19,7 +19,7 @@ import type {
 } from '../node-types.js';
 import type { NodeRelease } from '../releases/releases.js';
 import { commandEncodings } from '../releases/translate-command.js';
-import { Deadline, Deadlines } from '../runtime.js';
+import { Deadline, Deadlines, LONG_TIMEOUT_MS } from '../runtime.js';
 import { restoreBackup } from './backup.js';
 import { checkSessionTables, encodeWithId } from './call-with-id.js';
 import { eraseInCluster } from './erase.js';
@@ -190,7 +190,7 @@ export class Node {
   activate(options: RequestOptions = {}): Promise<void> {
     const { client, releases, state } = this.#host;
     const { number } = releases.newest;
-    return this.#request({ timeoutMs: SLOW_MS, ...options }, async (deadline) => {
+    return this.#request({ timeoutMs: LONG_TIMEOUT_MS, ...options }, async (deadline) => {
       await client.activate(number, deadline, options.timeoutMs ?? MEMBERS_MS);
       if (await state.until(() => state.isSettled && this.#fsm.setup.hosted.release.number >= number, deadline)) return;
       throw new MemoirError('WaitAborted', `release ${number} is active, but this node has yet to convert its state`);
@@ -204,14 +204,14 @@ export class Node {
   async deleteHistory(before: number, options: DeleteHistoryOptions = {}): Promise<void> {
     checkOptions('the call', options, ['timeoutMs', 'signal', 'waitForSubscribers']);
     const waits = checkFlag('waitForSubscribers', options.waitForSubscribers);
-    using deadline = this.#deadlines.start({ timeoutMs: SLOW_MS, ...options });
+    using deadline = this.#deadlines.start({ timeoutMs: LONG_TIMEOUT_MS, ...options });
     await deleteHistory(this.#host, before, waits, deadline);
   }
 
   async restore(backup: Uint8Array | AsyncIterable<Uint8Array> | LogPlan, options: NodeRestoreOptions = {}) {
     checkOptions('the call', options, ['timeoutMs', 'signal', 'keepHistory']);
     const keepHistory = checkFlag('keepHistory', options.keepHistory);
-    using deadline = this.#deadlines.start({ timeoutMs: SLOW_MS, ...options });
+    using deadline = this.#deadlines.start({ timeoutMs: LONG_TIMEOUT_MS, ...options });
     await restoreBackup(this.#host, backup, keepHistory, deadline);
   }
 
@@ -241,9 +241,6 @@ export class Node {
     return this.#deadlines.start(options);
   }
 }
-
-/** The default time limit of calls that read or write the whole state, in ms. */
-const SLOW_MS = 60_000;
 
 /** How long `activate` waits by default for members that are starting, in ms. */
 const MEMBERS_MS = 5000;
