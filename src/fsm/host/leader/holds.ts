@@ -33,7 +33,7 @@ export class Holds {
   async run<A>(work: (turn: Turn) => Promise<A>, deadline: Abort): Promise<A> {
     const { state, machines, ended, refusal, drain, onChange } = this.#parts;
     await this.#checkMembers();
-    // Another task may take its turn between the end of the wait and the next line.
+    // Another task may run between the end of the wait and the next line.
     while (refusal() !== undefined) {
       if (ended.aborted || deadline.aborted) throw notRun(ended.aborted ? this.#leaderChanged() : refusal());
       await state.until(() => ended.aborted || refusal() === undefined, deadline);

@@ -23,7 +23,7 @@ const TICKS_PER_TAKEOVER = 6;
 
 /** One process's claim on a backup. */
 export class Claim implements HeadAccess {
-  /** The last head that this process has read or written, whoever holds it. */
+  /** The last head that this process has read or written, even if another process has the claim. */
   lastSeen: Commit | undefined;
   readonly prepare: () => Promise<void>;
   readonly #settings: ClaimSettings;

@@ -89,7 +89,7 @@ export async function encodePrepared(parts: FullParts, { batch, ...rest }: Prepa
   return to.since(0);
 }
 
-/** Returns undefined unless the batch was prepared for the present state of the store. */
+/** Returns undefined unless the batch was prepared for the current state of the store. */
 export function* decodePrepared(
   { log, settings }: FullParts,
   bytes: Uint8Array,
