@@ -39,13 +39,13 @@ import { appendFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { effects as effect } from 'memoir';
 
-const TaskCompleted = ({ data }) => sleep(20).then(() => appendFileSync(process.env.MAILS, data.task + '\\n'));
-export const effects = [effect({ name: 'mails', events, on: { TaskCompleted } })];
+const TaskCompleted = ({ data }) => sleep(20).then(() => appendFileSync(process.env.EMAILS, data.task + '\\n'));
+export const effects = [effect({ name: 'emails', events, on: { TaskCompleted } })];
 `;
 
 /** It has no node_modules. */
 const image = mkdtempSync(join(tmpdir(), 'memoir-image-'));
-const mails = join(image, 'mails');
+const emails = join(image, 'emails');
 const project = mkdtempSync(join(tmpdir(), 'memoir-drill-'));
 const data = join(project, 'volume');
 const command = join(project, 'node_modules/memoir/dist/cli/memoir.js');
@@ -67,7 +67,7 @@ beforeAll(async () => {
     // The AWS client calls `require`.
     banner: { js: "const require = process.getBuiltinModule('node:module').createRequire(import.meta.url);" },
   });
-  writeFileSync(mails, '');
+  writeFileSync(emails, '');
   s3 = await S3Server.start();
 }, 120_000);
 
@@ -82,14 +82,14 @@ function replaceDisk(): void {
 }
 
 const newDisk = () => mkdtempSync(join(project, 'disk-'));
-const delivered = () => readFileSync(mails, 'utf8').split('\n').slice(0, -1);
+const delivered = () => readFileSync(emails, 'utf8').split('\n').slice(0, -1);
 const memoir = (...args: string[]) => String(execFileSync(process.execPath, [command, ...args], { env: s3.env }));
 
 /** Runs the bundled server. Its process group stands for the machine. */
 function launch(variables: Record<string, string> = {}) {
   const settings = { APP_ENV: 'production', DATA_DIR: data, MEMOIR_SECRET: TOKEN, API_TOKENS: `ada:${TOKEN}` };
   const backup = { ...s3.env, BACKUP_URL: s3.url('tasks'), BACKUP_TAKEOVER_MS: '2000' };
-  const env = { ...settings, ...backup, HOST: '127.0.0.1', PORT: '0', MAILS: mails, ...variables };
+  const env = { ...settings, ...backup, HOST: '127.0.0.1', PORT: '0', EMAILS: emails, ...variables };
   const child = spawn(process.execPath, ['main.mjs'], { cwd: image, env, detached: true });
   let output = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (output += text));
@@ -224,7 +224,7 @@ it('shows that a restore has paused its effects, and resumes them on command', a
   expect([await server.status('/health'), await server.status('/health/effects')]).toEqual([200, 503]);
   const args = ['--import', 'tsx', 'server/scripts/resume.ts', 'earliest'];
   const output = execFileSync(process.execPath, args, { cwd: project, env: { DATA_DIR: data } });
-  expect([String(output), await server.status('/health/effects')]).toEqual(['Resumed mails.\n', 200]);
+  expect([String(output), await server.status('/health/effects')]).toEqual(['Resumed emails.\n', 200]);
   await expect.poll(delivered, PATIENCE).toContain(id);
 });
 

@@ -52,8 +52,8 @@ export class ClaimingProgram {
   }
 
   openStore(environment: string) {
-    const mails = effects({
-      name: 'mails',
+    const emails = effects({
+      name: 'emails',
       events,
       on: {
         Added: async ({ data }, { signal }) => {
@@ -63,7 +63,7 @@ export class ClaimingProgram {
       },
     });
     const onError = (error: unknown) => void this.errors.push(error as MemoirError);
-    return openStore({ tables, events, effects: [mails], log: this.log, environment, onError });
+    return openStore({ tables, events, effects: [emails], log: this.log, environment, onError });
   }
 
   /** Also waits for the first round. */

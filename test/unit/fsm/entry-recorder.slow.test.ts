@@ -146,10 +146,10 @@ describe('a release with record', () => {
 describe('a replay of a node', () => {
   it('runs the recorded commands as they ran, and merges the batches of the node itself', async () => {
     const deliver = vi.fn<() => void>();
-    const mail = effects({ name: 'mail', events, on: { Due: deliver } });
+    const email = effects({ name: 'email', events, on: { Due: deliver } });
     const node = await testCluster({ hasFolders: true }).open('n1', {
       ...recording,
-      effects: [mail],
+      effects: [email],
       environment: 'test',
     });
     await node.run('lock', null);

@@ -261,7 +261,7 @@ class Deployment {
 
   async resume() {
     if (!this.isPaused) return;
-    await this.program.store.effects.resume('mails', { from: 'earliest' });
+    await this.program.store.effects.resume('emails', { from: 'earliest' });
     await this.program.store.effects.idle();
     this.isPaused = false;
     await this.upload();

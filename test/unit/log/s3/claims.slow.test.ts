@@ -264,7 +264,7 @@ it.each([
   const bucket = new MemoryBucket(new Map(keys.map((key) => [key, readFileSync(join(dir, key))])));
   const first = await new Program(bucket).open();
   expect([first.ids, first.isPaused, first.hasWaited]).toEqual([[2, 3], isPaused, false]);
-  if (isPaused) await first.store.effects.resume('mails', { from: 'earliest' });
+  if (isPaused) await first.store.effects.resume('emails', { from: 'earliest' });
   await first.add(4);
   await first.store.close();
   await using second = await new Program(bucket).open();

@@ -37,7 +37,7 @@ const active = {
   tables,
   events,
   projections: [paid(1)],
-  effects: [effects({ name: 'mail', events, on: { Paid() {} } })],
+  effects: [effects({ name: 'email', events, on: { Paid() {} } })],
 };
 const ofNode = { commands: { pay }, subscriptions: ['broker'] };
 const perCustomer = groupBy({ name: 'sums', of: { orders: tables.orders }, by: 'customer', measures: { n: count() } });

@@ -34,13 +34,13 @@ describe('undo and merge in a cluster', () => {
   });
 
   it('run folds, effects, timers, expiry and streams for what `compensate` writes', async () => {
-    const mailed: number[] = [];
-    const mail = effects({
-      name: 'mail',
+    const emailed: number[] = [];
+    const email = effects({
+      name: 'email',
       events: ledger.events,
-      on: { Paid: ({ data }) => void mailed.push(data.cents) },
+      on: { Paid: ({ data }) => void emailed.push(data.cents) },
     });
-    const { leader, follower, restart, states, errors } = await ledgerCluster({ effects: [mail] });
+    const { leader, follower, restart, states, errors } = await ledgerCluster({ effects: [email] });
     const { offset } = await leader().run('pay', ada(100));
     const { result } = await leader().undo(offset, {
       compensate(tx) {
@@ -53,7 +53,7 @@ describe('undo and merge in a cluster', () => {
       },
     });
     expect(result).toBe(1);
-    await expect.poll(() => mailed.toSorted((a, b) => a - b)).toEqual([-100, 7, 100]);
+    await expect.poll(() => emailed.toSorted((a, b) => a - b)).toEqual([-100, 7, 100]);
     await expect.poll(() => follower().read((db) => [db.holds.size, db.totals.get('ada')])).toEqual([0, ada(7)]);
     const joined = await restart('n4');
     await joined.read(() => undefined);

@@ -101,9 +101,9 @@ it('erases from rows, events, records and projections of all nodes, and loses no
 
 it('continues effects, timers and named subscriptions', async () => {
   const sent = new Set<string>();
-  const mail = effects({ name: 'mail', events, on: { Added: ({ data }) => void sent.add(data.name) } });
+  const email = effects({ name: 'email', events, on: { Added: ({ data }) => void sent.add(data.name) } });
   const remind = commandOn(v1.tables, events)(Job, (tx, one) => schedule(tx, 'Added', one, { at: tx.at + 600_000 }));
-  const release = { ...emitting, commands: { add, remind }, effects: [mail], subscriptions: ['broker', 'search'] };
+  const release = { ...emitting, commands: { add, remind }, effects: [email], subscriptions: ['broker', 'search'] };
   const { n1, n2, skews, errors } = await started({ ...release, clockSkewMax: 1e9 });
   function subscribe(node: TestNode, options: object, onMessage: (text: string) => unknown) {
     const messages = node.store.changes(options as { name: string }).pipe(retry({ delay: 10 }));

@@ -19,17 +19,17 @@ const commands = {
 const rollback = {
   ...v1,
   events: oldEvents,
-  effects: [effects({ name: 'mail', events: oldEvents, on: { Added() {} } })],
+  effects: [effects({ name: 'email', events: oldEvents, on: { Added() {} } })],
 };
 
 function reminding(send: (id: string) => void) {
-  const mail = effects({
-    name: 'mail',
+  const email = effects({
+    name: 'email',
     events,
     on: { Added() {}, Reminded: ({ data }) => send(data.id) },
     retry: { firstMs: HOUR_MS, maxMs: HOUR_MS, when: (error) => !String(error).includes('bounces') },
   });
-  return { ...v1, events, commands, effects: [mail] };
+  return { ...v1, events, commands, effects: [email] };
 }
 
 const parkedTimers = (node: TestNode) => node.read((db) => listTimers(db, { parked: true }).length);
