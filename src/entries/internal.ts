@@ -25,6 +25,7 @@ export { erasesOf } from '../log/erasure-batch.js';
 export { offsetAtTime, sequencesOf, timeOfHead } from '../log/format/stored-entries.js';
 export { isLogPool } from '../log/log-pools.js';
 export { ResultLimit } from '../log/result-limit.js';
+export { isTransient } from '../log/s3/retries.js';
 export { skippedBefore, skippedField } from '../log/skipped.js';
 export { catalogChanges } from '../log/system-catalog/kinds.js';
 export { onAbort, unlessAborted } from '../platform/async/abort.js';

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import type { MemoirError } from 'memoir';
+import { isTransient } from 'memoir/internal';
 import { fileLog, type BackupUpdate } from 'memoir/log/file';
 
 import { hasDataFiles, isBeingReplaced, type Folder } from '../data/folder.js';
@@ -68,19 +69,15 @@ async function* repeat(
       if (done.copied > 0 || done.isReplaced || failure !== undefined) yield done;
       failure = undefined;
     } catch (error) {
-      if (signal.aborted || !isMemoirError(error) || !mayPass(error, failure)) throw error;
+      if (signal.aborted || !isMemoirError(error)) throw error;
+      // The first append of a program that has just started can look like damage to a closed log.
+      const isFirstDamage = error.code === 'Damaged' && failure?.code !== 'Damaged';
+      if (!isTransient(error) && !isFirstDamage) throw error;
       if (error.message !== failure?.message)
         terminal.warn(`memoir: ${error.message}. Trying again every ${seconds} s`);
       failure = error;
     }
   }
-}
-
-/** True for a database that is down, a full disk, another update, and a node that is being replaced. */
-function mayPass({ code, reason }: MemoirError, previous: MemoirError | undefined): boolean {
-  // The first append of a program that has just started can look like damage to a closed log.
-  if (code === 'Damaged') return previous?.code !== code;
-  return code === 'LogRefused' || code === 'LogLocked' || reason === 'SourceBehind';
 }
 
 function updateOnce(

@@ -9,7 +9,7 @@ export function isRefusal(error: unknown): error is MemoirError {
   return error instanceof MemoirError && error.code === 'LogRefused';
 }
 
-/** True for an outage, a conflict with another writer, and a node that is catching up. */
+/** True if a backup may succeed later: after an outage, a full disk, another writer, or a node that is catching up. */
 export function isTransient(error: unknown): boolean {
   if (!(error instanceof MemoirError) || error.reason === 'BucketUnusable') return false;
   return error.code === 'LogRefused' || error.code === 'LogLocked' || error.reason === 'SourceBehind';
