@@ -1,8 +1,8 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { TIMER_KEY, TIMERS_ROLE } from '../../codecs/schema/table-roles.js';
+import { withNextSerial } from '../../log/system-catalog/timers.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
-import { withNextSerial } from '../timers/timer-writer.js';
 import type { TheirChange } from './merge-changes.js';
 import { changedFields, withFields } from './merge-fields.js';
 

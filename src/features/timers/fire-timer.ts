@@ -7,6 +7,7 @@ import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
 import { keepUnknownFields } from '../../codecs/values/unknown-fields.js';
 import { systemTableOfChange, TIMERS_TABLE } from '../../codecs/schema/table-roles.js';
 import type { AnyBatch, AnyChange, AnyEvent, Meta } from '../../log/batch.js';
+import { withNextSerial } from '../../log/system-catalog/timers.js';
 import { messageOf } from '../../platform/error-message.js';
 import { MemoirError, releaseTooOld, show } from '../../platform/errors.js';
 import { messageWithoutHints } from '../../platform/hints.js';
@@ -17,7 +18,6 @@ import { storedEvent } from '../events/stored-event.js';
 import { eventsOf } from '../events/transaction-events.js';
 import { scheduledMeta } from './overdue-run.js';
 import type { TimerRow } from './timer-row.js';
-import { withNextSerial } from './timer-writer.js';
 
 /** The most characters of an error that a parked timer stores. */
 const ERROR_LENGTH_MAX = 1000;

@@ -3,7 +3,7 @@
 
 import { TIMER_KEY, TIMERS_TABLE } from '../../codecs/schema/table-roles.js';
 import { withUnknownFields } from '../../codecs/values/unknown-fields.js';
-import { TIMERS_SEQUENCE } from '../../log/system-catalog/timers.js';
+import { lastTimerSerial } from '../../log/system-catalog/timers.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import type { StoredMetadata } from '../encoding/stored-metadata.js';
 import type { TimerParts } from './timers-feature.js';
@@ -26,10 +26,10 @@ export function describeStrandedTimers({ metadata }: StrandedTimerParts): string
 export function reportStrandedTimers(parts: StrandedTimerParts): void {
   const { settings, metadata, feed } = parts;
   if (settings.events.size > 0) return;
-  let checkedSerial: number | undefined;
+  let checkedSerial = 0;
   let isReported = false;
   const check = (): void => {
-    const serial = metadata.sequences.get(TIMERS_SEQUENCE);
+    const serial = lastTimerSerial(metadata.sequences);
     if (isReported || serial === checkedSerial) return;
     checkedSerial = serial;
     const message = describeStrandedTimers(parts);

@@ -1,7 +1,7 @@
 import { TIMERS_TABLE } from '../../codecs/schema/table-roles.js';
 import { sizeOf } from '../../codecs/values/plain-data.js';
 import { unknownFieldsOf } from '../../codecs/values/unknown-fields.js';
-import { TIMERS_SEQUENCE } from '../../log/system-catalog/timers.js';
+import { withNextSerial } from '../../log/system-catalog/timers.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { TIMER_STATEMENTS, type HasTimerStatements, type TimerStatements } from './timer-statements.js';
 import { PublicTransaction, type OpenTransaction } from '../../txn/transaction.js';
@@ -81,13 +81,6 @@ export class SchedulingTransaction extends EmittingTransaction implements HasTim
     const tx = PublicTransaction.openOf(this);
     return new TimerWriter(tx, timerTableIn(tx.engine.tables) && tx.writer(TIMERS_TABLE));
   }
-}
-
-/** Runs a write with the next serial number. If the write is refused, the number stays unused. */
-export function withNextSerial(tx: OpenTransaction, write: (serial: number) => unknown): void {
-  const last = tx.changedSequences?.get(TIMERS_SEQUENCE) ?? tx.storedSequences.get(TIMERS_SEQUENCE) ?? 0;
-  write(last + 1);
-  tx.recordSequence(TIMERS_SEQUENCE, last + 1);
 }
 
 function putTimer(tx: OpenTransaction, table: TimerTable, timer: NewTimer): void {

@@ -4,7 +4,7 @@ import { changedFields, withFields } from '../../../features/merge/merge-fields.
 import { fireTimer } from '../../../features/timers/fire-timer.js';
 import type { TimerRow } from '../../../features/timers/timer-row.js';
 import type { AnyChange } from '../../../log/batch.js';
-import { TIMERS_SEQUENCE } from '../../../log/system-catalog/timers.js';
+import { lastTimerSerial, TIMERS_SEQUENCE } from '../../../log/system-catalog/timers.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';
 import { changeOf } from '../../../txn/writes/row-change.js';
 import { copyRow } from './bookkeeping.js';
@@ -29,9 +29,9 @@ export function repeatTimerChange(tx: OpenTransaction, { key, before, after }: A
  * its number, and the batch that fires it must find the same timer in the fork.
  */
 export function renumberTimers(tx: OpenTransaction, draw: (sequence: string) => number): void {
-  const last = tx.changedSequences?.get(TIMERS_SEQUENCE);
-  if (last === undefined) return;
-  const first = (tx.storedSequences.get(TIMERS_SEQUENCE) ?? 0) + 1;
+  const last = lastTimerSerial(tx.changedSequences);
+  if (last === 0) return;
+  const first = lastTimerSerial(tx.storedSequences) + 1;
   const serials = Array.from({ length: last - first + 1 }, () => draw(TIMERS_SEQUENCE));
   if (serials.every((serial, i) => serial === first + i)) return;
   const timers = tx.engine
