@@ -1,19 +1,22 @@
 import { ByteReader } from '../../codecs/bytes/byte-reader.js';
-import { ByteWriter, writeUint32 } from '../../codecs/bytes/byte-writer.js';
+import { ByteWriter, LONG_BYTES_MAX, writeUint32 } from '../../codecs/bytes/byte-writer.js';
 import { readBlocks, readHead, writeBlock } from '../../codecs/bytes/avro-container.js';
 import { crc32c } from '../../codecs/bytes/crc32c.js';
 import { unconvertedReaders } from '../../codecs/evolution/schema-readers.js';
 import { BatchDecoder, readSequences } from './batch-coder.js';
 import type { SnapshotFile } from './snapshot-decoder.js';
-import { footerBranch } from './snapshot-layout.js';
+import { snapshotBranches, STATE_HASH_BYTES, type SnapshotBranches } from './snapshot-layout.js';
 import { EncodedStreams } from './snapshot-streams.js';
+
+/** The state's time is a union of null and a timestamp. */
+const TIMESTAMP_BRANCH = 1;
 
 /** The bytes of a batch, dated `latest` if its time is later. */
 export function correctBatch(body: Uint8Array, latest: number): Uint8Array {
   const from = new ByteReader(body);
   const offset = from.long();
   if (from.long() <= latest) return body;
-  const to = new ByteWriter(body.length + 10);
+  const to = new ByteWriter(body.length + LONG_BYTES_MAX);
   to.long(offset);
   to.long(latest);
   to.fixed(body.subarray(from.at));
@@ -24,7 +27,7 @@ export function correctBatch(body: Uint8Array, latest: number): Uint8Array {
 export function* correctSnapshot(file: SnapshotFile, latest: number): Generator<undefined, Uint8Array> {
   const reader = new ByteReader(file.bytes);
   const { sync } = readHead(reader);
-  const to = new ByteWriter(file.bytes.length + 64);
+  const to = new ByteWriter(file.bytes.length + LONG_BYTES_MAX);
   to.fixed(file.bytes.subarray(0, reader.at));
   const entries = new EntryCopier(file, latest);
   let crc = crc32c(to.bytes, 0, to.at);
@@ -44,16 +47,16 @@ export function* correctSnapshot(file: SnapshotFile, latest: number): Generator<
 class EntryCopier {
   readonly #latest: number;
   readonly #hasStreams: boolean;
-  readonly #footer: number;
+  readonly #branches: SnapshotBranches;
   readonly #tables: readonly { read(from: ByteReader): unknown }[];
   readonly #batches: BatchDecoder;
-  readonly #to = new ByteWriter(2 ** 17);
+  readonly #to = new ByteWriter();
 
   constructor({ codec, schema, format }: SnapshotFile, latest: number) {
     const readers = unconvertedReaders(codec, schema);
     this.#latest = latest;
     this.#hasStreams = schema.events !== undefined;
-    this.#footer = footerBranch(schema, format);
+    this.#branches = snapshotBranches(schema, format);
     this.#tables = readers.tables;
     this.#batches = new BatchDecoder(readers);
   }
@@ -69,30 +72,31 @@ class EntryCopier {
   copy(from: ByteReader, crc: number): void {
     const branch = from.long();
     this.#to.long(branch);
-    const tables = this.#tables.length;
-    if (branch === 0) this.#copyState(from);
-    else if (branch <= tables) this.#to.fixed(passed(from, () => this.#tables[branch - 1]!.read(from)));
-    else if (branch === this.#footer) this.#copyFooter(from, crc);
-    else if (branch === tables + 1)
-      this.#to.fixed(
-        correctBatch(
-          passed(from, () => this.#batches.read(from)),
-          this.#latest,
-        ),
-      );
-    else {
-      this.#to.fixed(passed(from, () => [from.string(), from.long()]));
-      this.#copyTime(from);
-    }
+    const { state, firstTable, batch, footer } = this.#branches;
+    if (branch === state) this.#copyState(from);
+    else if (branch < batch) this.#to.fixed(passed(from, () => this.#tables[branch - firstTable]!.read(from)));
+    else if (branch === batch) this.#copyBatch(from);
+    else if (branch === footer) this.#copyFooter(from, crc);
+    else this.#copyId(from);
   }
 
   #copyState(from: ByteReader): void {
     this.#to.long(from.long());
-    const hasTime = from.long();
-    this.#to.long(hasTime);
-    if (hasTime === 1) this.#copyTime(from);
+    const timeBranch = from.long();
+    this.#to.long(timeBranch);
+    if (timeBranch === TIMESTAMP_BRANCH) this.#copyTime(from);
     this.#to.fixed(passed(from, () => readSequences(from)));
     if (this.#hasStreams) this.#to.fixed(passed(from, () => new EncodedStreams(from)));
+  }
+
+  #copyBatch(from: ByteReader): void {
+    const body = passed(from, () => this.#batches.read(from));
+    this.#to.fixed(correctBatch(body, this.#latest));
+  }
+
+  #copyId(from: ByteReader): void {
+    this.#to.fixed(passed(from, () => ({ id: from.string(), offset: from.long() })));
+    this.#copyTime(from);
   }
 
   #copyTime(from: ByteReader): void {
@@ -100,7 +104,7 @@ class EntryCopier {
   }
 
   #copyFooter(from: ByteReader, crc: number): void {
-    this.#to.fixed(passed(from, () => [from.long(), from.fixed(16)]));
+    this.#to.fixed(passed(from, () => ({ rows: from.long(), stateHash: from.fixed(STATE_HASH_BYTES) })));
     from.uint32();
     writeUint32(this.#to, crc);
   }

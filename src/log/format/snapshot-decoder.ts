@@ -8,7 +8,7 @@ import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { AnyBatch, RememberedId } from '../batch.js';
 import { BatchDecoder, readSequences, type CurrentRow } from './batch-coder.js';
 import { DEPENDENCIES_NOTE, readDependencyNote } from './dependency-sequences.js';
-import { footerBranch, SNAPSHOT_FORMAT } from './snapshot-layout.js';
+import { SNAPSHOT_FORMAT, snapshotBranches, STATE_HASH_BYTES } from './snapshot-layout.js';
 import { schemaInNotes } from './schema-notes.js';
 import { EncodedStreams, noStreams } from './snapshot-streams.js';
 
@@ -116,19 +116,18 @@ export function* decodeSnapshot(file: SnapshotFile, readings: SchemaReaders, sin
   const { sync } = readHead(reader);
   const batches = new BatchDecoder(readings, undefined, sink.currentRow);
   const rows = readings.tables;
-  const tables = rows.length;
-  const footer = footerBranch(file.schema, file.format);
+  const { state, firstTable, batch, footer } = snapshotBranches(file.schema, file.format);
   const isSkipped = [false, ...rows.map((of) => sink.wants?.(of) === false)];
   const blocks = readBlocks(reader, sync);
   let stopAt = 0;
   for (const { count, data } of isSkipped.includes(true) ? withoutSkipped(blocks, isSkipped) : blocks) {
     for (let i = 0; i < count; i++) {
       const branch = readBranch(data, footer + 1);
-      if (branch === 0) readState(file, data, rows, sink);
-      else if (isSkipped[branch] === true) rows[branch - 1]!.read(data);
-      else if (branch <= tables) sink.row(rows[branch - 1]!.read(data) as Row, rows[branch - 1]!);
+      if (branch === state) readState(file, data, rows, sink);
+      else if (isSkipped[branch] === true) rows[branch - firstTable]!.read(data);
+      else if (branch < batch) sink.row(rows[branch - firstTable]!.read(data) as Row, rows[branch - firstTable]!);
       else if (branch === footer || sink.newestBatch === undefined) return;
-      else if (branch === tables + 1) passBatch(file, yield* batches.readInSteps(data), sink);
+      else if (branch === batch) passBatch(file, yield* batches.readInSteps(data), sink);
       else sink.rememberedId({ id: data.string(), offset: data.long(), at: data.long() });
       if (data.at < stopAt) continue;
       stopAt = data.at + STEP_BYTES;
@@ -171,9 +170,9 @@ function readState(file: SnapshotFile, data: ByteReader, rows: readonly TableRea
 
 /** Reads the footer and verifies its checksum; returns undefined for any other block. */
 function readFooter({ schema, format }: SnapshotFile, data: ByteReader, crc: number): SnapshotFooter | undefined {
-  if (data.long() !== footerBranch(schema, format)) return undefined;
+  if (data.long() !== snapshotBranches(schema, format).footer) return undefined;
   const rows = data.long();
-  const stateHash = data.fixed(16).slice();
+  const stateHash = data.fixed(STATE_HASH_BYTES).slice();
   if (data.uint32() !== crc) throw new ValueError('Damaged', 'is damaged: its checksum does not match');
   if (!data.done) throw new ValueError('Damaged', `has extra bytes in its footer, at byte ${data.at}`);
   return { rows, stateHash };

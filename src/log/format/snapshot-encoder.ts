@@ -59,7 +59,7 @@ export function* encodeSnapshot(current: SnapshotLayout, state: SnapshotState): 
   const rows = yield* writeEntries(layout, { ...state, sequences: hashedSequences(state.sequences) }, blocks, hash);
   if (blocks.entries > 0) yield blocks.end();
   const { to } = blocks;
-  to.long(layout.footerBranch);
+  to.long(layout.branches.footer);
   to.long(rows);
   to.fixed(hash.digest());
   writeUint32(to, blocks.crc);
@@ -168,7 +168,7 @@ function* writeEntries(
 ): Generator<Uint8Array | undefined, number> {
   const { to } = blocks;
   let rows = 0;
-  to.long(layout.stateBranch);
+  to.long(layout.branches.state);
   to.long(view.offset);
   to.long(at === -Infinity ? 0 : 1);
   if (at !== -Infinity) to.long(at);
@@ -177,7 +177,7 @@ function* writeEntries(
   if (layout.schema.events !== undefined) yield* writeStreams(streams, to, hash);
   if (blocks.endEntry()) yield blocks.next();
   for (const [i, { name }] of layout.schema.tables.entries()) {
-    const table = { coder: layout.coders[i]!, branch: layout.rowBranch(i), label: tableLabel(name) };
+    const table = { coder: layout.coders[i]!, branch: layout.branches.firstTable + i, label: tableLabel(name) };
     const all = unknown.rowsOf(name) ?? view.reader(name).scan();
     for (const group of inGroups(all, table.coder.prefetch)) {
       for (let next = 0; next < group.length;) {
@@ -192,7 +192,7 @@ function* writeEntries(
     }
   }
   if (newest !== undefined) {
-    to.long(layout.batchBranch);
+    to.long(layout.branches.batch);
     try {
       for (const _ of layout.batches.writeInSteps({ ...newest, meta: withoutRecording(newest.meta) }, to)) {
         blocks.continueEntry();
@@ -206,7 +206,7 @@ function* writeEntries(
   for (const { id, offset, at: time } of ids) {
     hash.add('id', [id, offset]);
     if (layout.format === 1) continue;
-    to.long(layout.idBranch);
+    to.long(layout.branches.id);
     to.string(id);
     to.long(offset);
     to.long(time);

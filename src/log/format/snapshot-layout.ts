@@ -8,6 +8,11 @@ import { schemaNotes } from './schema-notes.js';
 /** The newest format of snapshots. Older formats stay readable. */
 export const SNAPSHOT_FORMAT = 6;
 
+export const STATE_HASH_BYTES = 16;
+
+/** The branch of each kind of entry. The rows of the table with index `i` have the branch `firstTable + i`. */
+export type SnapshotBranches = Readonly<Record<'state' | 'firstTable' | 'batch' | 'id' | 'footer', number>>;
+
 /**
  * The entries of a snapshot, as branches of one Avro union: the state without its rows, the rows of each table in the
  * order of the tables' names, the newest batch, the remembered ids, and the footer. Format 1 has no ids: their batches
@@ -19,7 +24,7 @@ export class SnapshotLayout {
   readonly schema: StoreSchema;
   readonly coders: readonly RowCoder[];
   readonly batches: BatchEncoder;
-  readonly stateBranch = 0;
+  readonly branches: SnapshotBranches;
   /** True if a state that the codec cannot encode is written as JSON instead of being refused. */
   readonly mayUseJson: boolean;
   readonly #inFormats = new Map<number, SnapshotLayout>();
@@ -29,25 +34,9 @@ export class SnapshotLayout {
     this.format = format;
     this.codec = codec;
     this.schema = schema;
+    this.branches = snapshotBranches(schema, format);
     this.coders = schema.tables.map((table) => storedRowCoder(codec, table));
     this.batches = new BatchEncoder(codec, schema, new Set(schema.tables.map(({ name }) => rowType(name))));
-  }
-
-  /** The branch of a table's rows; `table` is its index in the schema. */
-  rowBranch(table: number): number {
-    return table + 1;
-  }
-
-  get batchBranch(): number {
-    return this.schema.tables.length + 1;
-  }
-
-  get idBranch(): number {
-    return this.schema.tables.length + 2;
-  }
-
-  get footerBranch(): number {
-    return footerBranch(this.schema, this.format);
   }
 
   /** The same content in another format. */
@@ -80,9 +69,11 @@ export class SnapshotLayout {
   }
 }
 
-/** The branch of the footer, which is the last one. */
-export function footerBranch({ tables }: StoreSchema, format: number): number {
-  return tables.length + (format === 1 ? 2 : 3);
+export function snapshotBranches({ tables }: StoreSchema, format: number): SnapshotBranches {
+  const batch = 1 + tables.length;
+  const id = batch + 1;
+  // Format 1 has no ids, so its footer takes their branch.
+  return { state: 0, firstTable: 1, batch, id, footer: format === 1 ? id : id + 1 };
 }
 
 const STATE = {
@@ -112,7 +103,7 @@ const FOOTER = {
   name: 'memoir.End',
   fields: [
     { name: 'rows', type: 'long' },
-    { name: 'stateHash', type: { type: 'fixed', name: 'memoir.Hash', size: 16 } },
+    { name: 'stateHash', type: { type: 'fixed', name: 'memoir.Hash', size: STATE_HASH_BYTES } },
     { name: 'crc', type: { type: 'fixed', name: 'memoir.Crc', size: 4 } },
   ],
 };
