@@ -1,3 +1,4 @@
+import { LONG_BYTES_MAX } from '../bytes/byte-writer.js';
 import { ValueError } from '../bytes/value-error.js';
 import { toSmallInteger } from '../values/plain-data.js';
 import { plainToJson, plainFromJson } from '../values/plain-json.js';
@@ -152,9 +153,6 @@ function writeLong(tap: Tap, value: bigint): void {
   for (; rest > 0x7fn; rest >>= 7n) writeByte(tap, Number(rest & 0x7fn) | 0x80);
   writeByte(tap, Number(rest));
 }
-
-/** The length of an encoded 64-bit integer, at seven bits per byte. */
-const LONG_BYTES_MAX = 10;
 
 function readLong(tap: Tap): bigint {
   const from = tap.pos;
