@@ -1,4 +1,5 @@
 import type { ByteCodec } from 'memoir';
+import { dereference, namedShapes, type StoreSchema as HeaderSchema } from 'memoir/internal';
 
 /** The structure of stored values; docs/internals/format.md describes each kind. */
 export type Shape = Parameters<ByteCodec['coder']>[0];
@@ -7,17 +8,8 @@ export type FieldShape = RecordShape['fields'][number];
 
 export type Row = Readonly<Record<string, unknown>>;
 
-export interface RowSchema {
-  readonly name: string;
-  readonly version: number;
-  readonly row: Shape;
-}
-
-export interface TableSchema extends RowSchema {
-  readonly primaryKey: readonly string[];
-  /** Whether the key is a single value, not a list. */
-  readonly bare: boolean;
-}
+export type TableSchema = HeaderSchema['tables'][number];
+export type RowSchema = NonNullable<HeaderSchema['events']>[number];
 
 export interface StoreSchema {
   readonly tables: readonly TableSchema[];
@@ -34,8 +26,8 @@ export function parseSchema(text: string): StoreSchema {
 export function fieldsOf(row: Shape): readonly FieldShape[] {
   if (row.kind === 'record') return row.fields;
   if (row.kind !== 'union') return [];
-  const types = namedIn(row);
-  const resolve = (shape: Shape): Shape => (shape.kind === 'ref' ? types.get(shape.name)! : shape);
+  const types = namedShapes(row);
+  const resolve = (shape: Shape): Shape => dereference(shape, types);
   const shapes = new Map<string, Shape[]>();
   for (const { name, shape } of row.branches.map(resolve).flatMap(fieldsOf))
     shapes.set(name, [...(shapes.get(name) ?? []), ...(shape.kind === 'union' ? shape.branches : [shape])]);
@@ -60,27 +52,4 @@ function structureOf(shape: Shape): string {
   return JSON.stringify(shape, (_, part: Shape | null) =>
     part?.kind === undefined || part.kind === 'ref' ? part : { ...part, name: undefined },
   );
-}
-
-/** The named shapes within a shape, to which others refer. */
-export function namedIn(shape: Shape, found = new Map<string, Shape>()): ReadonlyMap<string, Shape> {
-  if (shape.kind !== 'ref' && 'name' in shape) found.set(shape.name, shape);
-  for (const part of partsOf(shape)) namedIn(part, found);
-  return found;
-}
-
-function partsOf(shape: Shape): readonly Shape[] {
-  switch (shape.kind) {
-    case 'list':
-    case 'map':
-      return [shape.item];
-    case 'record':
-      return shape.fields.map((field) => field.shape);
-    case 'tuple':
-      return shape.items;
-    case 'union':
-      return shape.branches;
-    default:
-      return [];
-  }
 }

@@ -1,7 +1,7 @@
 import { InvalidArgumentError, Option, type Command } from 'commander';
 
 import type { Empty } from '../csv/columns.js';
-import { isZone } from '../csv/dates.js';
+import { isZone } from '../options/zones.js';
 
 /** How to read a file, as far as it does not say so itself. */
 export interface ReadingOptions {

@@ -1,4 +1,6 @@
-import { namedIn, type FieldShape, type Row, type Shape } from '../data/schema.js';
+import { namedShapes } from 'memoir/internal';
+
+import type { FieldShape, Row, Shape } from '../data/schema.js';
 import { keepsItsDigits, LongNumber } from './exact-numbers.js';
 import { isDay } from '../options/time.js';
 
@@ -49,7 +51,7 @@ export class JsonValues {
 
   constructor(shape: Shape, reading = STRICT) {
     this.#shape = shape;
-    this.#context = { ...reading, types: namedIn(shape) };
+    this.#context = { ...reading, types: namedShapes(shape) };
   }
 
   toJson(value: unknown): unknown {

@@ -1,6 +1,8 @@
 // The types of columns and of results, and the checks of operands. `null` and `any` pass every check: null is a value
 // of every type, and the values of an `any` are checked when a row is read.
-import { namedIn, type Shape, type TableSchema } from '../../data/schema.js';
+import { namedShapes } from 'memoir/internal';
+
+import type { Shape, TableSchema } from '../../data/schema.js';
 import { timeOf } from '../../options/time.js';
 import { refusal } from '../refusal.js';
 import type { Expression, Type, ValueType } from '../statement.js';
@@ -28,7 +30,7 @@ const DECIMAL_NUMBER = /^\s*[-+]?(\d+\.?\d*|\.\d+)(e[-+]?\d+)?\s*$/i;
 
 /** Replaces a reference to a named shape by that shape. */
 export function resolveShape(shape: Shape, table: TableSchema): Shape {
-  return shape.kind === 'ref' ? namedIn(table.row).get(shape.name)! : shape;
+  return shape.kind === 'ref' ? namedShapes(table.row).get(shape.name)! : shape;
 }
 
 export function typeOfShape(given: Shape, table: TableSchema): Type {
