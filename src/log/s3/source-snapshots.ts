@@ -5,7 +5,7 @@ import type { ReadableLog } from '../byte-log.js';
 import { isLogOfNode } from '../file/backup/later-releases.js';
 import { readIntactSnapshot, usableSnapshots } from '../file/backup/verify-contents.js';
 import type { Disk } from '../file/host/disk.js';
-import { isDamage } from '../file/node/node-snapshots.js';
+import { isDamage, isNeededByNode } from '../file/node/node-snapshots.js';
 import { checksumOf } from './blobs.js';
 
 export interface SourceSnapshot {
@@ -60,8 +60,7 @@ export class SourceSnapshots {
       return await reading;
     } catch (error) {
       if (!isDamage(error) && !(error instanceof ValueError)) throw error;
-      // An activation changes the state without a batch, so a node needs its newest snapshot.
-      if (offset === (await log.shelf.list())[0] && (await isLogOfNode(log))) throw error;
+      if (await isNeededByNode(offset, await log.shelf.list(), () => isLogOfNode(log))) throw error;
       this.#onWarning(
         `the snapshot at offset ${offset} is damaged, and was left out: run "memoir verify" on the folder`,
       );

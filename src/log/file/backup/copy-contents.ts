@@ -7,7 +7,7 @@ import { batchFormat } from '../../format/batch-schema.js';
 import { codecOf, schemaInNotes } from '../../format/schema-notes.js';
 import type { RetentionRecorder } from '../../retention-record.js';
 import { skippedSnapshot, type Skipped } from '../../skipped.js';
-import { isDamage } from '../node/node-snapshots.js';
+import { isDamage, isNeededByNode } from '../node/node-snapshots.js';
 import type { BackupRecord } from './backup-record.js';
 import { isLogOfNode } from './later-releases.js';
 import type { SetReleases } from './set-releases.js';
@@ -109,8 +109,7 @@ export async function copySnapshots(
   for (const offset of snapshots) {
     const bytes = await readIntactSnapshot(from, offset).catch(async (error: unknown) => {
       if (skipped === undefined || !isDamage(error)) throw error;
-      // An activation changes the state without a batch, so a node needs its newest snapshot.
-      if (offset === snapshots.at(-1) && (await isLogOfNode(from))) throw error;
+      if (await isNeededByNode(offset, snapshots, () => isLogOfNode(from))) throw error;
       skipped.push(skippedSnapshot(offset));
       return undefined;
     });

@@ -7,6 +7,7 @@ import type { FileLogSettings } from '../file-log-settings.js';
 import { removeFaultyIndexes } from '../segment-indexes/verify-indexes.js';
 import { openFileLog } from '../open-file-log.js';
 import { hasCode, type Disk } from '../host/disk.js';
+import { isNeededByNode } from '../node/node-snapshots.js';
 import { logFilesOf } from '../recovery/log-reset.js';
 import { isReplacing } from '../recovery/replacement-files.js';
 import { readShutdownMarker, writeShutdownMarker } from '../recovery/shutdown-marker.js';
@@ -100,8 +101,9 @@ async function dropDamagedSnapshots(settings: FileLogSettings, from: string, cop
   const { host, codecs } = settings;
   const damaged = copy.files.filter(({ kind, fault }) => kind === 'snapshot' && fault !== undefined);
   if (damaged.length === 0) return copy;
-  // An activation changes the state without a batch, so a node needs its newest snapshot.
-  if (damaged.at(-1) === copy.files.at(-1) && (await host.disk.list(from)).includes(NODE_MARK)) return copy;
+  const snapshots = copy.files.filter(({ kind }) => kind === 'snapshot').map(({ offset }) => offset);
+  const isOfNode = async (): Promise<boolean> => (await host.disk.list(from)).includes(NODE_MARK);
+  if (await isNeededByNode(damaged.at(-1)!.offset, snapshots, isOfNode)) return copy;
   for (const { file } of damaged) await host.disk.remove(`${copy.dir}/${file}`);
   await host.disk.syncDir(copy.dir);
   const report = await verifyFileLog(host, copy.dir, codecs);

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 
@@ -353,6 +353,25 @@ it('follows a node through an activation and a deletion of history', async () =>
   await node.close();
   expect(await writer.update()).toMatchObject({ generation: 2, isReplaced: false });
   expect(await restore('deleted')).toEqual(['a', 'b']);
+});
+
+it('refuses a node whose newest snapshot is damaged, as backups to folders do', async () => {
+  const { open, root } = testCluster({ hasFolders: true });
+  const dir = join(root, 'n1');
+  let node = await open('n1');
+  await node.run('add', { id: 'a', name: 'a' });
+  await node.close();
+  node = await open('n1', { ...v2, previous: v1 });
+  await node.waitForRelease();
+  await node.close();
+  const newest = readdirSync(dir).findLast((name) => name.startsWith('snapshot-'))!;
+  const bytes = readFileSync(join(dir, newest));
+  bytes[bytes.length - 20]! ^= 1;
+  writeFileSync(join(dir, newest), bytes);
+  const writer = new Machine().writer(new MemoryBucket(), { host: nodeHost(), dir });
+  await expect(writer.update()).rejects.toMatchObject({ code: 'Damaged' });
+  await expect(fileLog({ dir }).backup(join(root, 'copied'))).rejects.toMatchObject({ code: 'Damaged' });
+  await expect(fileLog({ dir }).updateBackup(join(root, 'updated'))).rejects.toMatchObject({ code: 'Damaged' });
 });
 
 it('restores and continues the golden objects, and refuses a later format', async () => {
