@@ -1,34 +1,16 @@
 import type { Row } from '../peers/rows.js';
-import { rowOf } from '../scale/rows.js';
+import { rowOf } from '../tasks/rows.js';
 import type { Peer } from './peer.js';
 
-/** The number of rows in a store, and the sum of their hashes. */
-export interface Content {
-  readonly count: number;
-  readonly hash: number;
-}
-
-/** The expected result for a store with the first `count` rows. */
-export function expected(count: number): Content {
-  let hash = 0;
-  for (let i = 0; i < count; i++) hash = (hash + hashOf(rowOf(i))) >>> 0;
-  return { count, hash };
-}
-
-export async function contentOf(peer: Peer): Promise<Content> {
-  let [count, hash] = [0, 0];
-  await peer.scan((row) => {
-    hash = (hash + hashOf(row)) >>> 0;
-    count++;
+/** Throws unless a store has exactly the first `count` rows. */
+export function checkRows(peer: Peer, count: number): void {
+  let found = 0;
+  let difference = 0;
+  peer.scan((row) => {
+    difference += hashOf(row) - hashOf(rowOf(found++));
   });
-  return { count, hash };
-}
-
-/** Throws if a store does not have the expected rows. */
-export function compare(what: string, got: Content, wanted: Content): void {
-  if (got.count === wanted.count && got.hash === wanted.hash) return;
-  const text = ({ count, hash }: Content) => `${count} rows with the hash ${hash}`;
-  throw new Error(`${what} has ${text(got)}, expected ${text(wanted)}`);
+  if (found !== count) throw new Error(`the store has ${found} rows instead of ${count}`);
+  if (difference !== 0) throw new Error('the store has other rows than were committed');
 }
 
 /** The FNV-1a hash of the row as JSON. */

@@ -1,7 +1,8 @@
 import { mkdirSync, mkdtempSync, rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { FOLDER } from './places.js';
+/** The environment variable with the folder of the stores. */
+export const FOLDER = 'MEMOIR_BENCH_FOLDER';
 
 /** Linux file systems in memory, where a sync has no effect. */
 const TMPFS = 0x01021994;
@@ -20,10 +21,7 @@ export async function inFolder(dir: string, body: (folder: string) => void | Pro
   }
 }
 
-/**
- * Gives the processes that are started next a thread for each commit in flight. LevelDB blocks one thread of Node's
- * pool per batch, so the default of four threads would limit its groups to four.
- */
-export function useThreads(writers: number): void {
-  process.env['UV_THREADPOOL_SIZE'] = String(Math.max(4, writers));
+/** Creates an empty folder within that of `inFolder`. */
+export function freshFolder(): string {
+  return mkdtempSync(join(process.env[FOLDER]!, 'run-'));
 }

@@ -1,9 +1,4 @@
-import { createRequire } from 'node:module';
-import { join } from 'node:path';
-
-import { checkNodeFor } from '../harness/node-version.js';
 import type { Row } from '../peers/rows.js';
-import { HERE } from './places.js';
 
 /** Whether a commit waits until its data is synced to the disk. */
 export type Fsync = 'always' | 'never';
@@ -15,25 +10,6 @@ export interface Peer {
   /** Does the work that the store has put off until its indexes are read. */
   finish?(): void;
   /** Returns all rows, sorted by id. */
-  scan(each: (row: Row) => void): Promise<void> | void;
-  /** Copies the open store into an existing folder, from which `open` can open it. */
-  backup?(dir: string): Promise<void>;
-  /** Saves the store's own snapshot beside its log, if it has one. */
-  saveSnapshot?(): Promise<unknown>;
+  scan(each: (row: Row) => void): void;
   close(): Promise<void> | void;
-}
-
-/** Opens a peer in an existing folder. */
-export interface PeerKind {
-  readonly name: string;
-  readonly package?: string;
-  open(dir: string, fsync: Fsync): Promise<Peer>;
-}
-
-const require = createRequire(join(HERE, 'package.json'));
-
-/** Imports a package that is installed only in this folder, so the compiler does not find its types. */
-export function requirePeer(name: string): unknown {
-  checkNodeFor(name);
-  return require(name);
 }

@@ -1,11 +1,8 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-
 import { openNode, type ConsensusListener, type Entry } from 'memoir/fsm';
 import { fileLog } from 'memoir/log/file';
 import { localCluster } from 'memoir/testing';
 
+import { freshFolder } from '../durable/folder.js';
 import { definitions, type Machine } from './machine.js';
 
 export interface WithFolder {
@@ -22,8 +19,7 @@ type Internals = Record<symbol, { readonly machines: { readonly current: Omit<Wi
 
 /** A follower with a new folder, and its machine. */
 export async function nodeWithFolder(): Promise<WithFolder> {
-  const dir = mkdtempSync(join(tmpdir(), 'memoir-fsm-'));
-  process.once('exit', () => rmSync(dir, { recursive: true, force: true }));
+  const dir = freshFolder();
   const cluster = localCluster();
   let listener: ConsensusListener;
   const consensus = { start: (given: ConsensusListener) => cluster.member('n1').start((listener = given)) };

@@ -1,23 +1,15 @@
 import * as t from 'io-ts';
 
-import type { ByteCodec } from 'memoir';
 import { commandOn, Rejection } from 'memoir/commands';
 import { createFsm } from 'memoir/fsm';
 
 import type { Mode } from '../harness/mode.js';
 import { STATUSES } from '../peers/rows.js';
-import { idOf } from '../scale/rows.js';
-import { Task, tasksTable } from '../scale/tasks.js';
+import { idOf } from '../tasks/rows.js';
+import { Task, tasksTable } from '../tasks/store.js';
 
 const tables = { tasks: tasksTable() };
 const command = commandOn(tables);
-
-/** Options that differ from the defaults. */
-export interface MachineOptions {
-  readonly mode?: Mode;
-  readonly codec?: ByteCodec;
-  readonly stateHash?: boolean;
-}
 
 /** The same state machine as in `go/main.go`, by default in production mode. */
 export const definitions = {
@@ -32,8 +24,8 @@ export const definitions = {
   },
 } as const;
 
-export function machine(options: MachineOptions = {}) {
-  return createFsm({ ...definitions, ...options });
+export function machine(mode: Mode) {
+  return createFsm({ ...definitions, mode });
 }
 export type Machine = ReturnType<typeof machine>;
 

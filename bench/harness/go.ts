@@ -1,18 +1,12 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 
-export const NEEDS_GO = 'install Go 1.26 or later, and put go on PATH';
-
-/** Whether the command `go` runs. */
-export function hasGo(): boolean {
-  return spawnSync('go', ['version']).status === 0;
-}
-
 /**
  * Builds a Go program with the versions in go.mod and go.sum, which Go downloads on first use.
  * @param main the package to build; by default, that in `folder`
  */
 export function buildGo(folder: string, program: string, main = '.'): void {
-  if (!hasGo()) throw new Error(`cannot build ${program}: ${NEEDS_GO}`);
+  if (spawnSync('go', ['version']).status !== 0)
+    throw new Error(`cannot build ${program}: install Go 1.26 or later, and put go on PATH`);
   execFileSync('go', ['build', '-mod=readonly', '-buildvcs=false', '-o', program, main], {
     cwd: folder,
     env: { ...process.env, CGO_ENABLED: '0', GOWORK: 'off' },

@@ -34,13 +34,6 @@ export interface Origin {
   readonly commit: string;
 }
 
-/** The results of a run, as stored in a file. */
-export interface RunResults extends Origin {
-  readonly bench: string;
-  readonly smoke: boolean;
-  readonly samples: readonly Sample[];
-}
-
 /** What the build of memoir reads, and with the benchmarks. */
 const PACKAGE = ['src', 'cli', 'scripts', 'package.json', 'tsconfig.json', 'tsconfig.build.json'];
 const SOURCES = [...PACKAGE, 'bench'];
@@ -76,11 +69,6 @@ export function driverCommand(bench: string, order: Order): Command {
   return { name: JSON.stringify(order), program: process.execPath, args };
 }
 
-/** Runs the driver of a benchmark in a new process. */
-export function launch(bench: string, order: Order): Measured {
-  return runCommand(driverCommand(bench, order), TIMEOUT) as Measured;
-}
-
 /** Runs a command to its end, and returns the JSON that it prints. @param timeout in ms */
 export function runCommand({ name, program, args }: Command, timeout: number): unknown {
   const { status, signal, stdout } = spawnSync(program, args, {
@@ -96,7 +84,7 @@ export function runCommand({ name, program, args }: Command, timeout: number): u
 /** Runs a job in a new process, and prints how long it took. */
 export function measure(bench: string, order: Order, round: number): Sample {
   const begin = Date.now();
-  const measured = launch(bench, order);
+  const measured = runCommand(driverCommand(bench, order), TIMEOUT) as Measured;
   const seconds = ((Date.now() - begin) / 1000).toFixed(0);
   console.error(`${JSON.stringify(order)}, round ${round}: ${seconds} s, load ${loadavg()[0]!.toFixed(1)}`);
   return { order, round, ...measured };
@@ -105,37 +93,6 @@ export function measure(bench: string, order: Order, round: number): Sample {
 /** The items of a round, counted from 1. Each round begins with another one, so that none is always first or last. */
 export function rotated<A>(items: readonly A[], round: number): readonly A[] {
   return items.map((_, k) => items[(round - 1 + k) % items.length]!);
-}
-
-/** A job, and the number of its rounds. */
-export type Job = Order & { readonly rounds: number };
-
-interface RunOptions {
-  /** Orders the jobs of a round. The default is their given order. */
-  readonly inTurn?: (jobs: readonly Job[], round: number) => readonly Job[];
-  /** The versions of other measured programs. */
-  readonly versions?: Readonly<Record<string, string>>;
-}
-
-/** Runs all jobs in each round. Results are saved after each job, so that an interrupted run keeps them. */
-export function run(
-  bench: string,
-  orders: readonly Job[],
-  smoke: boolean,
-  { inTurn = (jobs) => jobs, versions = {} }: RunOptions = {},
-): RunResults {
-  const samples: Sample[] = [];
-  const results: RunResults = { bench, smoke, ...originOf(versions), samples };
-  const most = Math.max(...orders.map(({ rounds }) => rounds));
-  for (let round = 1; round <= most; round++) {
-    for (const { rounds, ...order } of inTurn(orders, round)) {
-      if (round > rounds) continue;
-      samples.push(measure(bench, order, round));
-      save(results);
-    }
-  }
-  console.error(save(results));
-  return results;
 }
 
 /** The machine and the versions, including those of other measured programs. */
@@ -158,6 +115,12 @@ export function save(results: Origin & { readonly bench: string; readonly smoke:
 
 function version(): string {
   return (JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as { version: string }).version;
+}
+
+/** Whether memoir and raftd have the same sources as at a commit. Benchmarks, tests and documents may differ. */
+export function isProductOf(other: string): boolean {
+  const paths = [...PACKAGE, 'raftd', 'package-lock.json', ':!cli/test', ':!*.md'];
+  return spawnSync('git', ['diff', '--quiet', other, '--', ...paths], { cwd: ROOT }).status === 0;
 }
 
 /** The commit, with `-dirty` if something that the build reads differs from it. */

@@ -1,9 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
-/** The measurements of a process: single values, and values by round. */
+/** The measurements of a process. */
 export interface Measured {
   readonly figures: Readonly<Record<string, number>>;
-  readonly series?: Readonly<Record<string, readonly number[]>>;
 }
 
 /** V8 sweeps in other threads after a collection. They are done when they use less than `IDLE_MS` of a pause. */
@@ -18,16 +17,6 @@ export function collect(): void {
   for (let pause = 0; pause < PAUSES_MAX; pause++) {
     const before = process.cpuUsage();
     Atomics.wait(sleeper, 0, 0, PAUSE_MS);
-    const { user, system } = process.cpuUsage(before);
-    if ((user + system) / 1000 < IDLE_MS) return;
-  }
-}
-
-/** Resolves when the process has used next to no processor time for a while, so its background work is done. */
-export async function untilIdle(): Promise<void> {
-  for (let pause = 0; pause < PAUSES_MAX; pause++) {
-    const before = process.cpuUsage();
-    await sleep(PAUSE_MS);
     const { user, system } = process.cpuUsage(before);
     if ((user + system) / 1000 < IDLE_MS) return;
   }
@@ -58,11 +47,6 @@ export function bytesInUse(): number {
   return heapUsed + external;
 }
 
-/** The peak resident set size, in bytes. */
-export function peakResident(): number {
-  return process.resourceUsage().maxRSS * 1024;
-}
-
 /**
  * Measures a duration in ms: wall-clock time or processor time, whichever is less. Wall-clock time includes waiting for
  * a processor on a busy machine, and processor time includes the helper threads of the garbage collector. The time of
@@ -71,11 +55,6 @@ export function peakResident(): number {
 export class Stopwatch {
   #begin = 0;
   #used: NodeJS.CpuUsage | undefined;
-
-  /** Wall-clock time of the start. */
-  get begin(): number {
-    return this.#begin;
-  }
 
   start(): this {
     this.#used = process.cpuUsage();
@@ -88,13 +67,6 @@ export class Stopwatch {
     const { user, system } = process.cpuUsage(this.#used);
     return Math.min(clock, (user + system) / 1000);
   }
-}
-
-/** Nanoseconds per operation. */
-export function timePer(operations: number, body: () => void): number {
-  const watch = new Stopwatch().start();
-  body();
-  return (watch.stop() * 1e6) / operations;
 }
 
 /** Collects the results of reads, so that V8 cannot remove them as dead code. */

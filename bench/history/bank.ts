@@ -1,11 +1,10 @@
 import { join } from 'node:path';
 
 import * as t from 'io-ts';
-import { openStore, table, type DurableStore, type OpenOptions } from 'memoir';
+import { openStore, table, type DurableStore } from 'memoir';
 import { fileLog, type FileLogOptions } from 'memoir/log/file';
 
-import { requirePeer } from '../durable/peer.js';
-import type { Database, Sqlite } from '../peers/adapters/better-sqlite3.js';
+import { openSqlite, type Database } from '../peers/adapters/better-sqlite3.js';
 
 // A bank: each transaction changes the row of an account, and emits an event in its stream.
 
@@ -21,27 +20,21 @@ export const QUIET_ACCOUNTS = 100;
 export const QUIET_EVENTS = 100;
 
 /** The account of a transaction, counted from 0, in a log of a length that `QUIET_ACCOUNTS * QUIET_EVENTS` divides. */
-export function accountOf(n: number, length: number): string {
+function accountOf(n: number, length: number): string {
   const every = length / (QUIET_ACCOUNTS * QUIET_EVENTS);
   const number = n % every === 0 ? (n / every) % QUIET_ACCOUNTS : QUIET_ACCOUNTS + (n % (ACCOUNTS - QUIET_ACCOUNTS));
   return `account-${number}`;
 }
 
-export type BankOptions = Pick<OpenOptions<typeof tables>, 'keep' | 'retain'>;
-
-export function openBankOn(log: OpenOptions<typeof tables>['log'], options: BankOptions = {}): Promise<Bank> {
-  return openStore({ ...options, tables, events, log, mode: 'production' });
+export function openBank(log: FileLogOptions): Promise<Bank> {
+  return openStore({ tables, events, log: fileLog(log), mode: 'production' });
 }
 
-export function openBank(log: FileLogOptions, options?: BankOptions): Promise<Bank> {
-  return openBankOn(fileLog(log), options);
-}
-
-/** Commits the transactions from the head up to a number. */
-export async function pay(bank: Bank, to: number, length: number, inFlight: number): Promise<void> {
+/** Commits transactions until the log has this length. */
+export async function pay(bank: Bank, length: number, inFlight: number): Promise<void> {
   let next = bank.head;
   const client = async (): Promise<void> => {
-    while (next < to) {
+    while (next < length) {
       const [id, cents] = [accountOf(next, length), 1 + (next++ % 1000)];
       await bank.transact((tx) => {
         tx.accounts.put({ id, cents: (tx.accounts.get(id)?.cents ?? 0) + cents });
@@ -53,7 +46,7 @@ export async function pay(bank: Bank, to: number, length: number, inFlight: numb
 }
 
 /** The events that `pay` emits, as rows of a table. */
-export function* eventsOf(length: number) {
+function* eventsOf(length: number) {
   const heads = new Map<string, number>();
   for (let n = 0; n < length; n++) {
     const stream = accountOf(n, length);
@@ -64,7 +57,7 @@ export function* eventsOf(length: number) {
 }
 
 export function openEvents(dir: string): Database {
-  const database = new (requirePeer('better-sqlite3') as Sqlite['default'])(join(dir, 'events.db'));
+  const database = openSqlite(join(dir, 'events.db'));
   database.pragma('journal_mode=WAL');
   return database;
 }

@@ -1,39 +1,49 @@
-import type { Measured } from '../harness/measure.js';
-import { below } from './below.js';
-import { closing, compacting } from './history-removal.js';
-import { pastCommands, pastFork, pastReads, pastSqlite, pastTimeline, pastWholeStates, pastWrite } from './past.js';
-import { postgresCommits, postgresOpening, postgresReads, postgresWrite } from './postgres.js';
-import { storedCommands, storedCommits, storedFollow, storedOpening, storedReads, storedWrite } from './stored.js';
-import { head, opening, viewReads } from './window.js';
+import { join } from 'node:path';
 
-type Part = (order: never) => Measured | Promise<Measured>;
+import { FOLDER } from '../durable/folder.js';
+import type { Order } from '../harness/launch.js';
+import { collectYoung, sink } from '../harness/measure.js';
+import { warmUp, type Times } from '../harness/warm-up.js';
+import { openBank, openEvents, pay, QUIET_ACCOUNTS, QUIET_EVENTS, writeEvents } from './bank.js';
 
-const PARTS: Readonly<Record<string, Part>> = {
-  head,
-  opening,
-  views: viewReads,
-  below,
-  closing,
-  compacting,
-  storedWrite,
-  storedOpening,
-  storedReads,
-  storedFollow,
-  storedCommands,
-  storedCommits,
-  postgresWrite,
-  postgresOpening,
-  postgresReads,
-  postgresCommits,
-  pastWrite,
-  pastReads,
-  pastSqlite,
-  pastWholeStates,
-  pastFork,
-  pastTimeline,
-  pastCommands,
-};
+const { part, rows: transactions } = JSON.parse(process.argv[2]!) as Order;
+const dir = join(process.env[FOLDER]!, 'bank');
 
-const order = JSON.parse(process.argv[2]!) as { readonly part: string };
-console.log(JSON.stringify(await PARTS[order.part]!(order as never)));
+/** Writes the folder that all rounds read. */
+async function write(): Promise<Times> {
+  await using bank = await openBank({ dir, fsync: 'never' });
+  await pay(bank, transactions, 256);
+  writeEvents(dir, transactions);
+  return {};
+}
+
+/** The time of a read of each quiet account, in ms for one. */
+function timePerAccount(pastOf: (account: string) => readonly unknown[]): number {
+  collectYoung();
+  const begin = performance.now();
+  for (let i = 0; i < QUIET_ACCOUNTS; i++)
+    if (pastOf(`account-${i}`).length !== QUIET_EVENTS) throw new Error(`account-${i} lacks events`);
+  return (performance.now() - begin) / QUIET_ACCOUNTS;
+}
+
+const parse = (row: unknown): unknown => JSON.parse((row as { data: string }).data);
+
+async function read(): Promise<Times> {
+  await using bank = await openBank({ dir });
+  const begin = performance.now();
+  const past = bank.asOf(1 + Math.floor(Math.random() * transactions));
+  sink.sum += past.accounts.first()!.cents;
+  const asOf = performance.now() - begin;
+  past.close();
+  const select = openEvents(dir).prepare('select * from events where stream = ? order by position');
+  const pass = () => ({
+    stream: timePerAccount((id) => [...bank.stream(id).read()]),
+    history: timePerAccount((id) => bank.history('accounts', id)),
+    sqlite: timePerAccount((id) => Array.from(select.iterate(id), parse)),
+  });
+  await warmUp(() => Promise.resolve(pass()));
+  return { asOf, ...pass() };
+}
+
+console.log(JSON.stringify({ figures: await (part === 'write' ? write() : read()) }));
 process.exit(0);

@@ -1,13 +1,12 @@
+import { createStore } from 'memoir';
+
 import { collect, Stopwatch, type Measured } from '../harness/measure.js';
 import type { Order } from '../harness/launch.js';
-import { modeOf } from '../harness/mode.js';
 import { median } from '../peers/statistics.js';
 import { STATUSES } from '../peers/rows.js';
-import { insertAll, tasksStore, type TaskStore } from '../scale/tasks.js';
+import { insertAll, tasksTable, type TaskStore } from '../tasks/store.js';
 
 interface LiveOrder extends Order {
-  /** Subscribers of `changes`. */
-  readonly subscribers: number;
   /** Live queries of other rows than the one that is written. */
   readonly others: number;
   /** Live queries with ten rows, one of which is written. */
@@ -19,13 +18,12 @@ interface LiveOrder extends Order {
 /** Writes per measurement, unless they affect live queries. */
 const WRITES = 100;
 
-/** Times a write to a store with subscribers and live queries, and checks that they are notified of it. */
+/** Times a write to a store with live queries, and checks that they are notified of it. */
 function write(order: LiveOrder): Measured {
-  const { rows, subscribers, others, affected, repeats } = order;
-  const store = tasksStore(undefined, { mode: modeOf(order) });
-  insertAll(store, 0, rows);
-  let [batches, results] = [0, 0];
-  for (let i = 0; i < subscribers; i++) store.changes().subscribe(() => batches++);
+  const { rows, others, affected, repeats } = order;
+  const store = createStore({ tables: { tasks: tasksTable() }, mode: 'production', keep: { batches: 100_000 } });
+  insertAll(store, rows);
+  let results = 0;
   // Rows have priorities below 1,000. The row that is written gets others that no query reads.
   for (let i = 0; i < others; i++)
     store.live((db) => [...db.tasks.scan('byPriority', { gte: [i], lt: [i + 1] })]).subscribe();
@@ -34,12 +32,11 @@ function write(order: LiveOrder): Measured {
   const { id } = store.read((db) => db.tasks.first('byStatus', ten))!;
   const size = affected === 0 ? WRITES : 1;
   writeTo(store, id, Math.ceil(repeats / 2), size, 1_000_000);
-  [batches, results] = [0, 0];
+  results = 0;
   collect();
   const times = writeTo(store, id, repeats, size, 2_000_000);
   const writes = repeats * size;
-  if (batches !== subscribers * writes || results !== affected * writes)
-    throw new Error(`${writes} writes led to ${batches} batches for subscribers and ${results} results`);
+  if (results !== affected * writes) throw new Error(`${writes} writes led to ${results} results`);
   return { figures: { ns: median(times) } };
 }
 

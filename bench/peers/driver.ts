@@ -2,8 +2,11 @@ import { pathToFileURL } from 'node:url';
 
 import { waitForTurn } from '../harness/lockstep.js';
 import { bytesInUse, collect, settle } from '../harness/measure.js';
+import { modeOf } from '../harness/mode.js';
+import { SQLITE } from '../harness/peer-titles.js';
 import { warmUp } from '../harness/warm-up.js';
-import { kindOf } from './kinds.js';
+import { betterSqlite3 } from './adapters/better-sqlite3.js';
+import { memoir } from './adapters/memoir.js';
 import type { Peer, PeerKind } from './peer.js';
 import { readRows, type Row } from './rows.js';
 import { RANGES, Run, type Gauge, type Measured, type Plan } from './workload.js';
@@ -35,7 +38,7 @@ const warmedUp: Run[] = [];
 
 /** Warms a peer up on small stores, and then measures it. */
 async function drive(order: Order): Promise<Measured> {
-  const kind = kindOf(order.peer, order.memoir);
+  const kind = order.peer === SQLITE ? betterSqlite3 : memoir(order.memoir, modeOf(order.peer));
   const make = await kind.open();
   const writes = Math.min(Math.floor(order.rows / 10), order.cap);
   const all = await readRows(order.data, order.rows + 2 * writes);
@@ -48,7 +51,7 @@ async function drive(order: Order): Promise<Measured> {
   await warmUp(async () => {
     // A full collection makes V8 discard some compiled code, so the first one must not come after the warm-up.
     collect();
-    const run = new Run(make(), all.slice(0, 3 * warm), small, idle, kind.format);
+    const run = new Run(make(), all.slice(0, 3 * warm), small, idle);
     warmedUp.push(run);
     return (await run.go()).ns;
   });
@@ -60,7 +63,7 @@ async function drive(order: Order): Promise<Measured> {
   const copies = measures ? await bytesOfCopies(make, all.slice(0, order.rows)) : 0;
   await settle();
   const used = { ...(measures ? gauge : withoutMemory), waitForTurn: turn };
-  const { ns, checks, bytes } = await new Run(make(), all, limited(plan, kind), used, kind.format).go();
+  const { ns, checks, bytes } = await new Run(make(), all, limited(plan, kind), used).go();
   return { ns, checks, bytes: measures ? withoutRows(bytes, copies) : {} };
 }
 

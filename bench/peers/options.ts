@@ -1,6 +1,6 @@
 import { parseArgs } from 'node:util';
 
-import { kindNames } from './kinds.js';
+import { MEMDB, MEMOIRS, SQLITE } from '../harness/peer-titles.js';
 import { WORKLOADS } from './workload.js';
 
 /** A build of memoir to measure. */
@@ -21,18 +21,17 @@ export interface Options {
   readonly smoke: boolean;
 }
 
+export const PEERS = [...MEMOIRS, MEMDB, SQLITE];
+
 export const USAGE = `npm run bench -- peers [options]
   --rows 100000              rows to load
   --rounds 9                 runs per peer
   --cap 20000                maximum rows per workload that writes; the default is a tenth of the rows
-  --peers a,b                some of memoir, memoir-default, go-memdb, go-memdb-std, ${kindNames().join(', ')}
+  --peers a,b                some of ${PEERS.join(', ')}
   --only W1,W5hit            some of ${WORKLOADS.join(', ')}
   --memoir [name=]path       dist/index.js of another build, to compare as memoir@name; can be repeated
-  --lockstep                 time each workload on one peer right after the other; for memoir and go-memdb
-  --smoke                    1,000 rows, one round, with memoir, native-map and, if Go is installed, go-memdb`;
-
-/** The workloads that memoir and go-memdb have in common. */
-const IN_LOCKSTEP = WORKLOADS.filter((name) => !name.startsWith('W12json'));
+  --lockstep                 time each workload on one peer right after the other
+  --smoke                    1,000 rows, one round`;
 
 /** Parses the command line. Throws if an option is invalid. */
 export function readOptions(args: readonly string[]): Options {
@@ -53,15 +52,13 @@ export function readOptions(args: readonly string[]): Options {
   });
   const { lockstep, smoke } = values;
   const builds = (values.memoir ?? []).map(buildOf);
-  const all = ['memoir', 'memoir-default', 'go-memdb', ...kindNames()];
-  const usual = smoke ? ['memoir', 'go-memdb', 'native-map'] : all;
-  const peers = listOf(values.peers, usual, [...all, 'go-memdb-std']);
+  const peers = listOf(values.peers, PEERS, PEERS);
   return {
     rows: wholeOf('rows', values.rows, smoke ? 1000 : 100_000, 1000),
     rounds: wholeOf('rounds', values.rounds, smoke ? 1 : 9, 1),
     cap: wholeOf('cap', values.cap, 20_000, 100),
     peers: [...peers, ...builds.map(({ name }) => name)],
-    only: listOf(values.only, lockstep ? IN_LOCKSTEP : [], WORKLOADS),
+    only: listOf(values.only, [], WORKLOADS),
     builds,
     lockstep,
     smoke,

@@ -1,8 +1,3 @@
-import { createRequire } from 'node:module';
-import { resolve } from 'node:path';
-import { pathToFileURL } from 'node:url';
-
-import { checkNodeFor } from '../harness/node-version.js';
 import type { Row } from './rows.js';
 
 /** An update of two indexed fields. */
@@ -63,7 +58,7 @@ export interface Peer {
   hold?(): Held;
   /** The stored copies of the rows, if the store copies them. Their size is subtracted from its memory. */
   copies?(): readonly Row[];
-  /** Serializes all rows, in the store's own format or as JSON, and creates a new store from the bytes. */
+  /** Serializes all rows, in the store's own format, and creates a new store from the bytes. */
   serialise?(): Uint8Array | Promise<Uint8Array>;
   restore?(bytes: Uint8Array): Peer | Promise<Peer>;
   /** Releases everything. Throws if the store's own checks fail. */
@@ -72,25 +67,9 @@ export interface Peer {
 
 /** Describes and opens a peer. Only `open` imports the store. */
 export interface PeerKind {
-  readonly name: string;
-  /** The npm package, whose version is reported. */
-  readonly package?: string;
-  /** Limits of rows and range scans, beyond which a run would take hours. */
-  readonly rowsMax?: number;
+  /** A limit of range scans, for a peer that takes long for each. */
   readonly rangesMax?: number;
-  /** The options of the store in one line, if they are not the defaults. */
-  readonly setup?: string;
   /** True if the memory of the store is outside of the V8 heap and cannot be measured. */
   readonly offHeap?: boolean;
-  /** The workload for its serialization: its own format, or JSON. */
-  readonly format?: 'own' | 'json';
   open(): Promise<() => Peer>;
-}
-
-const require = createRequire(resolve('bench/peers/package.json'));
-
-/** Imports a package that is installed only in this folder, so the compiler does not find its types. */
-export async function importPeer(name: string): Promise<unknown> {
-  checkNodeFor(name);
-  return import(pathToFileURL(require.resolve(name)).href);
 }

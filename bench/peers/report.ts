@@ -8,7 +8,6 @@ const BYTES: Readonly<Record<string, string>> = {
   copies: 'bytes per row for the copy of the row, if the store copies rows',
   update: 'bytes per update, with 1,000 open views',
   W12: 'serialized bytes per row, own format or msgpack',
-  W12json: 'serialized bytes per row, JSON',
 };
 
 interface Line {

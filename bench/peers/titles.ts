@@ -21,6 +21,4 @@ export const TITLES: Record<Workload, string> = {
   W10b: 'delete, 100 per transaction, per row',
   W12: 'write a snapshot, per row',
   W12restore: 'restore a snapshot, per row',
-  W12json: 'serialize as JSON, per row',
-  W12jsonRestore: 'restore from JSON, per row',
 };

@@ -23,8 +23,6 @@ export const WORKLOADS = [
   'W10b',
   'W12',
   'W12restore',
-  'W12json',
-  'W12jsonRestore',
 ] as const;
 export type Workload = (typeof WORKLOADS)[number];
 
@@ -70,16 +68,14 @@ export class Run {
   readonly #peer: Peer;
   readonly #plan: Plan;
   readonly #gauge: Gauge;
-  readonly #format: 'own' | 'json';
   readonly #base: readonly Row[];
   readonly #more: readonly Row[];
   readonly #random = randomFrom(777);
 
-  constructor(peer: Peer, rows: readonly Row[], plan: Plan, gauge: Gauge, format: 'own' | 'json' = 'own') {
+  constructor(peer: Peer, rows: readonly Row[], plan: Plan, gauge: Gauge) {
     this.#peer = peer;
     this.#plan = plan;
     this.#gauge = gauge;
-    this.#format = format;
     this.#base = rows.slice(0, plan.rows);
     this.#more = rows.slice(plan.rows);
   }
@@ -291,15 +287,13 @@ export class Run {
 
   /** Serialization is asynchronous, because some stores run it in time slices. */
   async #serialise(): Promise<void> {
-    const [write, restore] =
-      this.#format === 'own' ? (['W12', 'W12restore'] as const) : (['W12json', 'W12jsonRestore'] as const);
-    if (this.#peer.serialise === undefined) return this.#skip(write, restore);
-    if (!this.#wants(write) && !this.#wants(restore)) return;
+    if (this.#peer.serialise === undefined) return this.#skip('W12', 'W12restore');
+    if (!this.#wants('W12') && !this.#wants('W12restore')) return;
     const { count, hash } = this.#peer.read((reader) => reader.scanById());
     let bytes: Uint8Array = new Uint8Array();
-    await this.#timeSlices(write, count, async () => (bytes = await this.#peer.serialise!()));
-    this.measured.bytes[write] = bytes.length / count;
-    await this.#timeSlices(restore, count, async () => {
+    await this.#timeSlices('W12', count, async () => (bytes = await this.#peer.serialise!()));
+    this.measured.bytes['W12'] = bytes.length / count;
+    await this.#timeSlices('W12restore', count, async () => {
       this.restored = await this.#peer.restore!(bytes);
       this.restored.finish?.();
     });

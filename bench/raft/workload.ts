@@ -2,9 +2,7 @@ import { PASSES_MAX, warmUp } from '../harness/warm-up.js';
 import type { Load, Member, State, Timing } from './member.js';
 
 /** A row of the report. */
-export interface Case extends Pick<Load, 'work' | 'callers'> {
-  readonly role: 'leader' | 'follower';
-}
+export type Case = Pick<Load, 'work' | 'callers'>;
 
 export interface Sizes {
   readonly keys: number;
@@ -12,35 +10,31 @@ export interface Sizes {
   readonly seconds: number;
   /** The longest warm-up of a case, in seconds. */
   readonly warmup: number;
-  /** Failovers in each round. */
+  /** The measurements of each case, and the failovers, in a round. */
   readonly trials: number;
-  /** Duration of the part `stability`. */
-  readonly minutes: number;
 }
 
-export const FULL: Sizes = { keys: 100_000, seconds: 2, warmup: 2, trials: 3, minutes: 10 };
-export const SMOKE: Sizes = { keys: 100, seconds: 0.1, warmup: 0, trials: 1, minutes: 0.01 };
+export const FULL: Sizes = { keys: 20_000, seconds: 1.5, warmup: 1.5, trials: 3 };
+export const SMOKE: Sizes = { keys: 100, seconds: 0.1, warmup: 0, trials: 1 };
 
 export const MANY = 256;
-const ROLES = ['leader', 'follower'] as const;
 
 export const CASES: readonly Case[] = (['write', 'read'] as const).flatMap((work) =>
-  [MANY, 1].flatMap((callers) => ROLES.map((role) => ({ work, callers, role }))),
+  [MANY, 1].map((callers) => ({ work, callers })),
 );
 
-/** Warms a new cluster up, and returns a timing for each of `CASES`. Throws if a check fails. */
+/** Warms a new cluster up, and returns the timings of each of `CASES` on its leader. Throws if a check fails. */
 export async function measureCases(
   members: readonly Member[],
-  { keys, seconds, warmup }: Pick<Sizes, 'keys' | 'seconds' | 'warmup'>,
-): Promise<Timing[]> {
+  { keys, seconds, warmup, trials }: Sizes,
+): Promise<(Case & Timing)[]> {
   const states = () => Promise.all(members.map((member) => member.state()));
   const initial = await states();
   const leader = leaderOf(members, initial);
-  const byRole = { leader, follower: members.find((member) => member !== leader)! };
 
   let writes = 0;
-  async function run({ work, callers, role }: Case, duration: number, least = 1): Promise<Timing> {
-    const timing = await byRole[role].run({ work, callers, seconds: duration, least, first: writes, keys });
+  async function run({ work, callers }: Case, duration: number, least = 1): Promise<Timing> {
+    const timing = await leader.run({ work, callers, seconds: duration, least, first: writes, keys });
     if (work === 'write') writes += timing.calls;
     return timing;
   }
@@ -48,13 +42,13 @@ export async function measureCases(
     for (const [i, state] of (await states()).entries()) check(state, initial[i]!, writes, keys);
   }
 
-  // All reads must find a value. Each role writes half of the keys, which also warms it up.
-  for (const role of ROLES) await run({ work: 'write', callers: MANY, role }, 0, Math.ceil(keys / 2));
+  // All reads must find a value.
+  await run({ work: 'write', callers: MANY }, 0, keys);
   await checkMembers();
-  const timings: Timing[] = [];
+  const timings: (Case & Timing)[] = [];
   for (const one of CASES) {
     await warmUp(async () => ({ call: 1 / (await run(one, warmup / PASSES_MAX)).perSecond }), warmup);
-    timings.push(await run(one, seconds));
+    for (let trial = 0; trial < trials; trial++) timings.push({ ...one, ...(await run(one, seconds)) });
     await checkMembers();
   }
   return timings;

@@ -1,27 +1,16 @@
-import { randomUUID } from 'node:crypto';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 
-import { openStore, type LogPlan } from 'memoir';
+import { openStore } from 'memoir';
 import { fileLog } from 'memoir/log/file';
-import { postgresLog } from 'memoir/log/postgres';
 
+import { freshFolder } from '../durable/folder.js';
 import type { Order } from '../harness/launch.js';
 import { collect } from '../harness/measure.js';
 import { events, EVENTS_PER_BATCH, LATER_WRITES, payment, totals } from './workload.js';
 
-interface RebuildOrder extends Order {
-  readonly rebuild: 'unchanged' | 'blocking' | 'online';
-  readonly url: string;
-}
-
-const order = JSON.parse(process.argv[2]!) as RebuildOrder;
-const dir = mkdtempSync(join(tmpdir(), 'memoir-rebuilds-'));
-const log: LogPlan =
-  order.part === 'folder' ? fileLog({ dir }) : postgresLog({ connectionString: order.url, name: randomUUID() });
-const rebuild = order.rebuild === 'online' ? 'online' : 'blocking';
+const order = JSON.parse(process.argv[2]!) as Order;
+const log = fileLog({ dir: freshFolder() });
+const rebuild = order.part === 'online' ? 'online' : 'blocking';
 const open = (version: number) =>
   openStore({ events, projections: [totals(version)], log, rebuild, retain: 'all', mode: 'production' });
 
@@ -43,7 +32,7 @@ async function fill(): Promise<void> {
 
 await fill();
 collect();
-const nextVersion = order.rebuild === 'unchanged' ? 1 : 2;
+const nextVersion = order.part === 'unchanged' ? 1 : 2;
 const start = performance.now();
 const store = await open(nextVersion);
 const figures = { opening: performance.now() - start, longestWrite: 0, readable: 0 };
@@ -58,6 +47,5 @@ for (let left = LATER_WRITES; left > 0;) {
 }
 const found = store.read((db) => [...db.totals.scan()].reduce((sum, { cents }) => sum + cents, 0));
 await store.close();
-rmSync(dir, { recursive: true });
 if (found !== paid * nextVersion) throw new Error(`the totals are ${found} instead of ${paid * nextVersion}`);
 console.log(JSON.stringify({ figures }));

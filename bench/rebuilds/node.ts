@@ -16,6 +16,7 @@ import { events, EVENTS_PER_BATCH, LATER_WRITES, payment, totals } from './workl
 export interface NodeOrder {
   readonly id: string;
   readonly dir: string;
+  readonly binary: string;
   readonly bootstrap: Readonly<Record<string, string>>;
   readonly rows: number;
 }
@@ -29,7 +30,7 @@ export interface NodeFigures {
   readonly rebuild: Phase;
 }
 
-const { id, dir, bootstrap, rows } = JSON.parse(process.argv[2]!) as NodeOrder;
+const { id, dir, binary, bootstrap, rows } = JSON.parse(process.argv[2]!) as NodeOrder;
 const pay = commandOn({}, events)(t.number, (tx, count) => {
   for (let i = 0; i < count; i++) tx.emit('Paid', payment(tx.nextId('payments'), rows));
 });
@@ -42,7 +43,14 @@ const open = (release: number) =>
     activation: 'manual',
     mode: 'production',
     log: fileLog({ dir: join(dir, 'state') }),
-    consensus: hashicorpRaft({ id, dir: join(dir, 'raft'), address: bootstrap[id]!, bootstrap, onLog: () => {} }),
+    consensus: hashicorpRaft({
+      id,
+      dir: join(dir, 'raft'),
+      address: bootstrap[id]!,
+      bootstrap,
+      binary,
+      onLog: () => {},
+    }),
   });
 
 /** Resolves when all nodes have come this far. */

@@ -1,12 +1,9 @@
 import type { Order } from '../harness/launch.js';
 
-export const PLAIN = 'plain';
-export const SQLITE = 'better-sqlite3';
-
 /** The parts that open rows, with their titles. Each has a folder of its name. */
 export const OPENINGS = { snapshot: 'from a snapshot', killed: 'after a kill' };
 
-/** The ways in which memoir replays events, with their titles. The other peers have one way: the part `scan`. */
+/** The ways in which memoir replays events, with their titles. SQLite has one way: the part `scan`. */
 export const REPLAYS = {
   projection: 'build a projection',
   pipeline: 'build a pipeline',
@@ -33,7 +30,7 @@ export interface Result {
 
 export interface Peer {
   /** Writes its folders, and leaves the store in `killed` open. */
-  write?(order: RestartOrder): void | Promise<void>;
+  write(order: RestartOrder): void | Promise<void>;
   /** Times opening until each index has answered. The answer has the first id of each, and `checksumOfTasks`. */
   open(order: RestartOrder): Result | Promise<Result>;
   /** Times folding all events, without opening. The answer is `checksumOfTotals`. */

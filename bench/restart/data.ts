@@ -1,9 +1,9 @@
 import { appendFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { FOLDER } from '../durable/places.js';
+import { FOLDER } from '../durable/folder.js';
 import { STATUSES, type Row } from '../peers/rows.js';
-import { rowOf } from '../scale/rows.js';
+import { rowOf } from '../tasks/rows.js';
 
 /** The data of an event, and also the total of a user. */
 export interface Payment {

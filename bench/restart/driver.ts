@@ -1,16 +1,12 @@
-import { OPENINGS, PLAIN, SQLITE, type Peer, type RestartOrder } from './cases.js';
-
-/** Imports only one peer, since SQLite may not be installed. */
-async function importPeer(name: string): Promise<Peer> {
-  if (name === PLAIN) return (await import('./adapters/plain.js')).plain;
-  if (name === SQLITE) return (await import('./adapters/better-sqlite3.js')).sqlite;
-  return (await import('./adapters/memoir.js')).memoir;
-}
+import { SQLITE } from '../harness/peer-titles.js';
+import { sqlite } from './adapters/better-sqlite3.js';
+import { memoir } from './adapters/memoir.js';
+import { OPENINGS, type RestartOrder } from './cases.js';
 
 const order = JSON.parse(process.argv[2]!) as RestartOrder;
-const peer = await importPeer(order.peer);
+const peer = order.peer === SQLITE ? sqlite : memoir;
 if (order.part === 'write') {
-  await peer.write!(order);
+  await peer.write(order);
   process.kill(process.pid, 'SIGKILL');
 } else {
   console.log(JSON.stringify(await (order.part in OPENINGS ? peer.open(order) : peer.replay(order))));

@@ -1,16 +1,12 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { setImmediate as nextTurn } from 'node:timers/promises';
-
 import { createStore, openStore, table, type ChangeMessage, type AnyStore, type Transaction } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { concatMap, lastValueFrom, takeWhile, tap } from 'rxjs';
 
+import { freshFolder } from '../durable/folder.js';
 import type { Order } from '../harness/launch.js';
-import { bytesInUse, settle, sink, type Measured } from '../harness/measure.js';
-import { rowOf } from '../scale/rows.js';
-import { Task } from '../scale/tasks.js';
+import { settle, sink, type Measured } from '../harness/measure.js';
+import { rowOf } from '../tasks/rows.js';
+import { Task } from '../tasks/store.js';
 
 const tables = { tasks: table(Task, { primaryKey: 'id' }) };
 type Tasks = AnyStore<typeof tables> & { transact(body: (tx: Transaction<typeof tables>) => void): unknown };
@@ -57,12 +53,13 @@ async function write(store: Tasks, batches: number): Promise<void> {
   await Promise.all(Array.from({ length: WRITERS }, writer));
 }
 
-async function rates(source: unknown, batches: number): Promise<Measured> {
-  const dir = mkdtempSync(join(tmpdir(), 'memoir-streams-'));
+async function rates(source: string, batches: number): Promise<Measured> {
+  const options = { tables, mode: 'production' } as const;
+  const log = fileLog({ dir: freshFolder(), fsync: 'never' });
   const store =
     source === 'memory'
-      ? createStore({ tables, keep: 'all' })
-      : await openStore({ tables, log: fileLog({ dir, fsync: 'never' }), keep: { batches: 1000 }, retain: 'all' });
+      ? createStore({ ...options, keep: 'all' })
+      : await openStore({ ...options, log, keep: { batches: 1000 }, retain: 'all' });
   if (source !== 'live') await write(store, batches);
   const figures: Record<string, number> = {};
   for (const [name, read] of Object.entries(READERS)) {
@@ -73,35 +70,12 @@ async function rates(source: unknown, batches: number): Promise<Measured> {
       const begin = performance.now();
       const reading = read(store, from, from + batches - 1, source === 'memory' ? {} : { name: name + pass });
       await Promise.all([reading, source === 'live' && write(store, batches)]);
-      figures[name] = batches / (performance.now() - begin);
+      figures[name] = (1000 * batches) / (performance.now() - begin);
     }
   }
   await store.close();
-  rmSync(dir, { recursive: true });
   return { figures };
 }
 
-async function load(rows: number): Promise<Measured> {
-  const store = createStore({ tables, keep: { batches: 1 } });
-  for (let first = 0; first < rows; first += 1000)
-    store.transact((tx) => {
-      for (let i = first; i < first + 1000; i++) tx.tasks.insert(rowOf(i));
-    });
-  await settle();
-  const messages = store.changes({ initial: true }).pipe(takeWhile(({ marker }) => marker !== 'loaded'));
-  const before = bytesInUse();
-  let bytes = 0;
-  let handled = 0;
-  const slowly = async (message: Message): Promise<void> => {
-    await nextTurn();
-    if (handled++ % 200 === 1) bytes = Math.max(bytes, bytesInUse() - before);
-    acknowledge(message);
-  };
-  await lastValueFrom(messages.pipe(concatMap(slowly)));
-  const begin = performance.now();
-  await lastValueFrom(messages.pipe(tap(acknowledge)));
-  return { figures: { bytes, ms: performance.now() - begin } };
-}
-
 const order = JSON.parse(process.argv[2]!) as Order;
-console.log(JSON.stringify(await (order.part === 'load' ? load(order.rows) : rates(order['source'], order.rows))));
+console.log(JSON.stringify(await rates(order.part, order.rows)));

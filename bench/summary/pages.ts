@@ -4,24 +4,14 @@ import { join } from 'node:path';
 
 import { Figures, shownOrigin } from '../harness/figures.js';
 import { ROOT } from '../harness/launch.js';
-import { chart } from './chart.js';
 import { GROUPS } from './groups.js';
-import { clusterHeadline, headline, sizing } from './headline.js';
+import { headline } from './headline.js';
 import type { Summary } from './published.js';
 
 /** The pages with generated sections. */
-export const PAGES = [
-  'README.md',
-  'docs/reference/performance.md',
-  'bench/RESULTS.md',
-  'bench/history/RESULTS.md',
-  'bench/raft/RESULTS.md',
-  'bench/s3/RESULTS.md',
-];
+export const PAGES = ['README.md', 'docs/reference/performance.md'];
 
-export const CHART = 'docs/images/peers.svg';
-
-/** A generated section. Its name is that of a group, `headline`, `clusterHeadline`, `sizing`, `machine` or `origin`. */
+/** A generated section. Its name is that of a group, `headline`, `machine` or `origin`. */
 export const SECTION = /<!-- (\w+):begin -->[^]*?<!-- \1:end -->/g;
 
 const NOT_MEASURED = 'Not measured yet: `npm run bench -- --publish` writes this part.';
@@ -29,30 +19,24 @@ const NOT_MEASURED = 'Not measured yet: `npm run bench -- --publish` writes this
 /** Markdown by the name of a section; undefined if it was not measured. */
 type Sections = Readonly<Record<string, string | undefined>>;
 
-export function sectionsOf(summary: Summary): Sections {
-  const figures = Object.fromEntries(Object.entries(summary.groups).map(([name, own]) => [name, new Figures(own)]));
+export function sectionsOf(summary: Summary | undefined): Sections {
+  if (summary === undefined) return { headline: headline({}) };
+  const { groups, rounds } = summary;
+  const measured = `Medians of ${rounds} ${rounds === 1 ? 'round' : 'rounds'}, measured on ${shownOrigin(summary)}.`;
+  const steal = `Steal time: at most ${(100 * summary.steal).toFixed(1)} % in a group.`;
   return {
     // The run of an earlier version can have groups that no longer exist.
-    ...Object.fromEntries(Object.entries(figures).map(([name, own]) => [name, GROUPS[name]?.report(own)])),
-    headline: headline(figures),
-    clusterHeadline: clusterHeadline(figures),
-    sizing: sizing(figures),
-    machine: `Measured on ${shownOrigin(summary)}.`,
-    origin: originOf(summary),
+    ...Object.fromEntries(Object.entries(groups).map(([name, own]) => [name, GROUPS[name]?.report(new Figures(own))])),
+    headline: headline(groups),
+    machine: measured,
+    origin: `${measured} Versions: ${versionsOf(summary)}. ${steal}`,
   };
 }
 
-/** The SVG of the chart; undefined if the run lacks its figures. */
-export function chartOf({ groups: { others } }: Summary): string | undefined {
-  return others && chart(new Figures(others));
-}
-
-function originOf(summary: Summary): string {
-  const { node: _node, v8: _v8, memoir: _memoir, go, ...stores } = summary.versions;
-  const versions = Object.entries(stores).map(([name, version]) => `${name} ${version}`);
-  if (go !== undefined) versions.unshift(`Go ${/\d[\d.]+/.exec(go)?.[0] ?? go}`);
-  const steal = `Steal time: ${(100 * summary.steal).toFixed(1)} %.`;
-  return `Measured on ${[shownOrigin(summary), ...versions].join(', ')}. ${steal}`;
+function versionsOf({ versions: { node: _node, v8: _v8, ...versions } }: Summary): string {
+  return Object.entries(versions)
+    .map(([name, version]) => `${name} ${version}`)
+    .join(', ');
 }
 
 /** Returns a page with the given text in its generated sections. */
@@ -64,12 +48,10 @@ export function withSections(page: string, sections: Sections): string {
 }
 
 export function rewritePages(summary: Summary | undefined): void {
-  const sections = summary === undefined ? {} : sectionsOf(summary);
+  const sections = sectionsOf(summary);
   for (const page of PAGES) {
     const path = join(ROOT, page);
     writeFileSync(path, withSections(readFileSync(path, 'utf8'), sections));
   }
-  const svg = summary && chartOf(summary);
-  if (svg !== undefined) writeFileSync(join(ROOT, CHART), svg);
   execFileSync('npx', ['oxfmt', ...PAGES], { cwd: ROOT, stdio: ['ignore', 2, 2] });
 }

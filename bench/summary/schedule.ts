@@ -1,32 +1,35 @@
+import { inFolder } from '../durable/folder.js';
+import type { Group } from '../harness/group.js';
 import type { Sample } from '../harness/launch.js';
+import { watchSteal } from '../harness/steal.js';
+import type { Summary } from './published.js';
 
-/** A group, ready to run. */
-export interface Task {
-  readonly name: string;
-  measure(round: number): readonly Sample[] | Promise<readonly Sample[]>;
-}
+type Part = Pick<Summary, 'versions' | 'steal' | 'groups'>;
 
 export interface Schedule {
   readonly rounds: number;
-  /** Receives the samples of each round. */
-  readonly onRound: (name: string, samples: readonly Sample[], round: number) => void;
+  readonly smoke: boolean;
+  /** A folder on the disk to measure. */
+  readonly dir: string;
+  /** Receives each group that has completed all rounds. */
+  readonly onGroup: (name: string, part: Part) => void;
   readonly onError: (name: string, error: unknown) => void;
 }
 
-/**
- * Runs all tasks in each round, so that a time in which the machine is slow spoils only one round of each. A task that
- * has failed is not repeated.
- */
-export async function runRounds(tasks: readonly Task[], { rounds, onRound, onError }: Schedule): Promise<void> {
-  const working = new Set(tasks);
-  for (let round = 1; round <= rounds; round++) {
-    for (const task of working) {
-      try {
-        onRound(task.name, await task.measure(round), round);
-      } catch (error) {
-        working.delete(task);
-        onError(task.name, error);
-      }
+/** Completes one group after the other, so that a failure or an interruption loses only the current one. */
+export async function runGroups(groups: Readonly<Record<string, Group>>, schedule: Schedule): Promise<void> {
+  const { rounds, smoke, dir, onGroup, onError } = schedule;
+  for (const [name, group] of Object.entries(groups)) {
+    try {
+      const versions = group.prepare?.() ?? {};
+      const stealSoFar = watchSteal();
+      await inFolder(dir, async () => {
+        const samples: Sample[] = [];
+        for (let round = 1; round <= rounds; round++) samples.push(...(await group.measure(round, smoke)));
+        onGroup(name, { versions, steal: stealSoFar(), groups: { [name]: samples } });
+      });
+    } catch (error) {
+      onError(name, error);
     }
   }
 }

@@ -1,11 +1,10 @@
 // Loads one database, runs the workload on it, and prints the figures as JSON.
 import { createHash } from 'node:crypto';
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { readdirSync, rmSync } from 'node:fs';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setImmediate } from 'node:timers/promises';
 
+import { freshFolder } from '../durable/folder.js';
 import type { Order } from '../harness/launch.js';
 import { collect } from '../harness/measure.js';
 import type { Mode } from '../harness/mode.js';
@@ -20,11 +19,13 @@ interface TpccOrder extends Order {
   /** For each phase, the number of transactions in flight. */
   readonly phases: readonly number[];
   readonly smoke: boolean;
+  /** Whether to check the final tables, which takes long. */
+  readonly checksTables: boolean;
 }
 
-const { part, peer, phases, smoke, rows: transactions } = JSON.parse(process.argv[2]!) as TpccOrder;
+const { part, peer, phases, smoke, checksTables, rows: transactions } = JSON.parse(process.argv[2]!) as TpccOrder;
 const scale = smoke ? SMOKE : FULL;
-const dir = part === 'folder' ? mkdtempSync(join(tmpdir(), 'memoir-tpcc-')) : undefined;
+const dir = part === 'folder' ? freshFolder() : undefined;
 const db = peer === 'sqlite' ? openSqlite(dir) : await openMemoir(peer, dir);
 const nextRequest = requests(scale);
 let answers = 0;
@@ -78,8 +79,9 @@ try {
   const bytes = (storedBytes() - bytesBefore) / (transactions * phases.length);
   collect();
   const { heapUsed, rss } = process.memoryUsage();
-  db.checkConsistency?.(scale);
-  console.log(JSON.stringify({ figures: { ...timings, bytes, heapUsed, rss, answers, tables: hashOfTables() } }));
+  if (checksTables) db.checkConsistency?.(scale);
+  const checksums = { answers, ...(checksTables && { tables: hashOfTables() }) };
+  console.log(JSON.stringify({ figures: { ...timings, bytes, heapUsed, rss, ...checksums } }));
 } finally {
   await db.close();
   if (dir !== undefined) rmSync(dir, { recursive: true });

@@ -28,7 +28,7 @@ import { root } from '../support/repository/repository.js';
 
 const TOKEN = randomUUID();
 const PATIENCE = { timeout: 90_000, interval: 100 };
-/** Generous, for a busy machine. `npm run bench -- s3` measures it. */
+/** Generous, for a busy machine. */
 const LOSS_MS_MAX = 10_000;
 const WRONG_KEY = { AWS_SECRET_ACCESS_KEY: 'outdated' };
 const DEPLOYS = Number(process.env['MEMOIR_DEPLOYS'] ?? 2);

@@ -1,7 +1,7 @@
 // A state machine as programs with hashicorp/raft have it: entries in msgpack, applied to go-memdb. It does the work of
 // ../machine.ts on the same rows and indexes, and prints what it measured as one line of JSON.
 //
-// The files that it shares with bench/durable, bench/peers and raftd are symbolic links.
+// The files that it shares with bench/peers are symbolic links.
 package main
 
 import (
@@ -10,13 +10,11 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"runtime"
 	"time"
 
 	memdb "github.com/hashicorp/go-memdb"
 	"github.com/hashicorp/go-msgpack/v2/codec"
-	"github.com/hashicorp/raft"
 )
 
 const (
@@ -48,14 +46,14 @@ func (r *rejection) Error() string { return r.code + ": " + r.message }
 type FSM struct{ db *memdb.MemDB }
 
 func newFSM() *FSM {
-	db, err := memdb.NewMemDB(schema(false))
+	db, err := memdb.NewMemDB(schema())
 	must(err)
 	return &FSM{db}
 }
 
-func (f *FSM) Apply(log *raft.Log) interface{} {
+func (f *FSM) Apply(entry []byte) interface{} {
 	txn := f.db.Txn(true)
-	answer := apply(txn, log)
+	answer := apply(txn, entry)
 	if _, failed := answer.(error); failed {
 		txn.Abort()
 		return answer
@@ -64,25 +62,11 @@ func (f *FSM) Apply(log *raft.Log) interface{} {
 	return answer
 }
 
-// Uses one transaction for all entries, as a rejected command writes nothing.
-func (f *FSM) ApplyBatch(logs []*raft.Log) []interface{} {
-	txn := f.db.Txn(true)
-	answers := make([]interface{}, len(logs))
-	for i, log := range logs {
-		// Raft also delivers configuration changes.
-		if log.Type == raft.LogCommand {
-			answers[i] = apply(txn, log)
-		}
-	}
-	txn.Commit()
-	return answers
-}
-
-func apply(txn *memdb.Txn, log *raft.Log) interface{} {
-	switch log.Data[0] {
+func apply(txn *memdb.Txn, entry []byte) interface{} {
+	switch entry[0] {
 	case create:
 		row := &Row{}
-		must(codec.NewDecoderBytes(log.Data[1:], handle).Decode(row))
+		must(codec.NewDecoderBytes(entry[1:], handle).Decode(row))
 		if found, err := txn.First("tasks", "id", row.ID); err != nil || found != nil {
 			return &rejection{"UniqueViolation", row.ID}
 		}
@@ -93,7 +77,7 @@ func apply(txn *memdb.Txn, log *raft.Log) interface{} {
 		return row.ID
 	case move:
 		var to Move
-		must(codec.NewDecoderBytes(log.Data[1:], handle).Decode(&to))
+		must(codec.NewDecoderBytes(entry[1:], handle).Decode(&to))
 		found, err := txn.First("tasks", "id", to.ID)
 		must(err)
 		if found == nil {
@@ -110,208 +94,54 @@ func apply(txn *memdb.Txn, log *raft.Log) interface{} {
 	return errors.New("unknown command")
 }
 
-type state struct{ txn *memdb.Txn }
-
-func (f *FSM) Snapshot() (raft.FSMSnapshot, error) { return &state{f.db.Snapshot().Txn(false)}, nil }
-
-func (s *state) Release() {}
-
-func (s *state) write(out io.Writer) error {
-	rows, err := s.txn.Get("tasks", "id")
-	if err != nil {
-		return err
-	}
-	encoder := codec.NewEncoder(out, handle)
-	for row := rows.Next(); row != nil; row = rows.Next() {
-		if err := encoder.Encode(row); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (s *state) Persist(sink raft.SnapshotSink) error {
-	if err := s.write(sink); err != nil {
-		sink.Cancel()
-		return err
-	}
-	return sink.Close()
-}
-
-func (f *FSM) Restore(source io.ReadCloser) error {
-	defer source.Close()
-	fresh := newFSM()
-	txn := fresh.db.Txn(true)
-	decoder := codec.NewDecoder(source, handle)
-	for {
-		row := &Row{}
-		if err := decoder.Decode(row); err == io.EOF {
-			break
-		} else if err != nil {
-			return err
-		}
-		if err := txn.Insert("tasks", row); err != nil {
-			return err
-		}
-	}
-	txn.Commit()
-	f.db = fresh.db
-	return nil
-}
-
-var _ raft.BatchingFSM = (*FSM)(nil)
-
-type sink struct{ bytes.Buffer }
-
-func (s *sink) ID() string    { return "memory" }
-func (s *sink) Cancel() error { return nil }
-func (s *sink) Close() error  { return nil }
-
 // The i-th move, as in ../machine.ts.
 func moveOf(i, rows int) Move {
 	return Move{rowOf((i * 7919) % rows).ID, statuses[i%len(statuses)], (i * 31) % 1000}
 }
 
-type bench struct {
-	fsm      *FSM
-	index    uint64
-	rejected int
-}
-
-func (b *bench) entries(from, to int, of func(int) []byte) []*raft.Log {
-	logs := make([]*raft.Log, 0, to-from)
-	for i := from; i < to; i++ {
-		b.index++
-		logs = append(logs, &raft.Log{Index: b.index, Term: 1, Data: of(i)})
-	}
-	return logs
-}
-
-func datas(from, to int, of func(int) []byte) [][]byte {
-	datas := make([][]byte, 0, to-from)
-	for i := from; i < to; i++ {
-		datas = append(datas, of(i))
-	}
-	return datas
-}
-
-// Nanoseconds per entry. Entries are encoded in chunks, which is not timed.
-func (b *bench) run(count, group int, of func(int) []byte) float64 {
+// Applies entries one by one, and returns the nanoseconds for each. They are encoded in chunks, which is not timed.
+func (f *FSM) run(count int, dataOf func(int) []byte) float64 {
 	var took time.Duration
 	for from := 0; from < count; from += chunk {
-		logs := b.entries(from, min(from+chunk, count), of)
+		entries := make([][]byte, min(chunk, count-from))
+		for i := range entries {
+			entries[i] = dataOf(from + i)
+		}
 		begin := time.Now()
-		if group == 1 {
-			for _, log := range logs {
-				b.note(b.fsm.Apply(log))
-			}
-		} else {
-			for at := 0; at < len(logs); at += group {
-				for _, answer := range b.fsm.ApplyBatch(logs[at:min(at+group, len(logs))]) {
-					b.note(answer)
-				}
-			}
+		for _, entry := range entries {
+			f.Apply(entry)
 		}
 		took += time.Since(begin)
 	}
 	return float64(took.Nanoseconds()) / float64(count)
 }
 
-func (b *bench) note(answer interface{}) {
-	if _, failed := answer.(error); failed {
-		b.rejected++
-	}
+// Creates and changes rows.
+func (f *FSM) pass(rows int) map[string]float64 {
+	created := f.run(rows, func(i int) []byte { row := rowOf(i); return encode(create, &row) })
+	moved := f.run(rows, func(i int) []byte { to := moveOf(i, rows); return encode(move, &to) })
+	return map[string]float64{"create": created, "move": moved}
 }
 
-func (b *bench) checks() map[string]int {
-	rows, err := b.fsm.db.Txn(false).Get("tasks", "id")
+func (f *FSM) checksum() float64 {
+	rows, err := f.db.Txn(false).Get("tasks", "id")
 	must(err)
-	count, sum := 0, 0
+	sum := 0
 	for row := rows.Next(); row != nil; row = rows.Next() {
-		count++
 		sum += row.(*Row).Priority
 	}
-	return map[string]int{"rows": count, "sum": sum, "rejected": b.rejected}
+	return float64(sum)
 }
 
 func main() {
-	part := flag.String("part", "raft", "apply, snapshot or raft")
 	rows := flag.Int("rows", 100000, "rows")
-	group := flag.Int("group", 1, "entries applied together")
-	dir := flag.String("dir", "", "where the entries of another machine lie")
 	flag.Parse()
-	if *dir != "" {
-		bridged(*dir)
-		return
-	}
-	b := &bench{fsm: newFSM()}
-	figures := map[string]float64{}
-	creating := func(i int) []byte { row := Row(rowOf(i)); return encode(create, &row) }
-	moving := func(i int) []byte { to := moveOf(i, *rows); return encode(move, &to) }
-	warmUp(func() map[string]float64 {
-		warm, count := &bench{fsm: newFSM()}, min(warmRows, *rows)
-		created := warm.run(count, *group, creating)
-		moved := warm.run(count, *group, func(i int) []byte { to := moveOf(i, count); return encode(move, &to) })
-		return map[string]float64{"create": created, "move": moved}
-	})
+	warmUp(func() map[string]float64 { return newFSM().pass(min(warmRows, *rows)) })
 	runtime.GC()
-	if *part == "raft" {
-		figures = inRaft(b.fsm, func(name string) [][]byte {
-			switch name {
-			case "create":
-				return datas(0, *rows, creating)
-			case "move":
-				return datas(0, *rows, moving)
-			}
-			return datas(*rows, *rows+alone, moving)
-		})
-		print(figures, b.checks())
-		return
-	}
-	figures["create"] = b.run(*rows, *group, creating)
-	if *part == "apply" {
-		figures["move"] = b.run(*rows, *group, moving)
-		print(figures, b.checks())
-		return
-	}
-	logs := b.entries(0, chunk, moving)
-	before := b.checks()
-	begin := time.Now()
-	taken, err := b.fsm.Snapshot()
-	must(err)
-	figures["call"] = float64(time.Since(begin).Nanoseconds()) / 1e6
-	out := &sink{}
-	done := make(chan error)
-	begin = time.Now()
-	go func() { done <- taken.Persist(out) }()
-	applied, over := 0, false
-	for !over {
-		select {
-		case err := <-done:
-			must(err)
-			over = true
-		default:
-			b.note(b.fsm.Apply(logs[applied%chunk]))
-			applied++
-		}
-	}
-	figures["persist"] = float64(time.Since(begin).Nanoseconds()) / 1e6
-	figures["applied"] = float64(applied)
-	figures["bytes"] = float64(out.Len()) / float64(*rows)
-	restored := &bench{fsm: newFSM()}
-	source := io.NopCloser(bytes.NewReader(out.Bytes()))
-	begin = time.Now()
-	must(restored.fsm.Restore(source))
-	figures["restore"] = float64(time.Since(begin).Nanoseconds()) / 1e6
-	after := restored.checks()
-	if after["rows"] != before["rows"] || after["sum"] != before["sum"] {
-		panic("what was restored is not what was there")
-	}
-	print(figures, after)
-}
-
-func print(figures map[string]float64, checks map[string]int) {
-	text, err := json.Marshal(map[string]interface{}{"figures": figures, "checks": checks})
+	fsm := newFSM()
+	figures := fsm.pass(*rows)
+	figures["checksum"] = fsm.checksum()
+	text, err := json.Marshal(map[string]interface{}{"figures": figures})
 	must(err)
 	fmt.Println(string(text))
 }

@@ -1,4 +1,7 @@
-import { importPeer, mix, type Peer, type PeerKind, type Reader, type Seen, type Update } from '../peer.js';
+import { createRequire } from 'node:module';
+import { resolve } from 'node:path';
+
+import { mix, type Peer, type PeerKind, type Reader, type Seen, type Update } from '../peer.js';
 import type { Row } from '../rows.js';
 
 export interface Statement {
@@ -15,20 +18,17 @@ export interface Database {
   close(): unknown;
 }
 
-export interface Sqlite {
-  readonly default: new (path: string) => Database;
+/** The package is installed only in bench/peers, so the compiler does not find its types. */
+export function openSqlite(path: string): Database {
+  const require = createRequire(resolve('bench/peers/package.json'));
+  return new (require('better-sqlite3') as new (path: string) => Database)(path);
 }
 
 /** SQLite in memory, without syncs. Rows are converted to objects, but tags remain JSON strings. */
 export const betterSqlite3: PeerKind = {
-  name: 'better-sqlite3',
-  package: 'better-sqlite3',
   offHeap: true,
   rangesMax: 300,
-  async open() {
-    const { default: Class } = (await importPeer('better-sqlite3')) as Sqlite;
-    return () => new SqliteTable(new Class(':memory:'));
-  },
+  open: () => Promise.resolve(() => new SqliteTable(openSqlite(':memory:'))),
 };
 
 export const SCHEMA = `

@@ -41,27 +41,14 @@ function makeStore({ createStore, table, avro, mode }: Memoir, snapshot?: Verifi
 type TaskStore = ReturnType<typeof makeStore>;
 type TaskView = ReturnType<TaskStore['now']>;
 
-/** The options of memoir, as reported with the results. */
-const SETUP = [
-  `a strict codec of ${Object.keys(Task.type.props).length} fields`,
-  'rows and snapshots in Avro, as in files',
-  'the default `keep`: 100,000 batches',
-  'one subscriber of changes',
-  'one live query',
-].join(', ');
-
 /**
  * memoir with a strict codec, two unique keys, the log with the default `keep`, a subscriber of `changes` and a live
  * query.
  *
- * @param name the name of its results
  * @param entry the path of a build, so that two builds can be compared
  */
-export function memoir(name: string, entry: string, mode: Mode): PeerKind {
+export function memoir(entry: string, mode: Mode): PeerKind {
   return {
-    name,
-    format: 'own',
-    setup: `${SETUP}, ${mode} mode`,
     async open() {
       const index = (await import(pathToFileURL(entry).href)) as typeof MemoirModule;
       const { avro } = (await import(pathToFileURL(join(dirname(entry), 'avro.js')).href)) as { avro: ByteCodec };

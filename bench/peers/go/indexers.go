@@ -71,19 +71,12 @@ func (priorityIndexer) FromArgs(args ...interface{}) ([]byte, error) {
 	return bigEndian(args[0].(int), 0), nil
 }
 
-func schema(std bool) *memdb.DBSchema {
+func schema() *memdb.DBSchema {
 	indexes := map[string]*memdb.IndexSchema{
 		"id":       {Name: "id", Unique: true, Indexer: idIndexer{}},
 		"name":     {Name: "name", Unique: true, Indexer: nameIndexer{}},
 		"status":   {Name: "status", Indexer: statusIndexer{}},
 		"priority": {Name: "priority", Indexer: priorityIndexer{}},
-	}
-	if std {
-		field := func(name string) memdb.Indexer { return &memdb.StringFieldIndex{Field: name} }
-		indexes["id"].Indexer = field("ID")
-		indexes["name"].Indexer = &memdb.CompoundIndex{Indexes: []memdb.Indexer{field("Namespace"), field("Name")}}
-		indexes["status"].Indexer = field("Status")
-		indexes["priority"].Indexer = &memdb.IntFieldIndex{Field: "Priority"}
 	}
 	return &memdb.DBSchema{Tables: map[string]*memdb.TableSchema{"tasks": {Name: "tasks", Indexes: indexes}}}
 }

@@ -13,13 +13,14 @@ import (
 	"time"
 
 	memdb "github.com/hashicorp/go-memdb"
+	"github.com/hashicorp/go-msgpack/v2/codec"
 )
 
 var statuses = []string{"pending", "running", "blocked", "success", "failed", "aborted"}
 
 var workloads = []string{
 	"W1", "W5hit", "W5miss", "W6", "W7", "W8", "W9", "W9s", "W2", "W3", "W4a", "W4b",
-	"W11ref", "W11", "W11read", "W10a", "W10b", "W12", "W12restore", "W12json", "W12jsonRestore",
+	"W11ref", "W11", "W11read", "W10a", "W10b", "W12", "W12restore",
 }
 
 const (
@@ -51,7 +52,6 @@ type Update struct {
 
 type Run struct {
 	db         *memdb.MemDB
-	std        bool
 	memory     bool
 	lockstep   bool
 	base, more []*Row
@@ -236,11 +236,7 @@ func sum(rows memdb.ResultIterator, err error) (sum int64) {
 }
 
 func (r *Run) sumOfNamespace(tx *memdb.Txn, i int) int64 {
-	args := []interface{}{fmt.Sprintf("ns-%03d", i)}
-	if r.std {
-		args = append(args, "") // a prefix of its compound index needs all parts
-	}
-	return sum(tx.Get("tasks", "name_prefix", args...))
+	return sum(tx.Get("tasks", "name_prefix", fmt.Sprintf("ns-%03d", i)))
 }
 
 func (r *Run) sumByEveryIndex() int64 {
@@ -370,14 +366,18 @@ func (r *Run) deletes() {
 	r.check("final")
 }
 
-func (r *Run) serialise(write, restore string, format *Format) {
+// msgpack is the usual format of snapshots for programs with go-memdb and hashicorp/raft.
+var handle = &codec.MsgpackHandle{}
+
+func (r *Run) serialise() {
+	const write, restore = "W12", "W12restore"
 	if !r.wants(write) && !r.wants(restore) {
 		return
 	}
 	var buffer bytes.Buffer
 	_, count := r.scanByID()
 	r.time(write, int(count), func() {
-		encode := format.encoder(&buffer)
+		encode := codec.NewEncoder(&buffer, handle).Encode
 		rows, err := r.db.Txn(false).Get("tasks", "id")
 		must(err)
 		for row := rows.Next(); row != nil; row = rows.Next() {
@@ -389,8 +389,8 @@ func (r *Run) serialise(write, restore string, format *Format) {
 		return
 	}
 	r.time(restore, int(count), func() {
-		decode := format.decoder(bytes.NewReader(buffer.Bytes()))
-		db, err := memdb.NewMemDB(schema(r.std))
+		decode := codec.NewDecoder(bytes.NewReader(buffer.Bytes()), handle).Decode
+		db, err := memdb.NewMemDB(schema())
 		must(err)
 		tx := db.Txn(true)
 		for i := int64(0); i < count; i++ {
@@ -409,8 +409,7 @@ func (r *Run) all() {
 	}{
 		{"W1", r.load}, {"W5hit", r.lookUp}, {"W7", r.ranges}, {"W8", r.scans}, {"W2", r.insertAndUpdate},
 		{"W11ref", r.hold}, {"W10a", r.deletes},
-		{"W12", func() { r.serialise("W12", "W12restore", &asMsgpack) }},
-		{"W12json", func() { r.serialise("W12json", "W12jsonRestore", &asJSON) }},
+		{"W12", r.serialise},
 	}
 	position, last := map[string]int{}, 0
 	for i, name := range workloads {
@@ -427,7 +426,6 @@ func (r *Run) all() {
 }
 
 func main() {
-	std := flag.Bool("std", false, "use the indexers that go-memdb has, by reflection")
 	count := flag.Int("rows", 100000, "how many rows to load")
 	limit := flag.Int("cap", 20000, "how many rows a workload writes at most")
 	data := flag.String("data", "", "the file of rows")
@@ -448,10 +446,10 @@ func main() {
 		}
 	}
 	newRun := func(count, writes, lookups int) *Run {
-		db, err := memdb.NewMemDB(schema(*std))
+		db, err := memdb.NewMemDB(schema())
 		must(err)
 		return &Run{
-			db: db, std: *std, base: rows[:count], more: rows[count:], writes: writes, lookups: lookups,
+			db: db, base: rows[:count], more: rows[count:], writes: writes, lookups: lookups,
 			only:     wanted,
 			random:   randomFrom(777),
 			measured: Measured{NS: map[string]float64{}, Checks: map[string]int64{}, Bytes: map[string]float64{}},

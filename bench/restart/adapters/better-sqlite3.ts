@@ -1,13 +1,11 @@
 import { cpSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { requirePeer } from '../../durable/peer.js';
-import { SCHEMA, type Database, type Sqlite } from '../../peers/adapters/better-sqlite3.js';
+import { openSqlite, SCHEMA, type Database } from '../../peers/adapters/better-sqlite3.js';
 import type { Row } from '../../peers/rows.js';
 import type { Peer } from '../cases.js';
 import { addTo, checksumOfTasks, checksumOfTotals, pathOf, readLines, type Payment } from '../data.js';
 
-const Connection = requirePeer('better-sqlite3') as Sqlite['default'];
 const INDEXES = ['id', 'namespace, name', 'status, id', 'priority, id'];
 /** The last updates have a transaction each. They fill the WAL, which SQLite checkpoints at 1,000 pages. */
 const SINGLE_UPDATES = 1000;
@@ -15,7 +13,7 @@ const SINGLE_UPDATES = 1000;
 /** Keeps the connection from being collected, which would close it before the kill. */
 const unclosed: Database[] = [];
 
-const connect = (folder: string): Database => new Connection(join(pathOf(folder), 'data.db'));
+const connect = (folder: string): Database => openSqlite(join(pathOf(folder), 'data.db'));
 
 function beginWriting(folder: string): Database {
   mkdirSync(pathOf(folder), { recursive: true });
@@ -69,7 +67,7 @@ export const sqlite: Peer = {
   },
   open() {
     // The first connection loads the native code, and no peer's time includes its imports.
-    new Connection(':memory:').close();
+    openSqlite(':memory:').close();
     const begin = performance.now();
     const database = connect('copy');
     const firsts = INDEXES.map((key) => database.prepare(`select * from tasks order by ${key} limit 1`).get() as Row);

@@ -7,7 +7,7 @@ import { openStore, projection, table } from 'memoir';
 import { pipeline, scanBy } from 'memoir/folds';
 import { fileLog } from 'memoir/log/file';
 
-import { rowOf } from '../../scale/rows.js';
+import { rowOf } from '../../tasks/rows.js';
 import type { Peer, RestartOrder } from '../cases.js';
 import {
   added,
@@ -101,7 +101,7 @@ async function writeUpdates(order: RestartOrder): Promise<void> {
   throw new Error(`the store began no snapshot within ${updatesMax} updates`);
 }
 
-/** memoir with Zod and default options. Its writer also records each item as a JSON line, for the other peers. */
+/** memoir with Zod and default options. Its writer also records each item as a JSON line, for SQLite. */
 export const memoir: Peer = {
   async write(order) {
     await writeEvents(order);

@@ -6,7 +6,7 @@ import type { TableState } from '../../engine/tables/table-state.js';
 import type { RetainedLog } from '../../log/retained-log.js';
 import type { StateReconstruction } from '../past-states/state-reconstruction.js';
 
-// What V8 needs beside the values themselves, in bytes. `npm run bench -- stores` compares the estimate with the heap.
+// What V8 needs beside the values themselves, in bytes.
 const INDEX_BYTES = 2000;
 const ROW_BYTES = 60;
 

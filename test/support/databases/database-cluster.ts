@@ -32,8 +32,6 @@ export interface ClusterOptions {
   readonly isSecure?: boolean;
   /** How much data a node takes. */
   readonly bytesMax?: number;
-  /** Whether JetStream syncs each message before it acknowledges it, which needs NATS 2.10 or later. */
-  readonly isSynced?: boolean;
   /** Further settings of JetStream. */
   readonly jetstream?: Readonly<Record<string, unknown>>;
   /** Further settings of NATS servers. */
@@ -77,7 +75,7 @@ const etcd: Server = {
 const nats: Server = {
   command: 'nats-server',
   debianPackage: 'nats-server',
-  args(dir, node, ports, { isSecure, isSynced, bytesMax = 2 ** 30, jetstream, settings: further }) {
+  args(dir, node, ports, { isSecure, bytesMax = 2 ** 30, jetstream, settings: further }) {
     const [client, peer, monitoring] = ports[node]!;
     const routes = ports.map(([, other]) => local(other, 'nats'));
     const settings = {
@@ -88,7 +86,6 @@ const nats: Server = {
         store_dir: join(dir, `node${node}`),
         max_mem: 2 ** 26,
         max_file: bytesMax,
-        ...(isSynced === true && { sync_interval: 'always' }),
         ...jetstream,
       },
       ...(ports.length > 1 && { cluster: { name: 'test', listen: `127.0.0.1:${peer}`, routes } }),

@@ -10,7 +10,7 @@ const TICKETS = (process.env['MEMOIR_TICKETS'] ?? '45000').split(',').map(Number
 const HEAP_MB = 512;
 const NOISE_MS = 1200;
 
-/** Far above what the benchmark measures, since other tests share the machine. Without pauses, it is seconds. */
+/** Far above the usual wait, since other tests share the machine. Without pauses, it is seconds. */
 const MEDIAN_MS_MAX = 1000;
 
 /** For compiled code, and for the caches of the store: two rebuilt states, and blocks of the log. */

@@ -15,14 +15,14 @@ const sample = (peer: string, round: number, figures: Partial<Sample> = {}): Sam
 describe('the results of the peers benchmark', () => {
   it('report each peer and workload whose checksum differs from that of go-memdb', () => {
     const samples = [
-      sample('native-map', 1, { checks: { W6: 4, W7: 1 } }),
+      sample('better-sqlite3', 1, { checks: { W6: 4, W7: 1 } }),
       sample('memoir', 1, { checks: { W6: 5, W7: 1 } }),
       sample('go-memdb', 1, { checks: { W6: 5 } }),
       sample('memoir', 2, { checks: { W6: 5, W7: 2 } }),
     ];
     expect(new Results(10, samples).mismatches()).toEqual([
-      { peer: 'native-map', workload: 'W6', rows: 10, round: 1, got: 4, expected: 5, of: 'go-memdb' },
-      { peer: 'memoir', workload: 'W7', rows: 10, round: 2, got: 2, expected: 1, of: 'native-map' },
+      { peer: 'better-sqlite3', workload: 'W6', rows: 10, round: 1, got: 4, expected: 5, of: 'go-memdb' },
+      { peer: 'memoir', workload: 'W7', rows: 10, round: 2, got: 2, expected: 1, of: 'better-sqlite3' },
     ]);
   });
 

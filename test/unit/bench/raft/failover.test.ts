@@ -2,19 +2,17 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 
 import { measureFailovers } from '../../../../bench/raft/failover.js';
 import type { FailoverMember } from '../../../../bench/raft/member.js';
-import { measureStability } from '../../../../bench/raft/stability.js';
 
 /** Three members, which lead in turn. The survivors of a freeze acknowledge a write after 1,000 ms. */
-function cluster({ termsPerFreeze = 1, termsPerRead = 0 }) {
+function cluster({ termsPerFreeze = 1 }) {
   const events: string[] = [];
   let term = 1;
   let now = 0;
   let frozenAt = 0;
   vi.spyOn(performance, 'now').mockImplementation(() => now);
   const members = [0, 1, 2].map((i): FailoverMember => ({
-    run({ work, least }) {
+    run({ least }) {
       now += 500;
-      if (work === 'read') term += termsPerRead;
       return Promise.resolve({ calls: least, perSecond: 1, p50: 1, p99: 1 });
     },
     state: () => Promise.resolve({ isLeader: i === term % 3, term, keys: 1, revision: 1 }),
@@ -46,10 +44,5 @@ describe('elections in the Raft benchmark', () => {
     const { members, events } = cluster({ termsPerFreeze: 0 });
     await expect(measureFailovers(members, 1)).rejects.toThrow('without an election');
     expect(events.at(-1)).toBe('resume 1');
-  });
-
-  it.each([0, 2])('counts %i terms in each slice of load', async (termsPerRead) => {
-    const result = await measureStability(cluster({ termsPerRead }).members, { keys: 10, minutes: 1 });
-    expect(result).toEqual({ minutes: 1, writes: 22, reads: 6, elections: 6 * termsPerRead });
   });
 });

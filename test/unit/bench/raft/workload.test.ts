@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { Member, State } from '../../../../bench/raft/member.js';
 import { CASES, measureCases } from '../../../../bench/raft/workload.js';
 
-const SIZES = { keys: 10, seconds: 3, warmup: 20 };
+const SIZES = { keys: 10, seconds: 3, warmup: 20, trials: 2 };
 
 /**
  * Three members, of which the second leads. A timing has the member as `p50`, and the duration as `p99`.
@@ -24,8 +24,8 @@ function cluster(fault: Partial<State> = {}): Member[] {
 }
 
 describe('the workload of the Raft benchmark', () => {
-  it('times each case on a member of its role, without the warm-up', async () => {
-    const expected = CASES.map(({ role }) => ({ p50: role === 'leader' ? 1 : 0, p99: SIZES.seconds }));
+  it('times each case repeatedly on the leader, without the warm-up', async () => {
+    const expected = CASES.flatMap((one) => [one, one]).map((one) => ({ ...one, p50: 1, p99: SIZES.seconds }));
     expect(await measureCases(cluster(), SIZES)).toMatchObject(expected);
   });
 

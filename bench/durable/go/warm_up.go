@@ -1,1 +1,0 @@
-../../peers/go/warm_up.go

@@ -1,1 +1,0 @@
-../../../raftd/queue.go
