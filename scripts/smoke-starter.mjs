@@ -9,7 +9,7 @@ import { join } from 'node:path';
 const INSTALL = ['install', '--silent', '--prefer-offline', '--no-audit', '--no-fund'];
 const TASKS = { query: { from: 'tasks', select: ['title'] } };
 
-export async function checkStarter({ elsewhere, tarball, check, checkAsync, run }) {
+export async function checkStarter({ elsewhere, tarball, check, checkAsync, run, install }) {
   const project = join(elsewhere, 'starter');
   const data = join(project, 'server/data');
   const script = (name, env) => run('npm', ['run', '--silent', name], project, env);
@@ -20,10 +20,10 @@ export async function checkStarter({ elsewhere, tarball, check, checkAsync, run 
   check('the starter installs, and passes its tests and its type check', () => {
     for (const dir of [project, DATA_DIR]) mkdirSync(dir);
     writeFileSync(join(project, 'package.json'), '{"type":"commonjs"}'); // the default of `npm init`
-    run('npm', [...INSTALL, tarball], project);
+    install([...INSTALL, tarball], project);
     run(join(project, 'node_modules/.bin/memoir'), ['init'], project);
     assert(existsSync(join(project, 'server/.gitignore')));
-    run('npm', INSTALL, project);
+    install(INSTALL, project);
     script('test');
     script('typecheck');
   });

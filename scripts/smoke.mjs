@@ -153,6 +153,7 @@ const run = (command, args, cwd = folder, variables = {}) => {
   const env = { ...process.env, ...variables, ...caches, DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1', NO_COLOR: '1' };
   return execFileSync(command, args, { cwd, env, encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] }).trim();
 };
+const install = (args, cwd) => run(process.execPath, [join(root, 'scripts/install-packages.mjs'), ...args], cwd);
 const expectOutput = (actual, expected) => {
   if (actual !== expected) throw new Error(`it printed\n${actual}\ninstead of\n${expected}`);
 };
@@ -280,11 +281,11 @@ async function checkTarball() {
   check('installs from its tarball, for production', () => {
     const pack = () => join(folder, run('npm', ['pack', '--silent', '--pack-destination', folder], root));
     tarball = positionals.length > 0 ? resolve(positionals[0]) : pack();
-    run('npm', [...INSTALL, tarball, ...peers]);
+    install([...INSTALL, tarball, ...peers]);
   });
   checkParts();
   checkBundle();
-  await checkStarter({ elsewhere, tarball, check, checkAsync, run });
+  await checkStarter({ elsewhere, tarball, check, checkAsync, run, install });
 }
 
 async function checkToolsAndInstalling() {

@@ -25,7 +25,8 @@ export function setup(project: TestProject): () => void {
   const peers = (['fp-ts', 'io-ts', 'rxjs', 'zod'] as const).map((name) => `${name}@${manifest.devDependencies[name]}`);
   writeFileSync(join(folder, 'package.json'), '{"private":true,"type":"module"}');
   const tarball = resolve(process.env['MEMOIR_TARBALL'] ?? pack());
-  npm(['install', '--silent', '--prefer-offline', '--no-audit', '--no-fund', tarball, ...peers]);
+  const install = ['install', '--silent', '--prefer-offline', '--no-audit', '--no-fund', tarball, ...peers];
+  execFileSync(process.execPath, [join(root, 'scripts/install-packages.mjs'), ...install], { cwd: folder });
   npm(['exec', '--offline', '--', 'memoir-raftd', 'build']);
   const entryPoints = ['program.ts', 'shop-program.ts', 'client.ts'].map((name) => join(import.meta.dirname, name));
   // Without the paths of tsconfig.json, which lead to the sources.

@@ -34,7 +34,7 @@ beforeAll(async () => {
   await createProject(project);
   const [, firstDeploy] = /## Deploy.*?```sh(.*?)```/s.exec(readFileSync(file('README.md'), 'utf8'))!;
   await run(`set -e; ${firstDeploy!.replace('certificates', 'certificates 127.0.0.1 db.example')}`);
-}, 300_000);
+}, 600_000);
 afterAll(() => rmSync(scratch, { recursive: true, maxRetries: 5 }), 300_000);
 
 it('has valid types, Dockerfiles and Kubernetes resources', async () => {

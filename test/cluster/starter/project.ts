@@ -1,19 +1,24 @@
 import { execFile } from 'node:child_process';
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 
 import { expect, inject } from 'vitest';
+
+import { root } from '../../support/repository/repository.js';
 
 export type Variables = Readonly<Record<string, string>>;
 
 const VALIDATORS = ['dockerfile-utils@0.16.3', 'kubernetes-types@1.30.0', 'yaml@2.9.1'];
 const NPM = { npm_config_prefer_offline: 'true', npm_config_audit: 'false', npm_config_fund: 'false' };
+const INSTALLER = join(root, 'scripts/install-packages.mjs');
 
 /** Runs a shell command, and returns its output. A failure has the output in its message. */
 export async function shell(command: string, cwd: string, variables: Variables = {}): Promise<string> {
-  const env = { ...process.env, ...NPM, ...variables };
+  const env = { ...process.env, ...NPM, ...variables, INSTALLER };
+  const withInstaller = command.replaceAll(/\bnpm (?=install|ci)/g, 'node "$INSTALLER" ');
   try {
-    return (await promisify(execFile)('sh', ['-c', command], { cwd, env })).stdout;
+    return (await promisify(execFile)('sh', ['-c', withInstaller], { cwd, env })).stdout;
   } catch (error) {
     const { message, stdout } = error as Error & { stdout: string };
     throw new Error(`${message}\n${stdout}`, { cause: error });
