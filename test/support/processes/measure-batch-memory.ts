@@ -24,7 +24,8 @@ import { fileLog } from '../../../src/entries/log-file.js';
 const SEGMENT = 1024;
 /** Batches before the first measurement. At the end of a segment, the same number of new ones is kept as objects. */
 const WARM_UP = 30 * SEGMENT;
-const BATCHES = 90 * SEGMENT;
+/** The log's buffers and the compiled code vary by about 700 kB between runs, which this many batches make negligible. */
+const BATCHES = 240 * SEGMENT;
 /** Transactions pending at a time. */
 const GROUP = SEGMENT / 2;
 
@@ -38,7 +39,7 @@ const Task = t.strict({
   note: t.string,
 });
 const tables = { tasks: table(Task, { primaryKey: 'id' }) };
-const options = { tables, mode: 'production', history: { batches: 0 } } as const;
+const options = { tables, mode: 'production', history: { batches: 0 }, keep: { batches: BATCHES } } as const;
 
 function rowOf(i: number): t.TypeOf<typeof Task> {
   const [id, name] = [`t${i % 10}`, `task ${i}`];
