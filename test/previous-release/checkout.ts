@@ -9,7 +9,9 @@ import { type Release, readRelease } from './release.js';
 const PACKAGE = 'new-memoir';
 
 /** These prepare or inspect the internals of the release, for all tests. */
-const INTERNAL_SETUP = ['check-stores', 'check-waits', 'check-warnings'].map((name) => `test/support/setup/${name}.ts`);
+const INTERNAL_SETUP = ['check-stores', 'check-waits', 'check-warnings', 'stop-waits'].map(
+  (name) => `test/support/setup/${name}.ts`,
+);
 
 /** Checks out a release with its own dependencies, and replaces its implementation by a tarball. */
 export function checkOut(commit: string, folder: string, tarball: string): Release {

@@ -33,7 +33,17 @@ const IMPORT_RESULT: readonly Difference[] = ['folders', 'PostgreSQL'].map((plac
   reason: 'It compares the whole result of `import`, which also has `head` and `lastBatchAt`.',
 }));
 
+const refoldedSource = (folder: string): Difference => ({
+  name:
+    `test/unit/${folder}/definition/projection.test.ts > projections of a store on a log > ` +
+    'are built from the log when they are added, and rebuilt when their version changes',
+  reason: 'It expects the wrong total of a projection that was built from the logged rows of its source.',
+});
+
+const SINCE_0_7: readonly Difference[] = [refoldedSource('projections')];
+
 const SINCE_0_6: readonly Difference[] = [
+  refoldedSource('features/derived-tables'),
   RETENTION_WARNING,
   NEW_METRICS,
   {
@@ -49,6 +59,7 @@ const SINCE_0_6: readonly Difference[] = [
 ];
 
 const SINCE_0_5: readonly Difference[] = [
+  refoldedSource('features/derived-tables'),
   ...IMPORT_RESULT,
   RETENTION_WARNING,
   ...[false, true].map((restarts) => ({
@@ -68,7 +79,7 @@ const SINCE_0_5: readonly Difference[] = [
 
 /** By version. The first is the default. */
 export const RELEASES: ReadonlyMap<string, PreviousRelease> = new Map([
-  ['0.7', { commit: 'aea08c07', projects: [...PROJECTS, 'webdriver'], differences: [] }],
+  ['0.7', { commit: 'aea08c07', projects: [...PROJECTS, 'webdriver'], differences: SINCE_0_7 }],
   ['0.6', { commit: '6a2800aa', projects: [...PROJECTS, 'webdriver'], differences: SINCE_0_6 }],
   ['0.5', { commit: '7e9f0c6d', projects: PROJECTS, differences: SINCE_0_5 }],
 ]);
