@@ -24,7 +24,7 @@ const PROGRAMS = [
   { entry: 'memoir/core', kBMax: 89, prints: [0, 1], source: storeFrom('memoir/core') },
   {
     entry: 'memoir/client',
-    kBMax: 139,
+    kBMax: 139.5,
     prints: [0, 1],
     source: `
       import * as t from 'io-ts';

@@ -18,6 +18,22 @@ export function handOutBatch(batch: AnyBatch, development: boolean): AnyBatch {
   return copy;
 }
 
+/**
+ * Returns a new object for the result of `transact`. In development, `handOutBatch` would remember a copy of every
+ * change with a Date for as long as the log has the batch. This remembers only the copies of the rows.
+ */
+export function handOutNewBatch(batch: AnyBatch, development: boolean): AnyBatch {
+  if (!development) return handOutBatch(batch, false);
+  const copy = createBatch(batch);
+  const { meta, changes, events, sequences } = batch;
+  const protectedChanges = changes.map(protectChange);
+  copy.meta = protect(meta);
+  copy.changes = Object.freeze(changes.every((one, i) => one === protectedChanges[i]) ? changes : protectedChanges);
+  copy.events = protect(events);
+  Object.freeze(sequences);
+  return copy;
+}
+
 export function handOutChanges(changes: readonly AnyChange[], development: boolean): readonly AnyChange[] {
   return changes.map(development ? protect : copyChange);
 }
@@ -32,6 +48,14 @@ export function handOutHistory<A extends { readonly meta: Meta }>(
   development: boolean,
 ): readonly A[] {
   return all.map((entry) => (development ? { ...protect(entry) } : { ...entry, meta: cloneData(entry.meta) }));
+}
+
+function protectChange(change: AnyChange): AnyChange {
+  const key = protect(change.key);
+  const before = protect(change.before);
+  const after = protect(change.after);
+  const isSame = key === change.key && before === change.before && after === change.after;
+  return Object.freeze(isSame ? change : { ...change, key, before, after });
 }
 
 function copyChange({ table, key, kind, before, after }: AnyChange): AnyChange {

@@ -5,7 +5,7 @@ import { toMemoirError } from '../codecs/bytes/value-error.js';
 import { copyPlain, freezePlain, isPlainObject } from '../codecs/values/plain-data.js';
 import { createBatch, NO_META, type AnyBatch, type AnyChange, type Meta } from '../log/batch.js';
 import { NO_EVENTS } from '../log/format/batch-coder.js';
-import { handOutBatch, handOutChanges, handOutEvent } from '../log/hand-out.js';
+import { handOutBatch, handOutChanges, handOutEvent, handOutNewBatch } from '../log/hand-out.js';
 import type { Log } from '../log/log.js';
 import type { Engine } from '../engine/tables/engine.js';
 import type { Retention } from '../engine/history/retention.js';
@@ -358,8 +358,7 @@ function batchOf(tx: OpenTransaction, changes: readonly AnyChange[], { hasGenera
 
 /** What `transact` returns: the batch with the body's result. */
 function resultOf(batch: AnyBatch, result: unknown, development: boolean): unknown {
-  const own = handOutBatch(batch, development);
-  const value: AnyBatch & { result?: unknown } = development ? createBatch(own) : own;
+  const value: AnyBatch & { result?: unknown } = handOutNewBatch(batch, development);
   value.result = result;
   return value;
 }

@@ -66,6 +66,16 @@ describe('a modified Date in development', () => {
     expect(await warnings()).toMatchObject([AT]);
   });
 
+  it('is reported if it is from the result of transact, whose rows are those that reads return', async () => {
+    const { store, warnings } = files();
+    const { changes } = store.transact((tx) => void tx.files.insert(file(2)));
+    expect([changes, changes[0]].every((part) => Object.isFrozen(part))).toBe(true);
+    expect(changes[0]!.after).toBe(store.now().files.get(2));
+    expect(await warnings()).toEqual([]);
+    modify(changes[0]!.after);
+    expect(await warnings()).toMatchObject([AT]);
+  });
+
   it('is reported if the callback of an index has modified it', async () => {
     const { warnings } = files({
       tables: { files: table(File, { primaryKey: 'id', indexes: { day: { by: (row) => [modify(row)] } } }) },
